@@ -5,7 +5,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { ClusterUpgrade } from "./components";
 import { stackSettings } from "./provider";
 
-/** Pulumi runs the compiled program: sources that were edited since then have no effect. */
+/** Pulumi runs the compiled program, so later edits to the sources have no effect. */
 async function warnOfStaleBuild(): Promise<void> {
   const build = join(__dirname, "..", "scripts", "set-up", "build.mjs");
   if (!existsSync(build)) return;
@@ -22,8 +22,8 @@ const checked = warnOfStaleBuild();
 const upgrade = new ClusterUpgrade("cluster", stackSettings());
 
 /**
- * What an upgrade changes is unknown in a preview. Old values there would become promises of a saved plan, and
- * `pulumi up --plan` would fail once the upgrade is done.
+ * Makes an output unknown in the preview of an upgrade. A saved plan would otherwise record the old value, and
+ * `pulumi up --plan` would fail after the upgrade.
  */
 function live<Value>(output: pulumi.Output<Value>): pulumi.Output<Value> {
   if (!pulumi.runtime.isDryRun()) return output;
@@ -36,6 +36,6 @@ function live<Value>(output: pulumi.Output<Value>): pulumi.Output<Value> {
 export const talosVersion = live(upgrade.talosVersion);
 export const kubernetesVersion = live(upgrade.kubernetesVersion);
 export const nodes = live(upgrade.nodes);
-// Pulumi waits for what is exported, and so for the warning.
+// Pulumi waits for exports, so this also makes it wait for the warning.
 export const plan = live(pulumi.all([upgrade.plan, checked]).apply(([lines]) => lines));
 export const lastUpgrade = live(upgrade.lastUpgrade);

@@ -1,5 +1,5 @@
 /* global __dirname, module, require */
-// Pulumi starts here: from a file in this folder, so that this folder is the working directory of program and provider.
+// Pulumi's entry point. It is here so that this directory is the working directory of the program and the provider.
 const { existsSync } = require("node:fs");
 const { join } = require("node:path");
 const { RunError } = require("@pulumi/pulumi");

@@ -9,11 +9,11 @@ import {
   type TalosClusterVersionArgs,
 } from "../provider";
 
-/** The request for a cluster, and optionally the stack that created it. */
+/** The arguments of TalosClusterVersion, and optionally the stack that provisioned the cluster. */
 export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {
   /**
-   * Name of the stack that provisioned the cluster: `organization/project/stack`. Its outputs give talosconfig and
-   * kubeconfig, where these are not given as arguments. Default: none.
+   * Name of the stack that provisioned the cluster: `organization/project/stack`. Its outputs provide the talosconfig
+   * and kubeconfig, unless they are set as arguments. Default: none.
    */
   clusterStack?: pulumi.Input<string>;
   /** Names of that stack's outputs, if they differ from the defaults. */
@@ -21,22 +21,22 @@ export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {
 }
 
 /**
- * Upgrades one cluster to the requested versions. The access comes from the stack that created the cluster, or from
- * arguments. Warns while that stack declares older versions than the cluster runs: its next update could move the
- * cluster back.
+ * Upgrades one cluster to the requested versions. Credentials come from the arguments, or from the stack that
+ * provisioned the cluster. Warns while that stack declares older versions than the cluster runs, because its next
+ * update could downgrade the cluster.
  */
 export class ClusterUpgrade extends pulumi.ComponentResource {
-  /** The resource that upgrades. */
+  /** The resource that performs the upgrade. */
   public readonly cluster: TalosClusterVersion;
   /** Lowest Talos version that a node runs. */
   public readonly talosVersion: pulumi.Output<string>;
   /** Lowest Kubernetes version that a component or kubelet runs. */
   public readonly kubernetesVersion: pulumi.Output<string>;
-  /** Every node as it was seen last. */
+  /** Every node as last observed. */
   public readonly nodes: pulumi.Output<NodeState[]>;
   /** Pending steps; empty when nothing is pending. */
   public readonly plan: pulumi.Output<string[]>;
-  /** The last run that changed something; null before the first. */
+  /** The last run that changed the cluster; null before the first. */
   public readonly lastUpgrade: pulumi.Output<LastUpgrade | null>;
   /** Nodes that did not come back with their new image and are not retried. */
   public readonly fallbacks: pulumi.Output<FallbackState[]>;
@@ -68,7 +68,7 @@ interface Access {
   readonly kubeconfig?: pulumi.Output<string | undefined>;
 }
 
-/** Access from the provisioning stack, as far as the request has none. */
+/** The credentials that the arguments lack, from the provisioning stack. */
 function accessFrom(
   { talosconfig, kubeconfig }: ProvisionedCluster,
   request: TalosClusterVersionArgs,
@@ -154,7 +154,7 @@ interface LiveVersions {
 interface UpgradedCluster extends pulumi.Resource {
   readonly talosVersion: pulumi.Output<string>;
   readonly kubernetesVersion: pulumi.Output<string>;
-  /** Unlike the versions, it is no argument. */
+  /** Unlike the versions, this is not also an argument. */
   readonly lastUpgrade: pulumi.Output<unknown>;
 }
 
@@ -163,8 +163,8 @@ function warnOfOlderDeclarations(
   cluster: UpgradedCluster,
   declared: pulumi.Output<DeclaredVersions>,
 ): void {
-  // While an upgrade is previewed, the versions have their requested values, and `lastUpgrade` is unknown: so nothing
-  // is told.
+  // In the preview of an upgrade, the versions have their requested values. `lastUpgrade` is unknown then, which
+  // suppresses the warning.
   const live = pulumi.all([cluster.talosVersion, cluster.kubernetesVersion, cluster.lastUpgrade]);
   pulumi.all([declared, live]).apply(([versions, [talosVersion, kubernetesVersion]]) => {
     for (const line of describeOlderDeclarations(versions, { talosVersion, kubernetesVersion })) {
@@ -173,7 +173,7 @@ function warnOfOlderDeclarations(
   });
 }
 
-/** One sentence for each older version, with or without `v`. */
+/** One warning for each declared version that is older than the live one. Versions may have a `v` prefix. */
 export function describeOlderDeclarations(
   declared: DeclaredVersions,
   live: LiveVersions,
@@ -185,7 +185,7 @@ export function describeOlderDeclarations(
     .filter((part) => part !== undefined)
     .map(
       (part) =>
-        `The stack ${declared.stack} still declares ${part}. Its next update could move the cluster back: raise its versions first.`,
+        `The stack ${declared.stack} still declares ${part}. Its next update could downgrade the cluster: update its versions first.`,
     );
 }
 
@@ -196,5 +196,5 @@ function describeOlder(
 ): string | undefined {
   const [older, newer] = [semver.parse(declared ?? null), semver.parse(live)];
   if (older === null || newer === null || semver.gte(older, newer)) return undefined;
-  return `${product} ${older.version}, older than the ${newer.version} of the cluster`;
+  return `${product} ${older.version}, older than the cluster's ${newer.version}`;
 }

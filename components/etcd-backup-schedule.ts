@@ -11,10 +11,10 @@ import {
 export type { EtcdBackupScheduleArgs, ScheduledStore } from "./backup-schedule/schedule-settings";
 
 /**
- * etcd backups on a schedule, by a CronJob in the cluster. Needs `@pulumi/kubernetes` beside this package, and
- * `machine.features.kubernetesTalosAPIAccess` with the role os:etcd:backup and the namespace on every control-plane
- * node. The image is built from the Dockerfile of this project (docs/backups.md, "On a schedule"). Throws INPUTS_WRONG
- * with every mistake before it declares anything.
+ * Scheduled etcd backups, taken by a CronJob in the cluster. Requires `@pulumi/kubernetes`, and on every control-plane
+ * node `machine.features.kubernetesTalosAPIAccess` with the os:etcd:backup role and the namespace. Build the image from
+ * this project's Dockerfile (see docs/backups.md). Throws INPUTS_WRONG with all validation errors before it declares
+ * any resource.
  */
 export class EtcdBackupSchedule extends pulumi.ComponentResource {
   /** Namespace of all objects. */

@@ -29,7 +29,7 @@ export type {
   UpgradeReport,
 } from "./model/state";
 export { defaultLease } from "./inputs/defaults";
-// For the components. Types of zod must stay out of the declarations: older compilers do not understand them.
+// For the components. zod's types must stay out of the declarations, because older compilers cannot read them.
 /** @internal */
 export { backupArguments } from "./backup/arguments";
 export { mistakesError } from "./inputs/validation-error";

@@ -42,42 +42,42 @@ import { openRunLog } from "./adapters/system/run-log";
 
 const clock = systemClock;
 const { variables, searchPath, cacheFolder } = readEnvironment();
-const temporaryFoldersVariable = "PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS";
-// Names of folders in it need not be UTF-8.
+const temporaryDirectoriesVariable = "PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS";
+// Mount point names may not be valid UTF-8.
 const readMounts = () => readFile("/proc/self/mountinfo", "utf8").catch(() => undefined);
-// An empty value takes every place for a good one.
+// An empty value turns the check off.
 const findMissingMount: Dependencies["missingMount"] =
-  variables[temporaryFoldersVariable] === ""
+  variables[temporaryDirectoriesVariable] === ""
     ? () => Promise.resolve(undefined)
     : (path) => missingMount(path, { files: systemFiles, readMounts, placeOf });
 
-/** Folders are made for backups alone, and never where a disk is to be mounted first. */
+/** Refuses to create a backup directory under a mount point whose disk is not mounted. */
 const files: Files = {
   ...systemFiles,
   makeDirectory: async (path, mode) => {
     const missing = await findMissingMount(path);
     const cause = Object.assign(new Error(missing), { code: "ENODEV" });
-    if (missing !== undefined) throw new FileError("make the folder", path, cause);
+    if (missing !== undefined) throw new FileError("create the directory", path, cause);
     await systemFiles.makeDirectory(path, mode);
   },
 };
 
 const web = {
   clock,
-  // A preview must not wait long for a registry that it can do without.
+  // Registries are optional for a preview, so it must not wait long for one.
   deadlineMs: 5_000,
   mirrors: readMirrors(variables["PULUMI_TALOS_UPGRADE_MIRRORS"]),
   environment: variables,
 };
 export const images = { registry: imageRegistry(web), factory: imageFactory(web) };
 const source = stopsOfProcess(processEvents);
-const lendTalosctl: Dependencies["withTalosctl"] = (loan, work) =>
-  withTalosctl(loan, work, { clock, files, environment: readEnvironment });
+const provideTalosctl: Dependencies["withTalosctl"] = (options, work) =>
+  withTalosctl(options, work, { clock, files, environment: readEnvironment });
 
-const ownSimulated = outside({ clock, variables, searchPath });
+const external = outside({ clock, variables, searchPath });
 const paced = pacedClock(clock, readPace(variables["PULUMI_TALOS_UPGRADE_PACE"]));
 
-/** The real world. The command line looks at clusters through it. */
+/** The production dependencies. The CLI uses them too. */
 /** @internal */
 export const dependencies: Dependencies = {
   clock: paced,
@@ -89,11 +89,11 @@ export const dependencies: Dependencies = {
   openRunLog,
   openStopping: (request, reporter) => openStopping(request, { clock, reporter, source }),
   openCluster: (request) => openCluster(request, { clock, files }),
-  withTalosctl: lendTalosctl,
+  withTalosctl: provideTalosctl,
   prepareTalosctl: (request) => prepareTalosctl(request, { environment: readEnvironment }),
-  rehearse: (rehearsal) =>
-    preflightUpgrade(rehearsal, {
-      ...{ clock, images, withTalosctl: lendTalosctl, outside: ownSimulated },
+  rehearse: (input) =>
+    preflightUpgrade(input, {
+      ...{ clock, images, withTalosctl: provideTalosctl, outside: external },
       readOwnPod: () => readOwnPod({ files, variables }),
     }),
   beforeEnd: beforeProcessEnd,
@@ -103,23 +103,23 @@ export const dependencies: Dependencies = {
   commitFile: async (path, message) =>
     (await import("./adapters/system/external.js")).commitFile(path, message, variables),
   missingMount: findMissingMount,
-  // A user who lists the folders that are lost has judged all others.
-  ...(variables[temporaryFoldersVariable] === undefined ? { readMounts } : {}),
+  // A user-provided list of temporary directories replaces the check of mounts.
+  ...(variables[temporaryDirectoriesVariable] === undefined ? { readMounts } : {}),
   restorations: openRestorations({ clock, environment: readEnvironment }),
   backupStores: backupStores({ files, clock }),
-  outside: ownSimulated,
+  outside: external,
   toolVersion: ownVersion(),
   images,
   patchCache: patchCache(cacheFolder, { files: systemFiles, clock }),
   publishSchematic: (question) => publishSchematic(question, images.factory),
-  // A preview runs nothing, and the steps are a sixth of all that there is to load.
+  // Loaded lazily: a preview runs no steps, and they are a sixth of the code.
   run: async (upgrade) => (await import("./run/run.js")).runUpgrade(upgrade),
 };
 
-/** What the shell in every state forwards to. The name `v1` and its methods stay for ever. */
 /** The name under which 0.2.0 exported `dependencies`. */
 export const joints: Dependencies = dependencies;
 
+/** What the serialized provider (shell.ts) in every state forwards to. The name `v1` and its methods must never change. */
 export const v1 = createLifecycle(dependencies);
 
 function readInputContext(): InputContext {
@@ -127,32 +127,32 @@ function readInputContext(): InputContext {
   return {
     environment: variables,
     programDirectory,
-    projectDirectory: projectAbove(programDirectory),
-    temporaryDirectories: readTemporaryFolders().flatMap(realPathOf),
+    projectDirectory: findProjectDirectory(programDirectory),
+    temporaryDirectories: readTemporaryDirectories().flatMap(realPathOf),
   };
 }
 
-/** With `main` in Pulumi.yaml the engine runs the program in a folder below it. */
-function projectAbove(folder: string): string | undefined {
+/** With `main` in Pulumi.yaml, the engine runs the program in a subdirectory of the project. */
+function findProjectDirectory(directory: string): string | undefined {
   const names = ["Pulumi.yaml", "Pulumi.yml", "Pulumi.json"];
-  if (names.some((name) => existsSync(join(folder, name)))) return folder;
-  const parent = dirname(folder);
-  return parent === folder ? undefined : projectAbove(parent);
+  if (names.some((name) => existsSync(join(directory, name)))) return directory;
+  const parent = dirname(directory);
+  return parent === directory ? undefined : findProjectDirectory(parent);
 }
 
-/** The variable lists them, separated as in PATH, where a system has other ones. */
-function readTemporaryFolders(): readonly string[] {
-  const listed = variables[temporaryFoldersVariable];
+/** The variable overrides the defaults. Entries are separated as in PATH. */
+function readTemporaryDirectories(): readonly string[] {
+  const listed = variables[temporaryDirectoriesVariable];
   if (listed === undefined) return temporaryFolders(variables, tmpdir());
   return listed
     .split(delimiter)
-    .filter((folder) => folder !== "")
-    .map((folder) => expandHome(folder));
+    .filter((directory) => directory !== "")
+    .map((directory) => expandHome(directory));
 }
 
-function realPathOf(folder: string): string[] {
+function realPathOf(directory: string): string[] {
   try {
-    return [realpathSync(folder)];
+    return [realpathSync(directory)];
   } catch {
     return [];
   }

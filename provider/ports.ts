@@ -9,7 +9,7 @@ import type { ObjectCount } from "./ports/object-counts";
 import type { External } from "./ports/external";
 import type { BackupStores, Restorations } from "./backup/ports";
 
-/** Thrown by reads of the Talos and Kubernetes ports. Adapters map their wire's codes to these. */
+/** A failed call of a Talos or Kubernetes port. Adapters map their protocol's codes to these kinds. */
 export interface PortFailure {
   readonly kind:
     "unreachable" | "not-found" | "not-permitted" | "unsupported" | "conflict" | "other";
@@ -20,7 +20,7 @@ export class PortError extends Error {
   declare readonly kind: PortFailure["kind"];
 
   constructor(failure: PortFailure, options?: ErrorOptions) {
-    // It also gets into state, journals and JSON, as the reason why a node or a place is not read.
+    // The message also reaches state, records and JSON output, as the reason that something is unreadable.
     super(redact(failure.message), options);
     this.name = "PortError";
     this.kind = failure.kind;
@@ -76,12 +76,9 @@ export interface ExtensionFacts {
   readonly author: string;
 }
 
-/** Reads of the Talos API. `node` is an address of Talos' own; every call has a deadline. */
+/** Reads of the Talos API. `node` is a node's Talos address. Every call has a deadline. */
 export interface TalosApi {
-  /**
-   * The machines that one member's discovery names: itself, and those that it has heard of. Asked of this node, or
-   * where none is named of whichever endpoint answers.
-   */
+  /** The machines in one node's discovery, including itself. Without `node`, queries any reachable endpoint. */
   members(node?: string): Promise<readonly DiscoveredMember[]>;
   version(node: string): Promise<TalosVersionFacts>;
   bootId(node: string): Promise<string>;
@@ -91,30 +88,27 @@ export interface TalosApi {
   /** The active machine configuration as YAML. Secret: it holds the cluster's keys. */
   machineConfiguration(node: string): Promise<string>;
   nodename(node: string): Promise<string>;
-  /** As kubelet reads it; empty text where the platform tells none. */
+  /** As the kubelet reads it; empty if the platform reports none. */
   systemUuid(node: string): Promise<string>;
   /** Generated at installation and stored in the STATE partition. */
   nodeId(node: string): Promise<string>;
   securityState(node: string): Promise<SecurityFacts>;
   diagnostics(node: string): Promise<readonly string[]>;
-  /** Names of the images in containerd's namespace of the system, where installers are looked for. */
+  /** Names of the images in containerd's system namespace, where Talos looks for installers. */
   systemImages(node: string): Promise<readonly string[]>;
   etcdStatus(node: string): Promise<EtcdStatusFacts>;
   /** The list as this node's own member sees it. */
   etcdMembers(node: string): Promise<readonly EtcdMember[]>;
-  /**
-   * Of all members of the cluster, asked of this node's own, or where no node is named of whichever endpoint's
-   * answers.
-   */
+  /** The alarms of all members, queried from this node's member or, without `node`, from any reachable endpoint. */
   etcdAlarms(node?: string): Promise<readonly string[]>;
-  /** Admin kubeconfig that Talos hands out. Secret. */
+  /** The admin kubeconfig from Talos. Secret. */
   kubeconfig(): Promise<string>;
-  /** Endpoints that are not the given node's own; all endpoints where that cannot be told. */
+  /** The endpoints other than the given node; all endpoints if that cannot be determined. */
   endpointsBeside(node: string): Promise<readonly string[]>;
   close(): void;
 }
 
-/** How a talosctl ended. A non-zero exit is a value; only failing to start throws. */
+/** The result of a talosctl command. A non-zero exit does not throw; only a failure to start does. */
 export interface CommandResult {
   /** Undefined when it was killed by a signal or ran out of time. */
   readonly exitCode: number | undefined;
@@ -124,21 +118,21 @@ export interface CommandResult {
   readonly stdout: string;
   readonly stderr: string;
   readonly durationMs: number;
-  /** What the output of a failure means, a sentence without full stop, where it is understood. For messages only. */
+  /** An explanation of a recognized failure, without a full stop. For messages only. */
   readonly explanation?: string;
 }
 
 export interface CommandOptions {
-  /** The process is ended after this time, in milliseconds. */
+  /** The process is terminated after this time. */
   readonly deadlineMs: number;
   /** Called with each line of either stream as it comes. */
   readonly onLine?: (line: string) => void;
-  /** The process is ended when this is aborted; it then counts as killed by a signal. */
+  /** Aborting terminates the process, which then counts as killed by a signal. */
   readonly signal?: AbortSignal;
 }
 
 export interface HealthOptions extends CommandOptions {
-  /** Addresses of the nodes that count, as the nodes reach each other; by default those that Talos discovery names. */
+  /** The cluster-internal addresses of the nodes to check. Default: those in Talos discovery. */
   readonly nodes?: {
     readonly controlPlane: readonly string[];
     readonly workers: readonly string[];
@@ -157,20 +151,20 @@ export interface UpgradeCommand {
 export interface UpgradeKubernetesCommand {
   /** A control-plane node. */
   readonly node: string;
-  /** The lowest that runs; left out, talosctl guesses it from the images of pods. */
+  /** The lowest running version. If omitted, talosctl detects it from pod images. */
   readonly from?: Version;
   readonly to: Version;
   readonly prune: boolean;
-  /** Repositories of the user's own, for components that do not come from the stock ones. */
+  /** Custom repositories, for components that do not use the default. */
   readonly images?: KubernetesImages;
-  /** Host and port of the Kubernetes API; left out, those that the machine configuration names. */
+  /** Host and port of the Kubernetes API. Default: the endpoint in the machine configuration. */
   readonly endpoint?: string;
 }
 
-/** For what kind of machine a configuration is meant: `talosctl validate --mode`. */
+/** The kind of machine that a configuration is for: `talosctl validate --mode`. */
 export type ValidationMode = "metal" | "cloud" | "container";
 
-/** Changes by the real command line. One node a call. */
+/** Operations that run the talosctl binary. Each call targets one node. */
 export interface Talosctl {
   readonly path: string;
   version(): Promise<Version>;
@@ -182,14 +176,11 @@ export interface Talosctl {
     command: UpgradeKubernetesCommand,
     options: CommandOptions,
   ): Promise<CommandResult>;
-  /** Has the node's etcd member give its leadership to another; needs the role os:admin. */
+  /** Transfers etcd leadership away from the node. Requires the os:admin role. */
   forfeitLeadership(node: string, options: CommandOptions): Promise<CommandResult>;
-  /**
-   * Has a node fetch an image into its system namespace, where an upgrade of Talos 1.13 and newer looks for it
-   * first.
-   */
+  /** Pulls an image into the node's system namespace, where upgrades of Talos 1.13 and later look for it first. */
   pullImage(node: string, image: string, options: CommandOptions): Promise<CommandResult>;
-  /** Judges a machine configuration without asking any cluster. The text is secret. */
+  /** Validates a machine configuration offline. The text is secret. */
   validateConfiguration(
     text: string,
     how: { readonly mode: ValidationMode },
@@ -204,11 +195,11 @@ export interface KubernetesNodeFacts {
   readonly ready: boolean;
   readonly unschedulable: boolean;
   readonly kubeletVersion: Version;
-  /** As kubelet told it last; empty where it tells none. */
+  /** As last reported by the kubelet; empty if not reported. */
   readonly systemUuid: string;
-  /** As kubelet told it last, so that of the boot before until it reports. */
+  /** As last reported by the kubelet, so stale just after a reboot. */
   readonly bootId: string;
-  /** Such as `Talos (v1.13.0)`, as kubelet told it last. */
+  /** Such as `Talos (v1.13.0)`, as last reported by the kubelet. */
   readonly osImage: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
@@ -242,33 +233,33 @@ export interface PodFacts {
 export interface BudgetFacts {
   readonly namespace: string;
   readonly name: string;
-  /** matchLabels and matchExpressions applied: names of the pods it guards. */
+  /** Names of the pods that its selector matches. */
   readonly pods: readonly string[];
   readonly disruptionsAllowed: number;
-  /** Ready pods, by the budget's status. */
+  /** Ready pods, from the PDB's status. */
   readonly currentHealthy: number;
-  /** How many it wants to stay ready. */
+  /** The minimum number of ready pods. */
   readonly desiredHealthy: number;
-  /** Whether a pod that runs and is not Ready may go even if no disruption is allowed. */
+  /** Whether a running pod that is not Ready may be evicted even if no disruption is allowed. */
   readonly letsUnreadyGo: boolean;
-  /** Pods that the workloads want, or that there are, by the budget's status and without finished pods. */
+  /** The expected number of pods, from the PDB's status, excluding finished pods. */
   readonly expectedPods: number;
-  /** What made it and may take it away; undefined for one that people wrote. */
+  /** The controller that created it and may delete it; undefined if a user created it. */
   readonly controller: PodFacts["controller"];
   /** Pods that it selects and that are not ready; absent if there are none. */
   readonly unreadyPods?: readonly PodFacts[];
-  /** Pods that it does not select, of the controllers of those that it does; absent if there are none. */
+  /** Unselected pods that share a controller with selected ones; absent if there are none. */
   readonly siblingPods?: readonly PodFacts[];
 }
 
 export type EvictionResult =
   | { readonly kind: "accepted" }
   | { readonly kind: "gone" }
-  /** 429: a budget forbids it now. 500 for a pod that more than one budget guards. */
+  /** 429 if a PDB forbids it now; 500 if more than one PDB covers the pod. */
   | {
       readonly kind: "refused";
       readonly reason: string;
-      /** How long the API asks to be left in peace, in milliseconds, where it asks. */
+      /** From the Retry-After header, if present. */
       readonly retryAfterMs?: number;
     };
 
@@ -292,12 +283,9 @@ export interface KubernetesApi {
   podsOnNode(node: string): Promise<readonly PodFacts[]>;
   podsIn(namespace: string): Promise<readonly PodFacts[]>;
   budgets(): Promise<readonly BudgetFacts[]>;
-  /**
-   * Of each kind that may be counted, in the order of `countedResources`; one that the credential may not list is
-   * left out.
-   */
+  /** Object counts in the order of `countedResources`. Omits kinds that the credential may not list. */
   objectCounts(): Promise<readonly ObjectCount[]>;
-  /** As they are, with no date or quantity interpreted; undefined where the API serves no such kind. */
+  /** The raw objects, with dates and quantities unparsed; undefined if the API does not serve the kind. */
   objects(selection: ObjectSelection): Promise<readonly Fields[] | undefined>;
   /** Sets unschedulable and the annotations in one patch; null removes an annotation. */
   patchNode(
@@ -307,9 +295,9 @@ export interface KubernetesApi {
   /** Sets annotations in one patch and nothing else; null removes one. */
   annotateNode(node: string, annotations: Readonly<Record<string, string | null>>): Promise<void>;
   evict(pod: { namespace: string; name: string; uid: string }): Promise<EvictionResult>;
-  /** Deletes exactly this pod, whatever its budget says; one that is gone already is no error. */
+  /** Deletes exactly this pod, bypassing its PDB. Succeeds if the pod is already gone. */
   deletePod(pod: { namespace: string; name: string; uid: string }): Promise<void>;
-  /** A workload's request and what is ready; undefined when it does not exist. */
+  /** A workload's desired and ready replicas; undefined if it does not exist. */
   workload(
     kind: WorkloadKind,
     namespace: string,
@@ -318,11 +306,11 @@ export interface KubernetesApi {
 }
 
 export interface Clock {
-  /** Milliseconds since 1970, which only ever grow as time passes: deadlines are counted with it. */
+  /** Monotonic time in milliseconds since 1970. Used for deadlines. */
   now(): number;
   /**
-   * What everybody else's clock says, in milliseconds since 1970. It may be set, and is ahead of `now` once this
-   * machine was suspended. `now` where it is absent.
+   * Wall-clock time in milliseconds since 1970. It can be adjusted, and is ahead of `now` after this machine was
+   * suspended. Defaults to `now`.
    */
   timeOfDay?(): number;
   sleep(ms: number): Promise<void>;
@@ -332,16 +320,16 @@ export function timeOfDay(clock: Pick<Clock, "now" | "timeOfDay">): number {
   return clock.timeOfDay?.() ?? clock.now();
 }
 
-/** Where progress goes: the rows of the CLI. */
+/** Receives the progress of a run. */
 export interface Reporter {
   /** A state change; transient in the terminal, one line each elsewhere. */
   status(line: string): void;
   /** `progress` marks a step that is of no interest once the run is over: it is left out of the final diagnostics. */
   info(line: string, kind?: "progress"): void;
   warn(line: string): void;
-  /** Receives every line that the program prints, for the log of the run. Without it, they are dropped. */
+  /** Receives every line of command output, for the run's log. Without it, they are dropped. */
   detail?(line: string): void;
-  /** What the cluster, a node or a workload does from now on, for the picture of the run. */
+  /** Records the start of a phase of the cluster, a node or a workload, for the timeline. */
   begins?(beginning: Beginning): void;
   /** Names a wait from its start, until the returned function is called. Nothing is printed for a short one. */
   waits?(wait: { readonly what: string; readonly node?: string | undefined }): () => void;
@@ -366,20 +354,20 @@ export interface Files {
   readBytes(path: string, offset: number, length: number): Promise<Uint8Array>;
   /** Hexadecimal SHA-256 of the first `length` bytes. */
   sha256(path: string, length: number): Promise<string>;
-  /** Of a folder, without what lies in folders below it, sorted by name; empty where the folder is not there. */
+  /** Lists a directory, non-recursively and sorted by name; empty if it does not exist. */
   list(directory: string): Promise<readonly FileFacts[]>;
-  /** From its beginning, in pieces of at most 1 MiB, the next read while one is looked at. */
+  /** Streams a file in chunks of at most 1 MiB, reading one chunk ahead. */
   stream(path: string): AsyncIterable<Uint8Array>;
   /**
-   * Atomic, as `writeText`; a content that fails leaves nothing, and its error is thrown as it is. The memory of its
-   * pieces may be used again.
+   * Atomic, like `writeText`. If `content` throws, nothing is left behind and its error is rethrown. The caller may
+   * reuse the memory of its chunks.
    */
   writeStream(path: string, content: AsyncIterable<Uint8Array>, mode: number): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
 }
 
-/** All that a run needs of the world. */
+/** All external dependencies of a run. */
 export interface Ports {
   readonly talos: TalosApi;
   readonly talosctl: Talosctl;
@@ -392,7 +380,7 @@ export interface Ports {
   readonly outside: External;
 }
 
-/** What a backup needs of the world. */
+/** The external dependencies of a backup. */
 export interface BackupPorts extends Pick<
   Ports,
   "talosctl" | "files" | "clock" | "reporter" | "backupStores"

@@ -482,7 +482,11 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
           talosconfig: request.talosconfig ?? generated,
         }),
         // Progress is logged to the resource's row by URN, which Pulumi does not pass to dynamic providers.
-        __urn: pulumi.createUrn(name, resourceType, opts?.parent && urnWithoutDependency(opts.parent)),
+        __urn: pulumi.createUrn(
+          name,
+          resourceType,
+          opts?.parent && urnWithoutDependency(opts.parent),
+        ),
       },
       pulumi.mergeOptions(
         {

@@ -3,11 +3,11 @@ import * as pulumi from "@pulumi/pulumi";
 import { meantArgument } from "./inputs/schema-errors";
 import { passAllOn, readProgramSources, readSetting } from "./settings/program-sources";
 
-/** Warns of settings that are meant for a cluster and that the program never reads. */
+/** Warns about stack settings that are meant for a cluster but that the program never reads. */
 export function warnOfIgnoredSettings(cluster: string, given: object): void {
   const ignored = ignoredSettings(given, process.cwd());
   if (ignored.length === 0) return;
-  // Not in the row of the cluster: that has none where its arguments are refused, maybe for want of such a setting.
+  // Not logged to the cluster's row, which does not exist if validation fails, perhaps because of such a setting.
   void pulumi.log.warn(
     `The upgrade of "${cluster}" ignores settings of the stack that this program does not read: ${ignored.join(", ")}. ${passAllOn}`,
   );
@@ -31,13 +31,13 @@ export function ignoredSettings(given: object, programDirectory: string): readon
   return missing.filter((name) => !program.names(name));
 }
 
-/** What an output holds cannot be compared: it may come from the setting. */
+/** An output cannot be compared, so assume that it comes from the setting. */
 function isSame(argument: unknown, setting: unknown): boolean {
   return pulumi.Output.isInstance(argument) || isDeepStrictEqual(argument, setting);
 }
 
-/** Other namespaces belong to providers, whose settings may be called alike. */
+/** Identifies our namespaces. Others belong to providers, whose settings may have the same names. */
 const versions = ["talosVersion", "kubernetesVersion"];
 
-/** A program that has one of them needs no other. */
+/** These are alternatives, so one that is not read is no problem. */
 const access = ["talosconfig", "talosconfigPath"];

@@ -4,9 +4,9 @@ import type * as nodeModule from "node:module";
 import type * as pulumi from "@pulumi/pulumi";
 
 /**
- * The dynamic provider as Pulumi stores it: its text goes into the state of every resource and is evaluated in another
- * process, from the program's folder. It therefore holds nothing but the way to the installed package. Its text is a
- * storage format: older state must go on finding `v1` of `pulumi-talos-upgrade/runtime`.
+ * The dynamic provider as Pulumi stores it. Its source is serialized into the state of every resource and evaluated in
+ * another process, in the program's directory, so it only forwards to the installed package. Treat the source as a
+ * storage format: existing state must keep finding `v1` in `pulumi-talos-upgrade/runtime`.
  */
 export const shell: pulumi.dynamic.ResourceProvider = {
   check: (olds, news) => loadLifecycle().check(olds, news),

@@ -2,91 +2,91 @@
 #   pulumi stack init <stack>
 #   pulumi config set --secret talosconfig < talosconfig
 #   pulumi preview --diff
-# In a project of your own, write its name in place of pulumi-talos-upgrade, and give the resource stackSettings() as arguments.
+# In your own project, replace pulumi-talos-upgrade with its name, and pass stackSettings() as the resource's arguments.
 config:
-  # The two strings that you edit.
-  pulumi-talos-upgrade:talosVersion: "1.13.0"
-  pulumi-talos-upgrade:kubernetesVersion: "1.35.1"
+  # The versions to upgrade to.
+  pulumi-talos-upgrade:talosVersion: "1.14.8"
+  pulumi-talos-upgrade:kubernetesVersion: "1.36.8"
 
   # What to upgrade: k8s, os or both (default).
   # pulumi-talos-upgrade:upgradeType: both
 
-  # How to reach the cluster: one of these three.
-  pulumi-talos-upgrade:talosconfigPath: talosconfig # from the program's folder
+  # Credentials: set one of talosconfigPath, talosconfig and clusterStack.
+  pulumi-talos-upgrade:talosconfigPath: talosconfig # relative to the program's directory
   # pulumi-talos-upgrade:talosconfig:
   #   secure: …            # written by `pulumi config set --secret`
   # pulumi-talos-upgrade:clusterStack: organization/provisioning/production
-  # Names of that stack's outputs, where they are not these:
+  # Names of that stack's outputs, if they differ from these:
   # pulumi-talos-upgrade:clusterStackOutputs:
   #   talosconfig: talosconfig
   #   kubeconfig: kubeconfig
   #   talosVersion: talosVersion
   #   kubernetesVersion: kubernetesVersion
   # pulumi-talos-upgrade:context: production
-  # pulumi-talos-upgrade:kubeconfigPath: kubeconfig # default: the one that Talos hands out
+  # pulumi-talos-upgrade:kubeconfigPath: kubeconfig # default: the admin kubeconfig from Talos
 
-  # Where the etcd backup goes; docs/backups.md tells more. Default: talos-backups beside the program, except in CI.
+  # Where the etcd backup is stored; see docs/backups.md. Default: talos-backups next to the program, except in CI.
   # pulumi-talos-upgrade:backup:
   #   directory: talos-backups
   #   proof: read           # checksum, read or restore
-  #   stores:               # default: the directory alone
+  #   stores:               # default: only the directory
   #     - kind: s3
   #       bucket: talos-backups
   #       region: eu-central-1
   #   storesRequired: 1     # default: all of them
   #   encryption:
   #     recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
-  #   maxAgeSeconds: 3600   # default: every run takes its own
-  #   retention:            # default: all backups stay
+  #   maxAgeSeconds: 3600   # default: every run takes a new backup
+  #   retention:            # default: keep all backups
   #     newest: 10
   #     days: 90
   #     perVersionPair: true
 
-  # How many workers at once, and in which order. Control-plane nodes always go one at a time.
+  # How many workers to upgrade at once, and in which order. Control-plane nodes are always upgraded one at a time.
   # pulumi-talos-upgrade:workers:
   #   parallel: 25%
   #   groups: [zone=a, zone=b]
-  #   soakSeconds: 600      # watch the first worker of each group so long
+  #   soakSeconds: 600      # monitor the first worker of each group for this long
 
-  # How nodes reboot into their new system: default (kexec where they can) or powercycle. The second is for the first node of each role.
+  # How nodes reboot: default (kexec where available) or powercycle. canaryRebootMode applies to the first node of each role.
   # pulumi-talos-upgrade:rebootMode: default
   # pulumi-talos-upgrade:canaryRebootMode: powercycle
 
-  # How nodes are emptied; disruption budgets are always respected.
+  # How nodes are drained. PodDisruptionBudgets are respected unless allow contains force-drain.
   # pulumi-talos-upgrade:drain:
   #   timeoutSeconds: 300
   #   waitSeconds: 3600     # before the cordon: for storage rebuilds, PDBs that reopen, CI jobs
-  #   barePods: refuse      # pods that nothing would recreate: evict or refuse
+  #   barePods: refuse      # pods without a controller: evict or refuse
   #   localData: evict      # pods with emptyDir volumes: evict or refuse
   #   leave: app=cache      # these pods go down with their node
 
-  # Pods that may stay unready after an upgrade; all others are waited for before the next node.
+  # Pods that may stay unready after an upgrade. All others must recover before the next node.
   # pulumi-talos-upgrade:brokenPods: app=flaky
 
-  # Node resources whose amount changes by itself; they are not compared after an upgrade.
+  # Node resources whose quantity varies on its own. They are not compared after an upgrade.
   # pulumi-talos-upgrade:varyingResources: [example.org/spare-cpu]
 
-  # How long each kind of step may take.
+  # Timeouts for each kind of step.
   # pulumi-talos-upgrade:timeouts:
   #   healthSeconds: 300
   #   backupSeconds: 600
   #   kubernetesSeconds: 3600
   #   nodeSeconds: 1800
   #   verifySeconds: 600
-  #   recoverySeconds: 600  # until an upgraded node has its ready pods and GPUs back; as verifySeconds by default
-  #   runSeconds: 14400     # after it no new node is begun; no end by default
+  #   recoverySeconds: 600  # for an upgraded node's ready pods and GPUs to recover; default: verifySeconds
+  #   runSeconds: 14400     # no new node is started after this; default: no limit
 
-  # When changes of the cluster may begin; always by default. A preview is possible at any time.
+  # When changes to the cluster may start. Default: any time. Previews are always allowed.
   # pulumi-talos-upgrade:maintenanceWindows:
-  #   - days: [sat, sun]      # on which it opens; every day by default
+  #   - days: [sat, sun]      # default: every day
   #     start: "22:00"
-  #     end: "05:00"          # of the next day
-  #     timeZone: Europe/Berlin # UTC by default
+  #     end: "05:00"          # on the next day
+  #     timeZone: Europe/Berlin # default: UTC
 
-  # Also start nothing that would not be done before the window closes.
+  # Do not start a change that is expected to finish after the window closes.
   # pulumi-talos-upgrade:finishInWindow: true
 
-  # What else must hold before each node goes down, and what to run around an upgrade: docs/health-checks.md.
+  # Checks that must pass before each node goes down, and commands to run during an upgrade; see docs/health-checks.md.
   # pulumi-talos-upgrade:healthChecks:
   #   - apiVersion: ceph.rook.io/v1
   #     kind: CephCluster
@@ -96,7 +96,7 @@ config:
   #   beforeRun:
   #     - command: [./ceph, osd, set, noout]
   #   beforeNode:
-  #     - command: [./tell-monitoring]
+  #     - command: [./notify-monitoring]
   #       timeout: 30s
   #   afterNode:
   #     - webhook: https://chat.example.org/hooks/secret
@@ -105,29 +105,29 @@ config:
   # pulumi-talos-upgrade:silences:
   #   alertmanager: https://alertmanager.example.org
   #   matchers: ['alertname=~"KubeNode.*"']
-  # pulumi-talos-upgrade:storage: wait # for volumes that would lose their last good copy: warn (default), wait or off
+  # pulumi-talos-upgrade:storage: wait # if a node has a volume's last healthy replica: warn (default), wait or off
 
-  # The lease in the cluster that keeps two upgraders from acting at once.
+  # The Kubernetes Lease that prevents concurrent upgrades.
   # pulumi-talos-upgrade:lease:
-  #   durationSeconds: 120  # abandoned when it was not renewed for so long
-  #   waitSeconds: 0        # wait for another upgrader; 0 is refused at once
+  #   durationSeconds: 120  # abandoned if not renewed for this long
+  #   waitSeconds: 0        # how long to wait for another run; 0 fails immediately
   #   namespace: kube-system
   #   name: pulumi-talos-upgrade
 
-  # Hazards that you accept; docs/reference.md tells what each means. A refusal prints the line to write.
+  # Hazards that you accept; see docs/reference.md. A refusal prints the setting to add.
   # pulumi-talos-upgrade:allow:
   #   - control-plane-downtime
 
-  # A file that names the versions of the cluster, for those that do not stand here; docs/planning.md tells which files.
+  # A file that provides the versions that are not set here; docs/planning.md lists the supported formats.
   # pulumi-talos-upgrade:profile: profiles/production.yaml
-  # pulumi-talos-upgrade:profileSchematic: true # its schematic, too
-  # pulumi-talos-upgrade:profileCommit: true    # with your git, when an upgrade has written it
+  # pulumi-talos-upgrade:profileSchematic: true # also read the schematic from it
+  # pulumi-talos-upgrade:profileCommit: true    # commit it with git after an upgrade updates it
 
   # Only these nodes, by name or address. Default: all.
   # pulumi-talos-upgrade:nodes:
   #   - worker-1
 
-  # Another image for every node. Default: each keeps its own schematic, platform and Secure Boot flavour.
+  # A different image for every node. Default: each keeps its own schematic, platform and Secure Boot variant.
   # pulumi-talos-upgrade:schematic:
   #   customization:
   #     systemExtensions:
@@ -137,8 +137,8 @@ config:
   # pulumi-talos-upgrade:factory: factory.talos.dev
   # pulumi-talos-upgrade:installerImage: ghcr.io/siderolabs/installer
 
-  # Newer entries of the support matrix than this release knows; docs/planning.md shows the form.
+  # Additions to the built-in support matrix; docs/planning.md shows the format.
   # pulumi-talos-upgrade:supportMatrix: support-matrix.yaml
 
-  # What an unreachable cluster means in a preview: warn (default) or fail.
+  # What a preview does if the cluster is unreachable: warn (default) or fail.
   # pulumi-talos-upgrade:onUnreachable: warn

@@ -4,7 +4,7 @@ import { type ScheduleSettings, workingDirectory } from "./schedule-settings";
 
 export type ScheduleObjects = ReturnType<typeof scheduleObjects>;
 
-/** All objects of a schedule, without secrets. */
+/** The Kubernetes objects of a backup schedule. They contain no secrets. */
 export function scheduleObjects(name: string, settings: ScheduleSettings) {
   const { namespace } = settings;
   const labels = {
@@ -12,7 +12,7 @@ export function scheduleObjects(name: string, settings: ScheduleSettings) {
     "app.kubernetes.io/instance": name,
   };
   const metadata = { name, namespace, labels };
-  // Cluster-wide objects of all namespaces share their names.
+  // Cluster-scoped names must be unique across namespaces.
   const clusterWide = { name: `${namespace}-${name}`, labels };
   return {
     namespace: settings.createNamespace ? namespaceObject(namespace, labels) : undefined,
@@ -66,31 +66,31 @@ function namespaceObject(name: string, labels: Labels) {
   };
 }
 
-const inApps: readonly string[] = ["deployments", "daemonsets", "statefulsets"];
+const appsResources: readonly string[] = ["deployments", "daemonsets", "statefulsets"];
 
-/** Every proof needs the cluster's UID and versions; `read` also counts objects. */
+/** Every verification level needs the cluster's UID and versions; `read` also counts objects. */
 function rulesFor({ proof, lease }: ScheduleSettings) {
-  const ofUpgrades = { ...defaultLease, ...lease };
+  const upgradeLease = { ...defaultLease, ...lease };
   const always = [
     { apiGroups: [""], resources: ["namespaces"], resourceNames: ["kube-system"], verbs: ["get"] },
     { apiGroups: [""], resources: ["nodes"], verbs: ["list"] },
-    // The lease names the backups that an unfinished upgrade may need, as journals of earlier releases did.
+    // The Lease lists the backups that an unfinished upgrade may need. Earlier releases used a journal ConfigMap.
     {
       apiGroups: ["coordination.k8s.io"],
       resources: ["leases"],
-      resourceNames: [ofUpgrades.name],
+      resourceNames: [upgradeLease.name],
       verbs: ["get"],
     },
     {
       apiGroups: [""],
       resources: ["configmaps"],
-      resourceNames: [journalKey(ofUpgrades).name],
+      resourceNames: [journalKey(upgradeLease).name],
       verbs: ["get"],
     },
   ];
   if (proof === "checksum") return always;
-  const core = countedResources.filter((resource) => !inApps.includes(resource));
-  const apps = countedResources.filter((resource) => inApps.includes(resource));
+  const core = countedResources.filter((resource) => !appsResources.includes(resource));
+  const apps = countedResources.filter((resource) => appsResources.includes(resource));
   return [
     ...always,
     { apiGroups: [""], resources: core, verbs: ["list"] },
@@ -105,7 +105,7 @@ function configOf({ backup, clusterName, lease, deadlineSeconds }: ScheduleSetti
       inCluster: true,
       ...(clusterName === undefined ? {} : { clusterName }),
       ...(lease === undefined ? {} : { lease }),
-      // The other half is for proof, encryption and stores.
+      // The other half is for verification, encryption and upload.
       timeouts: { backupSeconds: Math.floor(deadlineSeconds / 2) },
       backup,
     }),
@@ -132,7 +132,7 @@ function cronJob(name: string, settings: ScheduleSettings, metadata: { readonly 
           activeDeadlineSeconds: settings.deadlineSeconds,
           template: {
             metadata: { labels: metadata.labels },
-            spec: backupPod(name, settings, `${configFolder}/backup.yaml`),
+            spec: backupPod(name, settings, `${configDirectory}/backup.yaml`),
           },
         },
       },
@@ -140,15 +140,15 @@ function cronJob(name: string, settings: ScheduleSettings, metadata: { readonly 
   };
 }
 
-/** Where Talos' clients look in a pod (Talos v1.13.0, constants.go: ServiceAccountMountPath). */
+/** Where Talos clients find their configuration in a pod (Talos v1.13.0, constants.go: ServiceAccountMountPath). */
 export const talosFolder = "/var/run/secrets/talos.dev";
 
-const configFolder = "/etc/pulumi-talos-upgrade";
+const configDirectory = "/etc/pulumi-talos-upgrade";
 
-/** The user `node` in the official images of Node.js. */
+/** UID of `node` in the official Node.js images. */
 const user = 1000;
 
-/** Fits the Pod Security Standard `restricted`, with a read-only root. */
+/** Meets the `restricted` Pod Security Standard, with a read-only root filesystem. */
 export function backupPod(name: string, settings: ScheduleSettings, configPath: string) {
   return {
     restartPolicy: "Never",
@@ -201,7 +201,7 @@ function container(settings: ScheduleSettings, configPath: string) {
     },
     volumeMounts: [
       { name: "talos", mountPath: talosFolder, readOnly: true },
-      { name: "config", mountPath: configFolder, readOnly: true },
+      { name: "config", mountPath: configDirectory, readOnly: true },
       { name: "working", mountPath: workingDirectory, subPath: "work" },
       { name: "working", mountPath: "/tmp", subPath: "tmp" },
     ],

@@ -1,61 +1,61 @@
 import { z } from "zod";
 import { backupArguments, mistakesError, programError, propertyPath } from "../../provider";
 
-/** A bucket of S3 or a compatible server. Credentials never come from an argument. */
+/** A bucket on S3 or an S3-compatible server. Credentials never come from an argument. */
 export interface ScheduledStore {
   bucket: string;
-  /** Prefix of every key. Default: none. */
+  /** Prefix for all object keys. Default: none. */
   prefix?: string;
-  /** Default: from the AWS settings. */
+  /** Default: from the AWS configuration. */
   region?: string;
-  /** URL of a server other than AWS. */
+  /** URL of an S3-compatible server. */
   endpoint?: string;
-  /** Default: true with an endpoint. */
+  /** Use path-style URLs. Default: true if `endpoint` is set. */
   pathStyle?: boolean;
-  /** Default `none`: the bucket's own setting. */
+  /** Default `none`, which uses the bucket's own setting. */
   serverSideEncryption?: "none" | "s3" | "kms";
-  /** With `kms`. Default: the account's key. */
+  /** Key to use with `kms`. Default: the account's default key. */
   kmsKeyId?: string;
 }
 
-/** Backups on a schedule. Plain values: all are examined before the first object is declared. */
+/** Arguments of EtcdBackupSchedule. They are plain values, so that all are validated before any object is declared. */
 export interface EtcdBackupScheduleArgs {
-  /** Five fields, or a name such as `@daily`. */
+  /** A cron expression with five fields, or a macro such as `@daily`. */
   schedule: string;
-  /** Such as `Europe/Berlin`. Default: that of the controller manager, UTC on Talos. */
+  /** For example `Europe/Berlin`. Default: the time zone of kube-controller-manager, which is UTC on Talos. */
   timeZone?: string;
   /** The container image, with a tag other than `latest`, or a digest. */
   image: string;
   /**
-   * Prefix of the backup names. A service account cannot read the cluster's name from Talos. Default: project and
-   * stack, as `infra-prod`.
+   * Prefix for backup names, needed because a service account cannot read the cluster's name from Talos. Default:
+   * project and stack, such as `infra-prod`.
    */
   clusterName?: string;
-  /** It must be in `allowedKubernetesNamespaces` of every control-plane node. Default `etcd-backup`. */
+  /** Must be listed in `allowedKubernetesNamespaces` on every control-plane node. Default `etcd-backup`. */
   namespace?: string;
   /** Whether to create the namespace. Default true. */
   createNamespace?: boolean;
-  /** At least one. */
+  /** The buckets to upload to. At least one is required. */
   stores: ScheduledStore[];
   /** How many stores must have a backup. Default: all. */
   storesRequired?: number;
   /**
-   * An existing Secret of the namespace with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN where
-   * there is one. Default: none; the pod's identity counts.
+   * An existing Secret in the namespace with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally
+   * AWS_SESSION_TOKEN. Default: none, which uses the pod's identity.
    */
   credentialsSecret?: string;
-  /** Of the Kubernetes ServiceAccount, such as `eks.amazonaws.com/role-arn`. Default: none. */
+  /** Annotations for the Kubernetes ServiceAccount, such as `eks.amazonaws.com/role-arn`. Default: none. */
   serviceAccountAnnotations?: Record<string, string>;
-  /** age recipients `age1…`, public. Default: no encryption. */
+  /** age public keys (`age1…`). Default: no encryption. */
   recipients?: string[];
   /** Default: keep every backup. */
   retention?: { newest?: number; days?: number; perVersionPair?: boolean };
   /**
-   * The lease of the cluster's upgrades, where their stack names one: it tells which backup an unfinished upgrade may
-   * need. Default: the one that upgrades take by default.
+   * The Lease that upgrades of this cluster use, if their stack sets one. It records which backups an unfinished
+   * upgrade may need. Default: the default Lease of upgrades.
    */
   lease?: { name?: string; namespace?: string };
-  /** `read` needs the right to list Secrets, because it counts them. Default `checksum`. */
+  /** Verification level. `read` needs permission to list Secrets, because it counts them. Default `checksum`. */
   proof?: "checksum" | "read";
   /** Temporary space for a snapshot, as a Kubernetes quantity. Default `10Gi`. */
   workingSpace?: string;
@@ -63,18 +63,18 @@ export interface EtcdBackupScheduleArgs {
   workingStorageClass?: string;
   /** Whether the pod may run on control-plane nodes. Default false. */
   tolerateControlPlane?: boolean;
-  /** Longest time of one backup, in seconds, of which its snapshot may take half. Default 3600. */
+  /** Timeout for one backup, in seconds. The snapshot may take half of it. Default 3600. */
   deadlineSeconds?: number;
 }
 
-const text = z.string({ error: "must be text" });
-const yesOrNo = z.boolean({ error: "must be true or false" });
+const text = z.string({ error: "must be a string" });
+const flag = z.boolean({ error: "must be true or false" });
 
 // Kubernetes, "Object Names and IDs": RFC 1123 labels and subdomains.
 const namespace = text.regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, "is not a namespace name");
 const objectName = text.regex(
   /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/,
-  "is not a valid name of a Kubernetes object",
+  "is not a valid Kubernetes object name",
 );
 
 const schedule = text.superRefine((value, context) => {
@@ -84,15 +84,15 @@ const schedule = text.superRefine((value, context) => {
 
 const image = text.regex(
   /^[^\s@]+(?<!:latest)@sha256:[0-9a-f]{64}$|^[^\s@]+:(?!latest$)[A-Za-z0-9_][\w.-]{0,127}$/,
-  "must name a tag other than latest, or a digest: registry.example.org/pulumi-talos-upgrade:0.1.0",
+  "must have a tag other than latest, or a digest: registry.example.org/pulumi-talos-upgrade:<version>",
 );
 
-/** As many as the command in the pod accepts (cli/backup/backup-config.ts). */
+/** The limit of the command that runs in the pod (cli/backup/backup-config.ts). */
 export const longestClusterName = 100;
 
 const clusterName = text
   .min(1, "must not be empty")
-  .max(longestClusterName, "must have 100 characters at most");
+  .max(longestClusterName, "must have at most 100 characters");
 
 const workingSpace = text.regex(/^[1-9]\d{0,5}[MGT]i$/, "must be a quantity such as 10Gi");
 
@@ -103,29 +103,27 @@ const deadline = z
 
 const shape = z.strictObject({
   schedule,
-  timeZone: text
-    .refine(isTimeZone, "is not a time zone: write one such as Europe/Berlin")
-    .optional(),
+  timeZone: text.refine(isTimeZone, "is not a time zone: use one such as Europe/Berlin").optional(),
   image,
   clusterName: clusterName.optional(),
   namespace: namespace.default("etcd-backup"),
-  createNamespace: yesOrNo.default(true),
+  createNamespace: flag.default(true),
   credentialsSecret: objectName.optional(),
   serviceAccountAnnotations: z
-    .record(z.string(), text, { error: "must be a group of texts" })
+    .record(z.string(), text, { error: "must be a map of strings" })
     .default({}),
   stores: z
-    .array(z.record(z.string(), z.unknown(), { error: "must be a group of settings" }), {
+    .array(z.record(z.string(), z.unknown(), { error: "must be an object" }), {
       error: "must be a list of buckets",
     })
-    .min(1, "has no bucket"),
+    .min(1, "must list at least one bucket"),
   storesRequired: z.unknown().optional(),
   recipients: z.unknown().optional(),
   retention: z.unknown().optional(),
   lease: z
     .strictObject(
       { name: objectName.optional(), namespace: namespace.optional() },
-      { error: "must be a group of name and namespace" },
+      { error: "must be an object with name and namespace" },
     )
     .optional(),
   proof: z
@@ -133,14 +131,14 @@ const shape = z.strictObject({
     .default("checksum"),
   workingSpace: workingSpace.default("10Gi"),
   workingStorageClass: objectName.optional(),
-  tolerateControlPlane: yesOrNo.default(false),
+  tolerateControlPlane: flag.default(false),
   deadlineSeconds: deadline.default(3600),
 });
 
 type Shape = z.output<typeof shape>;
 
 /**
- * What the objects are made of.
+ * The validated arguments, with defaults applied.
  *
  * @internal
  */
@@ -148,39 +146,39 @@ export interface ScheduleSettings extends Omit<
   Shape,
   "stores" | "storesRequired" | "recipients" | "retention"
 > {
-  /** The argument `backup`, as the resource takes it. */
+  /** In the format of the resource's `backup` argument. */
   readonly backup: Readonly<Record<string, unknown>>;
 }
 
 /**
- * Reads the arguments. Throws INPUTS_WRONG with every mistake by its property path.
+ * Validates the arguments. Throws INPUTS_WRONG with every validation error and its property path.
  *
  * @internal
  */
 export function readScheduleSettings(name: string, args: EtcdBackupScheduleArgs): ScheduleSettings {
-  if (!isGroup(args)) {
-    throw wrong([{ property: "args", reason: "must be a group of arguments" }]);
+  if (!isObject(args)) {
+    throw inputError([{ property: "args", reason: "must be an object" }]);
   }
-  const read = shape.safeParse(args);
+  const parsed = shape.safeParse(args);
   const backup = backupOf(args);
-  const kept = backupArguments.safeParse(backup);
-  const issues = [...(read.error?.issues ?? []), ...(kept.error?.issues ?? [])];
-  const validationErrors = [...errorsOfName(name), ...issues.flatMap(validationErrorsOf)];
-  const unlike = validationErrors.filter(
+  const parsedBackup = backupArguments.safeParse(backup);
+  const issues = [...(parsed.error?.issues ?? []), ...(parsedBackup.error?.issues ?? [])];
+  const validationErrors = [...validateName(name), ...issues.flatMap(validationErrorsOf)];
+  const distinct = validationErrors.filter(
     ({ property }, index) =>
       validationErrors.findIndex((other) => other.property === property) === index,
   );
-  if (read.data === undefined || unlike.length > 0) throw wrong(unlike);
-  const { stores, storesRequired, recipients, retention, ...settings } = read.data;
+  if (parsed.data === undefined || distinct.length > 0) throw inputError(distinct);
+  const { stores, storesRequired, recipients, retention, ...settings } = parsed.data;
   return { ...settings, backup };
 }
 
-function wrong(validationErrors: Parameters<typeof mistakesError>[0]): Error {
+function inputError(validationErrors: Parameters<typeof mistakesError>[0]): Error {
   return programError(mistakesError(validationErrors).message);
 }
 
 /** JavaScript programs can pass anything. */
-function isGroup(args: unknown): boolean {
+function isObject(args: unknown): boolean {
   return typeof args === "object" && args !== null;
 }
 
@@ -192,7 +190,7 @@ function backupOf(args: EtcdBackupScheduleArgs): Record<string, unknown> {
   // The other schema reports missing stores.
   const buckets = Array.isArray(stores) && stores.length > 0 ? { stores: stores.map(asStore) } : {};
   return {
-    // A subfolder, because the mount point belongs to root, and only an owner can set mode 0700.
+    // A subdirectory, because root owns the mount point, and only the owner can set mode 0700.
     directory: `${workingDirectory}/backups`,
     proof,
     ...buckets,
@@ -206,21 +204,21 @@ function asStore(store: unknown): unknown {
   return typeof store === "object" && store !== null ? { ...store, kind: "s3" } : store;
 }
 
-// Kubernetes, "CronJob": adds 11 characters for each Job, whose name may have 63.
-function errorsOfName(name: string) {
+// Kubernetes, "CronJob": the controller appends 11 characters to form a Job name, which may have at most 63.
+function validateName(name: string) {
   if (/^[a-z0-9]([a-z0-9-]{0,50}[a-z0-9])?$/.test(name)) return [];
   const reason =
-    "must be 1 to 52 lower-case letters, digits and -, because all objects get their names from it";
+    "must be 1 to 52 lower-case letters, digits and -, because all object names are derived from it";
   return [{ property: "name", reason }];
 }
 
 function validationErrorsOf(issue: z.core.$ZodIssue) {
-  // Here `recipients` is an argument of its own.
+  // `recipients` is a top-level argument here.
   const path = issue.path[0] === "encryption" ? issue.path.slice(1) : issue.path;
   if (issue.code === "unrecognized_keys") {
     return issue.keys.map((key) => ({
       property: propertyPath([...path, key]),
-      reason: "is no argument",
+      reason: "is not a known argument",
     }));
   }
   const property = path.length === 0 && issue.path.length > 0 ? "recipients" : propertyPath(path);
@@ -228,7 +226,7 @@ function validationErrorsOf(issue: z.core.$ZodIssue) {
 }
 
 function isTimeZone(name: string): boolean {
-  // Kubernetes refuses Local. Intl also accepts offsets, which are no names of time zones.
+  // Kubernetes rejects Local. Intl also accepts offsets, which are not time zone names.
   if (!/^[A-Za-z]/.test(name) || name.toLowerCase() === "local") return false;
   try {
     return new Intl.DateTimeFormat("en", { timeZone: name }).resolvedOptions().timeZone !== "";
@@ -239,9 +237,9 @@ function isTimeZone(name: string): boolean {
 
 interface Field {
   readonly name: string;
-  readonly least: number;
-  readonly most: number;
-  /** Names for `least` and the numbers after it. */
+  readonly min: number;
+  readonly max: number;
+  /** Names for `min` and the numbers after it. */
   readonly names: readonly string[];
 }
 
@@ -250,25 +248,25 @@ const weekdays = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
 // Kubernetes parses schedules with ParseStandard of github.com/robfig/cron v3: Sunday is 0, never 7.
 const fields: readonly Field[] = [
-  { name: "minute", least: 0, most: 59, names: [] },
-  { name: "hour", least: 0, most: 23, names: [] },
-  { name: "day of the month", least: 1, most: 31, names: [] },
-  { name: "month", least: 1, most: 12, names: months },
-  { name: "day of the week", least: 0, most: 6, names: weekdays },
+  { name: "minute", min: 0, max: 59, names: [] },
+  { name: "hour", min: 0, max: 23, names: [] },
+  { name: "day of the month", min: 1, max: 31, names: [] },
+  { name: "month", min: 1, max: 12, names: months },
+  { name: "day of the week", min: 0, max: 6, names: weekdays },
 ];
 
 const macros = ["@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly"];
 
-/** What is wrong with the schedule of a CronJob; undefined if it is valid. */
+/** Validates a CronJob schedule. Returns undefined if it is valid. */
 export function cronProblem(expression: string): string | undefined {
   if (macros.includes(expression)) return undefined;
   const parts = expression.trim().split(/\s+/);
   if (parts.length !== fields.length) {
     return 'must be five fields (minute, hour, day of the month, month, day of the week) such as "0 3 * * *", or one such as @daily';
   }
-  const wrong = fields.find((field, index) => !isField(parts[index] ?? "", field));
-  if (wrong === undefined) return undefined;
-  return `has no ${wrong.name} that Kubernetes can read: write *, */5, or numbers from ${String(wrong.least)} to ${String(wrong.most)} such as ${String(wrong.least)},${String(wrong.most)}`;
+  const invalid = fields.find((field, index) => !isField(parts[index] ?? "", field));
+  if (invalid === undefined) return undefined;
+  return `has an invalid ${invalid.name}: use *, */5, or numbers from ${String(invalid.min)} to ${String(invalid.max)} such as ${String(invalid.min)},${String(invalid.max)}`;
 }
 
 function isField(text: string, field: Field): boolean {
@@ -282,15 +280,15 @@ function isItem(item: string, field: Field): boolean {
   const ends = range.split("-");
   const [first, last = first] = ends.map((end) => numberOf(end, field));
   if (ends.length > 2 || first === undefined || last === undefined) return false;
-  return first >= field.least && first <= last && last <= field.most;
+  return first >= field.min && first <= last && last <= field.max;
 }
 
 function isStep(text: string): boolean {
   return /^\d{1,3}$/.test(text) && Number(text) > 0;
 }
 
-function numberOf(text: string, { names, least }: Field): number | undefined {
+function numberOf(text: string, { names, min }: Field): number | undefined {
   if (/^\d{1,2}$/.test(text)) return Number(text);
   const position = names.indexOf(text.toLowerCase());
-  return position === -1 ? undefined : position + least;
+  return position === -1 ? undefined : position + min;
 }

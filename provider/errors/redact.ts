@@ -91,5 +91,7 @@ export function redactJson(json: string): unknown {
 
 /** `redact` for command output, which may contain fragments of a key. A long path may be redacted too. */
 export function redactOutput(text: string): string {
-  return redact(text).replace(longRun, (run) => (run.replace(digest, "").length < 64 ? run : placeholder));
+  return redact(text).replace(longRun, (run) =>
+    run.replace(digest, "").length < 64 ? run : placeholder,
+  );
 }

@@ -22,37 +22,37 @@ import type { PatchCache } from "./connect/patch-cache";
 import type { FilePlace } from "./connect/profile-file";
 import type { TalosctlLoan } from "./connect/with-talosctl";
 
-/** A cluster that can be read and changed, for the time of one call. */
+/** A connection to a cluster, for the duration of one provider call. */
 export interface OpenCluster {
   /** Context of the talosconfig. */
   readonly name: string;
-  /** SHA-256 of the authority of its Talos API; undefined where there is none, as in memory. */
+  /** SHA-256 of the Talos API's CA; undefined if there is none, as in a simulation. */
   readonly talosAuthority?: string | undefined;
   readonly talos: TalosApi;
   readonly kubernetes: KubernetesApi;
   readonly leases: Leases;
   readonly journals: Journals;
-  /** Reads that only the rehearsal needs. */
+  /** Reads that only preflight checks need. */
   readonly inspection: {
     readonly talos: TalosInspection;
     readonly kubernetes: KubernetesInspection;
   };
   /**
-   * Host and port by which `talosctl upgrade-k8s` reaches the Kubernetes API; undefined for those of the machine
-   * configuration. Throws PortError where it cannot. Absent where talosctl goes the same way as we do.
+   * Host and port at which `talosctl upgrade-k8s` reaches the Kubernetes API; undefined for the endpoint in the machine
+   * configuration. Throws PortError if it cannot. Absent if talosctl uses the same kubeconfig as the provider.
    */
   readonly endpointForTalosctl?: (() => Promise<string | undefined>) | undefined;
-  /** What leads the programs of the user to this cluster; absent where none could get there, as in memory. */
+  /** Credentials for the user's commands. Absent if no command could connect, as in a simulation. */
   readonly readAccess?: () => Promise<ClusterAccess>;
   /**
-   * The live cluster as one value, with proof that Talos and Kubernetes are of the same one. Tells the candidates
-   * before their machines are asked. Throws UpgradeError.
+   * Takes a snapshot of the live cluster, and verifies that Talos and Kubernetes belong to the same cluster. Calls
+   * `onCandidates` before it queries the machines. Throws UpgradeError.
    */
   observe(onCandidates?: OnCandidates): Promise<ClusterSnapshot>;
   close(): void;
 }
 
-/** What a program needs to get to a cluster. Both texts are secret. */
+/** What a command needs to connect to a cluster. Both configurations are secret. */
 export interface ClusterAccess {
   readonly kubeconfig: string;
   readonly talosconfig: string;
@@ -60,18 +60,18 @@ export interface ClusterAccess {
   readonly context: string;
 }
 
-/** Progress of one call. `end` waits until all of it is told. */
+/** Progress of one provider call. `end` waits until all of it is logged. */
 export interface Progress extends Reporter {
-  /** How far the run is as a whole, which stands before each `status` from now on. */
+  /** Sets the overall progress, which prefixes each later `status`. */
   overview(text: string): void;
   /** Gives each of these nodes a row, if the display has rows. */
   addRows?(rows: ReadonlyMap<string, RowName>): void;
-  /** From now on shows this, with moving clocks, in place of each `status`. */
+  /** From now on shows this activity, with running timers, instead of each `status`. */
   follow?(activity: () => Activity): void;
   end(): Promise<void>;
 }
 
-/** A plan, and the cluster on which it is to be rehearsed. */
+/** The input of the preflight checks: a plan and its cluster. */
 export interface Rehearsal {
   readonly cluster: OpenCluster;
   readonly snapshot: ClusterSnapshot;
@@ -81,74 +81,74 @@ export interface Rehearsal {
   readonly matrix: SupportMatrix;
   /** The responses of factories and registries that planning already has. */
   readonly questions?: Questions | undefined;
-  /** What was read of talosctl meanwhile. */
+  /** The prefetched talosctl versions. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
 }
 
-/** Gives a line for people; undefined where there is nothing to say. `by` is what ends the process. */
+/** Returns a message for the user, or undefined. `by` is what terminates the process. */
 export type ShutdownHandler = (by: string) => Promise<string | undefined>;
 
-/** Stopping of one run. `end` listens no more to those who may ask. */
+/** The stop state of one run. `end` unsubscribes from stop requests. */
 export interface OpenStopping extends Stopping {
   end(): void;
 }
 
-/** Where the lifecycle meets the world. */
+/** Everything external that the lifecycle uses. */
 export interface Dependencies {
   readonly clock: Clock;
-  /** For the lease, which runs out while this machine is suspended; `clock` by default. */
+  /** The clock for the Lease, which keeps expiring while this machine is suspended. Default: `clock`. */
   readonly leaseClock?: Clock;
   readonly files: Files;
-  /** Asked anew for each call. */
+  /** Called for each provider call. */
   readonly inputContext: () => InputContext;
   readonly openProgress: (urn: string | undefined) => Progress;
-  /** A result of `diff` with changes, of which Pulumi shows these. Left out, Pulumi compares the inputs itself. */
+  /** Builds a `diff` result that shows these changes. If omitted, Pulumi compares the inputs itself. */
   readonly withDetailedDiff?: (inputs: ChangedInputs) => { readonly changes: boolean };
-  /** Keeps what programs print in a run; left out, that is lost. */
+  /** Opens the log for the output of a run's commands. If omitted, the output is discarded. */
   readonly openRunLog?: (path: string) => RunLog;
-  /** Listens to all who may ask a run to stop; its time begins now. */
+  /** Subscribes to stop requests, and starts the run's timeout. */
   readonly openStopping: (request: Request, reporter: Reporter) => OpenStopping;
-  /** Throws UpgradeError where the access cannot be used or leads nowhere. */
+  /** Throws UpgradeError if the credentials are invalid or the cluster is unreachable. */
   readonly openCluster: (request: Request) => Promise<OpenCluster>;
-  /** Lends the talosctl that fits the cluster and the request. Throws UpgradeError where there is none. */
+  /** Provides a talosctl that suits the cluster and the request. Throws UpgradeError if there is none. */
   readonly withTalosctl: <T>(
-    loan: TalosctlLoan,
+    options: TalosctlLoan,
     work: (talosctl: Talosctl) => Promise<T>,
   ) => Promise<T>;
-  /** Reads ahead of talosctl what a rehearsal is going to need, while the cluster is still being read. Never throws. */
+  /** Prefetches what preflight checks need from talosctl, while the cluster is being observed. Never throws. */
   readonly prepareTalosctl?: (request: Request) => Promise<VersionsAhead>;
-  /** Looks for what would get into the plan's way; changes nothing. */
-  readonly rehearse: (rehearsal: Rehearsal) => Promise<readonly Finding[]>;
+  /** Runs the preflight checks. Changes nothing. */
+  readonly rehearse: (input: Rehearsal) => Promise<readonly Finding[]>;
   /**
-   * Asks for last words when this process is being ended, within a few seconds, and prints them. Returns the way
-   * to take that back.
+   * Registers a handler that has a few seconds to run when this process is terminated, and prints its message.
+   * Returns a function that unregisters it.
    */
-  readonly beforeEnd?: (lastWords: ShutdownHandler) => () => void;
-  /** This process, in a run that begins now. */
+  readonly beforeEnd?: (handler: ShutdownHandler) => () => void;
+  /** Identifies this process as the Lease holder of a new run. */
   readonly newHolder: () => Omit<Holder, "stack">;
-  /** Whether backups can be written into a folder that need not be there yet. Throws BACKUP_FOLDER_UNWRITABLE. */
+  /** Checks that backups can be written to a directory, which need not exist yet. Throws BACKUP_FOLDER_UNWRITABLE. */
   readonly assertCanHoldBackups: (directory: string) => Promise<void>;
   /**
-   * What is mounted on this machine, as /proc/self/mountinfo tells it; undefined where the system does not. Left
-   * out, every place counts as lasting.
+   * The content of /proc/self/mountinfo; undefined if the system has none. If omitted, every location counts as
+   * persistent.
    */
   readonly readMounts?: () => Promise<string | undefined>;
-  /** Why a folder would be made on the system's disk in place of a mount; undefined where all is well. */
+  /** Explains why a directory would be created on the root disk instead of a mount; undefined if it would not. */
   readonly missingMount: (directory: string) => Promise<string | undefined>;
   readonly restorations: Restorations;
   readonly backupStores: BackupStores;
   readonly outside: External;
-  /** Of this package. */
+  /** The version of this package. */
   readonly toolVersion: string;
-  /** Where a file really lies, behind its links. Throws where there is none. */
+  /** Resolves a file's symbolic links. Throws if it does not exist. */
   readonly placeOf: (path: string) => Promise<FilePlace>;
-  /** Commits a file, and returns why it could not. Left out, nothing is committed. */
+  /** Commits a file. Returns the reason if that fails. If omitted, nothing is committed. */
   readonly commitFile?: (path: string, message: string) => Promise<string | undefined>;
   /** Image factories and registries. Without them, plans use the release data alone. */
   readonly images?: ImagePorts;
   /** Keeps the patches that previews chose. Without it, each preview and run chooses again. */
   readonly patchCache?: PatchCache;
-  /** Makes the request's own schematic known to the factories of the plan's images. Throws UpgradeError. */
+  /** Uploads the request's schematic to the factories of the plan's images. Throws UpgradeError. */
   readonly publishSchematic: (question: ReleaseQuestion) => Promise<void>;
   readonly run: typeof runUpgrade;
 }

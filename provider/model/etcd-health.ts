@@ -3,7 +3,7 @@ import { hasLeader, membersOf, nodeOfMember, quorumOf, type SeenEtcd, survivesLo
 import { applyLagOf, type EtcdMember, type EtcdView } from "./snapshot";
 import { groupBy } from "./text";
 
-/** What can be wrong with etcd. Plan, preview and checks take what concerns them; the guard takes all. */
+/** The kinds of etcd problem. The plan, preview and checks each use a subset; the quorum guard uses all. */
 export type EtcdFact =
   | "alarm"
   | "no-answer"
@@ -23,44 +23,46 @@ export interface EtcdProblem extends Obstacle {
   readonly fact: EtcdFact;
   /** A blocker forbids every change, a warning only those that take a control-plane node down. */
   readonly severity: Severity;
-  /** Name of the node, where it is one. */
+  /** The affected node, if any. */
   readonly node: string | undefined;
 }
 
-/** Why something may not be done now. */
+/** A reason not to proceed. */
 export interface Obstacle {
-  /** A clause without full stop that stands alone. */
+  /** A self-contained clause without a full stop. */
   readonly what: string;
-  /** What to do about it, in whole sentences. */
+  /** What to do about it, in full sentences. */
   readonly remedy: string;
 }
 
 const statusCommand = "talosctl etcd status -n <control-plane node>";
 
 /**
- * All that is wrong with etcd. Talos tells no cluster id (v1.13.0 api/machine/machine.proto), so two clusters
- * are told apart by their lists: a member's id is a hash of its peer URLs and its cluster (etcd v3.6
+ * Finds all etcd problems. Talos does not report the cluster ID (v1.13.0 api/machine/machine.proto), so a split
+ * cluster is detected from the member lists: a member's ID is a hash of its peer URLs and its cluster (etcd v3.6
  * server/etcdserver/api/membership/member.go).
  */
-export function judgeEtcd(seen: SeenEtcd): readonly EtcdProblem[] {
-  const members = membersOf(seen.etcd);
-  if (members.every(({ isLearner }) => isLearner)) return [...alarms(seen), ...missingVoters(seen)];
+export function judgeEtcd(observed: SeenEtcd): readonly EtcdProblem[] {
+  const members = membersOf(observed.etcd);
+  if (members.every(({ isLearner }) => isLearner))
+    return [...alarms(observed), ...missingVoters(observed)];
   return [
-    ...alarms(seen),
-    ...members.flatMap((member) => memberProblems(member, seen)),
-    ...nodesWithoutMember(members, seen),
-    ...differingLists(seen),
-    ...disagreements(seen.etcd),
+    ...alarms(observed),
+    ...members.flatMap((member) => memberProblems(member, observed)),
+    ...nodesWithoutMember(members, observed),
+    ...differingLists(observed),
+    ...disagreements(observed.etcd),
   ];
 }
 
-/** Where no list names a voter. */
-function missingVoters(seen: SeenEtcd): readonly EtcdProblem[] {
-  const silent = seen.nodes.filter(
-    ({ name, role }) => role === "controlplane" && !seen.etcd.some(({ node }) => node === name),
+/** The problems to report if no member list contains a voter. */
+function missingVoters(observed: SeenEtcd): readonly EtcdProblem[] {
+  const unresponsive = observed.nodes.filter(
+    ({ name, role }) => role === "controlplane" && !observed.etcd.some(({ node }) => node === name),
   );
-  if (silent.length > 0) return silent.map(({ name }) => silence(name, seen));
-  const remedy = "See why with: talosctl service etcd -n <control-plane node>.";
+  if (unresponsive.length > 0)
+    return unresponsive.map(({ name }) => unresponsiveMember(name, observed));
+  const remedy = "Check with: talosctl service etcd -n <control-plane node>.";
   return [problem("no-answer", undefined, { what: "etcd has no voting member", remedy })];
 }
 
@@ -69,14 +71,14 @@ function problem(fact: EtcdFact, node: string | undefined, obstacle: Obstacle): 
 }
 
 /**
- * After NOSPACE etcd takes no writes until it is disarmed: neither a cordon nor `upgrade-k8s` could work.
+ * After NOSPACE, etcd rejects writes until the alarm is disarmed, so neither a cordon nor `upgrade-k8s` would work.
  * CORRUPT means that members hold different data (etcd v3.6 documentation, "Maintenance").
  */
-function alarms(seen: SeenEtcd): readonly EtcdProblem[] {
-  const raised = [...new Set(seen.etcd.flatMap((view) => view.alarms))].toSorted();
+function alarms(observed: SeenEtcd): readonly EtcdProblem[] {
+  const raised = [...new Set(observed.etcd.flatMap((view) => view.alarms))].toSorted();
   return raised.map((alarm) => {
-    const member = membersOf(seen.etcd).find(({ id }) => alarm.includes(id));
-    const node = member && nodeOfMember(member, seen);
+    const member = membersOf(observed.etcd).find(({ id }) => alarm.includes(id));
+    const node = member && nodeOfMember(member, observed);
     const where = node === undefined ? `alarm ${alarm}` : `alarm on ${node}`;
     if (alarm.startsWith("NOSPACE"))
       return problem("alarm", node, {
@@ -87,85 +89,89 @@ function alarms(seen: SeenEtcd): readonly EtcdProblem[] {
     return problem("alarm", node, {
       what: alarm.startsWith("CORRUPT")
         ? `etcd holds different data on its members (${where})`
-        : `etcd raises an alarm (${alarm})`,
+        : `etcd has an active alarm (${alarm})`,
       remedy:
         "Find the member that differs and replace it before anything else, then run talosctl etcd alarm disarm -n <control-plane node>.",
     });
   });
 }
 
-/** A learner has no vote: whatever else is wrong with it is part of that. */
-function memberProblems(member: EtcdMember, seen: SeenEtcd): readonly EtcdProblem[] {
-  const view = seen.etcd.find(({ memberId }) => memberId === member.id);
-  const node = nodeOfMember(member, seen);
-  const called = node === undefined ? `member ${member.name || member.id}` : `on ${node}`;
-  const learner = learnerProblem(called, node);
+/** For a learner, other problems are expected and are not reported. */
+function memberProblems(member: EtcdMember, observed: SeenEtcd): readonly EtcdProblem[] {
+  const view = observed.etcd.find(({ memberId }) => memberId === member.id);
+  const node = nodeOfMember(member, observed);
+  const label = node === undefined ? `member ${member.name || member.id}` : `on ${node}`;
+  const learner = learnerProblem(label, node);
   if (member.isLearner) return [learner];
-  if (view === undefined || member.name === "") return [absence(member, node, seen)];
-  return [...(view.isLearner ? [learner] : []), ...viewProblems(view, seen)];
+  if (view === undefined || member.name === "") return [absentMember(member, node, observed)];
+  return [...(view.isLearner ? [learner] : []), ...viewProblems(view, observed)];
 }
 
-/** It does not count for quorum, and the next node must not go down before it does (talos#5794). */
-function learnerProblem(called: string, node: string | undefined): EtcdProblem {
+/** A learner does not count towards quorum, and the next node must not go down until it does (talos#5794). */
+function learnerProblem(label: string, node: string | undefined): EtcdProblem {
   return problem("learner", node, {
-    what: `etcd ${called} is a learner without a vote`,
+    what: `etcd ${label} is a learner without a vote`,
     remedy: `Wait until Talos promotes it. To see how far it is behind: ${statusCommand}.`,
   });
 }
 
-function absence(member: EtcdMember, node: string | undefined, seen: SeenEtcd): EtcdProblem {
+function absentMember(
+  member: EtcdMember,
+  node: string | undefined,
+  observed: SeenEtcd,
+): EtcdProblem {
   const hasStarted = member.name !== "";
   if (node === undefined) {
     const state = hasStarted ? "runs" : "has not started and belongs";
     return problem("no-node", node, {
       what: `etcd member ${member.name || member.id} ${state} on no node of this cluster`,
-      remedy: ["Bring it back.", ...removalOf(member, seen)].join(" "),
+      remedy: ["Get it running again.", ...removalAdvice(member, observed)].join(" "),
     });
   }
-  if (hasStarted) return silence(node, seen);
+  if (hasStarted) return unresponsiveMember(node, observed);
   return problem("not-started", node, {
     what: `etcd on ${node} was added and has not started`,
-    remedy: ["Bring it back.", ...removalOf(member, seen)].join(" "),
+    remedy: ["Get it running again.", ...removalAdvice(member, observed)].join(" "),
   });
 }
 
-function silence(node: string, seen: SeenEtcd): EtcdProblem {
+function unresponsiveMember(node: string, observed: SeenEtcd): EtcdProblem {
   return problem("no-answer", node, {
-    what: `etcd on ${node} does not answer`,
-    remedy: `See why with: talosctl service etcd -n ${addressOf(node, seen)}. Bring it back first.`,
+    what: `etcd on ${node} does not respond`,
+    remedy: `Check with: talosctl service etcd -n ${addressOf(node, observed)}. Get it running again first.`,
   });
 }
 
-function viewProblems(view: EtcdView, seen: SeenEtcd): readonly EtcdProblem[] {
+function viewProblems(view: EtcdView, observed: SeenEtcd): readonly EtcdProblem[] {
   const { node } = view;
-  const lag = applyLagOf(view, seen.etcd);
-  const remedy = `If it lasts, see why with: talosctl logs etcd -n ${addressOf(node, seen)}.`;
+  const lag = applyLagOf(view, observed.etcd);
+  const remedy = `If this persists, check with: talosctl logs etcd -n ${addressOf(node, observed)}.`;
   const found = (fact: EtcdFact, state: string): EtcdProblem =>
     problem(fact, node, { what: `etcd on ${node} ${state}`, remedy });
   return [
-    ...(hasLeader(view) ? [] : [found("no-leader", "knows no leader")]),
+    ...(hasLeader(view) ? [] : [found("no-leader", "has no leader")]),
     ...(lag > 0 ? [found("behind", `still has to apply ${lag} committed entries`)] : []),
     ...view.errors.map((error) => found("error", `reports: ${error}`)),
   ];
 }
 
-/** Control-plane nodes that no list has a member of (talos#9789, talos#8759). */
+/** Control-plane nodes that are in no member list (talos#9789, talos#8759). */
 function nodesWithoutMember(
   members: readonly EtcdMember[],
-  seen: SeenEtcd,
+  observed: SeenEtcd,
 ): readonly EtcdProblem[] {
-  const served = new Set(members.map((member) => nodeOfMember(member, seen)));
+  const served = new Set(members.map((member) => nodeOfMember(member, observed)));
   const names = [
-    ...seen.nodes.flatMap(({ name, role }) => (role === "controlplane" ? name : [])),
-    ...seen.etcd.map(({ node }) => node),
+    ...observed.nodes.flatMap(({ name, role }) => (role === "controlplane" ? name : [])),
+    ...observed.etcd.map(({ node }) => node),
   ];
   return [...new Set(names)]
     .filter((name) => !served.has(name))
     .map((node) => {
-      const view = seen.etcd.find((each) => each.node === node);
+      const view = observed.etcd.find((each) => each.node === node);
       if (view?.isLearner === true) return learnerProblem(`on ${node}`, node);
       return problem("no-member", node, {
-        remedy: silence(node, seen).remedy,
+        remedy: unresponsiveMember(node, observed).remedy,
         what:
           view === undefined
             ? `etcd has no member on ${node}`
@@ -174,59 +180,66 @@ function nodesWithoutMember(
     });
 }
 
-/** The views that do not agree with most others; between two camps of one size the first node's counts. */
-function differingLists(seen: SeenEtcd): readonly EtcdProblem[] {
-  const views = seen.etcd
+/** The views that disagree with the majority. In a tie, the first node's view counts as the majority. */
+function differingLists(observed: SeenEtcd): readonly EtcdProblem[] {
+  const views = observed.etcd
     .filter(({ members, isLearner }) => members.length > 0 || !isLearner)
     .toSorted((left, right) => (left.node < right.node ? -1 : 1));
-  const camps = [...groupBy(views, listOf).values()].toSorted((a, b) => b.length - a.length);
-  const [most] = camps[0] ?? [];
-  if (most === undefined) return [];
-  return camps
+  const groups = [...groupBy(views, listOf).values()].toSorted((a, b) => b.length - a.length);
+  const [majority] = groups[0] ?? [];
+  if (majority === undefined) return [];
+  return groups
     .slice(1)
-    .flatMap((camp) =>
-      camp.map((view) => problem("lists-differ", view.node, differenceOf(view, most, seen))),
+    .flatMap((group) =>
+      group.map((view) =>
+        problem("lists-differ", view.node, differenceOf(view, majority, observed)),
+      ),
     );
 }
 
-function differenceOf(view: EtcdView, most: EtcdView, seen: SeenEtcd): Obstacle {
+function differenceOf(view: EtcdView, majority: EtcdView, observed: SeenEtcd): Obstacle {
   const onlyIn = (one: EtcdView, other: EtcdView) =>
     one.members
       .filter(({ id }) => !other.members.some((member) => member.id === id))
-      .map((member) => ({ member, text: `${idAndName(member, seen.etcd)} only on ${one.node}` }));
-  const alone = [...onlyIn(view, most), ...onlyIn(most, view)];
-  if (alone.length === 0) return sameIdsDiffer(view, most, seen);
-  const removals = alone.flatMap(({ member }) => removalOf(member, seen));
+      .map((member) => ({
+        member,
+        text: `${idAndName(member, observed.etcd)} only on ${one.node}`,
+      }));
+  const alone = [...onlyIn(view, majority), ...onlyIn(majority, view)];
+  if (alone.length === 0) return sameIdsDiffer(view, majority, observed);
+  const removals = alone.flatMap(({ member }) => removalAdvice(member, observed));
   return {
-    what: `etcd on ${view.node} and on ${most.node} lists different members: ${alone.map(({ text }) => text).join(", ")}`,
+    what: `etcd on ${view.node} and on ${majority.node} lists different members: ${alone.map(({ text }) => text).join(", ")}`,
     remedy: [
-      "Wait a minute: a member that has just joined or left is not known everywhere.",
-      ...(removals.length === 0 ? ["All of them answer, so remove none."] : removals),
+      "Wait a minute: it takes time for all members to learn that one has joined or left.",
+      ...(removals.length === 0 ? ["All of them respond, so do not remove any."] : removals),
     ].join(" "),
   };
 }
 
-function sameIdsDiffer(view: EtcdView, most: EtcdView, seen: SeenEtcd): Obstacle {
+function sameIdsDiffer(view: EtcdView, majority: EtcdView, observed: SeenEtcd): Obstacle {
   const differing = view.members.flatMap((member) => {
-    const other = most.members.find(({ id }) => id === member.id);
+    const other = majority.members.find(({ id }) => id === member.id);
     if (other === undefined || lineOf(other) === lineOf(member)) return [];
-    const who = idAndName(member, seen.etcd);
+    const who = idAndName(member, observed.etcd);
     if (member.name === "") return [`${view.node} does not know the name of ${who}`];
-    if (other.name === "") return [`${most.node} does not know the name of ${who}`];
-    return [`${who} is ${wordsFor(member)} on ${view.node} and ${wordsFor(other)} on ${most.node}`];
+    if (other.name === "") return [`${majority.node} does not know the name of ${who}`];
+    return [
+      `${who} is ${describeMember(member)} on ${view.node} and ${describeMember(other)} on ${majority.node}`,
+    ];
   });
   return {
-    what: `etcd on ${view.node} and on ${most.node} lists the same ids, but ${differing.join(", and ")}`,
-    remedy: `All members are there: remove none. Wait a minute. If it stays so, reboot the node that does not know it, while all others are healthy: talosctl reboot -n ${addressOf(view.node, seen)}`,
+    what: `etcd on ${view.node} and on ${majority.node} lists the same ids, but ${differing.join(", and ")}`,
+    remedy: `All members are present, so do not remove any. Wait a minute. If this persists, reboot the node with the outdated list while all others are healthy: talosctl reboot -n ${addressOf(view.node, observed)}`,
   };
 }
 
-/** How to remove a member, and first how to be sure that it is dead; nothing for one that answers. */
-function removalOf({ id, peerUrls }: EtcdMember, { etcd }: SeenEtcd): readonly string[] {
+/** How to confirm that a member is dead and remove it. Empty for a member that responds. */
+function removalAdvice({ id, peerUrls }: EtcdMember, { etcd }: SeenEtcd): readonly string[] {
   if (etcd.some(({ memberId }) => memberId === id)) return [];
   const where = peerUrls.length === 0 ? "" : ` (${peerUrls.join(", ")})`;
   return [
-    `Remove ${id} only if it is dead: its machine${where} is switched off for good or was reset, and talosctl service etcd -n <its address> does not answer. Then run talosctl etcd remove-member ${id} -n <control-plane node>.`,
+    `Remove ${id} only if it is dead: its machine${where} is permanently switched off or was reset, and talosctl service etcd -n <its address> does not respond. Then run talosctl etcd remove-member ${id} -n <control-plane node>.`,
   ];
 }
 
@@ -239,7 +252,7 @@ function idAndName({ id }: EtcdMember, views: readonly EtcdView[]): string {
   return name === "" ? id : `${id} (${name})`;
 }
 
-function wordsFor({ name, isLearner, peerUrls }: EtcdMember): string {
+function describeMember({ name, isLearner, peerUrls }: EtcdMember): string {
   return `${name}${isLearner ? ", a learner," : ""} at ${peerUrls.join(", ") || "no address"}`;
 }
 
@@ -254,7 +267,7 @@ function lineOf({ id, name, isLearner, peerUrls }: EtcdMember): string {
 function disagreements(views: readonly EtcdView[]): readonly EtcdProblem[] {
   const leaders = new Set(views.filter(hasLeader).map(({ leaderId }) => leaderId));
   const terms = new Set(views.map(({ raftTerm }) => raftTerm));
-  const remedy = `An election takes seconds. If it lasts, see: ${statusCommand}.`;
+  const remedy = `An election takes seconds. If this persists, check with: ${statusCommand}.`;
   const found = (fact: EtcdFact, what: string) => problem(fact, undefined, { what, remedy });
   return [
     ...(leaders.size > 1 ? [found("leaders-differ", "etcd members follow different leaders")] : []),
@@ -262,7 +275,7 @@ function disagreements(views: readonly EtcdView[]): readonly EtcdProblem[] {
   ];
 }
 
-/** What is wrong with taking one voting member away: one or two voters lose quorum by it, four keep it as three do. */
+/** Whether quorum survives the loss of one voter. It does not with one or two voters. */
 export function judgeLoss(views: readonly EtcdView[]): readonly EtcdProblem[] {
   const voters = membersOf(views).filter(({ isLearner }) => !isLearner).length;
   if (survivesLoss(voters)) return [];
@@ -274,7 +287,7 @@ export function judgeLoss(views: readonly EtcdView[]): readonly EtcdProblem[] {
   ];
 }
 
-/** Several obstacles as one, each remedy once. */
+/** Merges obstacles, without duplicate remedies. */
 export function summed(obstacles: readonly Obstacle[]): Obstacle {
   return {
     what: obstacles.map(({ what }) => what).join("; "),

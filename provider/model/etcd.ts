@@ -1,9 +1,9 @@
 import type { ClusterSnapshot, EtcdMember, EtcdView } from "./snapshot";
 
-/** etcd as its members tell it, and the nodes that it may run on. */
+/** etcd as its members report it, and the nodes that it may run on. */
 export type SeenEtcd = Pick<ClusterSnapshot, "etcd" | "nodes" | "unreadable">;
 
-/** Every member that any view names, once by id, in the order of ids, with its name where one view knows it. */
+/** The union of all member lists, sorted by ID. A member has its name if any list has it. */
 export function membersOf(views: readonly EtcdView[]): readonly EtcdMember[] {
   const named = views
     .flatMap(({ members }) => members)
@@ -12,15 +12,12 @@ export function membersOf(views: readonly EtcdView[]): readonly EtcdMember[] {
   return [...byId.values()].toSorted((left, right) => (left.id < right.id ? -1 : 1));
 }
 
-/**
- * Name of the node that runs a member: the one that answers for it, else the one of its name or of its peer
- * address.
- */
-export function nodeOfMember(member: EtcdMember, seen: SeenEtcd): string | undefined {
-  const view = seen.etcd.find(({ memberId }) => memberId === member.id);
+/** The node that runs a member: the one that reports its ID, or else the one that matches its name or peer address. */
+export function nodeOfMember(member: EtcdMember, observed: SeenEtcd): string | undefined {
+  const view = observed.etcd.find(({ memberId }) => memberId === member.id);
   if (view !== undefined) return view.node;
   const hosts = member.peerUrls.map((url) => (URL.canParse(url) ? new URL(url).hostname : url));
-  return [...seen.nodes, ...seen.unreadable].find(
+  return [...observed.nodes, ...observed.unreadable].find(
     ({ name, address }) =>
       name === member.name || hosts.some((host) => host === address || host === `[${address}]`),
   )?.name;
@@ -30,7 +27,7 @@ export function hasLeader({ leaderId }: Pick<EtcdView, "leaderId">): boolean {
   return !/^0*$/.test(leaderId);
 }
 
-/** Leader and term as every member names them: what must not change between two looks that are to count in a row. */
+/** Each member's leader and term. Two polls count as consecutive only if this is unchanged. */
 export function steadinessOf(views: readonly EtcdView[]): string {
   return views
     .map(({ node, leaderId, raftTerm }) => `${node} ${leaderId} ${raftTerm}`)
@@ -38,7 +35,7 @@ export function steadinessOf(views: readonly EtcdView[]): string {
     .join("; ");
 }
 
-/** More than half of all voters must run: of n, floor(n / 2) + 1. */
+/** A majority of the voters. */
 export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }

@@ -1,6 +1,6 @@
 import type { Version } from "./version";
 
-/** How a node came back that was told to boot another image. */
+/** The ways in which a node can fail to boot its new image. */
 export const fallbackKinds = [
   "old-slot",
   "other-schematic",
@@ -12,23 +12,23 @@ export const fallbackKinds = [
 export type FallbackKind = (typeof fallbackKinds)[number];
 
 /**
- * A node that did not come back with what it was given. Until another image is asked for, or `allow` names it as
- * `retry-fallback:<node>`, nothing is written to it again: its last good slot is all it has.
+ * A node that did not come back with its new image. It has only one working boot slot left, so it is not upgraded
+ * again until another image is requested or `allow` contains `retry-fallback:<node>`.
  */
 export interface Fallback {
   /** Node name. */
   readonly node: string;
   readonly kind: FallbackKind;
-  /** The installer image that it did not come back with. */
+  /** The installer image that failed. */
   readonly image: string;
   /**
-   * The boot in which it was found; for `not-back` the one that it was told to leave. Empty in marks of older
-   * releases.
+   * The boot in which the fallback was detected; for `not-back`, the boot before the upgrade. Empty in annotations of
+   * older releases.
    */
   readonly bootId: string;
-  /** Talos that it ran before; absent if unknown, and in marks of older releases. */
+  /** The previous Talos version; absent if unknown, and in annotations of older releases. */
   readonly from?: Version;
-  /** Extensions that it must have with the image; absent if any may go, and in marks of older releases. */
+  /** Extensions that it must have with the image; absent if any may be removed, and in annotations of older releases. */
   readonly extensions?: readonly string[];
 }
 
@@ -36,17 +36,17 @@ export interface Fallback {
 export const fallbackMark = "talos-upgrade.pulumi.com/fallback";
 
 /**
- * What a node was told to boot. The mark stays on the Node until the upgrade is proven, for the run after a killed
- * one.
+ * An upgrade that a node was sent. The annotation stays on the Node until the upgrade is verified, so that the next
+ * run finds it if this one is killed.
  */
 export interface UpgradeAttempt {
   /** Installer image. */
   readonly image: string;
-  /** The boot in which the node was told. */
+  /** The boot ID when the upgrade was sent. */
   readonly bootId: string;
-  /** The schematic that it ran then; absent where it had none. */
+  /** The schematic that it ran then; absent if it had none. */
   readonly schematic?: string;
-  /** Names of the extensions that it must have afterwards; absent where any may go. */
+  /** Names of the extensions that it must have afterwards; absent if any may be removed. */
   readonly extensions?: readonly string[];
 }
 
@@ -55,7 +55,7 @@ export const attemptMark = "talos-upgrade.pulumi.com/upgrade-attempt";
 
 export type Amounts = Readonly<Record<string, number>>;
 
-/** What a node has, and must have again when its upgrade is over. */
+/** The workloads and resources of a node, which must recover after its upgrade. */
 export interface WorkloadBaseline {
   /**
    * Ready pods by controller, such as `DaemonSet kube-system/cilium`: on the node, or in the cluster if they can
@@ -63,9 +63,9 @@ export interface WorkloadBaseline {
    * Earlier releases wrote a Deployment as its ReplicaSet and an operator's pod as `Pod`; they skip other kinds.
    */
   readonly ready: Amounts;
-  /** What pods can ask for there, such as `nvidia.com/gpu`. */
+  /** Allocatable resources, such as `nvidia.com/gpu`. */
   readonly resources: Amounts;
 }
 
-/** Annotation of a Node that is being upgraded; its value is the `Belongings` as JSON. */
+/** Annotation of a Node that is being upgraded; its value is the `WorkloadBaseline` as JSON. */
 export const baselineAnnotation = "talos-upgrade.pulumi.com/belongings";

@@ -21,8 +21,8 @@ const tagPattern = /^\w[\w.-]{0,127}$/;
 const digestPattern = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[0-9a-fA-F]{32,}$/;
 
 /**
- * Reads a reference after the grammar of distribution/reference; undefined when it is none. The first part of the path
- * is a registry when it holds a dot or a colon or is `localhost`, so that ports are not taken for tags.
+ * Parses a reference by the grammar of distribution/reference; undefined if it is invalid. The first path component
+ * is a registry if it contains a dot or a colon or is `localhost`, so that a port is not parsed as a tag.
  */
 export const parseImageReference = remembered(1_000, (text): ImageReference | undefined => {
   const [named, digest, ...rest] = text.trim().split("@");
@@ -60,11 +60,11 @@ function splitRegistry(named: string): { registry: string | undefined; path: str
 interface InstallerPath {
   /** The parts before the schematic, such as `metal-installer`; more than one behind a proxy or mirror. */
   readonly parts: readonly string[];
-  /** Undefined for an image that no factory has made. */
+  /** Undefined if the image does not come from a factory. */
   readonly schematic: string | undefined;
 }
 
-/** What a factory's name for an installer says. */
+/** A parsed Image Factory installer name. */
 interface InstallerName {
   /** Undefined in `installer`, which means metal (image-factory internal/frontend/http/registry.go). */
   readonly platform: string | undefined;
@@ -92,7 +92,7 @@ export function schematicIn(image: string): string | undefined {
   return reference && parseInstallerPath(reference).schematic;
 }
 
-/** Reads `metal-installer-secureboot` and the like; undefined for a name that is a mirror's own. */
+/** Parses a name such as `metal-installer-secureboot`; undefined for a mirror's custom name. */
 export function parseInstallerName(name: string): InstallerName | undefined {
   const match = /^(?:(?<platform>.+)-)?installer(?<secure>-secureboot)?$/.exec(name);
   if (match === null) return undefined;
@@ -100,7 +100,7 @@ export function parseInstallerName(name: string): InstallerName | undefined {
   return { platform, secureBoot: secure !== undefined };
 }
 
-/** What the name in a factory's image says; undefined for any other image, and for a mirror's own name. */
+/** The installer name of a factory image; undefined for other images and for a mirror's custom name. */
 export function installerNameIn(reference: ImageReference): InstallerName | undefined {
   const { parts, schematic } = parseInstallerPath(reference);
   return schematic === undefined ? undefined : parseInstallerName(parts.at(-1) ?? "");
@@ -111,7 +111,7 @@ export function formatInstallerName({ platform, secureBoot }: InstallerName): st
   return `${prefix}installer${secureBoot ? "-secureboot" : ""}`;
 }
 
-/** What an installer image brings to a node, as far as its reference tells. */
+/** What an installer image contains, judging by its reference. */
 interface InstallerContents {
   readonly version: Version | undefined;
   readonly schematic: string | undefined;
@@ -126,7 +126,7 @@ export function installerContents(image: string): InstallerContents {
   };
 }
 
-/** Whether the node runs what the image holds. False where the reference does not tell its version. */
+/** Whether the node runs the image. False if the reference has no version. */
 export function runsImage(node: Pick<Node, "talosVersion" | "schematic">, image: string): boolean {
   const { version, schematic } = installerContents(image);
   if (version !== node.talosVersion) return false;
@@ -134,7 +134,7 @@ export function runsImage(node: Pick<Node, "talosVersion" | "schematic">, image:
 }
 
 /**
- * Names that running extensions report, with their names today (image-factory internal/profile/profile.go,
+ * Maps the names that running extensions report to their current names (image-factory internal/profile/profile.go,
  * ExtensionNameAlias).
  */
 const renamed: ReadonlyMap<string, string> = new Map([
@@ -191,7 +191,7 @@ export function extensionsWithout(
   );
 }
 
-/** Where `upgrade-k8s` takes them from unless it is told (v1.9 to v1.14 pkg/machinery/constants/constants.go). */
+/** The default repositories of `upgrade-k8s` (Talos v1.9 to v1.14 pkg/machinery/constants/constants.go). */
 export const stockRepositories: Readonly<Record<ConfiguredComponent, string>> = {
   kubelet: "ghcr.io/siderolabs/kubelet",
   "kube-apiserver": "registry.k8s.io/kube-apiserver",
@@ -200,7 +200,7 @@ export const stockRepositories: Readonly<Record<ConfiguredComponent, string>> = 
   "kube-proxy": "registry.k8s.io/kube-proxy",
 };
 
-/** Former names of the same ones (Talos 1.1; Kubernetes, "k8s.gcr.io Image Registry Will Be Frozen"). */
+/** Former names of those repositories (Talos 1.1; Kubernetes, "k8s.gcr.io Image Registry Will Be Frozen"). */
 const formerNames = [
   ["ghcr.io/talos-systems/", "ghcr.io/siderolabs/"],
   ["k8s.gcr.io/", "registry.k8s.io/"],
@@ -241,7 +241,7 @@ function repositoryOf(component: ConfiguredComponent, image: string | undefined)
   return `${now}${name.slice(former.length)}`;
 }
 
-/** The repositories of the user's own, where every node names the same one. */
+/** The custom repositories, for components on which all nodes agree. */
 export function ownRepositories(nodes: Parameters<typeof imageSources>[0]): KubernetesImages {
   const sources = groupBy(imageSources(nodes), ({ component }) => component);
   return Object.fromEntries(
@@ -255,7 +255,7 @@ export function ownRepositories(nodes: Parameters<typeof imageSources>[0]): Kube
   );
 }
 
-/** All of them came with Talos 1.7, so that every talosctl that is used has them (siderolabs/talos#8283). */
+/** Talos 1.7 added all of these, so every supported talosctl has them (siderolabs/talos#8283). */
 const flags: Readonly<Record<ConfiguredComponent, string>> = {
   kubelet: "--kubelet-image",
   "kube-apiserver": "--apiserver-image",
@@ -264,7 +264,7 @@ const flags: Readonly<Record<ConfiguredComponent, string>> = {
   "kube-proxy": "--proxy-image",
 };
 
-/** What `talosctl upgrade-k8s` is to be told so that it keeps these repositories. */
+/** The flags that make `talosctl upgrade-k8s` keep these repositories. */
 export function imageFlags(repositories: KubernetesImages = {}): readonly string[] {
   return Object.entries(repositories).flatMap(([component, repository]) => [
     flags[component as ConfiguredComponent],

@@ -41,8 +41,8 @@ function findInLines(text: string, pattern: RegExp): string | undefined {
     const character = pattern.exec(line)?.[1] ?? "";
     const name = describeInvisible(character);
     if (name === undefined) continue;
-    const place = `line ${index + 1}, column ${line.indexOf(character) + 1}`;
-    return `${place} has ${name}: ${space.test(character) ? "replace it with a space" : "delete it"}`;
+    const position = `line ${index + 1}, column ${line.indexOf(character) + 1}`;
+    return `${position} has ${name}: ${space.test(character) ? "replace it with a space" : "delete it"}`;
   }
   return undefined;
 }

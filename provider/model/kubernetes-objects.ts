@@ -46,7 +46,7 @@ interface LabelExpression {
 }
 
 /**
- * Whether a selector chooses an object with these labels. An absent selector chooses nothing, an empty one everything
+ * Whether a selector matches these labels. An absent selector matches nothing, an empty one everything
  * (Kubernetes: apimachinery pkg/apis/meta/v1, LabelSelector; policy/v1).
  */
 export function isSelected(selector: LabelSelector | undefined, labels: Labels): boolean {
@@ -58,7 +58,7 @@ export function isSelected(selector: LabelSelector | undefined, labels: Labels):
   );
 }
 
-/** A label may be named like something that every object inherits. */
+/** Ignores inherited properties, since a label may be named `constructor`. */
 function labelOf(labels: Labels, key: string): string | undefined {
   return Object.hasOwn(labels, key) ? labels[key] : undefined;
 }
@@ -82,11 +82,11 @@ function isMet({ key, operator, values }: LabelExpression, labels: Labels): bool
 
 type ParsedSelector =
   | { readonly kind: "selector"; readonly selector: LabelSelector }
-  /** Everything that is wrong with the text, each a clause without full stop. */
+  /** Each error is a clause without a full stop. */
   | { readonly kind: "invalid"; readonly validationErrors: readonly string[] };
 
-/** Longest selector that is read, in characters: a key and a value have at most 380 together. */
-const longest = 5_000;
+/** Maximum selector length, in characters. One key and value have at most 380 together. */
+const maxSelectorLength = 5_000;
 
 type ParsedRequirement = LabelExpression | { readonly validationErrors: readonly string[] };
 
@@ -95,8 +95,11 @@ type ParsedRequirement = LabelExpression | { readonly validationErrors: readonly
  * pkg/labels/selector.go).
  */
 export function parseLabelSelector(text: string): ParsedSelector {
-  if (text.length > longest) {
-    return { kind: "invalid", validationErrors: [`is longer than ${longest} characters`] };
+  if (text.length > maxSelectorLength) {
+    return {
+      kind: "invalid",
+      validationErrors: [`is longer than ${maxSelectorLength} characters`],
+    };
   }
   const parsed = requirementsIn(text).map(parseRequirement);
   const validationErrors = parsed.flatMap((one) =>
@@ -107,13 +110,13 @@ export function parseLabelSelector(text: string): ParsedSelector {
   return { kind: "selector", selector: { matchExpressions } };
 }
 
-/** Split at the commas that stand outside of brackets. */
+/** Splits at commas outside parentheses. */
 function requirementsIn(text: string): readonly string[] {
   return text.split(/,(?![^()]*\))/).map((part) => part.trim());
 }
 
 function parseRequirement(text: string): ParsedRequirement {
-  if (text === "") return { validationErrors: ["has an empty requirement: take a comma out"] };
+  if (text === "") return { validationErrors: ["has an empty requirement: remove a comma"] };
   if (/[<>]/.test(text))
     return { validationErrors: [`"${text}" compares numbers, which is not supported`] };
   const absent = /^!\s*([^\s=!()]+)$/.exec(text);
@@ -149,13 +152,13 @@ function checked(expression: LabelExpression): ParsedRequirement {
 
 const name = /^[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 const prefix = /^[a-z0-9](?:[-a-z0-9]*[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]*[a-z0-9])?)*$/;
-const longestPrefix = 253;
+const maxPrefixLength = 253;
 
 /** Kubernetes: apimachinery pkg/util/validation, IsQualifiedName. */
 function isLabelKey(key: string): boolean {
   const [first = "", second, ...more] = key.split("/");
   if (second === undefined) return name.test(first);
-  const isPrefix = first.length <= longestPrefix && prefix.test(first);
+  const isPrefix = first.length <= maxPrefixLength && prefix.test(first);
   return more.length === 0 && isPrefix && name.test(second);
 }
 
@@ -164,7 +167,7 @@ function isLabelValue(value: string): boolean {
   return value === "" || name.test(value);
 }
 
-/** A volume of a pod, in Kubernetes' own form. */
+/** A pod volume, as in the Kubernetes API. */
 interface PodVolume {
   readonly name: string;
   readonly ephemeral?: object;

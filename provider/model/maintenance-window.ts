@@ -17,7 +17,7 @@ export function closedUntil(
   return openings.toSorted((left, right) => left.wait - right.wait)[0]?.text;
 }
 
-/** For how many minutes a run can work that begins as soon as it may; undefined where it may at any time. */
+/** Minutes available to a run that starts as early as allowed; undefined if there are no windows. */
 export function firstWindow(
   windows: readonly MaintenanceWindow[],
   now: number,
@@ -29,7 +29,7 @@ export function firstWindow(
   return openings.toSorted((one, other) => one.wait - other.wait)[0]?.length;
 }
 
-/** The next on each of its days, with the minutes until then and those that it lasts. */
+/** The next opening on each of the window's days, with the wait and the length in minutes. */
 function openingsOf(window: MaintenanceWindow, now: number) {
   const minute = minuteOfWeek(window, now);
   return window.days.map((day) => ({
@@ -43,7 +43,7 @@ function isOpen(window: MaintenanceWindow, now: number): boolean {
   return minutesLeft(window, now).some((minutes) => minutes > 0);
 }
 
-/** Until it closes that opened on each of its days; not above 0 where it has closed. */
+/** For each of the window's days, the minutes until it closes; zero or less if it has closed. */
 function minutesLeft(window: MaintenanceWindow, now: number): readonly number[] {
   const minute = minuteOfWeek(window, now);
   return window.days.map((day) => lengthOf(window) - minutesBetween(opening(window, day), minute));
@@ -58,12 +58,12 @@ function opening({ start }: MaintenanceWindow, day: Weekday): number {
   return weekdays.indexOf(day) * minutesOfDay + start;
 }
 
-/** From one minute of a week on until the other comes. */
+/** Minutes from one minute of the week to the next occurrence of another. */
 function minutesBetween(from: number, to: number): number {
   return (to - from + 2 * minutesOfWeek) % minutesOfWeek;
 }
 
-/** Since Monday, 0:00, as the clocks of the window's time zone show it. */
+/** Minutes since Monday, 0:00, in the window's time zone. */
 function minuteOfWeek({ timeZone }: MaintenanceWindow, now: number): number {
   const format = new Intl.DateTimeFormat("en-GB", {
     timeZone,

@@ -1,10 +1,10 @@
 import type { Fallback, UpgradeAttempt } from "./fallback";
 import type { Version } from "./version";
 
-/** What a machine is in the cluster. The texts are those of Talos' machine configuration. */
+/** A machine's role, spelled as in the Talos machine configuration. */
 export type Role = "controlplane" | "worker";
 
-/** A Talos machine's stage, as in `MachineStatus` (reference: api/machine/machine.proto). */
+/** A Talos machine's stage, as in `MachineStatus` (Talos api/machine/machine.proto). */
 export type MachineStage =
   | "unknown"
   | "booting"
@@ -19,7 +19,7 @@ export type MachineStage =
 /** The image-factory schematic that a node runs, read from its virtual extension `schematic`. */
 export interface Schematic {
   readonly id: string;
-  /** Host of the factory that built the image, such as `factory.talos.dev`, where it tells. */
+  /** Host of the factory that built the image, such as `factory.talos.dev`, if the image reports it. */
   readonly factory: string | undefined;
 }
 
@@ -47,20 +47,20 @@ export interface InstallConfiguration {
   readonly impliesUkiCmdline?: true;
 }
 
-/** A part of Kubernetes that a machine configuration can give settings. */
+/** A Kubernetes component that a machine configuration can configure. */
 export type ConfiguredComponent = ControlPlaneComponent["name"] | "kubelet" | "kube-proxy";
 
-/** A part of Kubernetes that a machine configuration can disable. */
+/** A Kubernetes component that a machine configuration can disable. */
 export type OptionalComponent =
   "kube-controller-manager" | "kube-scheduler" | "kube-proxy" | "coredns";
 
-/** An image, or the repository of one, for each part of Kubernetes that has its own. */
+/** An image or repository for each Kubernetes component that has a custom one. */
 export type KubernetesImages = Readonly<Partial<Record<ConfiguredComponent, string>>>;
 
-/** What a machine configuration gives a component beside Talos' own arguments: names, never values. */
+/** The extra arguments that a machine configuration passes to a component. Names only, never values. */
 export interface ComponentSettings {
   readonly component: ConfiguredComponent;
-  /** Without dashes in front. */
+  /** Without leading dashes. */
   readonly flags: readonly string[];
   /** Turned on or off. */
   readonly featureGates: readonly string[];
@@ -68,17 +68,17 @@ export interface ComponentSettings {
   readonly admissionPlugins: readonly string[];
 }
 
-/** What else a plan or a rehearsal must know of a machine configuration; nothing in it is secret. */
+/** Other facts of a machine configuration that plans and preflight checks need. Contains no secrets. */
 export interface ConfigurationFacts {
-  /** Images of Kubernetes as written; absent where Talos chooses. */
+  /** Kubernetes images as written; absent if Talos uses its default. */
   readonly images: KubernetesImages;
-  /** `cluster.etcd.image`; absent where Talos chooses. */
+  /** `cluster.etcd.image`; absent if Talos uses its default. */
   readonly etcdImage?: string;
-  /** Kinds of the documents beside the main one, such as `SideroLinkConfig`. */
+  /** Kinds of the documents other than the main one, such as `SideroLinkConfig`. */
   readonly documentKinds: readonly string[];
-  /** Of components that are given any. */
+  /** Only components that have settings. */
   readonly settings: readonly ComponentSettings[];
-  /** `.machine.install.extensions` lists some. */
+  /** `.machine.install.extensions` is not empty. */
   readonly installsExtensions: boolean;
   /** `.machine.kubelet.skipNodeRegistration`; absent where it is not set. */
   readonly skipsRegistration?: true;
@@ -104,10 +104,10 @@ export interface PendingService {
 export interface Node {
   /** Name of the Kubernetes Node object. */
   readonly name: string;
-  /** The address under which Talos forwards calls to it. */
+  /** The address to which the Talos API proxies calls for this node. */
   readonly address: string;
   readonly role: Role;
-  /** SMBIOS UUID of the machine, or its machine id where the firmware has none; empty where the platform tells none. */
+  /** SMBIOS UUID of the machine, or its machine ID if the firmware has none; empty if the platform reports neither. */
   readonly systemUuid: string;
   /** Talos' node ID, which is stored on disk and survives upgrades. Only runs read it. */
   readonly nodeId?: string;
@@ -117,17 +117,17 @@ export interface Node {
   readonly buildSuffix?: string;
   /** Changes with every boot. */
   readonly bootId: string;
-  /** As kubelet told it last, so that of the boot before until it reports; absent or empty where it tells none. */
+  /** As last reported by the kubelet, so stale just after a reboot; absent or empty if not reported. */
   readonly kubeletBootId?: string;
   readonly stage: MachineStage;
-  /** Talos' own verdict: time, network, services, static pods and Node are ready. */
+  /** Talos' readiness: time, network, services, static pods and Node are ready. */
   readonly machineReady: boolean;
   readonly unmetConditions: readonly string[];
   /** Present only in stage `booting`. */
   readonly pendingServices?: readonly PendingService[];
   /** `metal`, `aws`, … */
   readonly platform: string;
-  /** The firmware starts nothing unsigned. False in its setup mode and with Secure Boot off. */
+  /** The firmware enforces Secure Boot. False in setup mode. */
   readonly secureBoot: boolean;
   /** True when booted from a unified kernel image by systemd-boot; false means GRUB. */
   readonly bootedWithUki: boolean;
@@ -149,11 +149,11 @@ export interface Node {
   readonly cordonedByTalos: boolean;
   /** Of the Node object. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Why someone keeps it out of upgrades; undefined if it is not locked. */
+  /** Why it is excluded from upgrades; undefined if it is not locked. */
   readonly lock: string | undefined;
-  /** How it came back from an earlier upgrade of ours, as its annotation tells. */
+  /** The failure of an earlier upgrade, from the fallback annotation. */
   readonly fallback: Fallback | undefined;
-  /** An upgrade that was begun and neither proven nor given up; absent if there is none. */
+  /** An upgrade that was started and neither verified nor abandoned; absent if there is none. */
   readonly attempt?: UpgradeAttempt;
 }
 
@@ -163,42 +163,42 @@ export interface UnreadableNode {
   readonly address: string;
   readonly role: Role | undefined;
   readonly reason: string;
-  /** Absent where it merely does not answer. */
+  /** Absent if it simply does not respond. */
   readonly cause?: UnreadableCause;
-  /** Its Node is Ready and may be given pods, whatever keeps us from reading it; absent where that is not so. */
+  /** Present if its Node is Ready and schedulable, although Talos cannot be read. */
   readonly takesPods?: true;
 }
 
-/** What keeps us from reading a node, each to be mended in its own way. */
+/** Why a node cannot be read. Each cause needs a different fix. */
 type UnreadableCause =
-  /** Talos there has no certificate of this cluster, as a machine that lost its configuration. */
+  /** It does not present a certificate of this cluster, as when a machine has lost its configuration. */
   | "unconfigured"
-  /** Another machine answers at its address. */
+  /** Another machine responds at its address. */
   | "another-machine"
-  /** Talos answers, and Kubernetes has no Node of it. */
+  /** Talos responds, but Kubernetes has no Node for it. */
   | "unregistered"
-  /** The same, as its machine configuration wants it. */
+  /** The same, because its machine configuration skips registration. */
   | "never-registers"
-  /** A worker of which Kubernetes hears nothing either. */
+  /** A worker that has also stopped reporting to Kubernetes. */
   | "away";
 
-/** A Node of Kubernetes behind which no machine of Talos stands, or none that the upgrade needs. */
+/** A Kubernetes Node without a Talos machine, or with one that the upgrade does not need. */
 export interface StrayNode {
   readonly name: string;
   readonly address: string;
-  /** The operating system that its kubelet tells, such as `Ubuntu 22.04.5 LTS`. */
+  /** The operating system that its kubelet reports, such as `Ubuntu 22.04.5 LTS`. */
   readonly osImage: string;
   /** The node that has its address now; undefined for a machine that runs another system. */
   readonly successor: string | undefined;
-  /** Present for a worker of Talos that cannot be read and that the upgrade leaves out. */
+  /** Present for an unreadable Talos worker that the upgrade skips. */
   readonly spared?: {
     /** Why it cannot be read. */
     readonly reason: string;
-    /** As its kubelet told them last. */
+    /** As last reported by its kubelet. */
     readonly talosVersion: Version;
     readonly kubeletVersion: Version;
   };
-  /** It is Ready and may be given pods. */
+  /** It is Ready and schedulable. */
   readonly takesPods: boolean;
 }
 
@@ -234,16 +234,16 @@ export const cordonMark = "talos-upgrade.pulumi.com/cordoned";
 /** Annotation that Talos sets on a Node that its own drain cordoned (node_apply.go, v1.9 to v1.14). */
 export const talosCordonMark = "talos.dev/cordoned";
 
-/** Whether pods can be placed on the node once the cordons of a killed run are undone, which a run does first. */
+/** Whether the node is schedulable once the cordons of a killed run are undone, which a run does first. */
 export function takesPods({
   unschedulable,
-  cordonMark: mark,
+  cordonMark: annotation,
 }: {
   readonly unschedulable: boolean;
   readonly cordonMark: string | undefined;
 }): boolean {
-  return !unschedulable || mark === "false";
+  return !unschedulable || annotation === "false";
 }
 
-/** Annotation by which a human keeps a Node out of every upgrade; its value is the reason, for people. */
+/** Annotation with which a user excludes a Node from all upgrades; its value is the reason. */
 export const lockMark = "talos-upgrade.pulumi.com/locked";

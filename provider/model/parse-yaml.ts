@@ -13,8 +13,8 @@ import {
 import { invisibleInYaml, invisibleInYamlSyntax } from "./invisible-characters";
 
 /**
- * Reads YAML in linear time. The library itself compares each key with all before it, and quotes the whole line for
- * each error (yaml 2.9.1, compose/util-map-includes.js and errors.js): a long text would take hours.
+ * This module parses YAML in linear time. By default the library compares each key with all earlier ones, and quotes the
+ * whole line for each error (yaml 2.9.1, compose/util-map-includes.js and errors.js), which takes hours on large input.
  */
 interface YamlSchema {
   /**
@@ -24,7 +24,7 @@ interface YamlSchema {
   readonly schema?: "core" | "failsafe";
 }
 
-/** The first document, with its errors. A second one is an error of it. */
+/** The first document, with its errors. A second document is an error. */
 export function yamlDocument(text: string, schema: YamlSchema = {}): Document.Parsed {
   const lineCounter = new LineCounter();
   const options = { ...schema, ...linear, lineCounter, logLevel: "error" } as const;
@@ -39,7 +39,7 @@ export function yamlDocuments(text: string, schema: YamlSchema = {}): Document.P
   return documents.map((document) => checked(document, lineCounter));
 }
 
-/** The value of the only document. Throws what the parser has against it; that quotes nothing. */
+/** The value of the only document. Throws the parser's first error, which does not quote the text. */
 export function yamlValue(text: string, schema: YamlSchema = {}): unknown {
   const document = yamlDocument(text, schema);
   const [error] = document.errors;
@@ -49,11 +49,11 @@ export function yamlValue(text: string, schema: YamlSchema = {}): unknown {
 
 const linear = { prettyErrors: false, uniqueKeys: false } as const;
 
-/** The document with an error for a key that stands twice in a map, and with the place of its first error. */
+/** Adds an error for a duplicate key, and the position of the first error. */
 function checked(document: Document.Parsed, lines: LineCounter): Document.Parsed {
-  const twice = keyTwice(document.contents);
-  if (twice !== undefined) {
-    const [start, end] = twice.range ?? [0, 0];
+  const duplicate = duplicateKey(document.contents);
+  if (duplicate !== undefined) {
+    const [start, end] = duplicate.range ?? [0, 0];
     const text = "Map keys must be unique";
     document.errors.push(new YAMLParseError([start, end], "DUPLICATE_KEY", text));
   }
@@ -64,8 +64,8 @@ function checked(document: Document.Parsed, lines: LineCounter): Document.Parsed
   return document;
 }
 
-/** The first key that an earlier one of the same map equals; keys that are lists or maps are equal to none. */
-function keyTwice(node: Node | null): Node | undefined {
+/** The first duplicate key of any map. Keys that are lists or maps are not compared. */
+function duplicateKey(node: Node | null): Node | undefined {
   if (!isCollection(node)) return undefined;
   const keys = new Set<unknown>();
   const isKeyed = isMap(node);
@@ -76,27 +76,31 @@ function keyTwice(node: Node | null): Node | undefined {
       keys.add(key.value);
     }
     const found = isPair(item)
-      ? (keyTwice(item.key as Node | null) ?? keyTwice(item.value as Node | null))
-      : keyTwice(item as Node | null);
+      ? (duplicateKey(item.key as Node | null) ?? duplicateKey(item.value as Node | null))
+      : duplicateKey(item as Node | null);
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
-/** The problem is a clause without subject and full stop. It quotes nothing, since the text may be secret. */
+/** `problem` is a clause without subject or full stop. It never quotes the text, which may be secret. */
 type FromYaml<T> =
   | { readonly kind: "value"; readonly value: T }
   | { readonly kind: "problem"; readonly problem: string };
 
-/** Longest text that people write by hand, in characters: reading much more of it takes minutes. */
+/** Maximum length of a user-written file, in characters. Parsing much more takes minutes. */
 export const longestFile = 250_000;
 
-/** Longest text that comes from a cluster, in characters: definitions of custom resources have a few million. */
+/** Maximum length of a response from a cluster, in characters. CRDs can have a few million. */
 export const longestAnswer = 8_000_000;
 
-/** Reads YAML by the given function of the parser. Whatever that throws is a problem. */
-export function fromYaml<T>(text: string, longest: number, read: (text: string) => T): FromYaml<T> {
-  if (text.length > longest) return problem(`is longer than ${longest} characters`);
+/** Parses YAML with the given function. Anything that it throws becomes a problem. */
+export function fromYaml<T>(
+  text: string,
+  maxLength: number,
+  read: (text: string) => T,
+): FromYaml<T> {
+  if (text.length > maxLength) return problem(`is longer than ${maxLength} characters`);
   if (isTooDeep(text)) return problem("is nested too deeply");
   try {
     return { kind: "value", value: read(text) };
@@ -105,7 +109,7 @@ export function fromYaml<T>(text: string, longest: number, read: (text: string) 
   }
 }
 
-/** Where the parser stumbled: `is not readable YAML: line 3 is indented with a tab`. Quotes nothing. */
+/** Describes a parse error without quoting the text: `is not readable YAML: line 3 is indented with a tab`. */
 export function unreadableYaml(
   text: string,
   error: Pick<YAMLParseError, "code" | "linePos"> | undefined,
@@ -126,9 +130,9 @@ export function unreadableYaml(
   return `${what}: ${line}, column ${start.col} (${code})${invisible === undefined ? "" : `; ${invisible}`}`;
 }
 
-/** The values of a document, of which none holds itself: aliases can make such. For use within `fromYaml`. */
+/** Rejects circular values, which aliases can create. For use within `fromYaml`. */
 export function withoutCircles<T>(value: T): T {
-  if (isDeeperThan(deepest, value)) throw new Error("a value that holds itself");
+  if (isDeeperThan(deepest, value)) throw new Error("circular value");
   return value;
 }
 
@@ -137,14 +141,14 @@ function problem(text: string): FromYaml<never> {
 }
 
 /**
- * The deepest nesting that is read: more than any real document, less than the stack holds. Near the end of the
- * stack V8 ends the process instead of throwing (Node 20, "RegExpCompiler Allocation failed").
+ * Maximum nesting depth: more than any real document, less than the stack allows. Near the stack limit V8 aborts the
+ * process instead of throwing (Node 20, "RegExpCompiler Allocation failed").
  */
 export const deepest = 400;
 
-/** Whether a YAML text may be nested too deeply to read. It estimates the depth and never too low. */
+/** Whether a YAML text may be nested too deeply to parse. It never underestimates the depth. */
 export function isTooDeep(text: string): boolean {
-  // Columns at which the levels that are open in block style began.
+  // The start columns of the open block-style levels.
   const columns: number[] = [];
   let brackets = 0;
   let lineStart = 0;
@@ -165,13 +169,13 @@ export function isTooDeep(text: string): boolean {
   return false;
 }
 
-/** What stands no further to the left has ended. */
+/** Closes the levels at or to the right of this column, and opens a new one. */
 function openLevel(columns: number[], column: number): void {
   while ((columns.at(-1) ?? -1) >= column) columns.pop();
   columns.push(column);
 }
 
-/** Of an entry of a list, a complex key or its value: a further level can begin behind it on the same line. */
+/** A sequence entry, complex key or value indicator, after which another level can start on the same line. */
 function isIndicator(character: string | undefined): boolean {
   return character === "-" || character === "?" || character === ":";
 }
@@ -180,16 +184,16 @@ function isBlank(character: string | undefined): boolean {
   return character === " " || character === "\t" || character === "\r";
 }
 
-/** Whether lists and objects are nested more deeply than that, as circles are. Not recursive, to spare the stack. */
+/** Whether a value is nested more deeply than `levels`, as circular ones are. Iterative, to avoid a stack overflow. */
 export function isDeeperThan(levels: number, value: unknown): boolean {
-  let level = new Set([value].filter(isHolder));
+  let level = new Set([value].filter(isContainer));
   for (let depth = 1; level.size > 0; depth += 1) {
     if (depth > levels) return true;
-    level = new Set([...level].flatMap((each) => Object.values(each).filter(isHolder)));
+    level = new Set([...level].flatMap((each) => Object.values(each).filter(isContainer)));
   }
   return false;
 }
 
-function isHolder(value: unknown): value is object {
+function isContainer(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }

@@ -2,7 +2,7 @@ import type { ReplacedExtension } from "./images";
 import type { Hazard } from "./request";
 import { isAtLeastMinor, type Version } from "./version";
 
-/** Kubernetes goes one move up on the whole cluster. */
+/** Upgrades Kubernetes by one hop on the whole cluster. */
 export interface UpgradeKubernetes {
   readonly kind: "upgrade-kubernetes";
   /** The lowest version running now. */
@@ -23,36 +23,36 @@ export interface UpgradeNode {
   readonly image: string;
   /** Needs talosctl's `--legacy`: GRUB with extra kernel arguments (talos#13967). */
   readonly legacy: boolean;
-  /** The schematic that an earlier upgrade gave the node and that it did not come back with. */
+  /** The schematic that an earlier upgrade should have installed on the node, but did not. */
   readonly owedSchematic?: string;
-  /** Names of the extensions that an earlier upgrade lost and this one must bring back; absent where none were lost. */
+  /** Names of the extensions that an earlier upgrade lost and this one must restore; absent if there are none. */
   readonly owedExtensions?: readonly string[];
   /** Extensions for which images of this version contain another one; absent if there are none. */
   readonly replacedExtensions?: readonly ReplacedExtension[];
 }
 
-/** Whether Talos checks etcd and drains the node by itself: up to 1.12, and where that way is asked for. */
+/** Whether Talos checks etcd and drains the node itself: up to 1.12, and with `--legacy`. */
 export function takesLegacyPath({ legacy, from }: Pick<UpgradeNode, "legacy" | "from">): boolean {
   return legacy || !isAtLeastMinor(from, 13);
 }
 
-/** A node that an earlier run of ours cordoned and left so becomes as schedulable as it was before. */
+/** Restores the schedulability of a node that an earlier run left cordoned. */
 export interface RestoreCordon {
   readonly kind: "restore-cordon";
   /** Node name. */
   readonly node: string;
-  /** A human had cordoned it before: only our mark goes. */
+  /** A user had cordoned it before, so only our annotation is removed. */
   readonly staysCordoned: boolean;
 }
 
-/** A node has a mark of an earlier upgrade that is obsolete, or that `allow` lifts by name. */
+/** Clears a node's fallback annotation, because it is obsolete or `allow` names the node. */
 export interface ClearFallback {
   readonly kind: "lift-fallback";
   /** Node name. */
   readonly node: string;
 }
 
-/** A killed run has begun its hooks, and those after it are still to be run. */
+/** Runs the afterRun hooks that a killed run did not reach. */
 export interface FinishHooks {
   readonly kind: "finish-hooks";
 }
@@ -61,7 +61,7 @@ export interface FinishHooks {
 export interface UpdateProfile {
   readonly kind: "update-profile";
   readonly path: string;
-  /** What is written anew in it. */
+  /** The versions to change in it. */
   readonly moves: readonly ProfileMove[];
 }
 
@@ -76,36 +76,36 @@ export type PendingChange =
   RestoreCordon | ClearFallback | UpgradeKubernetes | UpgradeNode | FinishHooks | UpdateProfile;
 
 /**
- * Kubernetes goes to a version, or Talos to a version and image on every node that waits for it. The cluster stays
- * inside the support matrix all the time.
+ * An upgrade of Kubernetes to one version, or of Talos to one version and image on every node that needs it. The
+ * cluster stays within the support matrix throughout.
  */
 export interface Hop {
   readonly kind: "kubernetes" | "talos";
-  /** The lowest version that runs before it, of the component that moves. */
+  /** The lowest running version of the component before the hop. */
   readonly from: Version;
   readonly to: Version;
-  /** Why it comes now: a clause without full stop, for people. */
+  /** Why this hop comes next: a clause without a full stop. */
   readonly reason: string;
   readonly hazards: readonly Hazard[];
   /** One change of Kubernetes, or the nodes: control-plane nodes first, each kind sorted by name. */
   readonly changes: readonly (UpgradeKubernetes | UpgradeNode)[];
 }
 
-/** A pair of versions that could be asked for instead. */
+/** A pair of versions that could be requested instead. */
 export interface VersionPair {
   readonly talos: Version;
   readonly kubernetes: Version;
 }
 
-/** A reason why the plan cannot run, with what to type next. */
+/** A reason why the plan cannot run, with advice. */
 export interface Refusal {
   readonly code: string;
   readonly message: string;
-  /** Name of the node that it is about, where it is about one. */
+  /** The affected node, if any. */
   readonly node?: string;
-  /** The hazard which, named in `allow`, lifts this refusal. */
+  /** The hazard that overrides this refusal when listed in `allow`. */
   readonly hazard: Hazard | undefined;
-  /** The node that fell back and which, named in `allow` as `retry-fallback:<node>`, lifts this refusal. */
+  /** The node for which `retry-fallback:<node>` in `allow` overrides this refusal. */
   readonly retry?: string;
   /** The nearest pair of versions that could be reached, where one is known. */
   readonly nearest?: VersionPair;
@@ -115,7 +115,7 @@ export interface Refusal {
 export interface Plan {
   /** All of them in order: cordons, the changes of every hop, the profile file. */
   readonly changes: readonly PendingChange[];
-  /** The way to the request, hop by hop; only the first is to be run before looking and planning again. */
+  /** The upgrade path. Only the first hop runs before the cluster is observed and planned again. */
   readonly hops: readonly Hop[];
   readonly hazards: readonly Hazard[];
   /** Plain sentences for the preview: sorted by order of execution, no times, no secrets. */
@@ -132,18 +132,18 @@ export interface ProfileVersions {
   readonly kubernetesVersion: Version;
 }
 
-/** A blocker refuses the plan, a warning may hurt, a note is good to know. */
+/** A blocker refuses the plan, a warning is a risk, and a note is information. */
 export type Severity = "blocker" | "warning" | "note";
 
-/** What a rehearsal found out about the upgrade before anything moved. Never secret. */
+/** A result of the preflight checks. Contains no secrets. */
 export interface Finding {
   /** Permanent, in kebab-case: `drain-blocked-by-budget`. */
   readonly code: string;
   readonly severity: Severity;
-  /** Name of the node that it is about; undefined for the whole cluster. */
+  /** The affected node; undefined for the whole cluster. */
   readonly node: string | undefined;
   /** What was seen, one sentence. */
   readonly message: string;
-  /** What to do or type next, one sentence. */
+  /** What to do next, one sentence. */
   readonly remedy: string;
 }

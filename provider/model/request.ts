@@ -2,7 +2,7 @@ import type { BackupKeeping, ProofLevel } from "../backup/settings";
 import type { LabelSelector } from "./kubernetes-objects";
 import type { Version } from "./version";
 
-/** Which side of the cluster is upgraded. */
+/** What to upgrade: Kubernetes, Talos or both. */
 export type UpgradeType = "k8s" | "os" | "both";
 
 /** A secret given as text or as the path of a file that holds it. */
@@ -15,16 +15,16 @@ export type Parallelism =
   | { readonly kind: "count"; readonly count: number }
   | { readonly kind: "percent"; readonly percent: number };
 
-/** What our drain does with pods that nothing would recreate or that hold data on the node. */
+/** What a drain does with pods that have no controller or that have local data. */
 export type DrainPolicy = "evict" | "refuse";
 
-/** How often a drain is granted its timeout while the remaining pods are still on their way. */
+/** How many times the timeout a drain may take while the remaining pods are making progress. */
 export const drainRounds = 12;
 
 export interface DrainRequest {
-  /** Longest time for emptying one node, in milliseconds. */
+  /** Timeout for draining one node. */
   readonly timeoutMs: number;
-  /** Longest wait before a cordon for what resolves itself, such as a storage rebuild, in milliseconds. */
+  /** Maximum wait before a cordon for transient obstacles, such as a storage rebuild. */
   readonly waitMs: number;
   /** Pods without a controller. */
   readonly barePods: DrainPolicy;
@@ -32,7 +32,7 @@ export interface DrainRequest {
   readonly localData: DrainPolicy;
 }
 
-/** Longest time for each kind of step, in milliseconds. */
+/** Timeouts for each kind of step. */
 export interface Timeouts {
   readonly healthMs: number;
   readonly backupMs: number;
@@ -41,9 +41,9 @@ export interface Timeouts {
   /** One node from the start of its upgrade until it is back and in sync, drain not included. */
   readonly nodeMs: number;
   readonly verifyMs: number;
-  /** Until upgraded nodes have again what they had before. */
+  /** For the workloads and resources of an upgraded node to recover. */
   readonly recoveryMs: number;
-  /** The whole run; after it no new change begins. Undefined for no end. */
+  /** The whole run. No new change starts after it. Undefined for no limit. */
   readonly runMs: number | undefined;
 }
 
@@ -53,17 +53,17 @@ export interface Timeouts {
  */
 export type RebootMode = "default" | "powercycle";
 
-/** The lease of the cluster that lets one upgrader in at a time. */
+/** The Lease that prevents concurrent upgrades. */
 export interface LeaseRequest {
   readonly namespace: string;
   readonly name: string;
-  /** So long after its last renewal it counts as abandoned. Whole seconds, in milliseconds. */
+  /** How long after its last renewal it counts as abandoned. A whole number of seconds, in milliseconds. */
   readonly durationMs: number;
-  /** Longest time to wait for another upgrader to be done, in milliseconds; 0 is refused at once. */
+  /** Maximum wait for another run to finish; 0 fails immediately. */
   readonly waitMs: number;
 }
 
-/** The parsed request of the user. Everything has its default filled in. */
+/** The user's parsed arguments, with defaults applied. */
 export interface Request {
   readonly upgradeType: UpgradeType;
   /** Present exactly when the upgrade type needs it. */
@@ -81,21 +81,21 @@ export interface Request {
   readonly nodes: readonly string[] | undefined;
   /** Path of the cluster profile file. */
   readonly profile: string | undefined;
-  /** The file is committed, with the user's own git, when a run has written it. */
+  /** Whether to commit the profile with git after a run updates it. */
   readonly profileCommit: boolean;
   /** Path of a file with newer entries of the support matrix. */
   readonly supportMatrix: string | undefined;
   readonly backupDirectory: string;
-  /** Absolute path of the folder in which the run takes place. */
+  /** Absolute path of the Pulumi program's directory. */
   readonly programDirectory: string;
-  /** How far a backup must be proven before the first change. */
+  /** The verification level that a backup must reach before the first change. */
   readonly backupProof: ProofLevel;
   readonly backupKeeping: BackupKeeping;
   readonly workersParallel: Parallelism;
-  /** Label selectors of the groups of workers, in their order; workers that none selects come last. */
+  /** Label selectors of the worker groups, in order. Workers that match none go last. */
   readonly workerGroups: readonly string[];
   readonly rebootMode: RebootMode;
-  /** Of the first node that boots a new version alone; `rebootMode` by default. */
+  /** For the first node to boot a new version. Default: `rebootMode`. */
   readonly canaryRebootMode: RebootMode;
   readonly drain: DrainRequest;
   /** Pods that are not drained, but go down with their node; undefined for none. */
@@ -105,18 +105,18 @@ export interface Request {
   /** Node resources whose amount changes by itself, which are not compared after an upgrade. */
   readonly varyingResources: readonly string[];
   readonly timeouts: Timeouts;
-  /** When changes may begin; always where there is none. */
+  /** When changes may start; at any time if empty. */
   readonly maintenanceWindows: readonly MaintenanceWindow[];
-  /** Nor does a change begin that is not expected to be done before they close. */
+  /** Do not start a change that is expected to finish after the window closes. */
   readonly finishInWindow: boolean;
   readonly lease: LeaseRequest;
-  /** The user's own, beside ours. */
+  /** User-defined checks, in addition to the built-in ones. */
   readonly healthChecks: readonly HealthCheck[];
   readonly hooks: Hooks;
   readonly silences: Silences | undefined;
-  /** What is done about volumes that a node would take along. */
+  /** What to do if a node has the last healthy replica of a volume. */
   readonly storage: "warn" | "wait" | "off";
-  /** How long the first worker of a group is watched before the next one; 0 for not at all. */
+  /** The soak period after the first worker of a group; 0 for none. */
   readonly soakMs: number;
   readonly allow: readonly Hazard[];
   /** Names of nodes that fell back and may be tried again with the same image: `retry-fallback:<node>` in `allow`. */
@@ -126,7 +126,7 @@ export interface Request {
   readonly urn: string | undefined;
 }
 
-/** A named way in which a step can hurt. A step that carries one runs only when `allow` names it. */
+/** Named risks. A step that has one runs only if `allow` lists it. */
 export const hazards = [
   "control-plane-downtime",
   "skip-talos-minor",
@@ -143,7 +143,7 @@ export const hazards = [
 
 export type Hazard = (typeof hazards)[number];
 
-/** What the user wants an image factory to build into the images: a schematic given by its content. */
+/** An Image Factory schematic that the user specified by its content. */
 export interface SchematicCustomization {
   /** SHA-256 of the canonical YAML, as the factory computes it. */
   readonly id: string;
@@ -153,20 +153,20 @@ export interface SchematicCustomization {
   readonly extensions: readonly string[];
 }
 
-/** A condition of the user's own, which must hold before anything is changed and before each node goes down. */
+/** A user-defined condition that must hold before the first change and before each node goes down. */
 export type HealthCheck = ObjectCheck | PrometheusCheck | CommandCheck;
 
-interface Common {
-  /** In the user's words; undefined where he gave none. */
+interface HealthCheckBase {
+  /** Undefined if the user set none. */
   readonly description: string | undefined;
-  /** It may fail for so long before it ends the run. */
+  /** How long it may keep failing before the run stops. */
   readonly timeoutMs: number;
-  /** It is not asked once the commands before the run have been run, which may be why it fails. */
+  /** Skip it after the beforeRun hooks, which may be the reason that it fails. */
   readonly skipAfterHooks: boolean;
 }
 
-/** A CEL expression over each of the objects that are chosen. */
-export interface ObjectCheck extends Common {
+/** A CEL expression over each selected object. */
+export interface ObjectCheck extends HealthCheckBase {
   readonly kind: "object";
   readonly apiVersion: string;
   readonly objectKind: string;
@@ -176,22 +176,22 @@ export interface ObjectCheck extends Common {
   readonly expression: string;
 }
 
-export interface PrometheusCheck extends Common {
+export interface PrometheusCheck extends HealthCheckBase {
   readonly kind: "prometheus";
-  /** May hold a password: errors name its host alone. */
+  /** May contain a password, so errors show only its host. */
   readonly url: string;
   readonly query: string;
   readonly expect: Expectation;
 }
 
-/** No sample at all, or samples of which each is on one side of a number. */
+/** No samples, or samples that are all below or above a limit. */
 export type Expectation =
   | { readonly kind: "empty" }
   | { readonly kind: "below"; readonly limit: number }
   | { readonly kind: "above"; readonly limit: number };
 
-/** A program that ends with 0. */
-export interface CommandCheck extends Common {
+/** A command that must exit with 0. */
+export interface CommandCheck extends HealthCheckBase {
   readonly kind: "command";
   readonly command: readonly string[];
 }
@@ -203,7 +203,7 @@ export type HookMoment = (typeof hookMoments)[number];
 
 export type Hook =
   | { readonly kind: "command"; readonly command: readonly string[]; readonly timeoutMs: number }
-  /** The address is a secret. */
+  /** The URL is secret. */
   | { readonly kind: "webhook"; readonly url: string };
 
 export type Hooks = Readonly<Record<HookMoment, readonly Hook[]>>;
@@ -213,11 +213,11 @@ export function hasPreparingHook({ hooks }: Pick<Request, "hooks">): boolean {
   return [...hooks.beforeRun, ...hooks.beforeNode].some(({ kind }) => kind === "command");
 }
 
-/** Alerts that are expected while a cluster is upgraded, at an Alertmanager. */
+/** Alertmanager silences for the alerts that an upgrade is expected to trigger. */
 interface Silences {
-  /** May hold a password. */
+  /** May contain a password. */
   readonly alertmanager: string;
-  /** An alert is silent where all of them match. */
+  /** An alert is silenced if all of them match. */
   readonly matchers: readonly AlertMatcher[];
 }
 
@@ -233,14 +233,14 @@ export const weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] as con
 
 export type Weekday = (typeof weekdays)[number];
 
-/** When new changes may begin, every week again, by the clocks of a time zone. */
+/** A weekly period in which new changes may start. */
 export interface MaintenanceWindow {
-  /** On which it opens. */
+  /** The days on which it opens. */
   readonly days: readonly Weekday[];
   /** When it opens, in minutes since midnight. */
   readonly start: number;
   /** When it closes, in minutes since midnight, up to 1440. If that is not after the start: the next day. */
   readonly end: number;
-  /** Of the IANA database, such as `Europe/Berlin`. */
+  /** An IANA time zone, such as `Europe/Berlin`. */
   readonly timeZone: string;
 }

@@ -1,7 +1,7 @@
 import type { Node, StrayNode, UnreadableNode } from "./node";
 import type { Version } from "./version";
 
-/** An etcd member as one member's list names it. */
+/** An entry of an etcd member list. */
 export interface EtcdMember {
   /** 16 hexadecimal digits. */
   readonly id: string;
@@ -12,22 +12,22 @@ export interface EtcdMember {
 }
 
 /**
- * etcd as one member sees it. A learner tells only its status (etcd v3.6 server/etcdserver/api/v3rpc/util.go,
+ * etcd as one member sees it. A learner reports only its status (etcd v3.6 server/etcdserver/api/v3rpc/util.go,
  * isRPCSupportedForLearner).
  */
 export interface EtcdView {
-  /** Name of the node that answered. */
+  /** Name of the node that responded. */
   readonly node: string;
   readonly memberId: string;
-  /** 16 zeros when this member knows no leader. */
+  /** 16 zeros if this member has no leader. */
   readonly leaderId: string;
   readonly raftTerm: number;
-  /** What the member knew as committed when the look began. */
+  /** The committed index at the start of the observation. */
   readonly raftIndex: number;
-  /** What it had applied when the look ended. */
+  /** The applied index at the end of the observation. */
   readonly raftAppliedIndex: number;
   readonly isLearner: boolean;
-  /** What its status names besides alarms and a missing leader. */
+  /** The errors in its status, except alarms and a missing leader. */
   readonly errors: readonly string[];
   /** Empty for a learner; every other member lists at least itself. */
   readonly members: readonly EtcdMember[];
@@ -50,7 +50,7 @@ export interface UnmanagedPod extends ComponentPod {
   readonly daemonSet: string | undefined;
 }
 
-/** The observed cluster, one value. Nothing in it is secret. */
+/** The observed cluster. Contains no secrets. */
 export interface ClusterSnapshot {
   /** UID of the `kube-system` namespace: the cluster's identity. */
   readonly clusterUid: string;
@@ -61,7 +61,7 @@ export interface ClusterSnapshot {
   readonly strays?: readonly StrayNode[];
   /** Machines that only Talos discovery knows, gone or still being installed; sorted, absent if there are none. */
   readonly leftOut?: readonly string[];
-  /** One for each control-plane node that answered. */
+  /** One for each control-plane node that responded. */
   readonly etcd: readonly EtcdView[];
   /** kube-proxy pods that Talos manages; empty where the cluster runs none. */
   readonly kubeProxy: readonly ComponentPod[];
@@ -72,7 +72,7 @@ export interface ClusterSnapshot {
 /** The nodes of a cluster, read or not. */
 export type NodesOf = Pick<ClusterSnapshot, "nodes" | "unreadable" | "strays">;
 
-/** Every machine of the cluster that is there and could not be read, also where the upgrade leaves it out. */
+/** Every machine that could not be read, including those that the upgrade skips. */
 export function unreadNodes({
   unreadable,
   strays = [],
@@ -87,7 +87,7 @@ export function talosVersionsOf(cluster: {
   return cluster.nodes.map((node) => node.talosVersion);
 }
 
-/** Versions of all that is Kubernetes: control-plane components, kube-proxy pods and kubelets. */
+/** Versions of all control-plane components, kube-proxy pods and kubelets. */
 export function kubernetesVersionsOf(snapshot: ClusterSnapshot): readonly Version[] {
   return [
     ...snapshot.nodes.flatMap((node) => node.components.map((component) => component.version)),

@@ -4,7 +4,7 @@ import type { Role } from "./node";
 import type { Track } from "./timeline";
 import type { Version } from "./version";
 
-/** A node as it stands in the outputs. */
+/** A node in the outputs. */
 export interface NodeState {
   name: string;
   address: string;
@@ -17,9 +17,9 @@ export interface NodeState {
   extensions?: string[];
 }
 
-/** How long one step of each kind took in a run on average, in milliseconds; absent where the run made none. */
+/** The average duration of each kind of step in a run, in milliseconds; absent if the run had no such step. */
 export interface StepDurations {
-  /** `talosctl upgrade-k8s` on the whole cluster; absent where it only finished what was half done. */
+  /** `talosctl upgrade-k8s` on the whole cluster; absent if it only finished a partial upgrade. */
   kubernetesMs?: number;
   /** One control-plane node, from its drain until it is back and in sync. */
   controlPlaneNodeMs?: number;
@@ -29,23 +29,23 @@ export interface StepDurations {
 
 /** The etcd backup of a run. */
 export interface BackupState {
-  /** Where it lies: a path of this machine or the URL of a store. */
+  /** A local path or the URL of a store. */
   path: string;
-  /** Bytes, the 32 bytes of the checksum included. */
+  /** In bytes, including the 32-byte checksum. */
   size: number;
   /** Hexadecimal SHA-256 of the whole file. */
   sha256: string;
-  /** 0 where it could not be read. */
+  /** 0 if it could not be read. */
   etcdRevision: number;
-  /** How far it was proven; absent where it was not, and in state that an older version wrote. */
+  /** The verification level; absent if it was not verified, and in state that an older version wrote. */
   proof?: ProofLevel;
-  /** Keys in it; absent where they were not counted. */
+  /** Number of keys; absent if they were not counted. */
   keys?: number;
-  /** Everywhere it lies, as people write it; absent where that is the path alone. */
+  /** All locations of the backup; absent if `path` is the only one. */
   places?: string[];
-  /** Whether an earlier run took it and it was young enough; absent where this run took it. */
+  /** Whether it was reused from an earlier run; absent if this run took it. */
   reused?: boolean;
-  /** Why it is not proven, where `unproven-backup` let the run go on all the same; absent for a proven one. */
+  /** Why verification failed, if `unproven-backup` let the run continue; absent for a verified backup. */
   problem?: string;
 }
 
@@ -75,17 +75,17 @@ export interface LastUpgrade {
   durations?: StepDurations;
 }
 
-/** A node that fell back, as it stands in the outputs. */
+/** A node that fell back, in the outputs. */
 export interface FallbackState {
   node: string;
   kind: FallbackKind;
-  /** The installer image that it did not come back with. */
+  /** The installer image that failed. */
   image: string;
-  /** The boot in which it was found; empty where it did not come back. */
+  /** The boot in which the fallback was detected; empty if the node did not come back. */
   bootId: string;
-  /** Talos that it ran before; absent if unknown. */
+  /** The previous Talos version; absent if unknown. */
   from?: Version;
-  /** Extensions that it must have with the image; absent if any may go, and in marks of older releases. */
+  /** Extensions that it must have with the image; absent if any may be removed, and in annotations of older releases. */
   extensions?: readonly string[];
 }
 
@@ -97,7 +97,7 @@ export interface TalosctlState {
   advice: string;
 }
 
-/** An upgrade as it is told afterwards: in one run, or in several where it was interrupted. */
+/** The report of an upgrade. It covers several runs if the upgrade was interrupted. */
 export interface UpgradeReport {
   version: 1;
   /** The cluster's name, and the UID of its namespace `kube-system`. */
@@ -106,11 +106,11 @@ export interface UpgradeReport {
   /** The Pulumi project; absent in reports of 0.2.0. */
   project?: string;
   runs: ReportedRun[];
-  /** What was asked for; null where it was not. */
+  /** The requested versions; null if one was not requested. */
   to: { talosVersion: Version | null; kubernetesVersion: Version | null };
   nodes: ReportedNode[];
   tracks: Track[];
-  /** What the last look at the whole cluster found. */
+  /** The results of the last verification of the whole cluster. */
   checks: ReportedCheck[];
   /** The newest backup. */
   backup: BackupState | null;
@@ -122,7 +122,7 @@ export interface UpgradeReport {
 export interface ReportedRun {
   /** ISO 8601, to the second. */
   began: string;
-  /** Absent while it is under way, and where its process was killed. */
+  /** Absent while the run is in progress, or if its process was killed. */
   ended?: string;
   /** Who started it, and where: `ana@laptop, stack production`. */
   by: string;
@@ -134,7 +134,7 @@ export interface ReportedNode {
   name: string;
   role: Role;
   before: NodeSystem;
-  /** Null while a run is under way, and where the node is gone. */
+  /** Null while a run is in progress, or if the node is gone. */
   after: NodeSystem | null;
 }
 
@@ -151,12 +151,12 @@ export interface ReportedCheck {
   skipped?: string;
 }
 
-/** What the resource writes back: the live truth. */
+/** The observed state that the resource stores in its outputs. */
 export interface LiveState {
   /** Shape of this record; readers accept all older ones. */
   schemaVersion: 1;
   clusterUid: string;
-  /** System UUIDs of the nodes, for recognising the cluster when its Kubernetes API is away. */
+  /** System UUIDs of the nodes, to recognize the cluster when its Kubernetes API is unavailable. */
   systemUuids: string[];
   /** The lowest running version. */
   talosVersion: Version;
@@ -166,8 +166,8 @@ export interface LiveState {
   plan: string[];
   lastUpgrade: LastUpgrade | null;
   talosctl: TalosctlState | null;
-  /** Nodes that did not come back with their image and are left alone; absent in state of older releases. */
+  /** Nodes that did not come back with their new image and are not retried; absent in state of older releases. */
   fallbacks?: FallbackState[];
-  /** How the last upgrade went, step by step; absent before the first, and in state of older releases. */
+  /** The report of the last upgrade; absent before the first, and in state of older releases. */
   report?: UpgradeReport;
 }

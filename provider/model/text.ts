@@ -1,7 +1,7 @@
 /** The first of the names, and how many more there are: `a, b, c and 4 more`. */
-export function listed(names: readonly string[], most = 3): string {
-  const shown = names.slice(0, most).join(", ");
-  const rest = names.length - most;
+export function listed(names: readonly string[], limit = 3): string {
+  const shown = names.slice(0, limit).join(", ");
+  const rest = names.length - limit;
   return rest > 0 ? `${shown} and ${rest} more` : shown;
 }
 
@@ -15,10 +15,7 @@ export function nameOf(object: { readonly namespace: string; readonly name: stri
   return object.namespace === "" ? object.name : `${object.namespace}/${object.name}`;
 }
 
-/**
- * The name of the program in a command. Its arguments may be secret, and some people write them into the first
- * word.
- */
+/** The executable of a command. Arguments may be secret, and some users put them in the first item. */
 export function programIn([first = ""]: readonly string[]): string {
   return /^[\p{L}\p{N}_.:\\/+~-]+/u.exec(first)?.[0] ?? "a program";
 }
@@ -40,25 +37,25 @@ export function groupBy<Item>(
 
 const ipAddress = /\d{1,3}(?:\.\d{1,3}){3}|(?:[0-9a-f]{0,4}:){2,7}[0-9a-f]{0,4}/gi;
 
-/** Reports what holds for several nodes once, with all their names. `wordsOf` gives the whole text of a report. */
+/** Merges reports that differ only in their node. `textOf` returns the full text of a report. */
 export function mergeByNode<
-  Told extends { readonly node?: string | undefined; readonly message: string },
->(all: readonly Told[], wordsOf: (told: Told) => string): readonly Told[] {
-  const groups = groupBy(all, (told) => {
-    const words = wordsOf(told);
-    if (told.node === undefined) return words;
-    return `of a node: ${words.replaceAll(told.node, "").replaceAll(ipAddress, "")}`;
+  Report extends { readonly node?: string | undefined; readonly message: string },
+>(all: readonly Report[], textOf: (report: Report) => string): readonly Report[] {
+  const groups = groupBy(all, (report) => {
+    const text = textOf(report);
+    if (report.node === undefined) return text;
+    return `of a node: ${text.replaceAll(report.node, "").replaceAll(ipAddress, "")}`;
   });
   return [...groups.values()].flatMap(([first, ...others]) => {
     if (first === undefined) return [];
     const names = [...new Set(others.flatMap(({ node }) => node ?? []))];
     if (names.length === 0) return [first];
-    const words = first.message.replace(/(?<=[^.!?])$/, ".");
-    return [{ ...first, message: `${words} The same holds for ${listed(names, 10)}.` }];
+    const text = first.message.replace(/(?<=[^.!?])$/, ".");
+    return [{ ...first, message: `${text} The same applies to ${listed(names, 10)}.` }];
   });
 }
 
-/** Milliseconds as people say them: `40 s`, `3 min 20 s`, `1 h 5 min`. */
+/** Formats milliseconds: `40 s`, `3 min 20 s`, `1 h 5 min`. */
 export function describeDuration(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 60) return `${seconds} s`;
@@ -88,7 +85,7 @@ export function printable(text: string, { multiline = false } = {}): string {
 
 /**
  * A copy of JSON data for display, with every string and key made `printable`. Once text is laid out, a newline from
- * a name cannot be told from one of ours, so data from a file passes through this first.
+ * a name cannot be distinguished from one of ours, so data from a file passes through this first.
  */
 export function printableData<Data>(data: Data): Data {
   if (typeof data === "string") return printable(data) as Data;

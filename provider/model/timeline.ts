@@ -1,4 +1,4 @@
-/** What the cluster, a node or a workload did in an upgrade, in its order. */
+/** The phases of the cluster, a node or a workload during an upgrade, in order. */
 export interface Track {
   of: "cluster" | "node" | "workload";
   /** Empty for the cluster. */
@@ -7,19 +7,19 @@ export interface Track {
 }
 
 export interface Stretch {
-  /** A word such as `drains` for a node, and the title of a step for the cluster. */
+  /** A phase key such as `drains` for a node, or the title of a step for the cluster. */
   does: string;
   /** ISO 8601, to the second, as `until`. */
   from: string;
-  /** Absent while it lasts, and where the run was killed. */
+  /** Absent while in progress, or if the run was killed. */
   until?: string;
-  /** What was waited for longest; absent where nothing was told. */
+  /** The longest wait; absent if none was reported. */
   why?: string;
 }
 
-/** Somebody begins to do something, with which all that he did before is over. */
+/** The start of a phase, which ends the previous phase of the same track. */
 export interface Beginning extends Pick<Track, "of" | "name"> {
-  /** Undefined where he is through. */
+  /** Undefined if the track is finished. */
   readonly does: string | undefined;
 }
 
@@ -38,7 +38,7 @@ export function phaseName(does: string): string {
   return Object.hasOwn(phaseNames, does) ? phaseNames[does as keyof typeof phaseNames] : does;
 }
 
-/** Milliseconds; up to `now` where it still lasts. */
+/** Duration in milliseconds, up to `now` if it is still in progress. */
 export function lengthOf({ from, until }: Pick<Stretch, "from" | "until">, now: number): number {
   return (until === undefined ? now : Date.parse(until)) - Date.parse(from);
 }

@@ -4,11 +4,11 @@ import { remembered } from "./memoize";
 /** A version without a leading `v`, such as `1.13.0` or `1.14.0-rc.1`. Only `parseVersion` makes one. */
 export type Version = string;
 
-/** More than the versions that a plan looks at: all that the support matrix knows. */
-const versionsKept = 1_000;
+/** Cache size: more than all the versions in the support matrix. */
+const cacheSize = 1_000;
 
 /** Reads `1.13.0` or `v1.13.0`; anything that is not a full version gives undefined. */
-export const parseVersion = remembered(versionsKept, (text): Version | undefined => {
+export const parseVersion = remembered(cacheSize, (text): Version | undefined => {
   const match = /^v?(\d+\.\d+\.\d+(?:-[0-9A-Za-z.-]+)?)$/.exec(text.trim());
   return match?.[1] !== undefined && semver.valid(match[1]) !== null ? match[1] : undefined;
 });
@@ -25,14 +25,14 @@ export interface BuildVersion {
  * Splits `v1.14.0-rc.1-3-g0123abc` into release and suffix. Talos takes its version from `git describe` (v1.13.0
  * Makefile, TAG), and semver would sort such a build before its release. Only alpha, beta and rc are pre-releases.
  */
-export const parseBuildVersion = remembered(versionsKept, (text): BuildVersion | undefined => {
+export const parseBuildVersion = remembered(cacheSize, (text): BuildVersion | undefined => {
   const pattern = /^(v?\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)([-+_][\w.+-]+)?$/;
   const [, name = "", suffix = ""] = pattern.exec(text.trim()) ?? [];
   const release = parseVersion(name);
   return release === undefined ? undefined : { release, suffix };
 });
 
-const partsOf = remembered(versionsKept, (version) => new SemVer(version));
+const partsOf = remembered(cacheSize, (version) => new SemVer(version));
 
 /** Negative when `left` is the older one, zero when equal, positive when it is the newer one. */
 export function compareVersions(left: Version, right: Version): number {
@@ -50,7 +50,7 @@ export function minorOf(version: Version): string {
   return `${String(major)}.${String(minor)}`;
 }
 
-/** How many minors lie between the two, negative when `to` is the older one. Both have major 1. */
+/** The difference in minor versions, negative if `to` is older. Both have major version 1. */
 export function minorDistance(from: Version, to: Version): number {
   return partsOf(to).minor - partsOf(from).minor;
 }

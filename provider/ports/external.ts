@@ -1,13 +1,13 @@
-/** What a run asks and tells outside of the cluster, because the user wants it to. */
+/** The commands and HTTP requests that the user configured: hooks, health checks and silences. */
 export interface External {
-  /** Runs a program without a shell, with few variables beside those given. However it ended is a value. */
+  /** Runs a command without a shell, in a minimal environment plus the given variables. A failure is returned, not thrown. */
   run(program: OutsideProgram): Promise<ProgramEnd>;
   /**
-   * Why `run` would not find the program of a command, with where it looks: a clause without full stop. Undefined
-   * where it would.
+   * Why `run` would not find a command's executable, including where it searched: a clause without a full stop.
+   * Undefined if it would be found.
    */
   problemWithProgram(command: readonly string[], directory: string): Promise<string | undefined>;
-  /** Sends a request. Any status is an answer; throws PortError where there is none. */
+  /** Sends a request and returns the response, whatever its status. Throws PortError if there is none. */
   send(request: OutsideRequest): Promise<OutsideResponse>;
 }
 
@@ -18,20 +18,20 @@ export interface OutsideProgram {
   readonly signal?: AbortSignal;
   /** Receives each line that it prints, redacted. */
   readonly onLine?: (line: string) => void;
-  /** What is to be removed should we be killed meanwhile. */
+  /** A directory to remove if this process is killed while the command runs. */
   readonly secretsFolder?: string;
 }
 
 export interface ProgramEnd {
-  /** 0 alone is success. Undefined where it was ended, or not started. */
+  /** Only 0 is success. Undefined if it was killed or did not start. */
   readonly exitCode: number | undefined;
-  /** How it ended and its last words, for people; nothing in it looks like a secret. */
+  /** How it ended and its last output, redacted. */
   readonly outcome: string;
 }
 
 export interface OutsideRequest {
   readonly method: "GET" | "POST" | "DELETE";
-  /** A user and a password in it become a header. */
+  /** Credentials in the URL are sent as a header. */
   readonly url: string;
   /** Sent as JSON. */
   readonly body?: unknown;
@@ -44,25 +44,25 @@ export interface OutsideResponse {
 }
 
 /**
- * Why a run is asked to stop. `stop-requested` comes through the cluster, `lease-lost` means that another run has
- * the lease.
+ * Why a run must stop. `stop-requested` comes through the Lease; `lease-lost` means that another run holds the
+ * Lease.
  */
 export type StopCause =
   "cancelled" | "stop-requested" | "engine-gone" | "deadline" | "window-closed" | "lease-lost";
 
 export interface StopReason {
   readonly cause: StopCause;
-  /** A sentence without full stop, for people, with the person who asked where that is known. */
+  /** A sentence without a full stop. Names the user who requested the stop, if known. */
   readonly reason: string;
 }
 
 /**
- * Whether a run is asked to stop. It then begins no new change, brings what it has begun to a safe state, and tells
- * where it stopped. The first request counts, but a lost lease counts always: another run may be at work.
+ * Whether a run must stop. It then starts no new change, brings the current one to a safe state, and reports where it
+ * stopped. The first request wins, except that a lost Lease always does, because another run may be active.
  */
 export interface Stopping {
   reason(): StopReason | undefined;
   ask(request: StopReason): void;
-  /** Aborted by every request but those of a deadline and of a window, which let what is under way take its time. */
+  /** Aborted by every request except a deadline or a closed window, which let the current step finish. */
   readonly signal: AbortSignal;
 }

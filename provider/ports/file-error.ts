@@ -6,19 +6,19 @@ const reasons: Readonly<Record<string, string>> = {
   EPERM: "permission denied",
   EROFS: "the file system is read-only",
   ENOSPC: "the disk is full",
-  EDQUOT: "the disk quota is used up",
-  ENOENT: "there is no such file or folder",
-  ENOTDIR: "a part of the path is not a folder",
-  EISDIR: "it is a folder",
+  EDQUOT: "the disk quota is exceeded",
+  ENOENT: "there is no such file or directory",
+  ENOTDIR: "a part of the path is not a directory",
+  EISDIR: "it is a directory",
   EEXIST: "it already exists",
   EMFILE: "too many files are open",
 };
 
-/** A file operation that failed, told in words with its path. `code` is that of Node.js, such as ENOSPC. */
+/** A failed file operation, with a readable message that includes the path. `code` is Node.js's, such as ENOSPC. */
 export class FileError extends Error {
   declare readonly code: string;
   declare readonly path: string;
-  /** On whose disk it lies: there also when the failure is read. */
+  /** The directory whose disk and permissions to check. */
   declare readonly folder: string;
 
   constructor(action: string, path: string, cause: unknown, folder: string = dirname(path)) {
@@ -38,7 +38,7 @@ export function codeOf(error: unknown): string {
   return typeof error.code === "string" ? error.code : "";
 }
 
-/** Whether nothing more can be written there. */
+/** Whether the disk is full or the quota is exceeded. */
 export function isDiskFull(error: unknown): boolean {
   return ["ENOSPC", "EDQUOT"].includes(codeOf(error));
 }
@@ -56,7 +56,7 @@ export async function withFileError<T>(
   }
 }
 
-/** What a failed file operation means to the user, where nothing closer to it knows better. */
+/** The generic user-facing error for a failed file operation. */
 export function unusableFile(error: FileError): UpgradeError {
   const { message: reason, folder } = error;
   const cause = isDiskFull(error) ? "full" : "";
@@ -64,14 +64,14 @@ export function unusableFile(error: FileError): UpgradeError {
 }
 
 /**
- * The last lines of what a program told of its failure, oldest first and at most so many. Of a program in Go that
- * broke down these are its reason, not the stack trace behind it.
+ * The last `limit` lines of a command's stderr, oldest first. For a Go panic, returns its reason instead of the stack
+ * trace.
  */
-export function ownWords(stderr: string, most: number): readonly string[] {
+export function ownWords(stderr: string, limit: number): readonly string[] {
   const lines = stderr.split("\n").map((line) => line.trim());
   const reason = lines.find((line) => /^(?:panic|fatal error): /.test(line));
   if (reason !== undefined) return [reason];
   const trace = lines.findIndex((line) => /^goroutine \d+ \[/.test(line));
-  const told = trace === -1 ? lines : lines.slice(0, trace);
-  return told.filter((line) => line !== "").slice(-most);
+  const output = trace === -1 ? lines : lines.slice(0, trace);
+  return output.filter((line) => line !== "").slice(-limit);
 }

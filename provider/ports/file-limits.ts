@@ -28,12 +28,12 @@ export async function readUpTo(path: string, maxBytes: number): Promise<Buffer> 
       code: "EFBIG",
     });
   if ((await stat(path)).size > maxBytes) throw tooLarge();
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let size = 0;
-  for await (const piece of createReadStream(path) as AsyncIterable<Uint8Array>) {
-    size += piece.length;
+  for await (const chunk of createReadStream(path) as AsyncIterable<Uint8Array>) {
+    size += chunk.length;
     if (size > maxBytes) throw tooLarge();
-    pieces.push(piece);
+    chunks.push(chunk);
   }
-  return Buffer.concat(pieces);
+  return Buffer.concat(chunks);
 }

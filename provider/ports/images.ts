@@ -10,7 +10,7 @@ export interface FactoryExtension {
 export interface ImageFactory {
   /** The customization in canonical YAML; undefined when the factory does not know the schematic. */
   schematic(factory: string, id: string): Promise<string | undefined>;
-  /** Makes a schematic known to the factory and gives its id. Changes no cluster. */
+  /** Uploads a schematic and returns its ID. Does not change the cluster. */
   createSchematic(factory: string, canonicalYaml: string): Promise<string>;
   /** Talos versions that the factory can build. */
   versions(factory: string): Promise<readonly Version[]>;

@@ -8,11 +8,11 @@ export interface VolumeFacts {
   readonly sizeBytes: number;
 }
 
-/** A Kubernetes object by what identifies it. */
+/** Identifies a Kubernetes object. */
 export interface ObjectReference {
   readonly apiVersion: string;
   readonly kind: string;
-  /** Empty for objects of the whole cluster. */
+  /** Empty for cluster-scoped objects. */
   readonly namespace: string;
   readonly name: string;
 }
@@ -27,28 +27,28 @@ export interface ManifestFacts extends ObjectReference {
 export interface AccessFacts {
   /** Such as `os:admin`. */
   readonly roles: readonly string[];
-  /** Milliseconds since 1970; undefined where the certificate does not tell. */
+  /** Milliseconds since 1970; undefined if unknown. */
   readonly expiresAt: number | undefined;
 }
 
-/** Reads of the Talos API that only the rehearsal needs. */
+/** Reads of the Talos API that only preflight checks need. */
 export interface TalosInspection {
   volumes(node: string): Promise<readonly VolumeFacts[]>;
-  /** Whether the next reboot brings another machine configuration than the active one. Talos before 1.10 never tells. */
+  /** Whether a different machine configuration is staged for the next reboot. Talos before 1.10 does not report this. */
   isConfigurationStaged(node: string): Promise<boolean>;
-  /** Asked of any control-plane node. */
+  /** Queried from any control-plane node. */
   manifests(): Promise<readonly ManifestFacts[]>;
   /** From the talosconfig, without a call. */
   access(): AccessFacts;
 }
 
-/** What a pod asks for or a node has to give. */
+/** A pod's requests or a node's allocatable resources. */
 export interface Capacity {
   readonly cpuMillis: number;
   readonly memoryBytes: number;
 }
 
-/** A pod with what decides where it can run. */
+/** A pod with its scheduling constraints. */
 export interface PlacedPodFacts extends PodFacts {
   readonly requests: Capacity;
   readonly gracePeriodSeconds: number;
@@ -114,21 +114,21 @@ export interface ApiCall {
   readonly group: string;
   /** Plural, with its subresource, such as `pods/eviction`. */
   readonly resource: string;
-  /** Empty for objects of the whole cluster, and for those of all namespaces. */
+  /** Empty for cluster-scoped objects and for all namespaces. */
   readonly namespace: string;
-  /** Of the one object that the call is about. A rule with `resourceNames` matches only such calls. */
+  /** The object that the call targets. A rule with `resourceNames` matches only such calls. */
   readonly name?: string;
 }
 
-/** The pod in which we run ourselves, on whatever cluster that is. */
+/** The pod that this process runs in, on any cluster. */
 export interface OwnPod {
   readonly namespace: string | undefined;
   readonly name: string;
-  /** Undefined where nothing proves which pod it is: others may be called alike. */
+  /** Undefined if the pod is known only by its name, which other pods may share. */
   readonly uid: string | undefined;
 }
 
-/** Reads of the Kubernetes API that only the rehearsal needs; each is one list or one get. */
+/** Reads of the Kubernetes API that only preflight checks need. Each is one list or get. */
 export interface KubernetesInspection {
   /** Every pod of the cluster. */
   pods(): Promise<readonly PlacedPodFacts[]>;
@@ -145,55 +145,46 @@ export interface KubernetesInspection {
   /** The live object; undefined when it does not exist. */
   object(reference: ObjectReference): Promise<Readonly<Record<string, unknown>> | undefined>;
   /**
-   * Why Kubernetes would never take this object in the place of the live one, such as a field that cannot be
-   * changed; undefined where it would. Asked by a dry run, which changes nothing.
+   * Why Kubernetes would reject this object as a replacement for the live one, such as an immutable field; undefined if
+   * it would not. Uses a dry run.
    */
   refusal(manifest: ManifestFacts): Promise<string | undefined>;
 }
 
 /**
- * Whether a pod must be gone before its node goes down: no mirror pod, no DaemonSet's pod, none that has finished.
- * The drain evicts by it, and the rehearsal tells of the same pods.
+ * Whether a pod must be evicted before its node goes down. Mirror pods, DaemonSet pods and finished pods need not be.
+ * Shared by the drain and the preflight checks.
  */
 export function mustLeave(pod: Pick<PodFacts, "isMirror" | "controller" | "phase">): boolean {
   if (pod.isMirror || pod.controller?.kind === "DaemonSet") return false;
   return !hasFinished(pod);
 }
 
-/** Whether a budget has a say in a pod's eviction. */
+/** Whether a PDB covers a pod. */
 export function isGuardedBy(
   { namespace, name }: Pick<PodFacts, "namespace" | "name">,
-  budget: BudgetFacts,
+  pdb: BudgetFacts,
 ): boolean {
-  return budget.namespace === namespace && budget.pods.includes(name);
+  return pdb.namespace === namespace && pdb.pods.includes(name);
 }
 
-/** Whether it can keep the pod from going (Kubernetes: pkg/registry/core/pod/storage/eviction.go). */
+/** Whether a PDB can block the pod's eviction (Kubernetes: pkg/registry/core/pod/storage/eviction.go). */
 export function isHeldBy(
   pod: Pick<PodFacts, "namespace" | "name" | "ready">,
-  budget: BudgetFacts,
+  pdb: BudgetFacts,
 ): boolean {
-  return isGuardedBy(pod, budget) && (pod.ready || !budget.letsUnreadyGo);
+  return isGuardedBy(pod, pdb) && (pod.ready || !pdb.letsUnreadyGo);
 }
 
-const kindsOfKubernetes = [
-  "Deployment",
-  "ReplicaSet",
-  "StatefulSet",
-  "ReplicationController",
-  "Job",
-];
+const builtInKinds = ["Deployment", "ReplicaSet", "StatefulSet", "ReplicationController", "Job"];
 
-/**
- * The kind of what made the budget, or one of its pods, where that is nothing of Kubernetes' own: it may take the
- * budget away.
- */
+/** The kind of the custom controller that owns the PDB or one of its pods. Such an operator may delete the PDB. */
 export function operatorOf(
-  budget: Pick<BudgetFacts, "controller">,
+  pdb: Pick<BudgetFacts, "controller">,
   pods: readonly Pick<PodFacts, "controller">[],
 ): string | undefined {
-  const controllers = [budget, ...pods].flatMap(({ controller }) => controller?.kind ?? []);
-  return controllers.find((kind) => !kindsOfKubernetes.includes(kind));
+  const controllers = [pdb, ...pods].flatMap(({ controller }) => controller?.kind ?? []);
+  return controllers.find((kind) => !builtInKinds.includes(kind));
 }
 
 /** A pod that has finished holds no resources and needs no eviction. */

@@ -1,19 +1,18 @@
-/** Where a lease lies. */
 export interface LeaseKey {
   readonly namespace: string;
   readonly name: string;
 }
 
-/** What a `coordination.k8s.io/v1` Lease says. Any program may have written it. */
+/** The content of a `coordination.k8s.io/v1` Lease. Any client may have written it. */
 export interface LeaseContent {
   /** `spec.holderIdentity`; empty where the lease is free. */
   readonly holder: string;
-  /** In milliseconds, a whole number of seconds; undefined where the lease tells none. */
+  /** A whole number of seconds, in milliseconds; undefined if not set. */
   readonly durationMs: number | undefined;
-  /** By the clock of the machine that wrote it, in milliseconds since 1970; undefined where the lease tells none. */
+  /** By the writer's clock, in milliseconds since 1970; undefined if not set. */
   readonly acquiredAt: number | undefined;
   readonly renewedAt: number | undefined;
-  /** How often it went from one holder to another. */
+  /** How many times the holder has changed. */
   readonly transitions: number;
   readonly annotations: Readonly<Record<string, string>>;
 }
@@ -27,7 +26,7 @@ export interface LeaseFacts extends LeaseKey, LeaseContent {
 }
 
 /**
- * Leases of the cluster. Writes are sent once, and refused where the lease was changed meanwhile. Every method
+ * The cluster's Leases. Writes are never retried, and are rejected if the Lease has changed meanwhile. Every method
  * throws PortError.
  */
 export interface Leases {
@@ -35,19 +34,19 @@ export interface Leases {
   read(key: LeaseKey): Promise<LeaseFacts | undefined>;
   /** PortError `conflict` when it exists. */
   create(lease: LeaseKey & LeaseContent): Promise<LeaseFacts>;
-  /** PortError `conflict` when it has another uid or resource version, or is gone: Kubernetes tells both alike. */
+  /** PortError `conflict` if it has another UID or resource version, or is gone: Kubernetes reports these alike. */
   replace(lease: LeaseFacts): Promise<LeaseFacts>;
 }
 
-/** Where earlier releases kept the record of a run: texts in ConfigMaps. Every method throws PortError. */
+/** The ConfigMaps in which earlier releases recorded their runs. Every method throws PortError. */
 export interface Journals {
-  /** Undefined when there is none. Any program may have written it. */
+  /** Undefined if there is none. Any client may have written it. */
   read(key: LeaseKey): Promise<string | undefined>;
-  /** One that is gone already is no error. What else the ConfigMap holds is left alone. */
+  /** Succeeds if it is already gone. Other data in the ConfigMap is left alone. */
   remove(key: LeaseKey): Promise<void>;
 }
 
-/** The ConfigMap of such a journal, beside the lease of its run. */
+/** The journal ConfigMap that belongs to a Lease. */
 export function journalKey({ namespace, name }: LeaseKey): LeaseKey {
   return { namespace, name: `${name}-journal` };
 }

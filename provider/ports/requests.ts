@@ -1,6 +1,6 @@
 /**
- * Bounds the requests in flight; of those that wait, the last goes first. Deadlines and retries begin inside, so
- * that waiting for a turn never looks like a silent server.
+ * Limits concurrent requests. Waiting requests run last in, first out. Deadlines and retries start inside the limiter,
+ * so that queueing never looks like an unresponsive server.
  */
 export type RequestLimiter = <T>(request: () => Promise<T>) => Promise<T>;
 
@@ -9,7 +9,7 @@ export function requestLimiter(limit: number): RequestLimiter {
   const waiting: (() => void)[] = [];
   let inFlight = 0;
 
-  const takeTurn = async (): Promise<void> => {
+  const acquire = async (): Promise<void> => {
     if (inFlight < limit) {
       inFlight += 1;
       return;
@@ -17,42 +17,42 @@ export function requestLimiter(limit: number): RequestLimiter {
     await new Promise<void>((resolve) => waiting.push(resolve));
   };
 
-  // The last is mostly the next step of work under way, which would otherwise wait for the first steps of all nodes.
-  const giveTurn = (): void => {
+  // The latest request usually continues work in progress, which would otherwise wait for the first steps of all nodes.
+  const release = (): void => {
     const next = waiting.pop();
     if (next === undefined) inFlight -= 1;
     else next();
   };
 
   return async (request) => {
-    await takeTurn();
+    await acquire();
     try {
       return await request();
     } finally {
-      giveTurn();
+      release();
     }
   };
 }
 
-/** How credentials are renewed that a run may outlive. */
-interface Renewal<Opened> {
-  /** Opens again with credentials that are read anew; undefined where these lead nowhere yet. */
-  readonly renew: (() => Promise<Opened | undefined>) | undefined;
-  /** Whether a call failed since its credentials do not hold, or do not hold any more. */
+/** How to renew credentials that a run may outlive. */
+interface Renewal<Client> {
+  /** Reconnects with freshly read credentials; undefined if they cannot be used yet. */
+  readonly renew: (() => Promise<Client | undefined>) | undefined;
+  /** Whether a call failed because its credentials are invalid or expired. */
   readonly isRefused: (error: unknown) => boolean;
 }
 
 /**
- * Uses what was opened, and once more what is opened anew where a use is refused for its credentials; a second
- * refusal fails. Uses that are refused together share one renewal.
+ * Runs calls on a client. If a call is rejected for its credentials, renews the client and retries once. Concurrent
+ * rejections share one renewal.
  */
-export function renewable<Opened>(
-  first: Opened,
-  { renew, isRefused }: Renewal<Opened>,
-): <Answer>(use: (opened: Opened) => Promise<Answer>) => Promise<Answer> {
+export function renewable<Client>(
+  first: Client,
+  { renew, isRefused }: Renewal<Client>,
+): <Result>(use: (client: Client) => Promise<Result>) => Promise<Result> {
   let current = first;
-  let underWay: Promise<void> | undefined;
-  const renewOnce = async (open: () => Promise<Opened | undefined>): Promise<void> => {
+  let renewal: Promise<void> | undefined;
+  const renewOnce = async (open: () => Promise<Client | undefined>): Promise<void> => {
     current = (await open()) ?? current;
   };
   return async (use) => {
@@ -62,8 +62,8 @@ export function renewable<Opened>(
     } catch (error) {
       if (renew === undefined || !isRefused(error)) throw error;
       if (current === used) {
-        await (underWay ??= renewOnce(renew).finally(() => {
-          underWay = undefined;
+        await (renewal ??= renewOnce(renew).finally(() => {
+          renewal = undefined;
         }));
       }
       if (current === used) throw error;

@@ -1,39 +1,39 @@
 import { applyLagOf, type EtcdView } from "../model/snapshot";
 import type { Clock } from "../ports";
 
-/** What is waited for has not come in its time. Adapters put it into their own words. */
+/** A timeout. Adapters translate it into their own errors. */
 export class NoAnswer extends Error {
   constructor(ms: number) {
-    super(`no answer after ${ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1000} s`}`);
+    super(`no response after ${ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1000} s`}`);
     this.name = "NoAnswer";
   }
 }
 
 /**
- * Waits for what may hang: a network folder, a program, a user's code. Rejects with NoAnswer after so many
- * milliseconds. The work itself goes on; a late answer is ignored.
+ * Waits for something that may hang, such as a network file system, a command or user code. Rejects with TimeoutError
+ * after `ms`. The work is not cancelled; a late result is ignored.
  */
-export async function answerWithin<Answer>(ms: number, answer: Promise<Answer>): Promise<Answer> {
+export async function answerWithin<Result>(ms: number, work: Promise<Result>): Promise<Result> {
   const alarm = alarmAfter(ms);
   alarm.start();
-  return firstOf(answer, alarm);
+  return firstOf(work, alarm);
 }
 
 /**
- * The same for a consumer of content. Only its own time counts, anew for each piece, and not the wait for its
- * source. After that the content ends with NoAnswer, so that the consumer can clean up.
+ * A timeout for a consumer of a stream. It restarts for each chunk and excludes the wait for the source. On timeout the
+ * stream throws TimeoutError, so that the consumer can clean up.
  */
-export async function answerWhileFed<Piece, Answer>(
+export async function answerWhileFed<Chunk, Result>(
   ms: number,
-  content: AsyncIterable<Piece>,
-  take: (content: AsyncIterable<Piece>) => Promise<Answer>,
-): Promise<Answer> {
+  content: AsyncIterable<Chunk>,
+  take: (content: AsyncIterable<Chunk>) => Promise<Result>,
+): Promise<Result> {
   const alarm = alarmAfter(ms);
   const fed = async function* () {
     alarm.stop();
-    for await (const piece of content) {
+    for await (const chunk of content) {
       alarm.start();
-      yield piece;
+      yield chunk;
       alarm.stop();
       if (alarm.hasRung()) throw new NoAnswer(ms);
     }
@@ -43,31 +43,31 @@ export async function answerWhileFed<Piece, Answer>(
   return firstOf(take(fed()), alarm);
 }
 
-/** The same pieces, each within so many milliseconds. A source that hangs is closed without waiting for it. */
-export async function* piecesWithin<Piece>(
+/** Applies a timeout to each chunk. A source that hangs is closed without waiting for it. */
+export async function* piecesWithin<Chunk>(
   ms: number,
-  pieces: AsyncIterable<Piece>,
-): AsyncGenerator<Piece> {
-  const source = pieces[Symbol.asyncIterator]();
-  let isAsked = false;
+  chunks: AsyncIterable<Chunk>,
+): AsyncGenerator<Chunk> {
+  const source = chunks[Symbol.asyncIterator]();
+  let isReading = false;
   try {
     for (;;) {
-      isAsked = true;
+      isReading = true;
       const next = await answerWithin(ms, source.next());
-      isAsked = false;
+      isReading = false;
       if (next.done === true) return;
       yield next.value;
     }
   } finally {
     const closed = source.return?.().catch(() => undefined);
-    if (!isAsked) await closed;
+    if (!isReading) await closed;
   }
 }
 
 interface Alarm {
   readonly rings: Promise<never>;
   readonly hasRung: () => boolean;
-  /** Anew where it runs. */
+  /** Restarts it if it is running. */
   readonly start: () => void;
   readonly stop: () => void;
 }
@@ -93,9 +93,9 @@ function alarmAfter(ms: number): Alarm {
   return { rings, hasRung: () => isRung, start, stop };
 }
 
-async function firstOf<Answer>(answer: Promise<Answer>, alarm: Alarm): Promise<Answer> {
+async function firstOf<Result>(work: Promise<Result>, alarm: Alarm): Promise<Result> {
   try {
-    return await Promise.race([answer, alarm.rings]);
+    return await Promise.race([work, alarm.rings]);
   } finally {
     alarm.stop();
   }
@@ -103,32 +103,32 @@ async function firstOf<Answer>(answer: Promise<Answer>, alarm: Alarm): Promise<A
 
 type Progress = Pick<EtcdView, "raftIndex" | "raftAppliedIndex">;
 
-// A follower hears at once what is committed, and applies it within milliseconds; etcd itself calls 100 ms slow
+// A follower applies committed entries within milliseconds; etcd itself treats 100 ms as slow
 // (v3.6.0 server/etcdserver/txn/util.go, "apply request took too long"). One that is really behind takes seconds.
 const pauseMs = 100;
 const attempts = 10;
 
 /**
- * Asks members again that lag behind, for up to a second, until they have applied what was committed at the first
- * look. So a member that keeps up passes also while clients write all the time.
+ * Polls lagging members for up to a second, until they have applied what was committed at the first poll. A member
+ * that keeps up therefore passes even under constant writes.
  */
 export async function letCatchUp<View extends Progress>(
-  { clock, ask }: { readonly clock: Pick<Clock, "sleep">; readonly ask: Ask<View> },
+  { clock, ask }: { readonly clock: Pick<Clock, "sleep">; readonly ask: QueryStatus<View> },
   views: readonly View[],
 ): Promise<readonly View[]> {
-  let seen = views;
+  let latest = views;
   const isBehind = (view: View): boolean => applyLagOf(view, views) > 0;
-  for (let attempt = 0; attempt < attempts && seen.some(isBehind); attempt += 1) {
+  for (let attempt = 0; attempt < attempts && latest.some(isBehind); attempt += 1) {
     await clock.sleep(pauseMs);
-    seen = await Promise.all(
-      seen.map(async (view) => {
+    latest = await Promise.all(
+      latest.map(async (view) => {
         if (!isBehind(view)) return view;
         const { raftAppliedIndex } = await ask(view);
         return { ...view, raftAppliedIndex };
       }),
     );
   }
-  return seen;
+  return latest;
 }
 
-type Ask<View> = (view: View) => Promise<Pick<Progress, "raftAppliedIndex">>;
+type QueryStatus<View> = (view: View) => Promise<Pick<Progress, "raftAppliedIndex">>;

@@ -5,17 +5,17 @@ import { dirname, join, relative, resolve } from "node:path";
 export const passAllOn =
   "To pass on all settings, give the resource stackSettings() from pulumi-talos-upgrade as its arguments.";
 
-/** What the sources of a Pulumi program tell of the settings that it reads. */
+/** Which settings a Pulumi program reads, judging by its source. */
 export interface ProgramSources {
-  /** It takes every setting of the stack, whatever its name. */
+  /** Whether it reads every setting of the stack. */
   readonly takesAll: boolean;
-  /** Whether it has the name in quotes, as code that reads a setting does. */
+  /** Whether it contains the name in quotes, as code that reads a setting does. */
   readonly names: (setting: string) => boolean;
-  /** Whether it keeps the setting from `stackSettings` as its own. */
+  /** Whether it lists the setting in the `own` option of `stackSettings`. */
   readonly owns: (setting: string) => boolean;
 }
 
-/** Reads the program in a folder. Undefined if it does not use this package itself, and so tells nothing. */
+/** Reads the program in a directory. Undefined if it does not import this package directly. */
 export function readProgramSources(directory: string): ProgramSources | undefined {
   const text = sourcesOf(directory).join("\n");
   if (!/["']pulumi-talos-upgrade(?:\/components)?["']/.test(text)) return undefined;
@@ -26,35 +26,37 @@ export function readProgramSources(directory: string): ProgramSources | undefine
   };
 }
 
-/** Also behind a namespace: `"cluster:nodes"`. */
+/** Also matches after a namespace: `"cluster:nodes"`. */
 function isQuotedIn(text: string, name: string): boolean {
   return /^[\w.-]+$/.test(name) && new RegExp(`["'\`:]${name}["'\`]`).test(text);
 }
 
-/** The program's own sources, those included that it imports from beside its folder. */
+/** The program's sources, including those that it imports from outside its directory. */
 function sourcesOf(directory: string): readonly string[] {
-  const folders = [directory];
+  const directories = [directory];
   const texts: string[] = [];
-  for (const folder of folders) {
-    for (const path of sourceFiles(folder)) {
+  for (const current of directories) {
+    for (const path of sourceFiles(current)) {
       const text = unlessUnreadable(() => readFileSync(path, "utf8")) ?? "";
       texts.push(text);
       for (const [, imported = ""] of text.matchAll(
         /(?:from|import|require)[\s(]*["'](\.\.\/[^"']+)["']/g,
       )) {
-        const place = dirname(resolve(dirname(path), imported));
-        const isKnown = folders.some((known) => !relative(known, place).startsWith(".."));
-        if (!isKnown && !imported.endsWith(".json")) folders.push(place);
+        const importedDirectory = dirname(resolve(dirname(path), imported));
+        const isKnown = directories.some(
+          (known) => !relative(known, importedDirectory).startsWith(".."),
+        );
+        if (!isKnown && !imported.endsWith(".json")) directories.push(importedDirectory);
       }
     }
   }
   return texts;
 }
 
-function sourceFiles(folder: string): readonly string[] {
-  const entries = unlessUnreadable(() => readdirSync(folder, { withFileTypes: true })) ?? [];
+function sourceFiles(directory: string): readonly string[] {
+  const entries = unlessUnreadable(() => readdirSync(directory, { withFileTypes: true })) ?? [];
   return entries.flatMap((entry) => {
-    const path = join(folder, entry.name);
+    const path = join(directory, entry.name);
     if (entry.isFile()) return /\.[cm]?[jt]s$/.test(entry.name) ? [path] : [];
     const isOwn = entry.isDirectory() && !/^(?:node_modules$|\.)/.test(entry.name);
     return isOwn ? sourceFiles(path) : [];
@@ -69,7 +71,7 @@ function unlessUnreadable<T>(read: () => T): T | undefined {
   }
 }
 
-/** The value of a setting. Pulumi gives its text: JSON for lists and objects. */
+/** Parses a setting. Pulumi provides strings, with JSON for lists and objects. */
 export function readSetting(name: string, text: string): unknown {
   if (givenAsText.includes(name) || !/^\s*[[{]/.test(text)) return text;
   try {
@@ -79,5 +81,5 @@ export function readSetting(name: string, text: string): unknown {
   }
 }
 
-/** Their text is meant, also where it is JSON. */
+/** These stay strings even if they are JSON. */
 const givenAsText = ["talosconfig", "kubeconfig"];

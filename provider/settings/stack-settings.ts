@@ -4,21 +4,21 @@ import { readSetting } from "./program-sources";
 
 /** Which settings of a stack are arguments. */
 export interface StackSettingsOptions {
-  /** Namespace of the settings, as `new pulumi.Config(namespace)` takes it. Default: the project's. */
+  /** Namespace of the settings, as passed to `new pulumi.Config(namespace)`. Default: the project name. */
   namespace?: string;
-  /** Settings in that namespace that belong to your own program. They become no arguments. */
+  /** Settings in that namespace that belong to your own program. They are not passed on as arguments. */
   own?: readonly string[];
 }
 
 /**
- * The settings of the stack as arguments of the same names, for TalosClusterVersion and ClusterUpgrade. Secrets
- * stay secrets. Misspelt names are reported with all other mistakes.
+ * Returns the stack's settings as arguments for TalosClusterVersion or ClusterUpgrade. Secrets stay secret. Misspelled
+ * names are reported with the other validation errors.
  */
 export function stackSettings({
   namespace = pulumi.getProject(),
   own = [],
 }: StackSettingsOptions = {}): TalosClusterVersionArgs {
-  // The types lack it, and Config leaves it to its caller to know what is a secret.
+  // isConfigSecret is missing from the SDK's types, and Config does not reveal whether a value is secret.
   const { isConfigSecret = () => true } = pulumi.runtime as {
     readonly isConfigSecret?: (key: string) => boolean;
   };

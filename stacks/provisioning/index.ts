@@ -22,7 +22,7 @@ function readFile(path: string): string {
 }
 
 const config = new pulumi.Config();
-// One file says the versions: this stack declares them, and the upgrade of the cluster writes them.
+// The profile is the single source of the versions: this stack reads them, and the upgrade writes them.
 const profile = parse(readFile(config.require("profile"))) as Profile;
 const talosconfigPath = config.require("talosconfigPath");
 

@@ -6,17 +6,17 @@ export interface MachineConfigurationArgs {
   role: "controlplane" | "worker";
   /** Path of a talosconfig file. */
   talosconfigPath: pulumi.Input<string>;
-  /** Path of the talosctl program. */
+  /** Path of the talosctl binary. */
   talosctl: pulumi.Input<string>;
-  /** Kubernetes version that the configuration asks for, without `v`. */
+  /** Kubernetes version to set in the configuration, without `v`. */
   kubernetesVersion: pulumi.Input<string>;
-  /** Installer image that the configuration asks for. */
+  /** Installer image to set in the configuration. */
   installerImage: pulumi.Input<string>;
 }
 
 /**
- * The machine configuration of one node, kept at the versions that the profile names. Every update of a provisioning stack
- * does that, so the stack must know of an upgrade. Everything else in the configuration stays.
+ * Keeps the versions in one node's machine configuration at those in the profile. Every update of a provisioning stack
+ * does this, so the stack must learn about upgrades. The rest of the configuration is unchanged.
  */
 export class MachineConfiguration extends pulumi.dynamic.Resource {
   constructor(name: string, args: MachineConfigurationArgs, opts?: pulumi.CustomResourceOptions) {
@@ -55,9 +55,9 @@ async function patch(inputs: Inputs): Promise<void> {
     ...["patch", "machineconfig", "--mode", "no-reboot", "--patch", patchOf(inputs)],
   ];
   await new Promise<void>((resolve, reject) => {
-    execFile(expand(inputs.talosctl), argv, (error, _output, complaint) => {
+    execFile(expand(inputs.talosctl), argv, (error, _output, stderr) => {
       if (error === null) resolve();
-      else reject(new Error(`talosctl patch machineconfig on ${inputs.node}: ${complaint}`));
+      else reject(new Error(`talosctl patch machineconfig on ${inputs.node}: ${stderr}`));
     });
   });
 }

@@ -7,14 +7,14 @@ export const backupErrors = {
     title: "Cannot write to the backup directory.",
     why: ({ directory = "", reason = "it cannot be opened" }) => `${directory}: ${reason}.`,
     next: ({ directory = "the directory", cause }) =>
-    `${cause === "ENODEV" ? "Mount it" : `Make ${directory} writable for the user that runs Pulumi`}, or set backup.directory to another directory (${setDirectory}), then run pulumi up again.`,
+      `${cause === "ENODEV" ? "Mount it" : `Make ${directory} writable for the user that runs Pulumi`}, or set backup.directory to another directory (${setDirectory}), then run pulumi up again.`,
   },
   DISK_FULL: {
     title: "The disk of the backup directory is full.",
     why: ({ directory = "", reason = "talosctl could not write the etcd snapshot" }) =>
       `The backup does not fit into ${directory}: ${reason}.`,
     next: ({ directory = "the directory" }) =>
-    `Free some space (check with: df -h ${directory}), or set backup.directory to a directory on another disk (${setDirectory}), then run pulumi up again.`,
+      `Free some space (check with: df -h ${directory}), or set backup.directory to a directory on another disk (${setDirectory}), then run pulumi up again.`,
   },
   BACKUP_FAILED: {
     title: "Could not take an etcd snapshot.",

@@ -57,7 +57,8 @@ export const leaseErrors = {
     title: "Cannot rule out that another run is upgrading this cluster.",
     why: ({ lease = "The Lease", reason = "the Kubernetes API is unreachable" }) =>
       `${lease} has expired and cannot be renewed: ${reason}.`,
-    next: () => "Restore access to the Kubernetes API, then run pulumi up again: it skips what is done.",
+    next: () =>
+      "Restore access to the Kubernetes API, then run pulumi up again: it skips what is done.",
   },
   LEASE_FORBIDDEN: {
     title: "The kubeconfig does not grant access to the cluster's Lease.",

@@ -10,7 +10,7 @@ export const rebootErrors = {
   LEADER_NOT_HANDED_OFF: {
     title: "The etcd leader did not transfer its leadership.",
     why: ({ node = "the node", reason = "it is still the leader" }) =>
-    `${node} must not reboot while it is the etcd leader; ${reason}.`,
+      `${node} must not reboot while it is the etcd leader; ${reason}.`,
     next: ({ node = "<node>" }) =>
       `Check the members with: talosctl etcd status -n <control-plane node>. Try: talosctl etcd forfeit-leadership -n ${node}. When another member is the leader, ${again}`,
   },
@@ -90,9 +90,9 @@ export const rollErrors = {
   DRAIN_HAS_MANY_BUDGETS: {
     title: "A pod is covered by more than one PodDisruptionBudget and cannot be evicted.",
     why: ({ node = "the node", pod = "a pod", budgets = "several PDBs" }) =>
-    `Pod ${pod} on ${node} is covered by ${budgets}. The Eviction API always returns an internal error for such a pod.`,
+      `Pod ${pod} on ${node} is covered by ${budgets}. The Eviction API always returns an internal error for such a pod.`,
     next: ({ budgets = "the PDBs" }) =>
-    `Narrow the selectors of ${budgets} until only one covers the pod, or add "force-drain" to allow to delete such pods, then ${again}`,
+      `Narrow the selectors of ${budgets} until only one covers the pod, or add "force-drain" to allow to delete such pods, then ${again}`,
   },
   DRAIN_OVERRULED: {
     title: "A node was uncordoned or locked during its drain.",
@@ -101,7 +101,10 @@ export const rollErrors = {
     next: ({ node = "<node>" }) =>
       `Find out who did it and why: kubectl describe node ${node}. When the node may reboot, ${again}`,
   },
-  NODE_HAS_LESS: { title: "Pods or resources did not recover after a node's upgrade.", ...notRecovered },
+  NODE_HAS_LESS: {
+    title: "Pods or resources did not recover after a node's upgrade.",
+    ...notRecovered,
+  },
   LAST_REPLICA_NOT_BACK: {
     title: "A workload has no ready replica since its node was drained.",
     ...notRecovered,

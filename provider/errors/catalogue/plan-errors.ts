@@ -50,14 +50,17 @@ const supportErrors = {
     title: "The requested Kubernetes version is older than the running one.",
     why: ({ to = "", running = "" }) =>
       `kubernetesVersion ${to} is older than ${running}, which runs on the cluster.`,
-    next: ({ running = "", advice = "Kubernetes cannot be downgraded to an earlier minor version, regardless of allow" }) =>
-    `Set kubernetesVersion: "${running}" or a newer version (${configSetCommand("kubernetesVersion", running || "<version>")}). ${sentence(advice)}`,
+    next: ({
+      running = "",
+      advice = "Kubernetes cannot be downgraded to an earlier minor version, regardless of allow",
+    }) =>
+      `Set kubernetesVersion: "${running}" or a newer version (${configSetCommand("kubernetesVersion", running || "<version>")}). ${sentence(advice)}`,
   },
   TALOS_UNKNOWN: {
     title: "This release of pulumi-talos-upgrade does not know that Talos version.",
     why: ({ version = "", known = "other minors" }) =>
       `It does not know which Kubernetes versions Talos ${version} supports. It knows Talos ${known}.`,
-      next: ({ advice = "Set a known talosVersion" }) =>
+    next: ({ advice = "Set a known talosVersion" }) =>
       `${advice}. For other versions, update pulumi-talos-upgrade or add the minor with a supportMatrix file.`,
   },
   KUBERNETES_UNKNOWN: {
@@ -71,13 +74,13 @@ const supportErrors = {
     title: "The running Talos version does not support that Kubernetes version.",
     why: ({ talos = "", to = "", lowest = "", highest = "", stays = "Talos does not change" }) =>
       `${stays}, and Talos ${talos} supports Kubernetes ${lowest} to ${highest}, not ${to}.`,
-      next: ({ advice = "Set a kubernetesVersion in that range" }) => `${advice}.`,
+    next: ({ advice = "Set a kubernetesVersion in that range" }) => `${advice}.`,
   },
   TALOS_REFUSES_KUBERNETES: {
     title: "The requested Talos version does not support the cluster's Kubernetes version.",
     why: ({ to = "", kubernetes = "", lowest = "", highest = "" }) =>
       `Talos ${to} supports Kubernetes ${lowest} to ${highest}; the cluster would run ${kubernetes}.`,
-      next: ({ advice = "Set a talosVersion that supports it" }) => `${advice}.`,
+    next: ({ advice = "Set a talosVersion that supports it" }) => `${advice}.`,
   },
   TALOS_RELEASE_BAD: {
     title: "That Talos release must not be installed on this cluster.",
@@ -89,7 +92,7 @@ const supportErrors = {
     title: "Excluded nodes block the upgrade of the others.",
     why: ({ nodes = "a node", talos = "another version", to = "the requested versions" }) =>
       `The nodes argument or a lock excludes ${nodes} with Talos ${talos}. The other nodes cannot reach ${to} without them.`,
-      next: ({ advice = "Set versions that they support" }) =>
+    next: ({ advice = "Set versions that they support" }) =>
       `${advice}. Or add them to nodes, omit nodes, or unlock them.`,
   },
   CLUSTER_STRANDED: {
@@ -103,7 +106,7 @@ const supportErrors = {
       because = "no step is supported",
     }) =>
       `Talos ${talos} supports Kubernetes ${lowest} to ${highest}, but the cluster runs ${kubernetes}; ${because}.`,
-      next: ({ advice = "Move them to supported versions manually" }) => sentence(advice),
+    next: ({ advice = "Move them to supported versions manually" }) => sentence(advice),
   },
   NO_SUPPORTED_PATH: {
     title: "No supported path leads to the requested versions.",
@@ -142,7 +145,7 @@ export const planErrors = {
   WORKER_MISSING: {
     title: "A worker is missing.",
     why: ({ node = unknownNode, address = "no address", reason = "it is unreachable" }) =>
-    `${node} (${address}): ${reason}. Its Node object still exists, and talosctl upgrade-k8s contacts every node.`,
+      `${node} (${address}): ${reason}. Its Node object still exists, and talosctl upgrade-k8s contacts every node.`,
     next: ({ node = "<node>", address = "<address>", cause = "" }) =>
       [
         ...(cause === "spared"
@@ -195,8 +198,7 @@ export const planErrors = {
       voters === 1
         ? "There is one control-plane node: while it reboots, etcd and the Kubernetes API are down."
         : `etcd has ${voters} voting members and needs ${quorum} of them: while one reboots, etcd has no quorum and the Kubernetes API is down.`,
-    next: ({ line = 'allow: ["control-plane-downtime"]' }) =>
-      `If that is acceptable, set: ${line}`,
+    next: ({ line = 'allow: ["control-plane-downtime"]' }) => `If that is acceptable, set: ${line}`,
   },
   HAZARD_NOT_ALLOWED: {
     title: "The plan has a hazard that you have not allowed.",

@@ -106,14 +106,14 @@ export const runErrors = {
   DRAIN_HAS_NO_PLACE: {
     title: "A PodDisruptionBudget covers a pod that cannot be scheduled on another node.",
     why: ({ node = "the node", budget = "(unknown)", pods = "a pod" }) =>
-    `PodDisruptionBudget ${budget} covers ${pods} on ${node}, and no other node is Ready and schedulable. A longer drain.timeoutSeconds does not help.`,
+      `PodDisruptionBudget ${budget} covers ${pods} on ${node}, and no other node is Ready and schedulable. A longer drain.timeoutSeconds does not help.`,
     next: ({ budget = "(unknown)" }) =>
-    `Relax PodDisruptionBudget ${budget}, scale its workload down, uncordon or add a node, or add "force-drain" to allow to delete such pods, then ${again}`,
+      `Relax PodDisruptionBudget ${budget}, scale its workload down, uncordon or add a node, or add "force-drain" to allow to delete such pods, then ${again}`,
   },
   DRAIN_TIMED_OUT: {
     title: "The drain of a node timed out.",
     why: ({ node = "the node", after = "the timeout", pods = "some pods" }) =>
-    `After ${after} these pods were still on ${node}: ${pods}.`,
+      `After ${after} these pods were still on ${node}: ${pods}.`,
     next: ({ cause, pods, longer = "raise drain.timeoutSeconds" }) =>
       webhookAdvice(pods) ??
       `Check ${cause === "refused" ? "what blocks their eviction (kubectl get pdb -A, and admission webhooks)" : "why they do not terminate (kubectl describe pod)"}, or wait longer: ${longer}. Then ${again}`,
@@ -121,7 +121,7 @@ export const runErrors = {
   GUARDED_POD_LEFT: {
     title: "A pod covered by a PodDisruptionBudget appeared on a drained node.",
     why: ({ node = "the node", pod = "a pod", budget = "(unknown)" }) =>
-    `PodDisruptionBudget ${budget} covers pod ${pod}, which is on ${node}; Talos' own drain would ignore the PDB.`,
+      `PodDisruptionBudget ${budget} covers pod ${pod}, which is on ${node}; Talos' own drain would ignore the PDB.`,
     next: () => `Find out what schedules pods on a cordoned node, then ${again}`,
   },
   CORDON_NOT_RESTORED: {

@@ -4,8 +4,8 @@ import { fromYaml, longestFile, yamlValue } from "../../model/parse-yaml";
 import { decodeText } from "../../adapters/system/files";
 
 /**
- * The YAML of a talosconfig or kubeconfig that may be base64-encoded, as CI secrets often are, or pasted with
- * no-break spaces. Secret.
+ * Returns the YAML of a talosconfig or kubeconfig that may be base64-encoded, as CI secrets often are, or pasted with
+ * no-break spaces. The result is secret.
  */
 export function decodeCredential(text: string): string {
   const clean = replaceInvisible(text);
@@ -19,7 +19,7 @@ export function decodeCredential(text: string): string {
   }
 }
 
-/** Files that are easily given in place of each other. */
+/** Files that are easily confused. */
 type CredentialKind = "talosconfig" | "kubeconfig" | "machine configuration" | "secrets bundle";
 
 /** Undefined for any other text. */

@@ -21,8 +21,8 @@ const schema = z.object({
 type Reading = Pick<Files, "list" | "readText">;
 
 /**
- * What the cluster's last runs measured. It is kept in the backup directory because `check` gets no state. Only
- * estimates depend on it, so a missing or damaged file counts as empty.
+ * The step durations of the cluster's last runs. They are stored in the backup directory because `check` gets no
+ * state. Only estimates depend on them, so a missing or corrupt file counts as empty.
  */
 export async function readDurations(
   location: ClusterDirectory,
@@ -42,7 +42,7 @@ export async function writeDurations(
   measured: StepDurations,
   files: Reading & Pick<Files, "writeText">,
 ): Promise<void> {
-  const durations = { ...(await readDurations(location, files)), ...withoutGaps(measured) };
+  const durations = { ...(await readDurations(location, files)), ...omitUndefined(measured) };
   if (Object.keys(durations).length === 0) return;
   await files.writeText(durationsPath(location), `${JSON.stringify(durations, null, 2)}\n`, 0o600);
 }
@@ -50,7 +50,7 @@ export async function writeDurations(
 async function readFile(path: string, files: Reading): Promise<StepDurations | undefined> {
   const text = await files.readText(path).catch(() => undefined);
   const durations = schema.safeParse(parseJson(text ?? "")).data;
-  return durations && withoutGaps(durations);
+  return durations && omitUndefined(durations);
 }
 
 /** Whether the directory has reports or backup manifests, and all are this cluster's. An unreadable one may not be. */
@@ -67,6 +67,6 @@ async function isOnlyCluster(
   return owners.size === 1 && owners.has(clusterUid);
 }
 
-function withoutGaps(durations: z.output<typeof schema> | StepDurations): StepDurations {
+function omitUndefined(durations: z.output<typeof schema> | StepDurations): StepDurations {
   return Object.fromEntries(Object.entries(durations).filter(([, value]) => value !== undefined));
 }

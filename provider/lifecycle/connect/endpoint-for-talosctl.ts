@@ -3,25 +3,24 @@ import { kubernetesApi, type KubernetesApiOptions } from "../../adapters/kuberne
 import { PortError, type Talosctl } from "../../ports";
 import type { OpenCluster } from "../dependencies";
 
-/** What a port of the API server is where an address names none. */
-const webPort = "443";
+const defaultHttpsPort = "443";
 
 /**
- * Finds the `--endpoint` for `talosctl upgrade-k8s`, which takes the kubeconfig that Talos hands out, not ours
- * (v1.13.0 pkg/cluster/kubernetes.go). The server of the given kubeconfig is tried first, since the one that Talos
- * names may be known to the nodes alone. Undefined where only the latter answers. Throws PortError where neither
- * does.
+ * Finds the `--endpoint` for `talosctl upgrade-k8s`, which uses the kubeconfig from Talos instead of ours
+ * (Talos v1.13.0 pkg/cluster/kubernetes.go). The server of the user's kubeconfig is tried first, since the one in Talos'
+ * kubeconfig may be reachable only from the nodes. Returns undefined if only the latter is reachable. Throws PortError
+ * if neither is.
  */
 export async function endpointForTalosctl(
   { given, own }: { readonly given: string; readonly own: string },
-  calling: KubernetesApiOptions,
+  apiOptions: KubernetesApiOptions,
 ): Promise<string | undefined> {
   const endpoint = endpointOf(parseKubeconfig(given).server);
   const failures: string[] = [];
   for (const candidate of endpoint === undefined ? [undefined] : [endpoint, undefined]) {
     const server = candidate === undefined ? undefined : `https://${candidate}`;
     try {
-      await kubernetesApi(own, { ...calling, server }).clusterUid();
+      await kubernetesApi(own, { ...apiOptions, server }).clusterUid();
       return candidate;
     } catch (error) {
       if (!(error instanceof PortError)) throw error;
@@ -31,7 +30,7 @@ export async function endpointForTalosctl(
   throw new PortError({ kind: "unreachable", message: failures.join("; ") });
 }
 
-/** The same talosctl, which takes the way that was rehearsed. Where there is none, its own words tell why. */
+/** Wraps talosctl to use the endpoint that preflight checks tested. If none works, talosctl reports the error. */
 export function goingByEndpoint(
   talosctl: Talosctl,
   { endpointForTalosctl: find }: Pick<OpenCluster, "endpointForTalosctl">,
@@ -44,18 +43,18 @@ export function goingByEndpoint(
         if (error instanceof PortError) return undefined;
         throw error;
       });
-      const way = endpoint === undefined ? {} : { endpoint };
-      return talosctl.upgradeKubernetes({ ...command, ...way }, options);
+      const endpointOption = endpoint === undefined ? {} : { endpoint };
+      return talosctl.upgradeKubernetes({ ...command, ...endpointOption }, options);
     },
   };
 }
 
-/** Host and port as `--endpoint` takes them; undefined for a server below a path, which it cannot name. */
+/** Host and port for `--endpoint`; undefined for a server URL with a path, which the flag cannot express. */
 function endpointOf(server: string): string | undefined {
   if (!URL.canParse(server)) return undefined;
   const { protocol, hostname, port, pathname } = new URL(server);
   if (protocol !== "https:" || pathname !== "/") return undefined;
-  return `${hostname}:${port === "" ? webPort : port}`;
+  return `${hostname}:${port === "" ? defaultHttpsPort : port}`;
 }
 
 function hostOf(server: string): string {

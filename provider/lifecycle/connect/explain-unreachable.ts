@@ -3,51 +3,51 @@ import { safeName } from "../../backup/file-names";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Clock, type Files, PortError, type TalosApi } from "../../ports";
 
-interface Means {
+interface DiagnosisPorts {
   readonly talos: Pick<TalosApi, "members" | "etcdStatus">;
   readonly clock: Pick<Clock, "sleep">;
   readonly files: Pick<Files, "list">;
 }
 
-interface BackupPlace {
+interface BackupLocation {
   readonly directory: string;
   readonly clusterName: string;
 }
 
-/** Longest search for a cause, in milliseconds: the user has waited already. */
-const longestMs = 3_000;
+/** Timeout for the diagnosis. It is short because the user has already waited. */
+const timeoutMs = 3_000;
 
 /**
- * Why a cluster did not answer, where Talos still tells that etcd has no leader: ETCD_WITHOUT_LEADER, with the
- * newest backup. Undefined for all else.
+ * Diagnoses an unreachable cluster. Returns ETCD_WITHOUT_LEADER, with the newest backup, if Talos is reachable and
+ * reports that etcd has no leader; otherwise undefined.
  */
 export async function explainSilence(
   error: unknown,
-  { talos, clock, files }: Means,
-  place: BackupPlace,
+  { talos, clock, files }: DiagnosisPorts,
+  location: BackupLocation,
 ): Promise<UpgradeError | undefined> {
   if (!(error instanceof UpgradeError) || error.code !== "CLUSTER_UNREACHABLE") return undefined;
   const states = await Promise.race([
     statesWithoutLeader(talos).catch(() => undefined),
-    clock.sleep(longestMs).then(() => undefined),
+    clock.sleep(timeoutMs).then(() => undefined),
   ]);
   if (states === undefined) return undefined;
-  const backup = await newestSnapshot(files, place).catch(() => undefined);
+  const backup = await newestSnapshot(files, location).catch(() => undefined);
   const values = { states: states.join("; "), ...(backup === undefined ? {} : { backup }) };
   return new UpgradeError("ETCD_WITHOUT_LEADER", { values, cause: error });
 }
 
-/** Of each control-plane node; undefined as soon as one member has a leader, or may not be asked. */
-async function statesWithoutLeader(talos: Means["talos"]): Promise<string[] | undefined> {
+/** The etcd state of each control-plane node; undefined if any member has a leader or denies the request. */
+async function statesWithoutLeader(talos: DiagnosisPorts["talos"]): Promise<string[] | undefined> {
   const members = (await talos.members()).filter(({ role }) => role === "controlplane");
   const states = await Promise.all(
     members.map(async ({ name, addresses: [address = name] }) => {
       try {
         const { leaderId } = await talos.etcdStatus(address);
-        return /^0*$/.test(leaderId) ? `the etcd member on ${name} knows no leader` : undefined;
+        return /^0*$/.test(leaderId) ? `the etcd member on ${name} has no leader` : undefined;
       } catch (error) {
-        const isAway = error instanceof PortError && error.kind !== "not-permitted";
-        return isAway ? `the one on ${name} does not answer` : undefined;
+        const isDown = error instanceof PortError && error.kind !== "not-permitted";
+        return isDown ? `the one on ${name} is unreachable` : undefined;
       }
     }),
   );
@@ -55,10 +55,10 @@ async function statesWithoutLeader(talos: Means["talos"]): Promise<string[] | un
   return known.length === 0 || known.length < states.length ? undefined : known.sort();
 }
 
-/** Of this cluster, by its name and time. */
+/** The newest snapshot of this cluster, by file name and modification time. */
 async function newestSnapshot(
-  files: Means["files"],
-  { directory, clusterName }: BackupPlace,
+  files: DiagnosisPorts["files"],
+  { directory, clusterName }: BackupLocation,
 ): Promise<string | undefined> {
   const ours = (await files.list(directory)).filter(
     ({ name }) =>

@@ -16,29 +16,29 @@ import {
 } from "../../adapters/talosctl/find-talosctl";
 import { readVersion } from "../../adapters/talosctl/talosctl";
 
-// github.com redirects to a store that takes a moment for the first byte.
+// github.com redirects to a storage service that is slow to send the first byte.
 const answerMs = 15_000;
 const silenceMs = 30_000;
 
 /**
- * The best talosctl of this machine for the cluster, else the official release, checked by its SHA-256 and kept in
- * the cache. Throws TALOSCTL_MISSING and TALOSCTL_TOO_OLD, with the reason where a download failed.
+ * Returns the best local talosctl for the cluster, or downloads the official release, verifies its SHA-256 and caches
+ * it. Throws TALOSCTL_MISSING and TALOSCTL_TOO_OLD, with the reason if a download failed.
  */
 export async function getTalosctl(
   request: TalosctlRequest,
-  places: TalosctlPlaces,
-  tell: (line: string) => void,
+  locations: TalosctlPlaces,
+  log: (line: string) => void,
 ): Promise<FoundTalosctl> {
   try {
-    return await findTalosctl(request, places);
+    return await findTalosctl(request, locations);
   } catch (error) {
     const wanted = versionToDownload(request);
     const version = wanted && (defectOf(wanted, request)?.replacement ?? wanted);
-    const { explicit, releases } = places;
+    const { explicit, releases } = locations;
     const mayDownload = explicit === undefined && releases !== undefined && version !== undefined;
-    if (!mayDownload || !isLacking(error)) throw error;
+    if (!mayDownload || !isMissingOrTooOld(error)) throw error;
     try {
-      return await download({ version, releases, places, tell });
+      return await download({ version, releases, locations, log });
     } catch (reason) {
       const values = {
         ...error.values,
@@ -50,14 +50,14 @@ export async function getTalosctl(
   }
 }
 
-function isLacking(error: unknown): error is UpgradeError {
+function isMissingOrTooOld(error: unknown): error is UpgradeError {
   return (
     error instanceof UpgradeError &&
     (error.code === "TALOSCTL_MISSING" || error.code === "TALOSCTL_TOO_OLD")
   );
 }
 
-/** The target's own, unless a node runs a newer minor, which an older client does not know. */
+/** The target version, unless a node runs a newer minor, which an older client does not support. */
 function versionToDownload({ target, running }: TalosctlRequest): Version | undefined {
   const newest = highestVersion([...running, ...(target ? [target] : [])]);
   if (newest === undefined || target === undefined) return newest;
@@ -67,40 +67,40 @@ function versionToDownload({ target, running }: TalosctlRequest): Version | unde
 interface Download {
   readonly version: Version;
   readonly releases: string;
-  readonly places: TalosctlPlaces;
-  readonly tell: (line: string) => void;
+  readonly locations: TalosctlPlaces;
+  readonly log: (line: string) => void;
 }
 
-async function download({ version, releases, places, tell }: Download): Promise<FoundTalosctl> {
-  const { cacheFolder, platform, arch, environment } = places;
+async function download({ version, releases, locations, log }: Download): Promise<FoundTalosctl> {
+  const { cacheFolder, platform, arch, environment } = locations;
   const release = `${releases}/v${version}`;
-  if (!URL.canParse(release)) throw new Error(`${releases} is no address and no absolute path`);
+  if (!URL.canParse(release)) throw new Error(`${releases} is neither a URL nor an absolute path`);
   const url = new URL(release);
   if (url.protocol !== "file:" && !isAllowed(url, {}))
-    throw new Error(`${url.host} would be asked over plain HTTP`);
-  const { own, released } = namesOfTalosctl(places);
+    throw new Error(`${url.host} would be contacted over plain HTTP`);
+  const { own, released } = namesOfTalosctl(locations);
   const path = join(cacheFolder, "talosctl", version, `${platform}-${arch}`, own);
-  const half = halfWrittenPath(path);
-  tell(`Downloading talosctl ${version} from ${url.host || releases} (about 100 MB).`);
+  const partialPath = halfWrittenPath(path);
+  log(`Downloading talosctl ${version} from ${url.host || releases} (about 100 MB).`);
   try {
     await withFileError("write", path, () => mkdir(dirname(path), { recursive: true }));
     const published = { url: `${release}/${released}`, checksums: `${release}/sha256sum.txt` };
-    await downloadChecked(published, half, {
+    await downloadChecked(published, partialPath, {
       answerMs,
       silenceMs,
       unreachable: new Set(),
       variables: environment,
     });
-    await chmod(half, 0o755);
-    await rename(half, path);
+    await chmod(partialPath, 0o755);
+    await rename(partialPath, path);
     await removeAbandonedHalves(path);
-    // Only now: Windows starts nothing that has another ending.
+    // After the rename, because Windows executes only files with the right extension.
     const found = await readVersion(path, environment);
     if (found === version) return { path, version };
     await rm(path);
     throw new Error(`${published.url} is talosctl ${found}`);
   } catch (error) {
-    await rm(half, { force: true });
+    await rm(partialPath, { force: true });
     throw new Error(messageOf(error), { cause: error });
   }
 }

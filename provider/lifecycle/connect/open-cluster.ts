@@ -29,13 +29,10 @@ import { endpointForTalosctl } from "./endpoint-for-talosctl";
 import { explainSilence } from "./explain-unreachable";
 import { readKubeconfig, readTalosconfig } from "./read-access";
 
-/** Requests in flight for the whole cluster. */
-const requestsAtOnce = 32;
+/** Maximum concurrent requests for the whole cluster. */
+const maxConcurrentRequests = 32;
 
-/**
- * How long what was asked at the opening may be used, in milliseconds: as long as a list of many nodes takes to
- * come.
- */
+/** How long prefetched responses stay valid: about the time that listing many nodes takes. */
 const freshMs = 2_000;
 
 interface OpeningPorts {
@@ -43,25 +40,22 @@ interface OpeningPorts {
   readonly clock: Clock;
 }
 
-/**
- * After so many milliseconds without an answer, a cluster counts as unreachable. So a preview tells it within 15
- * seconds.
- */
-const firstContactMs = 9_000;
+/** Without a response in this time, the cluster counts as unreachable, so that a preview ends within 15 seconds. */
+const connectionTimeoutMs = 9_000;
 
 /**
- * Connects to the cluster of the request, both sides of it. Throws TALOSCONFIG_UNUSABLE, KUBECONFIG_UNREADABLE,
+ * Connects to the Talos and Kubernetes APIs of the requested cluster. Throws TALOSCONFIG_UNUSABLE, KUBECONFIG_UNREADABLE,
  * CLUSTER_WITHOUT_KUBERNETES, and CLUSTER_UNREACHABLE within 9 seconds.
  */
 export async function openCluster(request: Request, ports: OpeningPorts): Promise<OpenCluster> {
   const { clock, files } = ports;
   const { access, text } = await readTalosconfig(request, ports);
   const given = await readKubeconfig(request, files);
-  // One connection and one bound for all that is asked of the cluster.
+  // All requests to the cluster share one connection and one concurrency limit.
   const { variables } = readEnvironment();
-  const calling = { clock, variables, limiter: requestLimiter(requestsAtOnce) };
+  const apiOptions = { clock, variables, limiter: requestLimiter(maxConcurrentRequests) };
   const connection = {
-    ...calling,
+    ...apiOptions,
     connectTimeoutMs: 6_000,
     renew: async () => (await readTalosconfig(request, ports)).access,
   };
@@ -70,104 +64,102 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
   const close = (): void => {
     shared.client.close();
   };
-  let doesTalosAnswer = false;
+  let isTalosReachable = false;
   const onTalos = (): void => {
-    doesTalosAnswer = true;
+    isTalosReachable = true;
   };
   try {
-    // That it takes time to load gRPC is no silence of the cluster.
+    // Load gRPC first, so that it does not count against the connection timeout.
     await shared.client.client();
-    const sides = await withinFirstContact(
+    const clients = await withConnectionTimeout(
       clock,
       connect(talos, given, {
-        calling,
+        apiOptions,
         onTalos,
         readAgain: () => readKubeconfig(request, files),
       }),
     );
     const inspection = {
       talos: talosInspection(access, shared),
-      kubernetes: sides.inspection,
+      kubernetes: clients.inspection,
     };
     return {
       name: access.context,
       talosAuthority: authorityOf(access),
       talos,
-      kubernetes: sides.inUse,
-      leases: sides.leases,
-      journals: sides.journals,
+      kubernetes: clients.inUse,
+      leases: clients.leases,
+      journals: clients.journals,
       inspection,
-      endpointForTalosctl: sides.endpointForTalosctl,
+      endpointForTalosctl: clients.endpointForTalosctl,
       readAccess: async () => ({
-        kubeconfig: sides.kubeconfig(),
+        kubeconfig: clients.kubeconfig(),
         talosconfig: (await readTalosconfig(request, ports).catch(() => ({ text }))).text,
         context: access.context,
       }),
-      observe: observation(talos, sides, { request, clock }),
+      observe: observation(talos, clients, { request, clock }),
       close,
     };
   } catch (error) {
-    const told = withRemedy(toUnreachable(error), access, variables);
-    const place = { directory: request.backupDirectory, clusterName: access.context };
-    // Where Talos itself was silent, there is nothing more to ask.
-    const lost = doesTalosAnswer
-      ? await explainSilence(told, { talos, clock, files }, place)
+    const failure = withRemedy(toUnreachable(error), access, variables);
+    const location = { directory: request.backupDirectory, clusterName: access.context };
+    // A diagnosis needs the Talos API.
+    const diagnosis = isTalosReachable
+      ? await explainSilence(failure, { talos, clock, files }, location)
       : undefined;
     close();
-    throw lost ?? told;
+    throw diagnosis ?? failure;
   }
 }
 
-interface KubernetesSides {
+interface KubernetesClients {
   readonly inUse: KubernetesApi;
-  /** That of the side in use, as it was read last. */
+  /** The kubeconfig in use, as last read. */
   readonly kubeconfig: () => string;
-  /** Through the side in use. */
   readonly leases: Leases;
   readonly journals: Journals;
-  /** Of the side in use. */
   readonly inspection: KubernetesInspection;
-  /** Undefined where no other kubeconfig than Talos' own is in use. */
+  /** A client with the kubeconfig from Talos; undefined if that is the one in use. */
   readonly throughTalos: KubernetesApi | undefined;
   readonly endpointForTalosctl: OpenCluster["endpointForTalosctl"];
-  /** What the first observation need not ask again. */
-  readonly ahead: { readonly whole: WholeCluster; readonly askedAt: number };
+  /** Responses prefetched for the first observation. */
+  readonly prefetched: { readonly whole: WholeCluster; readonly requestedAt: number };
 }
 
-/** Proves that both APIs answer at all, and asks meanwhile what every observation begins with. */
+/** Checks that both APIs are reachable, and meanwhile prefetches what every observation starts with. */
 async function connect(
   talos: TalosApi,
   givenKubeconfig: string | undefined,
   {
-    calling,
+    apiOptions,
     onTalos,
     readAgain,
   }: {
-    readonly calling: KubernetesApiOptions;
+    readonly apiOptions: KubernetesApiOptions;
     readonly onTalos: () => void;
     readonly readAgain: () => Promise<string | undefined>;
   },
-): Promise<KubernetesSides> {
-  const askedAt = calling.clock.now();
+): Promise<KubernetesClients> {
+  const requestedAt = apiOptions.clock.now();
   const members = askMembers(talos);
   const ownKubeconfig = await kubeconfigFromTalos(talos);
   onTalos();
   let kubeconfig = givenKubeconfig ?? ownKubeconfig;
-  const proven: { uid?: string } = {};
+  const verified: { uid?: string } = {};
   const renew = async (): Promise<string | undefined> => {
-    if (proven.uid === undefined) return undefined;
+    if (verified.uid === undefined) return undefined;
     const read = (await readAgain()) ?? (await talos.kubeconfig());
-    await requireSameCluster(kubernetesApi(read, calling), proven.uid);
+    await requireSameCluster(kubernetesApi(read, apiOptions), verified.uid);
     kubeconfig = read;
     return read;
   };
-  const shared = { ...calling, client: lazyClient(kubeconfig, { ...calling, renew }) };
+  const shared = { ...apiOptions, client: lazyClient(kubeconfig, { ...apiOptions, renew }) };
   const inUse = kubernetesApi(kubeconfig, shared);
   const throughTalos =
-    givenKubeconfig === undefined ? undefined : kubernetesApi(ownKubeconfig, calling);
+    givenKubeconfig === undefined ? undefined : kubernetesApi(ownKubeconfig, apiOptions);
   const clusterUid = inUse.clusterUid();
   const whole = { members, ...askWholeKubernetes(inUse, clusterUid) };
-  proven.uid = await clusterUid.catch((error: unknown) => {
+  verified.uid = await clusterUid.catch((error: unknown) => {
     throw toUnreachable(error, "Kubernetes API");
   });
   return {
@@ -180,8 +172,8 @@ async function connect(
     endpointForTalosctl:
       givenKubeconfig === undefined
         ? undefined
-        : () => endpointForTalosctl({ given: givenKubeconfig, own: ownKubeconfig }, calling),
-    ahead: { whole, askedAt },
+        : () => endpointForTalosctl({ given: givenKubeconfig, own: ownKubeconfig }, apiOptions),
+    prefetched: { whole, requestedAt },
   };
 }
 
@@ -196,56 +188,56 @@ async function kubeconfigFromTalos(talos: TalosApi): Promise<string> {
   }
 }
 
-/** A file that is read again may lead elsewhere by now. */
+/** A kubeconfig that is read again may now point to another cluster. */
 async function requireSameCluster(kubernetes: KubernetesApi, clusterUid: string): Promise<void> {
-  const leadsTo = await kubernetes.clusterUid();
-  if (leadsTo === clusterUid) return;
-  const difference = `kube-system had the UID ${clusterUid}, and has ${leadsTo} through the kubeconfig that was read again`;
+  const actualUid = await kubernetes.clusterUid();
+  if (actualUid === clusterUid) return;
+  const difference = `kube-system had the UID ${clusterUid}, and has ${actualUid} through the kubeconfig that was read again`;
   throw new UpgradeError("CLUSTER_MISMATCH", { values: { difference } });
 }
 
 function observation(
   talos: TalosApi,
-  { inUse, throughTalos, ahead }: KubernetesSides,
+  { inUse, throughTalos, prefetched }: KubernetesClients,
   { request, clock }: { readonly request: Request; readonly clock: Clock },
 ): OpenCluster["observe"] {
-  let isProven = false;
-  const takeAhead = wholeAhead(ahead, clock);
+  let isVerified = false;
+  const takePrefetched = prefetchedOnce(prefetched, clock);
   return async (onCandidates) => {
-    const options = { onCandidates, whole: takeAhead() };
+    const options = { onCandidates, whole: takePrefetched() };
     const snapshot = await observe({ talos, kubernetes: inUse, clock }, request, options);
-    if (!isProven) {
+    if (!isVerified) {
       await assertSameCluster({ snapshot, talos, inUse, throughTalos }).catch((error: unknown) => {
         throw toUnreachable(error);
       });
     }
-    isProven = true;
+    isVerified = true;
     return snapshot;
   };
 }
 
-/** Gives what was asked at the opening once, and only while it is fresh. */
-function wholeAhead(
-  { whole, askedAt }: KubernetesSides["ahead"],
+/** Returns the prefetched responses once, and only while they are fresh. */
+function prefetchedOnce(
+  { whole, requestedAt }: KubernetesClients["ahead"],
   clock: Clock,
 ): () => WholeCluster | undefined {
   let isTaken = false;
   return () => {
-    const isFresh = !isTaken && clock.now() - askedAt <= freshMs;
+    const isFresh = !isTaken && clock.now() - requestedAt <= freshMs;
     isTaken = true;
     return isFresh ? whole : undefined;
   };
 }
 
-async function withinFirstContact<T>(clock: Clock, contact: Promise<T>): Promise<T> {
+async function withConnectionTimeout<T>(clock: Clock, contact: Promise<T>): Promise<T> {
   // The loser of the race must not become an unhandled rejection.
   contact.catch(() => undefined);
-  const silence = clock.sleep(firstContactMs).then(() => {
-    const seconds = String(firstContactMs / 1000);
-    throw new PortError({ kind: "unreachable", message: `no answer within ${seconds} s` });
+  const timeout = clock.sleep(connectionTimeoutMs).then(() => {
+    const seconds = String(connectionTimeoutMs / 1000);
+    throw new PortError({ kind: "unreachable", message: `no response within ${seconds} s` });
   });
-  silence.catch(() => undefined);
-  return Promise.race([contact, silence]);
+  timeout.catch(() => undefined);
+  return Promise.race([contact, timeout]);
 }
 
 function toUnreachable(error: unknown, api = "Talos or Kubernetes API"): unknown {
@@ -256,7 +248,7 @@ function toUnreachable(error: unknown, api = "Talos or Kubernetes API"): unknown
   return error instanceof PortError ? contactError(api, error) : error;
 }
 
-/** Adds what to do about a proxy or a port, where one may be the reason. The proxy's password is left out. */
+/** Adds advice about a proxy or port if one may be the cause. The proxy's password is omitted. */
 function withRemedy(
   error: unknown,
   { proxy = "direct", endpoints }: Pick<TalosAccess, "proxy" | "endpoints">,
@@ -265,7 +257,7 @@ function withRemedy(
   if (!(error instanceof UpgradeError) || error.code !== "CLUSTER_UNREACHABLE") return error;
   const remedy =
     error.values["api"] === "Kubernetes API" && URL.canParse(proxy)
-      ? `The proxy-url of the talosconfig (${new URL(proxy).protocol}//${new URL(proxy).host}) leads to Talos alone. Set proxy-url in the kubeconfig too, or HTTPS_PROXY for both.`
+      ? `The proxy-url of the talosconfig (${new URL(proxy).protocol}//${new URL(proxy).host}) applies only to Talos. Set proxy-url in the kubeconfig too, or HTTPS_PROXY for both.`
       : (unusedProxy(variables) ??
         (error.values["api"] === "Kubernetes API" ? undefined : wrongPortRemedy(endpoints)));
   if (remedy === undefined) return error;

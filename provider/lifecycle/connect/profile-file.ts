@@ -20,8 +20,8 @@ import { answerWithin } from "../../ports/waiting";
 import { withFileError } from "../../ports/file-error";
 
 /**
- * The arguments, with the versions that they leave to the profile, and with its schematic where they ask for that.
- * What they name themselves stands above it. Throws PROFILE_UNUSABLE.
+ * Fills in the versions that the arguments omit from the profile, and its schematic if `profileSchematic` is set.
+ * Arguments take precedence. Throws PROFILE_UNUSABLE.
  */
 export async function completedByProfile(
   { profileSchematic, ...given }: Readonly<Record<string, unknown>>,
@@ -30,11 +30,11 @@ export async function completedByProfile(
   const coerced = coerceArguments({ ...given, profileSchematic });
   const path = coerced["profile"];
   const takesSchematic = coerced["profileSchematic"] === true;
-  const isLeftOut = profileSchematic === undefined || coerced["profileSchematic"] === false;
-  const asked = isLeftOut ? given : { ...given, profileSchematic };
-  // What is no path is a mistake, which is told with the others; one that is not known yet is none.
-  if (typeof path !== "string" || path.trim() === "" || isContent(path)) return asked;
-  if (path === unknownValue) return asked;
+  const isOff = profileSchematic === undefined || coerced["profileSchematic"] === false;
+  const args = isOff ? given : { ...given, profileSchematic };
+  // An invalid path is reported later, with the other validation errors. An unknown one is not an error.
+  if (typeof path !== "string" || path.trim() === "" || isContent(path)) return args;
+  if (path === unknownValue) return args;
   const type = coerced["upgradeType"] ?? defaultUpgradeType;
   const missing = (["talosVersion", "kubernetesVersion"] as const).filter(
     (name) => given[name] === undefined && isNeeded(name, type as UpgradeType),
@@ -42,7 +42,7 @@ export async function completedByProfile(
   const isNamed = ["schematic", "schematicId", "installerImage"].some(
     (name) => given[name] !== undefined,
   );
-  if (missing.length === 0 && (!takesSchematic || isNamed)) return asked;
+  if (missing.length === 0 && (!takesSchematic || isNamed)) return args;
   const text = await profileText(path, files);
   const schematicId = takesSchematic && !isNamed ? readProfileSchematic(text, path) : undefined;
   if (takesSchematic && !isNamed && schematicId === undefined)
@@ -53,14 +53,14 @@ export async function completedByProfile(
     });
   const versions = missing.length === 0 ? undefined : readProfile(text, path);
   return {
-    ...(isNamed ? asked : given),
+    ...(isNamed ? args : given),
     ...Object.fromEntries(missing.map((name) => [name, versions?.[name]])),
     ...(schematicId !== undefined && { schematicId }),
   };
 }
 
 /**
- * Says which schematic counts where the profile names another one, which is easily taken for the one that counts.
+ * Warns if the profile names a schematic other than the one in use, since users may assume that it applies.
  * Throws PROFILE_UNUSABLE.
  */
 export async function judgeProfileSchematic(
@@ -78,7 +78,8 @@ export async function judgeProfileSchematic(
   const message = `The profile ${path} names the schematic ${shortSchematic(named)}, which is ignored`;
   if (request.schematicId !== undefined || request.installerImage !== undefined) {
     if (requestedSchematic(request) === named) return [];
-    const remedy = "Write the same one into both, or set profileSchematic: true in place of yours.";
+    const remedy =
+      "Set the same schematic in both, or replace your argument with profileSchematic: true.";
     return [
       { ...found, message: `${message}, because your arguments name another image.`, remedy },
     ];
@@ -86,7 +87,7 @@ export async function judgeProfileSchematic(
   const others = nodes.filter(({ schematic }) => (schematic?.id ?? vanillaSchematic) !== named);
   if (others.length === 0) return [];
   const names = namesOrCount(others.map(({ name }) => name));
-  const remedy = `To install that of the profile on all nodes, set profileSchematic: true (${configSetCommand("profileSchematic", true)}).`;
+  const remedy = `To install the profile's schematic on all nodes, set profileSchematic: true (${configSetCommand("profileSchematic", true)}).`;
   return [{ ...found, message: `${message}: ${names} keep their own.`, remedy }];
 }
 
@@ -99,39 +100,38 @@ export async function readProfileVersions(
 }
 
 /**
- * Writes versions into the profile file; everything else of it stays byte for byte, and so do its mode and a
- * symbolic link that leads to it. Throws PROFILE_UNUSABLE.
+ * Writes versions to the profile. Preserves the rest of the file byte for byte, its mode, and any symbolic link to
+ * it. Throws PROFILE_UNUSABLE.
  */
 export async function writeProfileVersions(
   path: string,
   versions: Partial<ProfileVersions>,
-  { files, placeOf }: ProfileDisk,
+  { files, placeOf }: ProfilePorts,
 ): Promise<void> {
   const updated = updateProfile(await profileText(path, files), versions, path);
-  const place = await placeOf(expandHome(path));
-  await files.writeText(place.path, updated, place.mode);
+  const target = await placeOf(expandHome(path));
+  await files.writeText(target.path, updated, target.mode);
 }
 
-/** Where a file really lies, and its permissions. */
+/** The real path of a file, and its permissions. */
 export interface FilePlace {
   readonly path: string;
   readonly mode: number;
 }
 
-/** The disk on which the profile lies. */
-interface ProfileDisk {
+interface ProfilePorts {
   readonly files: Pick<Files, "readText" | "writeText">;
   readonly placeOf: (path: string) => Promise<FilePlace>;
 }
 
-/** A folder of a network may hang: longest look at it, in milliseconds. */
-const lookMs = 60_000;
+/** A network file system may hang. */
+const statTimeoutMs = 60_000;
 
-/** The place behind all symbolic links. Throws FileError. */
+/** Resolves all symbolic links. Throws FileError. */
 export async function placeOf(path: string): Promise<FilePlace> {
   return withFileError("read", path, async () => {
-    const target = await answerWithin(lookMs, realpath(path));
-    const { mode } = await answerWithin(lookMs, stat(target));
+    const target = await answerWithin(statTimeoutMs, realpath(path));
+    const { mode } = await answerWithin(statTimeoutMs, stat(target));
     return { path: target, mode: mode & 0o777 };
   });
 }

@@ -7,28 +7,28 @@ import { reasonOf } from "../../verify/wait-for";
 import type { ClusterAccess } from "../dependencies";
 
 /**
- * Gives programs a KUBECONFIG and a TALOSCONFIG that lead to the cluster of the run. The files, mode 0600, exist
- * while the program runs.
+ * Runs the user's commands with KUBECONFIG and TALOSCONFIG set for the run's cluster. The files have mode 0600 and
+ * exist only while the command runs.
  */
 export function withAccess(
-  outside: External,
+  external: External,
   readAccess: (() => Promise<ClusterAccess>) | undefined,
 ): External {
-  if (readAccess === undefined) return outside;
+  if (readAccess === undefined) return external;
   return {
-    ...outside,
-    run: async (program) => {
+    ...external,
+    run: async (command) => {
       const access = await readAccess();
-      // A program may print what it was given.
+      // A command may print its credentials.
       rememberSecrets(access.kubeconfig);
-      const running = withScratchFolder((folder) => {
-        const talosconfig = withDefaults(access, program.environment["UPGRADE_ADDRESS"]);
+      const running = withScratchFolder((directory) => {
+        const talosconfig = withDefaults(access, command.environment["UPGRADE_ADDRESS"]);
         const environment = {
-          KUBECONFIG: folder.write("kubeconfig", access.kubeconfig),
-          TALOSCONFIG: folder.write("talosconfig", talosconfig),
-          ...program.environment,
+          KUBECONFIG: directory.write("kubeconfig", access.kubeconfig),
+          TALOSCONFIG: directory.write("talosconfig", talosconfig),
+          ...command.environment,
         };
-        return outside.run({ ...program, environment, secretsFolder: folder.path });
+        return external.run({ ...command, environment, secretsFolder: directory.path });
       });
       return running.catch((error: unknown) => {
         if (!(error instanceof UpgradeError)) throw error;
@@ -38,7 +38,7 @@ export function withAccess(
   };
 }
 
-/** talosctl takes the context of the run and, where that names no nodes, the one that the program is about. */
+/** Selects the run's context and, if it lists no nodes, defaults to the node that the command is for. */
 function withDefaults({ talosconfig, context }: ClusterAccess, node: string | undefined): string {
   const document = yamlDocument(talosconfig);
   document.set("context", context);

@@ -23,7 +23,7 @@ interface ProgressOptions extends EngineLogOptions {
 /** One of Pulumi's two ways to show progress. */
 interface Display {
   addRows(rows: ReadonlyMap<string, RowName>): void;
-  /** A finished step, which needs no place in the final diagnostics. */
+  /** A finished step. It is not repeated in the final diagnostics. */
   step(line: string): void;
   update(activity: Activity): void;
 }
@@ -56,7 +56,7 @@ export function openProgress(options: ProgressOptions): Progress {
     return (opened =
       width === undefined
         ? logDisplay(log, { inContext, now })
-        : tableDisplay(log, { inContext, room: width - infoColumnOf(urn) }));
+        : tableDisplay(log, { inContext, infoWidth: width - infoColumnOf(urn) }));
   };
   const refresh = (): void => {
     if (read === undefined) return;
@@ -108,15 +108,15 @@ function widthUnderPulumi(): number | undefined {
   return providerScript() === undefined ? undefined : liveTableWidth();
 }
 
-/** Well below the silence after which CI systems end a job. */
+/** Well below the inactivity timeout of CI systems. */
 const heartbeatMs = 30_000;
 
-/** Every message stays as a line, without its row's name. So each names its node, and a clock alone is rarely news. */
+/** Every message is a permanent line without its row's name. So each names its node, and timer-only changes are throttled. */
 function logDisplay(
   log: EngineLog,
   { inContext, now }: { inContext: (line: string) => string; now: () => number },
 ): Display {
-  const printed = new Map<string, { readonly news: string; readonly at: number }>();
+  const printed = new Map<string, { readonly withoutTimers: string; readonly at: number }>();
   let printedAt = now();
   let context = inContext("");
   const print = (line: string): void => {
@@ -130,10 +130,10 @@ function logDisplay(
     update: ({ active, headline }) => {
       for (const node of printed.keys()) if (!active.has(node)) printed.delete(node);
       for (const [node, text] of active) {
-        const news = text.replace(/(?: ?\d+ (?:ms|s|min|h)\b)+/g, "");
+        const withoutTimers = text.replace(/(?: ?\d+ (?:ms|s|min|h)\b)+/g, "");
         const before = printed.get(node);
-        if (before?.news === news && now() - before.at < heartbeatMs) continue;
-        printed.set(node, { news, at: now() });
+        if (before?.withoutTimers === withoutTimers && now() - before.at < heartbeatMs) continue;
+        printed.set(node, { withoutTimers, at: now() });
         print(withNode(node, text));
       }
       if (context !== inContext("") && inContext("") !== "") print("");
@@ -142,8 +142,8 @@ function logDisplay(
   };
 }
 
-/** With less room, the Info column shows no more than the name of a phase. */
-const leastRoom = 20;
+/** With less width, the Info column shows only the name of a phase. */
+const minInfoWidth = 20;
 
 /** Rows, because the Type column is the only one that such a terminal is sure to show. */
 const watchHint: readonly RowName[] = [
@@ -154,10 +154,10 @@ const watchHint: readonly RowName[] = [
 /** Each message replaces the text of its row. */
 function tableDisplay(
   log: EngineLog,
-  { inContext, room }: { inContext: (line: string) => string; room: number },
+  { inContext, infoWidth }: { inContext: (line: string) => string; infoWidth: number },
 ): Display {
   let names: ReadonlyMap<string, RowName> = new Map();
-  let needsHint = room < leastRoom;
+  let needsHint = infoWidth < minInfoWidth;
   const shown = new Map<string, string>();
   const isChanged = (node: string, text: string): boolean => {
     const before = shown.get(node) ?? "";

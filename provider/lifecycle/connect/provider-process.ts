@@ -7,7 +7,7 @@ import { onEngineCancel, providerScript, watchEngine } from "../../adapters/syst
 import { engineLog, printLine } from "../../adapters/system/engine-log";
 import type { ShutdownHandler, OpenStopping } from "../dependencies";
 
-/** What the process of our provider learns of its engine, and how it ends. */
+/** The engine events that the provider process receives, and how it exits. */
 interface ProcessEvents {
   readonly onCancel: (listener: () => void) => boolean;
   readonly onEngineGone: (listener: () => void) => void;
@@ -15,8 +15,8 @@ interface ProcessEvents {
   readonly exit: () => void;
 }
 
-/** A source of requests to stop. Returns the way to unsubscribe. */
-export type StopSource = (ask: (request: StopReason) => void) => () => void;
+/** Subscribes to stop requests. Returns a function that unsubscribes. */
+export type StopSource = (listener: (request: StopReason) => void) => () => void;
 
 const cancelled: StopReason = { cause: "cancelled", reason: "Pulumi was interrupted" };
 const orphaned: StopReason = {
@@ -25,35 +25,35 @@ const orphaned: StopReason = {
 };
 
 /**
- * Tells the runs of this process when the engine cancels them and when it is gone. A process without engine ends
- * with its last run.
+ * Stops the runs of this process when the engine cancels them or exits. A process without an engine exits after its
+ * last run.
  */
 export function stopsOfProcess({ onCancel, onEngineGone, exit }: ProcessEvents): StopSource {
   const runs = new Set<(request: StopReason) => void>();
   let isOrphan = false;
-  const askAll = (request: StopReason): void => {
-    for (const ask of runs) ask(request);
+  const stopAll = (request: StopReason): void => {
+    for (const listener of runs) listener(request);
   };
   onCancel(() => {
-    askAll(cancelled);
+    stopAll(cancelled);
   });
   onEngineGone(() => {
     isOrphan = true;
-    askAll(orphaned);
+    stopAll(orphaned);
     if (runs.size === 0) exit();
   });
-  return (ask) => {
-    runs.add(ask);
-    if (isOrphan) ask(orphaned);
+  return (listener) => {
+    runs.add(listener);
+    if (isOrphan) listener(orphaned);
     return () => {
-      runs.delete(ask);
+      runs.delete(listener);
       if (isOrphan && runs.size === 0) exit();
     };
   };
 }
 
-/** One that is gone refuses at once; one that only has no turn on a busy machine takes its time. */
-const answerMs = 5_000;
+/** An engine that has exited refuses immediately. One that is starved of CPU may take this long. */
+const pingTimeoutMs = 5_000;
 
 /** The events of this very process. */
 export const processEvents: ProcessEvents = {
@@ -61,18 +61,18 @@ export const processEvents: ProcessEvents = {
   onEngineGone: (onGone) => {
     if (providerScript() === undefined) return;
     const engine = engineLog({ urn: undefined });
-    watchEngine({ answers: () => engine.answers(answerMs), onGone });
+    watchEngine({ answers: () => engine.answers(pingTimeoutMs), onGone });
   },
   exit: () => process.exit(1),
 };
 
 /**
- * Has last words printed when a signal ends this very process: the engine that sent it answers no more, and passes
- * on what stands on stderr.
+ * Prints the handler's message when a signal terminates this process. The engine that sent the signal no longer
+ * accepts calls, but it forwards stderr.
  */
-export function beforeProcessEnd(lastWords: ShutdownHandler): () => void {
+export function beforeProcessEnd(handler: ShutdownHandler): () => void {
   return beforeSignalEnd(async (signal) => {
-    const line = await lastWords(signal);
+    const line = await handler(signal);
     if (line !== undefined) printLine(line);
   });
 }
@@ -85,8 +85,8 @@ interface StoppingPorts {
 }
 
 /**
- * Stopping by the time that the request gives to a run, and by the source. A request is told at once: what is under
- * way may take long.
+ * Stops a run when its timeout expires or the source requests it. A request is logged immediately, because the
+ * current step may take long.
  */
 export function openStopping({ timeouts }: Request, ports: StoppingPorts): OpenStopping {
   const { clock, reporter, source } = ports;

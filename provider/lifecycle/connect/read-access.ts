@@ -18,11 +18,11 @@ import {
 } from "../../adapters/talos/talosconfig";
 import { credentialKind, decodeCredential } from "./credential-text";
 
-/** A usable talosconfig: its text, which is secret, and what it says. */
+/** A valid talosconfig: its text, which is secret, and its parsed content. */
 interface ReadTalosconfig {
   readonly text: string;
   readonly access: TalosAccess;
-  /** Its file, if talosctl can use that as it is. */
+  /** Its path, if talosctl can use the file unchanged. */
   readonly usablePath: string | undefined;
 }
 
@@ -31,7 +31,7 @@ interface ReadingPorts {
   readonly clock: Pick<Clock, "now">;
 }
 
-/** Reads and examines the talosconfig. Throws TALOSCONFIG_UNUSABLE with all that is wrong with it. */
+/** Reads and validates the talosconfig. Throws TALOSCONFIG_UNUSABLE with all problems. */
 export async function readTalosconfig(
   request: Pick<Request, "talosconfig" | "context">,
   { files, clock }: ReadingPorts,
@@ -58,7 +58,7 @@ export async function readTalosconfig(
   return { text, access, usablePath: text === stored ? pathOf(talosconfig).path : undefined };
 }
 
-/** The text of a given kubeconfig; undefined when none is given. Throws KUBECONFIG_UNREADABLE. */
+/** The text of the user's kubeconfig; undefined if none is set. Throws KUBECONFIG_UNREADABLE. */
 export async function readKubeconfig(
   request: Pick<Request, "kubeconfig">,
   files: Pick<Files, "readText">,
@@ -111,9 +111,8 @@ function reasonOf(error: unknown): string {
 }
 
 /**
- * The pod in which this process runs; undefined outside of one. Its UID stands in the token of the pod's service
- * account, so that no call and no right is needed. Without a token, only the host's name tells, which is no proof.
- * Never throws.
+ * The pod that this process runs in; undefined outside a pod. The UID comes from the service account token, so no
+ * request or permission is needed. Without a token, the name is guessed from the hostname. Never throws.
  */
 export async function readOwnPod({
   files,
@@ -122,8 +121,8 @@ export async function readOwnPod({
 }: PodEnvironment): Promise<OwnPod | undefined> {
   const read = (name: string): Promise<string | undefined> =>
     files.readText(join(folder, name)).catch(() => undefined);
-  const proven = podOfToken((await read("token")) ?? "");
-  if (proven !== undefined) return proven;
+  const fromToken = podOfToken((await read("token")) ?? "");
+  if (fromToken !== undefined) return fromToken;
   const name = variables["POD_NAME"] ?? variables["HOSTNAME"] ?? "";
   if ((variables["KUBERNETES_SERVICE_HOST"] ?? "") === "" || name === "") return undefined;
   const namespace = variables["POD_NAMESPACE"] ?? (await read("namespace"))?.trim();
@@ -137,16 +136,16 @@ interface Claims {
   };
 }
 
-/** What a token says of the pod to which it is bound (Kubernetes: pkg/serviceaccount/claims.go). */
+/** The pod that a token is bound to (Kubernetes: pkg/serviceaccount/claims.go). */
 function podOfToken(token: string): OwnPod | undefined {
   try {
     const payload = Buffer.from(token.split(".")[1] ?? "", "base64url").toString("utf8");
     const { namespace, pod } = (JSON.parse(payload) as Claims)["kubernetes.io"] ?? {};
-    const told = [namespace, pod?.name, pod?.uid];
-    if (!told.every((value) => typeof value === "string" && /^[a-z0-9.-]+$/.test(value))) {
+    const claims = [namespace, pod?.name, pod?.uid];
+    if (!claims.every((value) => typeof value === "string" && /^[a-z0-9.-]+$/.test(value))) {
       return undefined;
     }
-    const [inNamespace, name = "", uid] = told as string[];
+    const [inNamespace, name = "", uid] = claims as string[];
     return { namespace: inNamespace, name, uid };
   } catch {
     return undefined;
@@ -157,11 +156,11 @@ function podOfToken(token: string): OwnPod | undefined {
 interface PodEnvironment {
   readonly files: Pick<Files, "readText">;
   readonly variables: Readonly<Record<string, string | undefined>>;
-  /** Default: where Kubernetes puts them. */
+  /** Default: the standard service account mount path. */
   readonly folder?: string;
 }
 
-/** The kubeconfig of the pod in which we run. Throws KUBECONFIG_UNREADABLE outside of a cluster. */
+/** The in-cluster kubeconfig of this pod. Throws KUBECONFIG_UNREADABLE outside a cluster. */
 export async function readInCluster({
   files,
   variables,

@@ -13,34 +13,34 @@ import type {
 import { readMatrix } from "./matrix-file";
 import { readTalosconfig } from "./read-access";
 
-interface LendingPorts {
+interface TalosctlPorts {
   readonly files: Files;
   readonly clock: Clock;
   readonly environment: () => Environment;
 }
 
-/** For what a talosctl is lent. */
+/** What determines the talosctl to use. */
 export interface TalosctlLoan {
   readonly request: Pick<Request, "talosVersion" | "talosconfig" | "context"> &
     Partial<Pick<Request, "kubernetesVersion" | "supportMatrix">>;
   /** A backup knows only the Talos versions. */
   readonly snapshot: ClusterSnapshot | Parameters<typeof talosVersionsOf>[0];
-  /** What `prepareTalosctl` has read for this look. */
+  /** The versions that `prepareTalosctl` prefetched. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
 }
 
 /**
- * Lends the talosctl that fits the cluster and the request. Its talosconfig is a file, mode 0600, only while a
- * command runs; after a SIGKILL, the command's supervisor removes it. Throws TALOSCTL_MISSING and TALOSCTL_TOO_OLD
- * before the work begins.
+ * Calls `work` with a talosctl that suits the cluster and the request. The talosconfig file (mode 0600) exists only
+ * while a command runs; after a SIGKILL, the command's supervisor removes it. Throws TALOSCTL_MISSING and
+ * TALOSCTL_TOO_OLD before calling `work`.
  */
 export async function withTalosctl<T>(
-  loan: TalosctlLoan,
+  options: TalosctlLoan,
   work: (talosctl: Talosctl) => Promise<T>,
-  ports: LendingPorts,
+  ports: TalosctlPorts,
 ): Promise<T> {
-  const { request, snapshot, ahead } = loan;
-  // Starting processes loads much, and a preview with nothing pending starts none.
+  const { request, snapshot, ahead } = options;
+  // Loaded lazily: these modules are large, and a preview with nothing pending starts no process.
   const { getTalosctl } = await import("./get-talosctl.js");
   const { talosctl } = await import("../../adapters/talosctl/talosctl.js");
   const environment = ports.environment();
@@ -49,26 +49,26 @@ export async function withTalosctl<T>(
       target: request.talosVersion,
       running: talosVersionsOf(snapshot),
       ahead,
-      defective: await defectiveClients(loan, ports),
+      defective: await defectiveClients(options, ports),
     },
-    placesIn(environment),
+    talosctlLocations(environment),
     printLine,
   );
   const { text } = await readTalosconfig(request, ports);
   let opened = 0;
-  return withScratchFolder((folder) =>
+  return withScratchFolder((directory) =>
     work(
       freshTalosctl({
         text,
         read: async () => (await readTalosconfig(request, ports)).text,
         open: (fresh) => {
-          const file = folder.lend(`talosconfig-${String((opened += 1))}`, fresh);
+          const file = directory.lend(`talosconfig-${String((opened += 1))}`, fresh);
           const given = {
             path: found.path,
             talosconfigPath: file.path,
             context: request.context,
             environment: environment.variables,
-            secretsFolder: folder.path,
+            secretsFolder: directory.path,
           };
           return { talosctl: talosctl(given), whileLent: (command) => file.use(command) };
         },
@@ -80,7 +80,7 @@ export async function withTalosctl<T>(
 /** The known defects are in `upgrade-k8s`, so any client will do while Kubernetes stays. */
 async function defectiveClients(
   { request, snapshot }: TalosctlLoan,
-  { files }: Pick<LendingPorts, "files">,
+  { files }: Pick<TalosctlPorts, "files">,
 ): Promise<readonly DefectiveClients[]> {
   const { kubernetesVersion: target, supportMatrix } = request;
   if (target === undefined || !("kubeProxy" in snapshot)) return [];
@@ -94,18 +94,17 @@ async function defectiveClients(
 }
 
 /**
- * Loads what starts programs, and reads the versions that `withTalosctl` is going to need, where a look expects that
- * it will. Never throws.
+ * Preloads the talosctl modules and prefetches the versions that `withTalosctl` will need. Never throws.
  */
 export async function prepareTalosctl(
   { talosVersion }: Pick<Request, "talosVersion">,
-  { environment }: Pick<LendingPorts, "environment">,
+  { environment }: Pick<TalosctlPorts, "environment">,
 ): Promise<VersionsAhead> {
   const { readVersionsAhead } = await import("../../adapters/talosctl/find-talosctl.js");
-  return readVersionsAhead(talosVersion, placesIn(environment()));
+  return readVersionsAhead(talosVersion, talosctlLocations(environment()));
 }
 
-function placesIn(environment: Environment): TalosctlPlaces {
+function talosctlLocations(environment: Environment): TalosctlPlaces {
   const { talosctl, talosReleases, searchPath, cacheFolder, variables } = environment;
   return {
     explicit: talosctl,
@@ -118,21 +117,20 @@ function placesIn(environment: Environment): TalosctlPlaces {
   };
 }
 
-/** A talosctl with the talosconfig that it is given in a file. */
 interface FreshTalosctl {
   readonly text: string;
-  /** Reads the talosconfig again; what cannot be read or used leaves the one in use. */
+  /** Reads the talosconfig again. If that fails, the previous one stays in use. */
   readonly read: () => Promise<string>;
   readonly open: (text: string) => OpenTalosctl;
 }
 
 interface OpenTalosctl {
   readonly talosctl: Talosctl;
-  /** Has the file lie there while a command runs. */
+  /** Keeps the talosconfig file on disk while the command runs. */
   readonly whileLent: <T>(command: () => Promise<T>) => Promise<T>;
 }
 
-/** The same talosctl, whose talosconfig is read again before each command: a run may outlive it. */
+/** A talosctl that rereads its talosconfig before each command, because a run may outlive the certificate. */
 export function freshTalosctl({ text, read, open }: FreshTalosctl): Talosctl {
   let current = { text, ...open(text) };
   const run = async <T>(command: (talosctl: Talosctl) => Promise<T>): Promise<T> => {

@@ -7,37 +7,34 @@ import type { Files } from "../../ports";
 import type { Dependencies } from "../dependencies";
 import { isUnreachable } from "./failures";
 
-interface Sought {
+interface BackupQuery {
   readonly request: Pick<Request, "backupDirectory">;
-  /** As state tells it. */
+  /** From the state. */
   readonly clusterUid: string | undefined;
 }
 
-/**
- * From its backup until the last reboot of a cluster whose only control-plane node is away, an upgrade rarely takes
- * longer.
- */
-const longestUpgradeMs = 7_200_000;
-const mostManifests = 20;
+/** With one control-plane node, an upgrade rarely takes longer from its backup to the last reboot. */
+const maxUpgradeMs = 7_200_000;
+const maxManifests = 20;
 
 /**
- * The error of a cluster that does not answer, with a backup that was taken shortly before: while the only
- * control-plane node boots, nothing else tells that a run may be at work. Every other error as it is. Never throws.
+ * Adds a recent backup to the error of an unreachable cluster. While the only control-plane node reboots, that is the
+ * only sign that a run may be in progress. Other errors are returned unchanged. Never throws.
  */
 export async function withLastBackup(
   error: UpgradeError,
-  { request, clusterUid }: Sought,
+  { request, clusterUid }: BackupQuery,
   { files, clock }: Pick<Dependencies, "files" | "clock">,
 ): Promise<UpgradeError> {
   if (clusterUid === undefined || !isUnreachable(error)) return error;
-  const since = clock.now() - longestUpgradeMs;
+  const since = clock.now() - maxUpgradeMs;
   const taken = await backupsSince(since, request.backupDirectory, files).catch(() => []);
   const times = taken.flatMap(({ cluster, takenAt }) =>
     cluster.uid === clusterUid ? takenAt : [],
   );
   if (times.length === 0) return error;
   const at = new Date(Math.max(...times)).toISOString();
-  const run = `Its etcd was backed up ${at}: if an upgrade began then, that may be why.`;
+  const run = `Its etcd was backed up at ${at}: if an upgrade started then, that may be the cause.`;
   const values = { ...error.values, run };
   return new UpgradeError(error.code, { values, changed: error.changed, cause: error.cause });
 }
@@ -47,12 +44,12 @@ async function backupsSince(
   directory: string,
   files: Pick<Files, "list" | "readText">,
 ): Promise<readonly BackupManifest[]> {
-  const young = (await files.list(directory))
+  const recent = (await files.list(directory))
     .filter(({ name, modified }) => name.endsWith(manifestEnding) && modified >= since)
     .filter(({ size }) => size <= longestManifest)
     .toSorted((left, right) => right.modified - left.modified)
-    .slice(0, mostManifests);
-  const texts = await Promise.all(young.map(({ name }) => files.readText(join(directory, name))));
+    .slice(0, maxManifests);
+  const texts = await Promise.all(recent.map(({ name }) => files.readText(join(directory, name))));
   return texts
     .flatMap((text) => parseManifest(text ?? "") ?? [])
     .filter(({ takenAt }) => takenAt >= since);

@@ -46,10 +46,10 @@ import {
 import { tellBackup, tellFallbacks, tellPending, tellUnknown, warnOfSilence } from "./log-preview";
 import { upgrade } from "./upgrade";
 
-/** What the engine may ask; the shape is that of Pulumi's dynamic.ResourceProvider. */
+/** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {
-  readonly check: (olds: Properties, news: Properties) => Promise<Checked>;
-  readonly diff: (id: string, olds: Properties, news: Properties) => Promise<Difference>;
+  readonly check: (olds: Properties, news: Properties) => Promise<CheckResult>;
+  readonly diff: (id: string, olds: Properties, news: Properties) => Promise<DiffResult>;
   readonly create: (inputs: Properties) => Promise<{ id: string; outs: Properties }>;
   readonly read: (id: string, outputs: Properties) => Promise<{ id: string; props: Properties }>;
   readonly update: (
@@ -60,24 +60,23 @@ export interface Lifecycle {
   readonly delete: (id: string, outputs: Properties) => Promise<void>;
 }
 
-/** The answers to the engine's calls, in a world that is reached through the joints. */
 export function createLifecycle(dependencies: Dependencies): Lifecycle {
   const cache = previewCache(dependencies.clock);
   // By URN. `diff` gets only the old outputs; the `check` before it gets the old inputs.
   const oldInputs = new Map<unknown, Properties>();
   return {
-    check: keepingSecrets((olds, news) => {
+    check: withRedaction((olds, news) => {
       oldInputs.set(news["__urn"], olds);
       return check(olds, news, { dependencies, cache });
     }),
-    diff: keepingSecrets(async (_id, olds, news) => {
+    diff: withRedaction(async (_id, olds, news) => {
       const before = oldInputs.get(news["__urn"]);
       oldInputs.delete(news["__urn"]);
       const result = await diff(olds, news, { dependencies, cache });
       if (!result.changes || before === undefined) return result;
       return dependencies.withDetailedDiff?.(changedInputs(before, news)) ?? result;
     }),
-    create: keepingSecrets(async (inputs) => {
+    create: withRedaction(async (inputs) => {
       cache.forget();
       const { id, outputs } = await upgrade(
         { inputs, stored: undefined, id: undefined },
@@ -85,25 +84,25 @@ export function createLifecycle(dependencies: Dependencies): Lifecycle {
       );
       return { id, outs: outputs };
     }),
-    read: keepingSecrets((id, outputs) => read(id, outputs, dependencies)),
-    update: keepingSecrets(async (id, olds, news) => {
+    read: withRedaction((id, outputs) => read(id, outputs, dependencies)),
+    update: withRedaction(async (id, olds, news) => {
       cache.forget();
       const stored = readStoredState(olds);
       const { outputs } = await upgrade({ inputs: news, stored, id }, dependencies);
       return { outs: outputs };
     }),
-    delete: keepingSecrets((_id, outputs) => sayNothingIsTouched(outputs, dependencies)),
+    delete: withRedaction((_id, outputs) => logDeletion(outputs, dependencies)),
   };
 }
 
-/** Pulumi hands every secret over in clear text, and prints all that is thrown, with its stack. */
-function keepingSecrets<Given extends readonly unknown[], Answer>(
-  answer: (...given: Given) => Promise<Answer>,
-): (...given: Given) => Promise<Answer> {
-  return async (...given) => {
-    rememberSecrets(JSON.stringify(given));
+/** Redacts errors: Pulumi passes secrets in clear text, and prints anything thrown, including its stack. */
+function withRedaction<Args extends readonly unknown[], Result>(
+  method: (...args: Args) => Promise<Result>,
+): (...args: Args) => Promise<Result> {
+  return async (...args) => {
+    rememberSecrets(JSON.stringify(args));
     try {
-      return await answer(...given);
+      return await method(...args);
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       error.message = engineText(error.message);
@@ -113,60 +112,64 @@ function keepingSecrets<Given extends readonly unknown[], Answer>(
   };
 }
 
-interface AnswerParts {
+interface LifecycleContext {
   readonly dependencies: Dependencies;
   readonly cache: PreviewCache;
 }
 
-/** The inputs, completed, and all that is wrong with them. */
-interface Checked {
+/** The completed inputs and their validation failures. */
+interface CheckResult {
   readonly inputs: Properties;
   readonly failures: readonly Failure[];
 }
 
-type Answer =
+type CheckOutcome =
   | { readonly kind: "computed"; readonly computed: ComputedInputs }
   | { readonly kind: "failures"; readonly failures: readonly Failure[] };
 
 /**
  * Validates the inputs and adds what is pending on the cluster as the input `plan`, so that a preview shows it as a
- * property diff. Changes nothing. Every mistake and every refusal comes back as a failure.
+ * property diff. Changes nothing. Validation errors and refusals are returned as failures.
  */
-async function check(olds: Properties, news: Properties, parts: AnswerParts): Promise<Checked> {
+async function check(
+  olds: Properties,
+  news: Properties,
+  context: LifecycleContext,
+): Promise<CheckResult> {
   let given: Properties;
   try {
-    given = await completedByProfile(withoutComputed(news), parts.dependencies.files);
+    given = await completedByProfile(withoutComputed(news), context.dependencies.files);
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
     return { inputs: news, failures: [failureOfError(error)] };
   }
-  const answer = await answerTo(given, textIn(olds["clusterUid"]), parts);
-  if (answer.kind === "failures") return { inputs: news, failures: answer.failures };
-  return { inputs: toWire({ ...given, ...answer.computed }) as Properties, failures: [] };
+  const outcome = await checkInputs(given, textIn(olds["clusterUid"]), context);
+  if (outcome.kind === "failures") return { inputs: news, failures: outcome.failures };
+  return { inputs: toWire({ ...given, ...outcome.computed }) as Properties, failures: [] };
 }
 
-async function answerTo(
+async function checkInputs(
   given: Properties,
   storedUid: string | undefined,
-  parts: AnswerParts,
-): Promise<Answer> {
-  const parsed = parseRequest(given, parts.dependencies.inputContext());
+  context: LifecycleContext,
+): Promise<CheckOutcome> {
+  const parsed = parseRequest(given, context.dependencies.inputContext());
   switch (parsed.kind) {
     case "invalid":
       return { kind: "failures", failures: failuresOfErrors(parsed.validationErrors) };
     case "unknown":
-      await tellUnknown(given, parts.dependencies);
+      await tellUnknown(given, context.dependencies);
       return { kind: "computed", computed: { plan: unknownValue, clusterUid: storedUid } };
     case "request":
-      return answerToRequest(parsed.request, storedUid, parts);
+      return checkRequest(parsed.request, storedUid, context);
   }
 }
 
-async function answerToRequest(
+async function checkRequest(
   request: Request,
   storedUid: string | undefined,
-  { dependencies, cache }: AnswerParts,
-): Promise<Answer> {
+  { dependencies, cache }: LifecycleContext,
+): Promise<CheckOutcome> {
   const progress = dependencies.openProgress(request.urn);
   try {
     const { access } = await readTalosconfig(request, dependencies);
@@ -186,7 +189,7 @@ async function answerToRequest(
     });
     if (hasClusterChanges(preview.planned.plan))
       await tellLastingBackup(request, dependencies, progress);
-    return answerToPreview(preview, request, storedUid);
+    return checkPreview(preview, request, storedUid);
   } catch (thrown) {
     if (!(thrown instanceof UpgradeError)) throw thrown;
     const error = await withLastBackup(thrown, { request, clusterUid: storedUid }, dependencies);
@@ -200,14 +203,14 @@ async function answerToRequest(
   }
 }
 
-function answerToPreview(
+function checkPreview(
   { snapshot, planned, findings }: Preview,
   { allow }: Request,
   storedUid: string | undefined,
-): Answer {
+): CheckOutcome {
   assertKnownCluster({ storedUid, liveUid: snapshot.clusterUid, allow });
   const refusals = planned.kind === "refused" ? planned.refusals : [];
-  // What a refusal says already is not said again.
+  // Omit findings that a refusal already includes.
   const others = findings.filter(
     (finding) => !refusals.some(({ message }) => message.includes(finding.message)),
   );
@@ -217,28 +220,32 @@ function answerToPreview(
   return { kind: "computed", computed: { plan: lines, clusterUid: snapshot.clusterUid } };
 }
 
-interface Difference {
+interface DiffResult {
   readonly changes: boolean;
 }
 
 /**
- * Whether the live cluster differs from the request, or state does not know yet that it has reached it. A cluster
- * that cannot be reached is judged by state. Never asks for a replacement.
+ * Whether the live cluster differs from the request, or the state does not yet record that it matches. If the cluster
+ * is unreachable, the state decides. Never requests a replacement.
  */
-async function diff(olds: Properties, news: Properties, parts: AnswerParts): Promise<Difference> {
+async function diff(
+  olds: Properties,
+  news: Properties,
+  context: LifecycleContext,
+): Promise<DiffResult> {
   const state = readStoredState(olds);
   const parsed = parseRequest(
     withoutComputed(news),
-    takingNoBackup(parts.dependencies.inputContext()),
+    takingNoBackup(context.dependencies.inputContext()),
   );
   if (parsed.kind !== "request") return { changes: true };
-  return { changes: await hasPendingChanges(parsed.request, state, parts) };
+  return { changes: await hasPendingChanges(parsed.request, state, context) };
 }
 
 async function hasPendingChanges(
   request: Request,
   state: StoredState,
-  { dependencies, cache }: AnswerParts,
+  { dependencies, cache }: LifecycleContext,
 ): Promise<boolean> {
   try {
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
@@ -246,7 +253,7 @@ async function hasPendingChanges(
     return isPending(preview, state) || isOutdated(request, state, toLiveState(preview.snapshot));
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
-    // `check` has told what else is wrong; a refresh asks for the difference without a check before it.
+    // `check` has reported any other error. A refresh calls `diff` without `check`.
     return isUnreachable(error) ? differsFromState(request, state) : true;
   }
 }
@@ -258,8 +265,8 @@ function isPending({ snapshot, planned, findings }: Preview, { clusterUid }: Sto
 }
 
 /**
- * The outputs with live values. A cluster that cannot be read, or is another one, keeps the old values with a
- * warning: a refresh must never make the engine forget a cluster.
+ * Refreshes the outputs. If the cluster is unreadable or is a different cluster, keeps the old values and warns: a
+ * refresh must never make the engine forget a cluster.
  */
 async function read(
   id: string,
@@ -273,7 +280,7 @@ async function read(
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
     progress.warn(
-      `Cannot read the live values, so the old ones are kept. A refresh uses the credentials of the last pulumi up that had something to do. ${error.message}`,
+      `Cannot read the live values, so the old ones are kept. A refresh uses the credentials of the last pulumi up that changed the resource. ${error.message}`,
     );
     return { id, props: { ...outputs } };
   } finally {
@@ -295,11 +302,11 @@ async function liveOutputs(outputs: Properties, dependencies: Dependencies): Pro
   return outputsFor(inputs, { snapshot, plan, lastUpgrade, talosctl, fallbacks, report });
 }
 
-async function sayNothingIsTouched(outputs: Properties, dependencies: Dependencies): Promise<void> {
+async function logDeletion(outputs: Properties, dependencies: Dependencies): Promise<void> {
   const urn = outputs["__urn"];
   const progress = dependencies.openProgress(typeof urn === "string" ? urn : undefined);
   progress.info(
-    "Pulumi removes this resource from its state. Nothing on the cluster is touched: its nodes keep running as they are.",
+    "Pulumi removes this resource from its state. The cluster is not changed, and its nodes keep running.",
   );
   await progress.end();
 }

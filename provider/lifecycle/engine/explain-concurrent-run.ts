@@ -6,21 +6,21 @@ import type { LeaseFacts, Leases } from "../../ports/leases";
 import { createLeaseWatch } from "../../lease/await-turn";
 import { hasHolderEnded, heldSince, holderOf, inFlightOn, renewedWhen } from "../../lease/lease";
 
-/** Code of the finding that stands for all that another run's work brings about. */
-const underWay = "upgrade-under-way";
+/** Code of the finding that replaces all problems caused by another run. */
+const upgradeInProgressCode = "upgrade-under-way";
 
-/** Code of the finding that another run is at work while all of the cluster answers. */
-const atWork = "upgrader-at-work";
+/** Code of the finding that another run holds the Lease while the whole cluster is reachable. */
+const leaseHeldCode = "upgrader-at-work";
 
-/** What is refused while a node is down, and no longer when it is back. */
-const passingRefusals: ReadonlySet<string> = new Set([
+/** Refusals that apply only while a node is down. */
+const transientRefusals: ReadonlySet<string> = new Set([
   "NODE_UNREADABLE",
   "WORKER_MISSING",
   "NODE_UNREGISTERED",
   "ETCD_NOT_WHOLE",
 ]);
 
-const passingFindings: ReadonlySet<string> = new Set([
+const transientFindings: ReadonlySet<string> = new Set([
   "etcd-learner",
   "etcd-member-lists-differ",
   "etcd-member-missing",
@@ -28,40 +28,40 @@ const passingFindings: ReadonlySet<string> = new Set([
   "etcd-member-without-node",
 ]);
 
-/** Whether the plan is refused for what may be another run's work. */
+/** Whether the plan is refused for a reason that another run may be causing. */
 export function isRefusedForConcurrentRun(planned: Planned): boolean {
-  return planned.kind === "refused" && planned.refusals.some(isPassingRefusal);
+  return planned.kind === "refused" && planned.refusals.some(isTransientRefusal);
 }
 
-/** Whether another run changes the cluster, so that what is pending is not known yet. */
+/** Whether another run is changing the cluster, so that what is pending is not known yet. */
 export function isUnderWay(findings: readonly Pick<Finding, "code">[]): boolean {
-  return findings.some(({ code }) => code === underWay);
+  return findings.some(({ code }) => code === upgradeInProgressCode);
 }
 
-/** Whether another run holds the lease, whatever it does. */
+/** Whether another run holds the Lease. */
 export function isSomebodyAtWork(findings: readonly Pick<Finding, "code">[]): boolean {
-  return findings.some(({ code }) => code === underWay || code === atWork);
+  return findings.some(({ code }) => code === upgradeInProgressCode || code === leaseHeldCode);
 }
 
-interface Seen {
+interface PreviewResult {
   readonly snapshot: Pick<ClusterSnapshot, "unreadable">;
   readonly planned: Planned;
   readonly findings: readonly Finding[];
 }
 
-interface LeaseReading {
+interface LeaseContext {
   readonly leases: Pick<Leases, "read">;
   readonly clock: Pick<Clock, "now">;
   readonly request: Pick<Request, "lease" | "timeouts">;
 }
 
 /**
- * Whether the holder of a lease, or what he had begun, may still be at work, by his clock and ours: one who died long
- * ago explains nothing of what is away now.
+ * Whether the Lease holder, or an operation that it started, may still be active. A holder that died long ago does
+ * not explain a node that is down now.
  */
 export function mayBeAtWork(
   { holder, renewedAt, durationMs }: LeaseFacts,
-  { clock, request }: Omit<LeaseReading, "leases">,
+  { clock, request }: Omit<LeaseContext, "leases">,
 ): boolean {
   if (holder === "") return false;
   const longest = (durationMs ?? request.lease.durationMs) + request.timeouts.nodeMs;
@@ -69,79 +69,79 @@ export function mayBeAtWork(
 }
 
 /**
- * Tells by one warning who holds the lease. A node that is down because he upgrades it is no fault that anybody is to
- * repair: the warning stands in place of all that passes with his work. Never throws.
+ * Adds a warning that names the Lease holder. It replaces the transient refusals and blockers, because a node that is
+ * down for its upgrade must not be repaired. Never throws.
  */
-export async function explainConcurrentRun<T extends Seen>(
-  seen: T,
-  reading: LeaseReading,
+export async function explainConcurrentRun<T extends PreviewResult>(
+  preview: T,
+  context: LeaseContext,
 ): Promise<T> {
-  const { snapshot, planned, findings } = seen;
-  const lease = await reading.leases.read(reading.request.lease).catch(() => undefined);
-  if (lease === undefined || !mayBeAtWork(lease, reading)) return seen;
-  if (!isRefusedForConcurrentRun(planned) && !findings.some(isPassingBlocker))
-    return { ...seen, findings: [describeHolder(lease, reading), ...findings] };
-  const lasting = findings.filter((finding) => !isPassingBlocker(finding));
+  const { snapshot, planned, findings } = preview;
+  const lease = await context.leases.read(context.request.lease).catch(() => undefined);
+  if (lease === undefined || !mayBeAtWork(lease, context)) return preview;
+  if (!isRefusedForConcurrentRun(planned) && !findings.some(isTransientBlocker))
+    return { ...preview, findings: [describeHolder(lease, context), ...findings] };
+  const persistent = findings.filter((finding) => !isTransientBlocker(finding));
   return {
-    ...seen,
-    planned: withoutUnrest(planned),
-    findings: [describeWork(lease, snapshot, reading), ...lasting],
+    ...preview,
+    planned: withoutTransientRefusals(planned),
+    findings: [describeUpgradeInProgress(lease, snapshot, context), ...persistent],
   };
 }
 
-function withoutUnrest(planned: Planned): Planned {
+function withoutTransientRefusals(planned: Planned): Planned {
   if (planned.kind === "plan") return planned;
-  const refusals = planned.refusals.filter((refusal) => !isPassingRefusal(refusal));
+  const refusals = planned.refusals.filter((refusal) => !isTransientRefusal(refusal));
   return refusals.length === 0 ? { kind: "plan", plan: planned.plan } : { ...planned, refusals };
 }
 
-function describeWork(
+function describeUpgradeInProgress(
   lease: LeaseFacts,
-  { unreadable }: Seen["snapshot"],
-  reading: Omit<LeaseReading, "leases">,
+  { unreadable }: PreviewResult["snapshot"],
+  context: Omit<LeaseContext, "leases">,
 ): Finding {
-  const holder = describeHolder(lease, reading);
+  const holder = describeHolder(lease, context);
   const names = unreadable.map(({ name }) => name).join(", ");
-  const away = names === "" ? "" : ` ${names} cannot be read now.`;
+  const unreadableNote = names === "" ? "" : ` ${names} cannot be read now.`;
   return {
     ...holder,
-    code: underWay,
-    message: `${holder.message}${away} A node or etcd member that is away is part of that. What is pending is fully known only afterwards.`,
-    remedy: isDead(lease, reading)
-      ? afterDeath
+    code: upgradeInProgressCode,
+    message: `${holder.message}${unreadableNote} A node or etcd member is expected to be down during an upgrade. What is pending is fully known only afterwards.`,
+    remedy: isDead(lease, context)
+      ? deadRunAdvice
       : `Do not repair or remove anything now. ${holder.remedy}`,
   };
 }
 
-function describeHolder(lease: LeaseFacts, reading: Omit<LeaseReading, "leases">): Finding {
-  const now = reading.clock.now();
+function describeHolder(lease: LeaseFacts, context: Omit<LeaseContext, "leases">): Finding {
+  const now = context.clock.now();
   const inFlight = inFlightOn(lease);
-  const what = inFlight === "" ? "" : `; in flight: ${inFlight}`;
-  const whose = `${holderOf(lease)} has held its lease for ${heldSince(lease, now)}, renewed ${renewedWhen(lease, now)}${what}`;
+  const what = inFlight === "" ? "" : `; in progress: ${inFlight}`;
+  const whose = `${holderOf(lease)} has held its Lease for ${heldSince(lease, now)}, renewed ${renewedWhen(lease, now)}${what}`;
   return {
-    code: atWork,
+    code: leaseHeldCode,
     severity: "warning",
     node: undefined,
-    message: `An upgrade of this cluster is under way: ${whose}.`,
-    remedy: isDead(lease, reading) ? afterDeath : besideWork,
+    message: `An upgrade of this cluster is in progress: ${whose}.`,
+    remedy: isDead(lease, context) ? deadRunAdvice : activeRunAdvice,
   };
 }
 
-function isDead(lease: LeaseFacts, { clock, request }: Omit<LeaseReading, "leases">): boolean {
+function isDead(lease: LeaseFacts, { clock, request }: Omit<LeaseContext, "leases">): boolean {
   const watch = createLeaseWatch(clock, request.lease.durationMs);
   return hasHolderEnded(lease) || watch.see(lease).mayBeAbandoned;
 }
 
-const besideWork =
+const activeRunAdvice =
   "Until it is done, pulumi up fails with LEASE_HELD, or waits if you set lease.waitSeconds.";
 
-const afterDeath =
-  "That run seems to be dead, but what it started continues by itself. pulumi up waits until the cluster has stopped changing, then continues. Repair only a node that stays away.";
+const deadRunAdvice =
+  "That run appears to have died, but operations that it started continue on their own. pulumi up waits until the cluster has stopped changing, then continues. Repair a node only if it stays down.";
 
-function isPassingRefusal({ code }: Refusal): boolean {
-  return passingRefusals.has(code);
+function isTransientRefusal({ code }: Refusal): boolean {
+  return transientRefusals.has(code);
 }
 
-function isPassingBlocker({ code, severity }: Finding): boolean {
-  return severity === "blocker" && passingFindings.has(code);
+function isTransientBlocker({ code, severity }: Finding): boolean {
+  return severity === "blocker" && transientFindings.has(code);
 }

@@ -9,9 +9,8 @@ import { PortError, type Reporter } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 
 /**
- * What the engine shows before anything is touched. It names no property, since the engine would print its value,
- * even a secret one (pulumi/pulumi pkg/resource/deploy/step_generator.go, issueCheckFailures). The reason says
- * which argument is meant.
+ * A check failure. `property` is empty because the engine would print its value, even a secret one
+ * (pulumi/pulumi pkg/resource/deploy/step_generator.go, issueCheckFailures). The reason names the argument.
  */
 export interface Failure {
   readonly property: "";
@@ -30,35 +29,35 @@ export function failuresOfRefusals(refusals: readonly Refusal[]): Failure[] {
   return refusals.map(({ code, message }) => failure(`${message} (${code})`));
 }
 
-/** Those that say the same of several nodes as one. */
+/** Merges findings that differ only in their node. */
 export function findingsOnce(findings: readonly Finding[]): readonly Finding[] {
   return mergeByNode(findings, ({ code, severity, message, remedy }) =>
     [code, severity, message, remedy].join(" "),
   );
 }
 
-/** One failure for each finding that forbids the plan. */
+/** One failure for each blocker. */
 export function failuresOfBlockers(findings: readonly Finding[]): Failure[] {
   return findingsOnce(findings)
     .filter(({ severity }) => severity === "blocker")
     .map((finding) => failure(describeFinding(finding)));
 }
 
-/** The failure of a cluster or file that was looked at. */
+/** The check failure for an UpgradeError. */
 export function failureOfError({ code, values }: UpgradeError): Failure {
   const { title, why }: ErrorEntry = catalogue[code];
-  // Each by itself: with a key that is cut off goes all that follows.
+  // Redacted separately, since redacting a truncated key removes everything after it.
   return failure(`${title} ${redact(why(values))} ${adviceOf(code, values)} (${code})`);
 }
 
-/** Whether the cluster was merely away: then a preview goes on with old values. One that turns us away is not. */
+/** Whether the cluster was only unreachable, so that a preview continues with old values. False if it denied access. */
 export function isUnreachable(error: UpgradeError): boolean {
   if (error.code === "CLUSTER_EMPTY" || error.code === "ETCD_WITHOUT_LEADER") return true;
   if (error.code !== "CLUSTER_UNREACHABLE") return false;
   return !(error.cause instanceof PortError) || error.cause.kind === "unreachable";
 }
 
-/** Tells warnings and notes of a rehearsal; blockers become failures. */
+/** Logs preflight warnings and notes. Blockers become failures instead. */
 export function tellFindings(
   reporter: Pick<Reporter, "info" | "warn">,
   findings: readonly Finding[],
@@ -77,7 +76,7 @@ export function tellFindings(
   }
 }
 
-/** One line that stands alone: where, what, what to do. */
+/** One self-contained line: node, message, remedy and code. */
 export function describeFinding({ code, node, message, remedy }: Finding): string {
   const where = node === undefined || message.startsWith(`${node}: `) ? "" : `[${node}] `;
   return `${where}${message} ${remedy} (${code})`;

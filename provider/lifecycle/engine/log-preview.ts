@@ -20,8 +20,8 @@ import { planFor, type Preview } from "./preview";
 import type { Properties, StoredState } from "./outputs";
 
 /**
- * In words, since most terminals show only the beginning of a difference; as a warning where a new resource would
- * upgrade a cluster that already runs.
+ * Logs the plan's summary, since most terminals truncate the diff. It is a warning if creating the resource would
+ * upgrade a running cluster.
  */
 export function tellPending(
   progress: Pick<Progress, "info" | "warn" | "addRows">,
@@ -31,7 +31,7 @@ export function tellPending(
   const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
   if (planned.kind === "refused" && areHooksLeft && !isSomebodyAtWork(findings))
     progress.warn(
-      "An interrupted run did not run your afterRun hooks, and pulumi up cannot run them while the plan is refused. What beforeRun set, such as noout, is still set. Undo it yourself if this takes long.",
+      "An interrupted run did not run your afterRun hooks, and pulumi up cannot run them while the plan is refused. Changes made by beforeRun, such as noout, are still in effect. Undo them manually if this takes long.",
     );
   const isBlocked = findings.some(({ severity }) => severity === "blocker");
   if (planned.kind === "refused" || isBlocked || planned.plan.hops.length === 0) return;
@@ -44,12 +44,12 @@ export function tellPending(
     return;
   }
   progress.warn(
-    `The first pulumi up UPGRADES A CLUSTER THAT ALREADY RUNS: ${summary}. ${all}.${adoptionOf(snapshot)}`,
+    `The first pulumi up UPGRADES A RUNNING CLUSTER: ${summary}. ${all}.${adoptionAdvice(snapshot)}`,
   );
 }
 
-/** A cluster of several versions cannot be named by one. */
-function adoptionOf(snapshot: Preview["snapshot"]): string {
+/** Empty for a cluster with mixed versions, which no single version describes. */
+function adoptionAdvice(snapshot: Preview["snapshot"]): string {
   const [talos, otherTalos] = new Set(talosVersionsOf(snapshot));
   const [kubernetes, otherKubernetes] = new Set(kubernetesVersionsOf(snapshot));
   if (talos === undefined || otherTalos !== undefined) return "";
@@ -57,7 +57,7 @@ function adoptionOf(snapshot: Preview["snapshot"]): string {
   return ` To only adopt the cluster, set the versions from before the upgrade: talosVersion: ${talos} and kubernetesVersion: ${kubernetes}.`;
 }
 
-/** Else an unseen plan would come as a surprise. */
+/** Explains that `pulumi up` will apply a plan that the preview cannot show. */
 export async function tellUnknown(
   given: Properties,
   { openProgress }: Pick<Dependencies, "openProgress">,
@@ -65,7 +65,7 @@ export async function tellUnknown(
   const names = Object.keys(given).filter((name) => holdsUnknown(given[name]));
   const progress = openProgress(textIn(given["__urn"]));
   progress.info(
-    `What is pending is not known yet, because ${names.join(", ")} will come from a resource that is still to be created. pulumi up finds it out then, and does it at once.`,
+    `What is pending is not known yet, because ${names.join(", ")} will come from a resource that is still to be created. pulumi up computes the plan then, and applies it immediately.`,
   );
   await progress.end();
 }
@@ -73,68 +73,72 @@ export async function tellUnknown(
 export function warnOfSilence(progress: Progress, error: UpgradeError): void {
   const { reason, reasons, run } = error.values;
   if (error.code === "ETCD_WITHOUT_LEADER") {
-    const { reason: told } = failureOfError(error);
-    progress.warn(`${told} This preview plans nothing and keeps the old values.`);
+    const { reason: message } = failureOfError(error);
+    progress.warn(`${message} This preview plans nothing and keeps the old values.`);
     return;
   }
-  const why = String(reason ?? reasons ?? "it does not answer");
+  const why = String(reason ?? reasons ?? "it does not respond");
   const known = run === undefined ? "" : ` ${run}`;
   progress.warn(
     `THE CLUSTER CANNOT BE REACHED (${why}), so this preview plans nothing and keeps the old values.${known} What is pending is unknown. ` +
-      "If someone is upgrading the only control-plane node, wait until it has booted. " +
+      "If the only control-plane node is being upgraded, wait until it has booted. " +
       "If the requested versions differ from the state, pulumi up will fail before it changes anything. To make this an error, set onUnreachable: fail.",
   );
 }
 
-interface BackupTelling {
+interface BackupLogOptions {
   readonly dependencies: Dependencies;
   readonly progress: Progress;
   readonly talosAuthority?: string | undefined;
 }
 
 /**
- * Tells where the run's backup will lie, or which one it would use again. Writes nothing. Throws BACKUP_NOT_SEALED
- * where it could not be encrypted.
+ * Logs where the run's backup will be stored, or which backup it would reuse. Writes nothing. Throws BACKUP_NOT_SEALED
+ * if the backup could not be encrypted.
  */
 export async function tellBackup(
   { backupDirectory: directory, backupProof: proof, backupKeeping: keeping }: Request,
   { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
-  { dependencies, progress, talosAuthority }: BackupTelling,
+  { dependencies, progress, talosAuthority }: BackupLogOptions,
 ): Promise<void> {
   await sealFor(dependencies, keeping.encryption);
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
   const { backupStores, clock } = dependencies;
   const ports = { backupStores, clock, reporter: progress };
-  const young = await findYoung(ports, {
+  const recent = await findYoung(ports, {
     subject: backupSubjectOf(snapshot),
     talosAuthority,
     directory,
     proof,
     keeping,
   });
-  if (young === undefined) {
-    const places = storesOf({ directory, keeping }).map(nameOf).join(" and ");
+  if (recent === undefined) {
+    const destinations = storesOf({ directory, keeping }).map(nameOf).join(" and ");
     const how = keeping.encryption === undefined ? "without" : "encrypted by";
     progress.info(
-      `Before it changes anything, pulumi up backs up etcd to ${places}, ${how} backup.encryption.`,
+      `Before it changes anything, pulumi up backs up etcd to ${destinations}, ${how} backup.encryption.`,
     );
     return;
   }
-  const { base, manifest } = young;
+  const { base, manifest } = recent;
   progress.info(
-    `The etcd backup ${base} of ${new Date(manifest.takenAt).toISOString()} is younger than backup.maxAgeSeconds, so pulumi up would use it again.`,
+    `The etcd backup ${base} of ${new Date(manifest.takenAt).toISOString()} is younger than backup.maxAgeSeconds, so pulumi up would reuse it.`,
   );
 }
 
-type Told = Pick<Dependencies, "files" | "openProgress">;
+type FallbackDependencies = Pick<Dependencies, "files" | "openProgress">;
 
 /**
- * Tells what `check` cannot know, as it does not see the state: that an update will be refused because of a node
- * that fell back and has lost its annotation, and which `retry-fallback` in `allow` lifts nothing.
+ * Logs what `check` cannot know without the state: that an update will be refused because of a node that fell back
+ * and has lost its annotation, and which `retry-fallback` entries in `allow` have no effect.
  */
 export async function tellFallbacks(
   preview: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
-  { request, stored, dependencies }: { request: Request; stored: StoredState; dependencies: Told },
+  {
+    request,
+    stored,
+    dependencies,
+  }: { request: Request; stored: StoredState; dependencies: FallbackDependencies },
 ): Promise<void> {
   const hidden = await hiddenRefusals(preview, { request, stored, dependencies });
   const { snapshot, recorded } = preview;
@@ -154,14 +158,22 @@ async function hiddenRefusals(
     recorded,
     matrix,
   }: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
-  { request, stored, dependencies }: { request: Request; stored: StoredState; dependencies: Told },
+  {
+    request,
+    stored,
+    dependencies,
+  }: { request: Request; stored: StoredState; dependencies: FallbackDependencies },
 ): Promise<readonly Refusal[]> {
   if (stored.fallbacks.length === 0) return [];
   const known = new Set(planned.kind === "refused" ? planned.refusals.map(textOf) : []);
   const left = { stored: stored.fallbacks, recorded };
-  const whole = await planFor(snapshot, request, { files: dependencies.files, matrix, ...left });
-  if (whole.kind === "plan") return [];
-  return whole.refusals.filter(
+  const replanned = await planFor(snapshot, request, {
+    files: dependencies.files,
+    matrix,
+    ...left,
+  });
+  if (replanned.kind === "plan") return [];
+  return replanned.refusals.filter(
     (refusal) => refusal.code === "NODE_FELL_BACK_BEFORE" && !known.has(textOf(refusal)),
   );
 }

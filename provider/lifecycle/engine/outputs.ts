@@ -16,41 +16,41 @@ import { isDeeperThan } from "../../model/parse-yaml";
 import type { Request } from "../../model/request";
 import { readFallback, standingFallbacks } from "../../lease/fallbacks";
 
-interface SeenCluster {
+interface ObservedCluster {
   readonly snapshot: ClusterSnapshot;
   /** Pending steps. */
   readonly plan: readonly string[];
   readonly lastUpgrade: LiveState["lastUpgrade"];
   readonly talosctl: LiveState["talosctl"];
-  /** Fallbacks that were recorded, beside those that the nodes' annotations tell. */
+  /** Recorded fallbacks, in addition to those in the nodes' annotations. */
   readonly fallbacks: readonly Fallback[];
   readonly report?: UpgradeReport | undefined;
 }
 
-/** All outputs: the inputs, with live versions in place of the requested ones, and the request beside them. */
-export function outputsFor(inputs: Properties, seen: SeenCluster): Record<string, unknown> {
+/** The outputs: the inputs with live versions instead of the requested ones, which move to `requested`. */
+export function outputsFor(inputs: Properties, observed: ObservedCluster): Record<string, unknown> {
   const live: LiveState = {
     schemaVersion,
-    ...toLiveState(seen.snapshot),
-    plan: [...seen.plan],
-    lastUpgrade: seen.lastUpgrade,
-    talosctl: seen.talosctl,
-    fallbacks: [...standingFallbacks(seen.snapshot, { stored: seen.fallbacks })],
-    ...(seen.report && { report: seen.report }),
+    ...toLiveState(observed.snapshot),
+    plan: [...observed.plan],
+    lastUpgrade: observed.lastUpgrade,
+    talosctl: observed.talosctl,
+    fallbacks: [...standingFallbacks(observed.snapshot, { stored: observed.fallbacks })],
+    ...(observed.report && { report: observed.report }),
   };
   const outputs = { ...withoutComputed(inputs), requested: requestedOf(inputs), ...live };
   return toWire(outputs) as Record<string, unknown>;
 }
 
-/** The outputs after a run, finished or not. `unfinished` are the runs that it went on from. */
+/** The outputs after a run, successful or not. `unfinished` lists the runs that it resumed. */
 export function outputsAfterRun(
   inputs: Properties,
-  facts: RunFacts & Pick<SeenCluster, "report">,
+  facts: RunFacts & Pick<ObservedCluster, "report">,
   stored: StoredState | undefined,
   unfinished: readonly Pick<LeaseRecord, "startedAt">[] = [],
 ): Record<string, unknown> {
   const last = stored?.lastUpgrade ?? null;
-  // What ended before such a run began was another upgrade.
+  // A run that finished before these started belongs to another upgrade.
   const isPart = unfinished.some(({ startedAt }) => startedAt <= Date.parse(last?.finished ?? ""));
   return outputsFor(inputs, {
     snapshot: facts.snapshot,
@@ -69,16 +69,16 @@ function fallbacksAfter(
   return [...before.filter(({ node }) => !cleared.includes(node)), ...fallbacks];
 }
 
-/** The whole upgrade, with the part that ended early. Undefined for a run that took no backup and changed nothing. */
+/** The whole upgrade, including interrupted runs. Undefined for a run that took no backup and changed nothing. */
 function lastUpgradeOf(
-  facts: RunFacts & Pick<SeenCluster, "report">,
-  begun: LastUpgrade | null,
+  facts: RunFacts & Pick<ObservedCluster, "report">,
+  earlier: LastUpgrade | null,
 ): LastUpgrade | undefined {
   const { report } = facts;
   const backups = report?.backups ?? [];
   const isIdle = facts.backup === undefined && facts.changed.length === 0;
   if (isIdle && backups.length === 0) return undefined;
-  const start = begun ?? startOfKilledRun(report);
+  const start = earlier ?? startOfKilledRun(report);
   return {
     from: start?.from ?? lowestVersions(facts.before),
     to: lowestVersions(facts.snapshot),
@@ -86,7 +86,7 @@ function lastUpgradeOf(
     finished: new Date(facts.finished).toISOString(),
     backup: facts.backup ?? report?.backup ?? null,
     ...(backups.length > 0 && { backups }),
-    durations: isIdle ? (begun?.durations ?? {}) : facts.durations,
+    durations: isIdle ? (earlier?.durations ?? {}) : facts.durations,
   };
 }
 
@@ -106,7 +106,7 @@ function startOfKilledRun(
   };
 }
 
-interface Reached {
+interface PartialState {
   readonly id: string;
   readonly outputs: Properties;
   readonly provider: unknown;
@@ -114,16 +114,16 @@ interface Reached {
 }
 
 /**
- * A failure after which Pulumi stores what was reached and calls `update` again with the next `pulumi up`. Without
- * `__provider` among the properties no later call would find its way here, and one value that JSON does not know would
- * keep the engine waiting for ever (pulumi/pulumi sdk/nodejs/cmd/dynamic-provider, grpcResponseFromError).
+ * A failure after which Pulumi stores the partial state and calls `update` again on the next `pulumi up`. The properties
+ * must include `__provider`, or later calls cannot find the provider, and must be plain JSON, or the engine hangs
+ * (pulumi/pulumi sdk/nodejs/cmd/dynamic-provider, grpcResponseFromError).
  */
 export class PartialFailure extends Error {
   declare readonly id: string;
   declare readonly properties: Properties;
   declare readonly reasons: readonly string[];
 
-  constructor({ id, outputs, provider, cause }: Reached) {
+  constructor({ id, outputs, provider, cause }: PartialState) {
     super(cause.message, { cause });
     this.name = "PartialFailure";
     this.id = id;
@@ -133,34 +133,34 @@ export class PartialFailure extends Error {
 }
 
 /**
- * The failure with as much of what was reached as fits into it. In a large cluster the report, which also lies beside
- * the backups, and some nodes are left out until the next `pulumi up` or `pulumi refresh`. Where the arguments alone are
- * too large, it is the cause alone, and Pulumi keeps the state that it had.
+ * A PartialFailure with as much state as fits. In a large cluster, the report (also stored next to the backups) and
+ * some nodes are omitted until the next `pulumi up` or `pulumi refresh`. If the arguments alone are too large, returns
+ * the cause, and Pulumi keeps its previous state.
  */
-export function failureAfter(reached: Reached): Error {
-  const whole = new PartialFailure(reached);
-  if (sizeOf(whole) <= largestFailure) return whole;
-  const { report, ...outputs } = reached.outputs;
-  if (report !== undefined) return failureAfter({ ...reached, outputs });
+export function failureAfter(state: PartialState): Error {
+  const full = new PartialFailure(state);
+  if (sizeOf(full) <= maxFailureBytes) return full;
+  const { report, ...outputs } = state.outputs;
+  if (report !== undefined) return failureAfter({ ...state, outputs });
   const withNodes = (nodes: readonly WireValue[]) =>
-    new PartialFailure({ ...reached, outputs: { ...reached.outputs, systemUuids: [], nodes } });
-  let room = largestFailure - sizeOf(withNodes([]));
-  if (room < 0) return reached.cause;
-  const nodes = (whole.properties["nodes"] ?? []) as readonly WireValue[];
-  return withNodes(nodes.filter((node) => (room -= sizeOnWire(node)) >= 0));
+    new PartialFailure({ ...state, outputs: { ...state.outputs, systemUuids: [], nodes } });
+  let remaining = maxFailureBytes - sizeOf(withNodes([]));
+  if (remaining < 0) return state.cause;
+  const nodes = (full.properties["nodes"] ?? []) as readonly WireValue[];
+  return withNodes(nodes.filter((node) => (remaining -= sizeOnWire(node)) >= 0));
 }
 
 /**
- * The server of dynamic providers packs a failure into one header of HTTP/2, in base64. Node.js silently sends
- * none above 64 KiB (nghttp2, NGHTTP2_HD_MAX_NV), and the engine would wait for ever.
+ * The dynamic provider server sends a failure in one base64-encoded HTTP/2 header. Node.js silently drops headers
+ * over 64 KiB (nghttp2, NGHTTP2_HD_MAX_NV), and the engine would hang.
  */
-const largestFailure = 48_000;
+const maxFailureBytes = 48_000;
 
 function sizeOf({ id, message, properties, reasons }: PartialFailure): number {
   return sizeOnWire([id, message, properties, reasons] as WireValue);
 }
 
-/** Bytes that a value takes as google.protobuf.Value, and rather more than less. */
+/** An upper estimate of the size of a value as google.protobuf.Value, in bytes. */
 function sizeOnWire(value: WireValue): number {
   if (typeof value === "string") return Buffer.byteLength(value) + 8;
   if (typeof value !== "object" || value === null) return 10;
@@ -174,7 +174,7 @@ function sizeOnWire(value: WireValue): number {
 /** The shape of the outputs that this version writes and reads. */
 const schemaVersion = 1;
 
-/** What older outputs tell. Each part is undefined where they do not have it. */
+/** The parsed outputs of an earlier update. A field is undefined if they lack it. */
 export interface StoredState {
   readonly clusterUid: string | undefined;
   readonly nodes: readonly NodeState[] | undefined;
@@ -188,8 +188,8 @@ export interface StoredState {
 }
 
 /**
- * Reads outputs of this version and all before it. A value of another shape counts as absent, but a fallback never
- * does: its node is to be left alone. Throws STATE_TOO_NEW for outputs of a later version.
+ * Reads the outputs of this and all earlier versions. A malformed value counts as absent, except for a fallback,
+ * whose node must still be skipped. Throws STATE_TOO_NEW for the outputs of a later version.
  */
 export function readStoredState(outputs: Properties): StoredState {
   const found = outputs["schemaVersion"];
@@ -201,8 +201,9 @@ export function readStoredState(outputs: Properties): StoredState {
     nodes: nodes.safeParse(outputs["nodes"]).data,
     kubernetesVersion: textIn(outputs["kubernetesVersion"]),
     plan: plan.safeParse(outputs["plan"]).data,
-    lastUpgrade: (whole(lastUpgrade, outputs["lastUpgrade"]) ?? null) as LiveState["lastUpgrade"],
-    talosctl: (whole(talosctl, outputs["talosctl"]) ?? null) as LiveState["talosctl"],
+    lastUpgrade: (validRecord(lastUpgrade, outputs["lastUpgrade"]) ??
+      null) as LiveState["lastUpgrade"],
+    talosctl: (validRecord(talosctl, outputs["talosctl"]) ?? null) as LiveState["talosctl"],
     fallbacks: fallbacksIn(outputs["fallbacks"]),
     report: readReport(outputs["report"]),
   };
@@ -232,44 +233,44 @@ const lastUpgrade = z.looseObject({
 
 const talosctl = z.looseObject({ path: z.string(), version: z.string(), advice: z.string() });
 
-/** More than any record has; a later version may add to one. */
-const deepest = 10;
+/** Deeper than any current record, since a later version may add fields. */
+const maxDepth = 10;
 
-/** The record with all that it holds, also what only later versions know. */
-function whole(schema: z.ZodType, value: unknown): unknown {
-  const isRecord = !isDeeperThan(deepest, value) && schema.safeParse(value).success;
+/** The record if it is valid, including fields that only later versions know. */
+function validRecord(schema: z.ZodType, value: unknown): unknown {
+  const isRecord = !isDeeperThan(maxDepth, value) && schema.safeParse(value).success;
   return isRecord ? value : undefined;
 }
 
 function fallbacksIn(value: unknown): readonly Fallback[] {
   const listed: readonly unknown[] = Array.isArray(value) ? value : [];
   return listed.flatMap((each) => {
-    if (typeof each !== "object" || each === null || isDeeperThan(deepest, each)) return [];
+    if (typeof each !== "object" || each === null || isDeeperThan(maxDepth, each)) return [];
     const node = "node" in each ? textIn(each.node) : undefined;
     return node === undefined ? [] : (readFallback(node, JSON.stringify(each)) ?? []);
   });
 }
 
-/** Whether the request asks for anything that state does not tell as reached. For clusters that cannot be asked. */
+/** Whether the request differs from the state. Used when the cluster is unreachable. */
 export function differsFromState(request: Request, state: StoredState): boolean {
   const { talosVersion, kubernetesVersion, schematicId } = request;
   if (state.nodes === undefined || state.plan === undefined || state.plan.length > 0) return true;
-  const isElsewhere = state.nodes
-    .filter((node) => isAskedFor(node, request))
+  const hasNodeDifference = state.nodes
+    .filter((node) => isRequested(node, request))
     .some(
       (node) =>
         (talosVersion !== undefined && node.talosVersion !== talosVersion) ||
         (schematicId !== undefined && node.schematic !== schematicId),
     );
   return (
-    isElsewhere ||
+    hasNodeDifference ||
     (kubernetesVersion !== undefined && state.kubernetesVersion !== kubernetesVersion)
   );
 }
 
 /**
- * Whether the request was reached without state knowing it, by a run that could not answer or by hand. That is
- * worth an update which changes only state.
+ * Whether the cluster reached the request without the state recording it, through a killed run or manually. That
+ * needs an update that changes only the state.
  */
 export function isOutdated(
   request: Request,
@@ -284,30 +285,30 @@ export function isOutdated(
   );
 }
 
-function runsTheSame(node: NodeState, told: NodeState | undefined): boolean {
+function runsTheSame(node: NodeState, stored: NodeState | undefined): boolean {
   return (
-    node.talosVersion === told?.talosVersion &&
-    node.kubeletVersion === told.kubeletVersion &&
-    node.schematic === told.schematic
+    node.talosVersion === stored?.talosVersion &&
+    node.kubeletVersion === stored.kubeletVersion &&
+    node.schematic === stored.schematic
   );
 }
 
-function isAskedFor(node: NodeState, { nodes }: Request): boolean {
+function isRequested(node: NodeState, { nodes }: Request): boolean {
   return nodes === undefined || nodes.includes(node.name) || nodes.includes(node.address);
 }
 
 /** Inputs or outputs of the resource as they come from the engine. */
 export type Properties = Readonly<Record<string, unknown>>;
 
-/** What `check` adds to the inputs. It is not the user's, and is worked out anew each time. */
+/** What `check` adds to the inputs. It is recomputed each time. */
 export interface ComputedInputs {
   /** Pending steps of the live cluster. */
   readonly plan: readonly string[] | typeof unknownValue;
-  /** The cluster's identity. In the inputs, since `check` is told nothing else of the state. */
+  /** The cluster's identity. It is an input because `check` does not receive the state. */
   readonly clusterUid: string | undefined;
 }
 
-/** The inputs as the user gave them, with what belongs to the engine. */
+/** The user's inputs and the engine's internal properties. */
 export function withoutComputed(inputs: Properties): Properties {
   return Object.fromEntries(Object.entries(inputs).filter(([name]) => !isComputed(name)));
 }
@@ -316,15 +317,14 @@ function isComputed(name: string): boolean {
   return name === "plan" || name === "clusterUid";
 }
 
-/** Arguments that share their name with an output: what was requested is kept aside in the outputs. */
+/** Arguments that share their name with an output. Their values are stored under `requested`. */
 const shadowed = ["talosVersion", "kubernetesVersion", "nodes"] as const;
 
-/** What was requested by the arguments whose names the outputs take. */
 export function requestedOf(inputs: Properties): Properties {
   return pick(inputs, shadowed);
 }
 
-/** The inputs again, from outputs: `read` and `delete` are told nothing else. */
+/** Reconstructs the inputs from the outputs, which are all that `read` and `delete` receive. */
 export function inputsOf(outputs: Properties): Properties {
   const names = (argumentNames[""] ?? []).filter((name) => !isShadowed(name));
   const requested = outputs["requested"];

@@ -15,38 +15,43 @@ import { isRefusedForConcurrentRun, mayBeAtWork } from "./explain-concurrent-run
 import { planFor } from "./preview";
 import type { StoredState } from "./outputs";
 
-/** What a run is going to plan for. */
 interface Planning extends Bystander {
   readonly cluster: Pick<OpenCluster, "leases" | "journals" | "observe">;
   readonly stored: StoredState | undefined;
 }
 
 /** What a run knows when it begins. */
-interface Outlook extends Pick<PatchChoice, "matrix" | "patches"> {
+interface InitialPlan extends Pick<PatchChoice, "matrix" | "patches"> {
   readonly snapshot: ClusterSnapshot;
   readonly earlier: EarlierRuns;
-  /** Undefined also where state tells of another cluster. */
+  /** Also undefined if the state belongs to another cluster. */
   readonly stored: StoredState | undefined;
   readonly planned: Planned;
 }
 
-type Means = Pick<Dependencies, "clock" | "leaseClock" | "files" | "images" | "patchCache">;
+type PlanningDependencies = Pick<
+  Dependencies,
+  "clock" | "leaseClock" | "files" | "images" | "patchCache"
+>;
 
 /**
- * Observes and plans. Where the plan is refused for what another run's work brings about, that run comes first: it is
- * waited for, or refused, as the lease asks for it, and then the cluster is observed again.
+ * Observes and plans. If the plan is refused for a reason that another run may be causing, waits for that run (or
+ * fails, depending on the Lease settings) and observes again.
  *
- * @throws UpgradeError of the observation, CLUSTER_CHANGED, and of `outwaitHolder`.
+ * @throws UpgradeError from the observation or `outwaitHolder`, and CLUSTER_CHANGED.
  */
-export async function planWhenIdle(planning: Planning, dependencies: Means): Promise<Outlook> {
+export async function planWhenIdle(
+  planning: Planning,
+  dependencies: PlanningDependencies,
+): Promise<InitialPlan> {
   for (;;) {
-    const outlook = await observeAndPlan(planning, dependencies);
-    if (!isRefusedForConcurrentRun(outlook.planned)) return outlook;
+    const initial = await observeAndPlan(planning, dependencies);
+    if (!isRefusedForConcurrentRun(initial.planned)) return initial;
     try {
-      if (!(await outwaitWorking(planning, dependencies))) return outlook;
+      if (!(await waitForActiveRun(planning, dependencies))) return initial;
     } catch (error) {
-      if (!isRestless(error)) throw error;
-      // A node that stays away when its upgrader is long dead is the plan's own reason to refuse.
+      if (!isTakeoverUnsafe(error)) throw error;
+      // If a node stays down long after the other run died, report the plan's refusal instead.
       const last = await observeAndPlan(planning, dependencies);
       if (!isRefusedForConcurrentRun(last.planned)) throw error;
       return last;
@@ -54,11 +59,14 @@ export async function planWhenIdle(planning: Planning, dependencies: Means): Pro
   }
 }
 
-function isRestless(error: unknown): boolean {
+function isTakeoverUnsafe(error: unknown): boolean {
   return error instanceof UpgradeError && error.code === "LEASE_TAKEOVER_UNSAFE";
 }
 
-async function observeAndPlan(planning: Planning, dependencies: Means): Promise<Outlook> {
+async function observeAndPlan(
+  planning: Planning,
+  dependencies: PlanningDependencies,
+): Promise<InitialPlan> {
   const { files } = dependencies;
   const { request, cluster } = planning;
   const { leases, journals } = cluster;
@@ -78,13 +86,16 @@ async function observeAndPlan(planning: Planning, dependencies: Means): Promise<
   return { snapshot, earlier, stored, planned, matrix, patches };
 }
 
-/** What is stored of another cluster, in whose place this one was built, says nothing of this one. */
+/** The state of a cluster that this one replaced does not apply. */
 function ofCluster(uid: string, stored: StoredState | undefined): StoredState | undefined {
   return stored?.clusterUid === undefined || stored.clusterUid === uid ? stored : undefined;
 }
 
-/** False where no other run was at work, as far as we may know. */
-async function outwaitWorking(planning: Planning, dependencies: Means): Promise<boolean> {
+/** Returns false if no other run was active, or the Lease may not be read. */
+async function waitForActiveRun(
+  planning: Planning,
+  dependencies: PlanningDependencies,
+): Promise<boolean> {
   const { request, cluster } = planning;
   const clock = dependencies.leaseClock ?? dependencies.clock;
   try {
@@ -99,7 +110,7 @@ async function outwaitWorking(planning: Planning, dependencies: Means): Promise<
   }
 }
 
-/** A run that has no lease, since it has changed nothing so far. */
+/** A run that does not hold the Lease, since it has changed nothing yet. */
 export interface Bystander {
   readonly request: Request;
   readonly cluster: Pick<OpenCluster, "leases" | "observe">;
@@ -108,7 +119,7 @@ export interface Bystander {
 }
 
 /**
- * Waits until no other run changes the cluster, and for a live one at most `waitMs`. Gives whether there was one.
+ * Waits until no other run is changing the cluster, at most `waitMs` for a live one. Returns whether there was one.
  *
  * @throws what `outwaitHolder` throws.
  */

@@ -20,37 +20,36 @@ import { previewStorage } from "../../storage/storage-risks";
 import type { Dependencies, Rehearsal } from "../dependencies";
 import { clusterAdvisories } from "./cluster-advisories";
 
-/** What a rehearsal needs beside the cluster. */
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
   readonly images: ImagePorts;
   readonly withTalosctl: Dependencies["withTalosctl"];
   readonly outside: External;
-  /** The pod in which this process runs, if it runs in one; by default it does not. */
+  /** The pod that this process runs in, if any. Default: none. */
   readonly readOwnPod?: () => Promise<OwnPod | undefined>;
 }
 
 const validationMs = 30_000;
 
 /**
- * Rehearses a plan: on the cluster, with the talosctl that would run it, and at the registries and factories of
- * its images. Changes nothing. A missing talosctl is a warning of its own, since `up` would fail before its first
- * change.
+ * Runs the preflight checks of a plan: against the cluster, the talosctl that would run it, and the registries and
+ * factories of its images. Changes nothing. A missing talosctl is only a warning, since `up` would fail before its
+ * first change.
  */
 export async function preflightUpgrade(
-  rehearsal: Rehearsal,
-  means: PreflightDependencies,
+  input: Rehearsal,
+  dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
-  const { request, cluster } = rehearsal;
-  const { outside } = means;
-  const isGood = (version: Version): boolean => isGoodPatch(rehearsal.matrix, version);
+  const { request, cluster } = input;
+  const { outside } = dependencies;
+  const isGood = (version: Version): boolean => isGoodPatch(input.matrix, version);
   const [onCluster, releases, ownChecks, programs, storage, advisories] = await Promise.all([
-    rehearseWithTalosctl(rehearsal, means),
-    checkReleases({ ...rehearsal, isGood }, means.images),
+    checkWithTalosctl(input, dependencies),
+    checkReleases({ ...input, isGood }, dependencies.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, outside }),
     previewPrograms(request, outside),
-    previewStorage({ ...rehearsal, now: timeOfDay(means.clock) }),
-    clusterAdvisories(rehearsal),
+    previewStorage({ ...input, now: timeOfDay(dependencies.clock) }),
+    clusterAdvisories(input),
   ]);
   const findings = sortFindings([
     ...onCluster,
@@ -66,33 +65,33 @@ export async function preflightUpgrade(
   }));
 }
 
-/** The talosctl is looked for while the cluster is read: only the validation waits for it. */
-async function rehearseWithTalosctl(
-  rehearsal: Rehearsal,
-  means: PreflightDependencies,
+/** Looks for talosctl while the cluster is being read. Only configuration validation waits for it. */
+async function checkWithTalosctl(
+  input: Rehearsal,
+  dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
-  let lend: (client: Client) => void = () => undefined;
-  const client = new Promise<Client>((resolve) => (lend = resolve));
-  const rehearsed = rehearseOnCluster(rehearsal, means, validateBy(client));
-  const lending = means.withTalosctl(rehearsal, async (talosctl) => {
-    lend({ kind: "lent", talosctl });
-    await rehearsed;
+  let provide: (client: Client) => void = () => undefined;
+  const client = new Promise<Client>((resolve) => (provide = resolve));
+  const checking = checkCluster(input, dependencies, validatorFor(client));
+  const providing = dependencies.withTalosctl(input, async (talosctl) => {
+    provide({ kind: "found", talosctl });
+    await checking;
   });
-  // Without a talosctl the rules that wait for it must end, too.
-  lending.catch((error: unknown) => {
-    lend({ kind: "missing", error });
+  // Unblocks the rules that wait for talosctl.
+  providing.catch((error: unknown) => {
+    provide({ kind: "missing", error });
   });
-  const [findings, lent] = await Promise.all([rehearsed, client]);
-  if (lent.kind === "missing") return [clientWarning(lent.error), ...findings];
-  await lending;
+  const [findings, lookup] = await Promise.all([checking, client]);
+  if (lookup.kind === "missing") return [clientWarning(lookup.error), ...findings];
+  await providing;
   return findings;
 }
 
 type Client =
-  | { readonly kind: "lent"; readonly talosctl: Talosctl }
+  | { readonly kind: "found"; readonly talosctl: Talosctl }
   | { readonly kind: "missing"; readonly error: unknown };
 
-async function rehearseOnCluster(
+async function checkCluster(
   { cluster, snapshot, plan, request, matrix }: Rehearsal,
   { clock, readOwnPod }: PreflightDependencies,
   validate: ValidateConfiguration,
@@ -123,18 +122,18 @@ async function rehearseOnCluster(
   });
 }
 
-function validateBy(client: Promise<Client>): ValidateConfiguration {
+function validatorFor(client: Promise<Client>): ValidateConfiguration {
   return async (configuration, mode) => {
-    const lent = await client;
-    if (lent.kind === "missing") return undefined;
+    const lookup = await client;
+    if (lookup.kind === "missing") return undefined;
     const options = { deadlineMs: validationMs };
-    const { exitCode, stderr } = await lent.talosctl.validateConfiguration(
+    const { exitCode, stderr } = await lookup.talosctl.validateConfiguration(
       configuration,
       { mode },
       options,
     );
     if (exitCode === 0) return undefined;
-    // A talosctl that was killed, ran out of time or panicked (2) has judged nothing.
+    // A talosctl that was killed, timed out or panicked (exit code 2) has validated nothing.
     if (exitCode === 1) return stderr;
     throw new PortError({ kind: "other", message: "talosctl validate gave no result" });
   };

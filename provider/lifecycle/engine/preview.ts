@@ -17,7 +17,7 @@ import type { Dependencies, OpenCluster } from "../dependencies";
 import { previewPatches } from "./choose-patches";
 import { explainConcurrentRun } from "./explain-concurrent-run";
 
-/** The live cluster, what is pending on it, and what a rehearsal of that found. */
+/** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
   readonly snapshot: ClusterSnapshot;
   readonly planned: Planned;
@@ -29,8 +29,8 @@ export interface Preview {
 }
 
 /**
- * Reads cluster and files, plans, and rehearses the plan; changes nothing. Effects of another run that is under
- * way are told as such. Throws UpgradeError.
+ * Reads the cluster and files, plans, and runs the preflight checks. Changes nothing. Problems caused by a concurrent
+ * run are reported as such. Throws UpgradeError.
  */
 export async function previewUpgrade(
   request: Request,
@@ -76,16 +76,16 @@ async function previewOn(
   });
   const { plan } = planned;
   const ignored = await judgeProfileSchematic(request, snapshot.nodes, files);
-  // A plan that moves nothing on the cluster needs no rehearsal.
+  // A plan that does not change the cluster needs no preflight checks.
   if (plan.hops.length === 0) return { snapshot, planned, matrix, recorded, findings: ignored };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
-  const rehearsed = { ...cluster, inspection };
-  const rehearsal = { cluster: rehearsed, snapshot, plan, request, matrix, ahead, questions };
-  const findings = [...(await dependencies.rehearse(rehearsal)), ...choice.findings, ...ignored];
+  const prefetching = { ...cluster, inspection };
+  const input = { cluster: prefetching, snapshot, plan, request, matrix, ahead, questions };
+  const findings = [...(await dependencies.rehearse(input)), ...choice.findings, ...ignored];
   return { snapshot, planned, matrix, recorded, findings };
 }
 
-/** As its Node tells it: an expectation, and no verdict. */
+/** A guess from the Node object, used only for prefetching. */
 function isBehind(candidate: Candidate, request: Request): boolean {
   const { kubernetesVersion } = request;
   const { kubernetes: node } = candidate;
@@ -96,7 +96,7 @@ function isBehind(candidate: Candidate, request: Request): boolean {
   );
 }
 
-/** An expectation too: of every other node the rehearsal asks what it needs. */
+/** Also a guess. Preflight checks query any other node on demand. */
 function isToBeRebooted({ kubernetes: node, problem }: Candidate, request: Request): boolean {
   return node !== undefined && problem === undefined && runsOtherTalos(node, request);
 }
@@ -106,16 +106,16 @@ function runsOtherTalos({ osImage }: KubernetesNodeFacts, { talosVersion }: Requ
 }
 
 /** What earlier runs have left in state and records. */
-type Left = FallbackSources & Pick<PlanContext, "areHooksLeft" | "matrix">;
+type EarlierState = FallbackSources & Pick<PlanContext, "areHooksLeft" | "matrix">;
 
 /**
- * What is pending between cluster, files, earlier runs and request. Throws PROFILE_UNUSABLE,
+ * Plans the upgrade from the cluster, files, earlier runs and request. Throws PROFILE_UNUSABLE and
  * SUPPORT_MATRIX_UNUSABLE.
  */
 export async function planFor(
   snapshot: ClusterSnapshot,
   request: Request,
-  { files, areHooksLeft = false, matrix, ...sources }: Pick<Dependencies, "files"> & Left,
+  { files, areHooksLeft = false, matrix, ...sources }: Pick<Dependencies, "files"> & EarlierState,
 ): Promise<Planned> {
   const fallbacks = standingFallbacks(snapshot, sources);
   const context = {
@@ -126,17 +126,17 @@ export async function planFor(
   return makePlan(snapshot, request, context);
 }
 
-/** Keeps previews, so that `check` and the `diff` that follows it see the same cluster. */
+/** Caches previews, so that `check` and the following `diff` see the same cluster. */
 export interface PreviewCache {
-  /** One that is not older than half a minute, else a new one. A failure is kept as well. */
+  /** Returns a preview that is at most 30 seconds old, or takes a new one. Failures are cached too. */
   get(request: Request, take: () => Promise<Preview>): Promise<Preview>;
-  /** To be called before anything is changed. */
+  /** Must be called before any change. */
   forget(): void;
 }
 
-const longestMs = 30_000;
+const maxAgeMs = 30_000;
 
-/** Its keys are hashes, so it keeps no secret. */
+/** Keys are hashed, so that they contain no secret. */
 export function previewCache(clock: Pick<Clock, "now">): PreviewCache {
   const previews = new Map<
     string,
@@ -145,8 +145,8 @@ export function previewCache(clock: Pick<Clock, "now">): PreviewCache {
   return {
     get: (request, take) => {
       const key = keyOf(request);
-      const kept = previews.get(key);
-      if (kept !== undefined && clock.now() - kept.takenAt <= longestMs) return kept.preview;
+      const cached = previews.get(key);
+      if (cached !== undefined && clock.now() - cached.takenAt <= maxAgeMs) return cached.preview;
       const preview = take();
       preview.catch(() => undefined);
       previews.set(key, { takenAt: clock.now(), preview });
@@ -162,33 +162,33 @@ function keyOf(request: Request): string {
   return createHash("sha256").update(JSON.stringify(request)).digest("hex");
 }
 
-/** The one question of a rehearsal to every node, asked while the cluster is still being observed. */
+/** Prefetches the one request that preflight checks send to every node, while the cluster is being observed. */
 export interface VolumesAhead {
-  /** Asks these addresses. Only the rehearsal sees what fails. */
+  /** Starts the requests. Only preflight checks see their failures. */
   readonly begin: (addresses: readonly string[]) => void;
-  /** The same inspection, which asks none of them again. */
+  /** The inspection, using the prefetched responses. */
   readonly talos: TalosInspection;
 }
 
-/** What was begun and is not taken costs its calls and nothing else. */
+/** An unused response costs only its request. */
 export function volumesAhead(talos: TalosInspection): VolumesAhead {
-  const begun = new Map<string, Promise<readonly VolumeFacts[]>>();
+  const requests = new Map<string, Promise<readonly VolumeFacts[]>>();
   return {
     begin: (addresses) => {
       for (const address of addresses) {
-        const asked = talos.volumes(address);
-        // A failure counts when a rehearsal takes the answer.
-        asked.catch(() => undefined);
-        begun.set(address, asked);
+        const response = talos.volumes(address);
+        // A failure surfaces when a preflight check uses the response.
+        response.catch(() => undefined);
+        requests.set(address, response);
       }
     },
-    talos: { ...talos, volumes: (address) => begun.get(address) ?? talos.volumes(address) },
+    talos: { ...talos, volumes: (address) => requests.get(address) ?? talos.volumes(address) },
   };
 }
 
 /**
- * What a plan takes from files: the profile, the user's entries of the support matrix, and what the last run
- * measured. Throws PROFILE_UNUSABLE and SUPPORT_MATRIX_UNUSABLE.
+ * What a plan reads from files: the profile, the user's support matrix entries, and the durations of the last run.
+ * Throws PROFILE_UNUSABLE and SUPPORT_MATRIX_UNUSABLE.
  */
 export async function planContext(
   request: Request,

@@ -27,11 +27,11 @@ interface ReportedUpgrade {
   /** Holder of the lease. */
   readonly holder: string;
   readonly reporter: Reporter;
-  /** It goes on with an upgrade that did not end well. */
+  /** Whether this run resumes an unfinished upgrade. */
   readonly isResumed: boolean;
   /** What the Lease records of the runs that did not finish. */
   readonly unfinished?: readonly UnfinishedRun[];
-  /** What state tells of the upgrade before. */
+  /** The report of the previous upgrade, from the state. */
   readonly stored: UpgradeReport | undefined;
 }
 
@@ -40,13 +40,13 @@ export interface ReportKeeping extends Pick<Timeline, "reporter"> {
   readonly nodes: readonly ReportedNode[];
   /** Records the backup as soon as it exists, so that the report of a killed run names it. */
   noteBackup(backup: BackupState | undefined): void;
-  /** Notes how the run ended, and gives the whole. Never throws. */
+  /** Records how the run ended, and returns the report. Never throws. */
   end(result: RunResult): Promise<UpgradeReport>;
 }
 
 /**
- * Keeps the report of an upgrade in the folder of its backups, from the first step on, so that a killed run leaves one,
- * too. A run that goes on with an upgrade goes on with its report.
+ * Writes the upgrade's report to the backup directory from the first step on, so that a killed run leaves one too.
+ * A run that resumes an upgrade continues its report.
  */
 export async function recordReport(
   upgrade: ReportedUpgrade,
@@ -64,15 +64,15 @@ export async function recordReport(
   };
   const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
   const path = resumed?.path ?? reportPath(location, runs[0]?.began ?? run.began);
-  if (earlier !== undefined) await removeHalves(path, files).catch(() => undefined);
-  let isToBeWritten = false;
+  if (earlier !== undefined) await removePartialFiles(path, files).catch(() => undefined);
+  let isWritePending = false;
   let written = Promise.resolve();
   const save = (): void => {
-    if (isToBeWritten) return;
-    isToBeWritten = true;
+    if (isWritePending) return;
+    isWritePending = true;
     written = written.then(async () => {
-      isToBeWritten = false;
-      // The folder may be made later, with the first backup. Outputs have the report as well.
+      isWritePending = false;
+      // The directory may not exist before the first backup. The outputs also contain the report.
       await files.writeText(path, `${JSON.stringify(report)}\n`, 0o600).catch(() => undefined);
     });
   };
@@ -147,16 +147,16 @@ async function unfinishedReport(
   return { report, path: isSameUpgrade ? onDisk?.path : undefined };
 }
 
-/** What a killed run was writing: nobody else writes this report while we hold the lease. */
-async function removeHalves(path: string, files: Dependencies["files"]): Promise<void> {
-  const folder = dirname(path);
-  const halves = (await files.list(folder)).filter(({ name }) =>
+/** Removes the partial files of a killed run. No other run writes this report while we hold the Lease. */
+async function removePartialFiles(path: string, files: Dependencies["files"]): Promise<void> {
+  const directory = dirname(path);
+  const partialFiles = (await files.list(directory)).filter(({ name }) =>
     name.startsWith(`.${basename(path)}.`),
   );
-  for (const { name } of halves) await files.remove(join(folder, name));
+  for (const { name } of partialFiles) await files.remove(join(directory, name));
 }
 
-/** Those of the upgrade's beginning count; others have come since. */
+/** Keeps the nodes as the upgrade first saw them, and adds those that have joined since. */
 function nodesOf(snapshot: ClusterSnapshot, earlier: readonly ReportedNode[] = []): ReportedNode[] {
   const known = new Set(earlier.map(({ name }) => name));
   const live = toLiveState(snapshot).nodes.map((node) => {

@@ -61,10 +61,10 @@ interface Upgraded {
 }
 
 /**
- * Brings the cluster to the request, alone, and tells what is there then. Where nothing is pending, nothing is changed.
+ * Upgrades the cluster to the request under its Lease, and returns the outputs. Changes nothing if nothing is pending.
  *
- * @throws UpgradeError when nothing was begun.
- * @throws PartialFailure when the run stopped on its way; it carries what was reached.
+ * @throws UpgradeError if the run did not start.
+ * @throws PartialFailure, with the partial state, if the run stopped partway.
  */
 export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Promise<Upgraded> {
   const inputs = withoutComputed(call.inputs);
@@ -131,7 +131,7 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     dependencies,
   );
   const open = { ...call, stored };
-  // An update was told by the `diff` before it.
+  // For an update, `diff` has already logged this.
   if (stored === undefined) {
     const standing = standingFallbacks(snapshot, { recorded: earlier.nodes });
     for (const line of idleRetries(snapshot, standing, request)) open.progress.info(line);
@@ -141,7 +141,7 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
   const id = open.id ?? snapshot.clusterUid;
   if (planned.plan.changes.length === 0) {
     const isAlone = await clearDeadLease(open, dependencies);
-    // A run that did not end well has proven nothing of what it left: that is made up for.
+    // The result of an unfinished run was never verified, so a run is needed even if nothing is pending.
     if (!isAlone || earlier.records.length === 0) {
       const { lastUpgrade = null, talosctl = null, report } = stored ?? {};
       const seen = { snapshot, plan: [], lastUpgrade, talosctl, fallbacks, report };
@@ -155,7 +155,7 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
   const changeMs = request.finishInWindow ? longest : 0;
   const stopping = withinWindows(open.stopping, request.maintenanceWindows, { clock, changeMs });
   if (hasClusterChanges(planned.plan)) {
-    // A run that may not begin still takes back what the hooks of a killed one have set.
+    // Even a run that may not start must run the afterRun hooks of a killed one.
     const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
     if (!areHooksLeft) throwIfStopped({ stopping }, "before it changed anything");
     await requireLastingBackup(request, dependencies);
@@ -165,7 +165,7 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     { snapshot, plan: planned.plan, stopping, matrix, patches },
     dependencies,
   );
-  await keepDurations({ location, progress: open.progress }, result, dependencies);
+  await saveDurations({ location, progress: open.progress }, result, dependencies);
   const outputs = outputsAfterRun(inputs, result, stored, earlier.records);
   if (result.kind === "failed") {
     // The failure copies the message, and must know its final size.
@@ -177,8 +177,8 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
   return { id, outputs };
 }
 
-// Estimates are not worth the loss of a run's result.
-async function keepDurations(
+// A failure here must not lose the run's result.
+async function saveDurations(
   { location, progress }: { readonly location: ClusterDirectory; readonly progress: Progress },
   { durations }: RunResult,
   { files }: Dependencies,
@@ -193,16 +193,16 @@ async function keepDurations(
 
 type ReportedResult = RunResult & { readonly report: UpgradeReport | undefined };
 
-interface Begun extends Pick<PatchChoice, "matrix" | "patches"> {
+interface RunStart extends Pick<PatchChoice, "matrix" | "patches"> {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
-  /** Of what changes the cluster: it heeds the maintenance windows as well. */
+  /** Applies to changes of the cluster, so it also respects the maintenance windows. */
   readonly stopping: Stopping;
 }
 
 async function runUpgrade(
   { request, cluster, progress, activity, stopping, stored }: OpenUpgrade,
-  { snapshot, plan, stopping: stoppingOfChanges, matrix, patches }: Begun,
+  { snapshot, plan, stopping: changeStopping, matrix, patches }: RunStart,
   dependencies: Dependencies,
 ): Promise<ReportedResult> {
   const { clock, files, restorations, backupStores, toolVersion } = dependencies;
@@ -220,8 +220,8 @@ async function runUpgrade(
       dependencies,
       async (recorded) => {
         const { guard, onStep, onHooks, nodes, earlier, holder, tell } = recorded;
-        // A factory keeps what it gets for good: a run that cannot begin sends it nothing.
-        if (stoppingOfChanges.reason() === undefined)
+        // A factory stores schematics permanently, so a run that may not start uploads none.
+        if (changeStopping.reason() === undefined)
           await dependencies.publishSchematic({ plan, request, snapshot });
         const isResumed = earlier.records.length > 0;
         let overview = "";
@@ -238,25 +238,25 @@ async function runUpgrade(
             isNews();
           },
         };
-        const keeping = await recordReport(
+        const recorder = await recordReport(
           {
             ...{ request, cluster: cluster.name, snapshot, holder, isResumed },
             ...{ reporter, stored: stored?.report, unfinished: earlier.records },
           },
           dependencies,
         );
-        const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, keeping.nodes));
+        const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, recorder.nodes));
         let areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
         const result = await dependencies.run({
           ports: guard({
             talosctl: goingByEndpoint(talosctl, cluster),
             ...{ talos, kubernetes, clock, files, restorations, backupStores, outside },
-            reporter: { ...keeping.reporter, ...(log && { detail: log.write }) },
+            reporter: { ...recorder.reporter, ...(log && { detail: log.write }) },
           }),
           request,
-          stopping: stoppingOfChanges,
+          stopping: changeStopping,
           onStep: (name, facts) => {
-            keeping.noteBackup(facts.backup);
+            recorder.noteBackup(facts.backup);
             onStep(name, facts);
           },
           areHooksLeft,
@@ -282,7 +282,7 @@ async function runUpgrade(
           updateProfile: (path, versions) =>
             writeProfile({ path, versions }, { request, progress }, dependencies),
         });
-        report = await keeping.end(result);
+        report = await recorder.end(result);
         return result;
       },
     ),
@@ -291,7 +291,7 @@ async function runUpgrade(
   return { ...result, report };
 }
 
-/** A profile that cannot be committed is written all the same. */
+/** A failed commit is only a warning: the profile is already written. */
 async function writeProfile(
   { path, versions }: { readonly path: string; readonly versions: Partial<ProfileVersions> },
   { request, progress }: Pick<OpenUpgrade, "request" | "progress">,
@@ -300,20 +300,20 @@ async function writeProfile(
   const { talosVersion, kubernetesVersion } = versions;
   await writeProfileVersions(path, versions, dependencies);
   if (!request.profileCommit || dependencies.commitFile === undefined) return;
-  const place = await dependencies.placeOf(path);
+  const target = await dependencies.placeOf(path);
   const message = [
     ...(talosVersion === undefined ? [] : [`Talos ${talosVersion}`]),
     ...(kubernetesVersion === undefined ? [] : [`Kubernetes ${kubernetesVersion}`]),
   ].join(", ");
-  const problem = await dependencies.commitFile(place.path, message);
+  const problem = await dependencies.commitFile(target.path, message);
   if (problem === undefined) return;
   progress.warn(`The profile ${path} has the new versions, but is not committed: ${problem}.`);
 }
 
 /**
- * Releases the lease of a run that died when everything was done: with nothing pending, no run would ever take it over.
- * Without a holder this costs one read. A lease that is renewed meanwhile is left alone. Never throws. Gives whether it
- * is known that no run is at work.
+ * Releases the Lease of a run that died after finishing its work: with nothing pending, no run would ever take it over.
+ * Costs one read if there is no holder. A Lease that is renewed meanwhile is left alone. Never throws. Returns whether
+ * it is certain that no run is active.
  */
 export async function clearDeadLease(
   idle: Bystander,
@@ -323,14 +323,14 @@ export async function clearDeadLease(
     await outwaitOthers(idle, dependencies, idle.request.lease.durationMs);
     return true;
   } catch (error) {
-    if (!isNoConcern(error))
+    if (!isIgnorable(error))
       idle.progress.info(`Cannot clean up after an earlier run: ${toUpgradeError(error).message}`);
     return false;
   }
 }
 
-/** Its holder is alive, or we may not use leases at all. */
-function isNoConcern(error: unknown): boolean {
+/** The holder is alive, or Leases are not accessible. */
+function isIgnorable(error: unknown): boolean {
   if (error instanceof UpgradeError) return error.code === "LEASE_HELD";
   return error instanceof PortError && error.kind !== "other";
 }

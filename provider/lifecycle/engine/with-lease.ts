@@ -22,8 +22,8 @@ import type { UpgradeRun } from "../../run/run-state";
 import { stopError } from "../../run/stopping";
 import type { Dependencies, OpenCluster } from "../dependencies";
 
-/** A run that is to be the only one on its cluster. */
-interface LoneRun {
+/** A run that needs exclusive access to its cluster. */
+interface ExclusiveRun {
   readonly request: Request;
   readonly snapshot: ClusterSnapshot;
   readonly cluster: Pick<OpenCluster, "leases" | "journals" | "observe">;
@@ -33,31 +33,34 @@ interface LoneRun {
   readonly patches?: readonly Version[];
 }
 
-/** What the work is given while the lease is ours. */
+/** What `work` receives while the run holds the Lease. */
 interface RecordedRun extends Required<Pick<UpgradeRun, "onStep" | "onHooks">> {
-  /** What the work changes must go through these ports. */
+  /** All changes must go through the ports that this returns. */
   readonly guard: (ports: Ports) => Ports;
-  /** Nodes with marks of this run, and those of earlier ones of which something is open. */
+  /** The nodes that this run annotated, and those that earlier runs left unresolved. */
   readonly nodes: () => readonly MarkedNode[];
-  /** The runs before this one, as they are known once the lease is ours. */
+  /** The earlier runs, as read after acquiring the Lease. */
   readonly earlier: EarlierRuns;
-  /** As which the lease names this run. */
+  /** This run's holder identity in the Lease. */
   readonly holder: string;
-  /** Shows those who watch the lease how far this run is. */
+  /** Publishes the run's progress on the Lease. */
   readonly tell: Holding["tell"];
 }
 
-type Means = Pick<Dependencies, "clock" | "leaseClock" | "files" | "newHolder" | "beforeEnd">;
+type LeaseDependencies = Pick<
+  Dependencies,
+  "clock" | "leaseClock" | "files" | "newHolder" | "beforeEnd"
+>;
 
 /**
- * Works while the lease of the cluster is ours, and gives it up however the work ends, also by a signal. What later
- * runs must know stays on it. A run that loses the lease, or is asked through it to stop, is told so by the stopping.
+ * Runs `work` while holding the cluster's Lease, and releases it however the work ends, including by a signal. What
+ * later runs need stays recorded on the Lease. Losing the Lease, or a stop request on it, triggers `stopping`.
  *
- * @throws UpgradeError of `claimLease`, before the work is begun.
+ * @throws UpgradeError from `claimLease`, before `work` is called.
  */
 export async function withLease(
-  run: LoneRun,
-  dependencies: Means,
+  run: ExclusiveRun,
+  dependencies: LeaseDependencies,
   work: (recorded: RecordedRun) => Promise<RunResult>,
 ): Promise<RunResult> {
   const { request, cluster, progress: reporter, stopping } = run;
@@ -74,7 +77,7 @@ export async function withLease(
     throw toUpgradeError(error);
   });
   const holding = holdLease(ports, claimed, listenerFor(stopping));
-  const takeBack = dependencies.beforeEnd?.((by) => {
+  const unregister = dependencies.beforeEnd?.((by) => {
     const reason = `this process was ended by ${by}`;
     const left = holding.leave(reason);
     stopping.ask({ cause: "cancelled", reason });
@@ -82,12 +85,12 @@ export async function withLease(
   });
   try {
     const leases = { read: () => Promise.resolve(claimed) };
-    const places = { leases, journals: cluster.journals, files: dependencies.files };
-    const earlier = await readEarlierRuns(request, run.snapshot.clusterUid, places);
+    const sources = { leases, journals: cluster.journals, files: dependencies.files };
+    const earlier = await readEarlierRuns(request, run.snapshot.clusterUid, sources);
     return await withRecord({ ...run, holder, holding, earlier }, dependencies, work);
   } finally {
     await holding.release();
-    takeBack?.();
+    unregister?.();
   }
 }
 
@@ -104,7 +107,7 @@ function listenerFor(stopping: Stopping): LeaseListener {
 
 function describe({ by, at }: StopRequest): string {
   const when = at === undefined ? "" : ` at ${new Date(at).toISOString()}`;
-  return `${by} asked for it${when}, through the lease of the cluster`;
+  return `${by} requested it${when}, through the cluster's Lease`;
 }
 
 /** `urn:pulumi:<stack>::<project>::…` */
@@ -112,15 +115,15 @@ function stackOf(urn: string | undefined): string {
   return /^urn:pulumi:([^:]+)::/.exec(urn ?? "")?.[1] ?? "unknown";
 }
 
-interface HeldRun extends LoneRun {
+interface HeldRun extends ExclusiveRun {
   readonly holder: Holder;
   readonly holding: Holding;
   readonly earlier: EarlierRuns;
 }
 
 /**
- * Tells what the runs before were doing, and keeps the record of this one from its backup on: before it nothing is
- * changed. After a good end only the nodes stay of which something is open.
+ * Logs what earlier runs were doing, and records this run from its backup on (nothing changes before that). After a
+ * successful run, only unresolved nodes stay in the record.
  */
 async function withRecord(
   run: HeldRun,
@@ -147,7 +150,7 @@ async function withRecord(
     },
     onHooks: async (areHooksOpen) => {
       note({ ...record, areHooksOpen });
-      // What a hook sets must not be forgotten by the next run.
+      // Persist this before a hook runs, so that the next run can undo its effects.
       if (areHooksOpen) await proveOrWait({ clock, reporter: progress }, holding);
     },
     nodes: () => record.nodes,
@@ -157,7 +160,7 @@ async function withRecord(
   });
   if (result.kind === "failed") return result;
   const nodes = record.nodes.filter((node) => isOpen(node, result.snapshot));
-  holding.keep(nodes.length === 0 ? "" : recordText(endedWell(record, nodes)));
+  holding.keep(nodes.length === 0 ? "" : recordText(successRecord(record, nodes)));
   await removeEarlier(earlier, holding, clock);
   return result;
 }
@@ -183,7 +186,7 @@ function firstRecord(
   };
 }
 
-function endedWell(record: LeaseRecord, nodes: LeaseRecord["nodes"]): LeaseRecord {
+function successRecord(record: LeaseRecord, nodes: LeaseRecord["nodes"]): LeaseRecord {
   const nothing = {
     step: undefined,
     backup: undefined,
@@ -194,7 +197,7 @@ function endedWell(record: LeaseRecord, nodes: LeaseRecord["nodes"]): LeaseRecor
   return { ...record, ...nothing, hasEndedWell: true, nodes };
 }
 
-/** Only once the lease has their place: nothing else may know of a node that fell back. */
+/** Removes earlier records only after the Lease is written: they may be the only record of a fallback. */
 async function removeEarlier(
   { removals }: EarlierRuns,
   holding: Holding,
@@ -211,7 +214,7 @@ async function removeEarlier(
 const attempts = 3;
 const pauseMs = 2_000;
 
-/** What stays is stale and does no harm: the next run tells it, and removes it. */
+/** Gives up silently: a stale record is harmless, and the next run reports and removes it. */
 async function withRetry(remove: () => Promise<void>, clock: Pick<Clock, "sleep">): Promise<void> {
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
     try {
