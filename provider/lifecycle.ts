@@ -57,7 +57,7 @@ const files: Files = {
   makeDirectory: async (path, mode) => {
     const missing = await findMissingMount(path);
     const cause = Object.assign(new Error(missing), { code: "ENODEV" });
-    if (missing !== undefined) throw new FileError("create the directory", path, cause);
+    if (missing !== undefined) throw new FileError("create directory", path, cause);
     await systemFiles.makeDirectory(path, mode);
   },
 };

@@ -137,7 +137,7 @@ config:
   # pulumi-talos-upgrade:factory: factory.talos.dev
   # pulumi-talos-upgrade:installerImage: ghcr.io/siderolabs/installer
 
-  # Additions to the built-in support matrix; docs/planning.md shows the format.
+  # Additions to the built-in support matrix; docs/releases.md shows the format.
   # pulumi-talos-upgrade:supportMatrix: support-matrix.yaml
 
   # What a preview does if the cluster is unreachable: warn (default) or fail.

@@ -84,7 +84,7 @@ const schedule = text.superRefine((value, context) => {
 
 const image = text.regex(
   /^[^\s@]+(?<!:latest)@sha256:[0-9a-f]{64}$|^[^\s@]+:(?!latest$)[A-Za-z0-9_][\w.-]{0,127}$/,
-  "must have a tag other than latest, or a digest: registry.example.org/pulumi-talos-upgrade:<version>",
+  "must have a tag other than latest, or a digest: registry.example.org/pulumi-talos-upgrade:0.2.0",
 );
 
 /** The limit of the command that runs in the pod (cli/backup/backup-config.ts). */
@@ -218,7 +218,7 @@ function validationErrorsOf(issue: z.core.$ZodIssue) {
   if (issue.code === "unrecognized_keys") {
     return issue.keys.map((key) => ({
       property: propertyPath([...path, key]),
-      reason: "is not a known argument",
+      reason: "is not an argument",
     }));
   }
   const property = path.length === 0 && issue.path.length > 0 ? "recipients" : propertyPath(path);

@@ -5,12 +5,12 @@ import type { Clock } from "../ports";
 export class NoAnswer extends Error {
   constructor(ms: number) {
     super(`no response after ${ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1000} s`}`);
-    this.name = "NoAnswer";
+    this.name = "ResponseTimeoutError";
   }
 }
 
 /**
- * Waits for something that may hang, such as a network file system, a command or user code. Rejects with TimeoutError
+ * Waits for something that may hang, such as a network file system, a command or user code. Rejects with ResponseTimeoutError
  * after `ms`. The work is not cancelled; a late result is ignored.
  */
 export async function answerWithin<Result>(ms: number, work: Promise<Result>): Promise<Result> {
@@ -21,7 +21,7 @@ export async function answerWithin<Result>(ms: number, work: Promise<Result>): P
 
 /**
  * A timeout for a consumer of a stream. It restarts for each chunk and excludes the wait for the source. On timeout the
- * stream throws TimeoutError, so that the consumer can clean up.
+ * stream throws ResponseTimeoutError, so that the consumer can clean up.
  */
 export async function answerWhileFed<Chunk, Result>(
   ms: number,

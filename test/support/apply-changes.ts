@@ -19,7 +19,9 @@ function applyChange(snapshot: ClusterSnapshot, change: PendingChange): ClusterS
     case "lift-fallback":
       return {
         ...snapshot,
-        nodes: snapshot.nodes.map((node) => (node.name === change.node ? unmarked(node) : node)),
+        nodes: snapshot.nodes.map((node) =>
+          node.name === change.node ? withoutUpgradeAnnotations(node) : node,
+        ),
       };
     case "restore-cordon":
       return {
@@ -51,7 +53,7 @@ function applyChange(snapshot: ClusterSnapshot, change: PendingChange): ClusterS
   }
 }
 
-function unmarked({ attempt: _attempt, ...node }: Node): Node {
+function withoutUpgradeAnnotations({ attempt: _attempt, ...node }: Node): Node {
   return { ...node, fallback: undefined };
 }
 
@@ -60,7 +62,7 @@ function bootImage(node: Node, image: string): Node {
   const reference = parseImageReference(image);
   const schematic = reference?.repository.split("/").at(-1) ?? "";
   return {
-    ...unmarked(node),
+    ...withoutUpgradeAnnotations(node),
     talosVersion: reference?.tag?.slice(1) ?? "",
     schematic: /^[0-9a-f]{64}$/.test(schematic)
       ? { id: schematic, factory: reference?.registry }

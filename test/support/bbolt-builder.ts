@@ -9,7 +9,7 @@ interface BboltShape {
   readonly pageSize?: number;
   /** More keys than this make branch pages. */
   readonly keysPerPage?: number;
-  /** Buckets that lie inside their own value instead of on a page. */
+  /** Buckets that are stored inline in their value instead of on a page. */
   readonly inline?: readonly string[];
 }
 

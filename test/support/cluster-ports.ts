@@ -75,7 +75,7 @@ function talosOf(snapshot: ClusterSnapshot): TalosApi {
   return reads as TalosApi;
 }
 
-/** The first member that answers. */
+/** The first member that responds. */
 function anyEndpoint({ nodes, etcd }: ClusterSnapshot): string {
   return nodes.find(({ name }) => name === etcd[0]?.node)?.address ?? "";
 }

@@ -10,7 +10,7 @@ export const farRequest = { talosVersion: "1.13.0", kubernetesVersion: "1.36.1" 
 
 export const farStart = { talosVersion: "1.9.5", kubernetesVersion: "1.30.4" } as const;
 
-/** The hops on this way, according to the support matrix. */
+/** The hops of that upgrade, according to the support matrix. */
 export const farHops = [
   "Kubernetes 1.30.4 → 1.31.14",
   "Kubernetes 1.31.14 → 1.32.13",

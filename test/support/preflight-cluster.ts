@@ -17,13 +17,13 @@ import { buildBudgetFacts } from "../unit/provider/run/pods";
 import { buildRequest } from "./request-builder";
 import { buildSnapshot } from "./snapshot-builder";
 
-/** The current time in all rehearsals, in milliseconds since 1970. */
+/** The current time in all preflight tests, in milliseconds since 1970. */
 export const now = 1_800_000_000_000;
 
 export const gibibyte = 1024 ** 3;
 export const mebibyte = 1024 ** 2;
 
-/** Everything that a rehearsal can read from a cluster, as plain values. */
+/** Everything that preflight checks can read from a cluster, as plain values. */
 export interface PreflightCluster {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
@@ -173,7 +173,7 @@ export const coreDns: ManifestFacts = {
   },
 };
 
-/** The input of a rehearsal on this cluster. */
+/** The input of the preflight checks for this cluster. */
 export function inputOf(
   cluster: PreflightCluster,
   changes: Partial<PreflightInput> = {},

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 
-/** A port of our own on 127.0.0.1 where nothing listens: the near end of a connection that stays open until `stop`. */
+/** A loopback port that refuses connections: the local end of a connection that stays open until `stop`. */
 export async function refusingPort(): Promise<{
   readonly port: number;
   readonly stop: () => void;

@@ -1,4 +1,4 @@
 import fc from "fast-check";
 
-// Mocha loads this before the spec files: properties draw the same examples on every machine and at every run.
+// Mocha loads this before the specs, so that property tests generate the same examples on every run.
 fc.configureGlobal({ seed: 20_261 });

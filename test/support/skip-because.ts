@@ -2,7 +2,7 @@ import type { Context, Runnable, Suite } from "mocha";
 
 /**
  * Skips the running test, or from a `before` hook all tests of its suite, with a reason that the
- * report prints: `skipBecause(this, "talosctl 1.14 is not to be had here")`.
+ * report prints: `skipBecause(this, "talosctl 1.14 is not available")`.
  */
 export function skipBecause(context: Context, reason: string): never {
   const note = ` (skipped: ${reason})`;

@@ -20,7 +20,7 @@ export interface ClusterShape {
   readonly eachNode?: Partial<Node>;
 }
 
-interface NodePlace {
+interface NodeShape {
   readonly role: Role;
   /** From 1, counted per role. */
   readonly number: number;
@@ -76,17 +76,17 @@ export function withEtcdView(
 }
 
 /** A healthy node on metal with the factory's vanilla image. */
-export function buildNode(place: NodePlace, facts: Partial<Node> = {}): Node {
-  const talosVersion = place.talosVersion ?? "1.12.0";
-  const kubernetesVersion = place.kubernetesVersion ?? "1.34.1";
-  const isControlPlane = place.role === "controlplane";
+export function buildNode(shape: NodeShape, facts: Partial<Node> = {}): Node {
+  const talosVersion = shape.talosVersion ?? "1.12.0";
+  const kubernetesVersion = shape.kubernetesVersion ?? "1.34.1";
+  const isControlPlane = shape.role === "controlplane";
   const node: Node = {
-    name: `demo-${isControlPlane ? "control-plane" : "worker"}-${String(place.number)}`,
-    address: `10.5.${isControlPlane ? "0" : "1"}.${String(place.number + 1)}`,
-    role: place.role,
-    systemUuid: `00000000-0000-4000-${isControlPlane ? "8000" : "9000"}-${digits(place.number, 12)}`,
+    name: `demo-${isControlPlane ? "control-plane" : "worker"}-${String(shape.number)}`,
+    address: `10.5.${isControlPlane ? "0" : "1"}.${String(shape.number + 1)}`,
+    role: shape.role,
+    systemUuid: `00000000-0000-4000-${isControlPlane ? "8000" : "9000"}-${digits(shape.number, 12)}`,
     talosVersion,
-    bootId: `boot-${place.role}-${String(place.number)}-1`,
+    bootId: `boot-${shape.role}-${String(shape.number)}-1`,
     stage: "running",
     machineReady: true,
     unmetConditions: [],

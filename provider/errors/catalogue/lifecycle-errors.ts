@@ -17,7 +17,7 @@ export const lifecycleErrors = {
     title: "Cannot use the supportMatrix file.",
     why: ({ path = "It", problem = "it cannot be read" }) => `${path}: ${problem}.`,
     next: () =>
-      "Correct the file (docs/planning.md shows its format), or remove supportMatrix to use the built-in matrix.",
+      "Correct the file (docs/releases.md shows its format), or remove supportMatrix to use the built-in matrix.",
   },
   INPUTS_UNKNOWN: {
     title: "An argument has no value.",

@@ -218,7 +218,7 @@ function observation(
 
 /** Returns the prefetched responses once, and only while they are fresh. */
 function prefetchedOnce(
-  { whole, requestedAt }: KubernetesClients["ahead"],
+  { whole, requestedAt }: KubernetesClients["prefetched"],
   clock: Clock,
 ): () => WholeCluster | undefined {
   let isTaken = false;

@@ -31,7 +31,7 @@ describe("ClusterUpgrade", () => {
   };
   const textOf = (value: unknown) => JSON.stringify(value);
 
-  it("holds the resource and passes its outputs on", async () => {
+  it("creates the resource and forwards its outputs", async () => {
     const { upgrade, inputs } = await make({ talosVersion: "1.13.0", talosconfig: "given" });
     assert.equal(await valueOf(upgrade.talosVersion), "1.12.0");
     assert.equal(inputs["talosVersion"], "1.13.0");
@@ -39,7 +39,7 @@ describe("ClusterUpgrade", () => {
     assert.ok(!registered.some(({ type }) => type === "pulumi:pulumi:StackReference"));
   });
 
-  it("takes access from the stack that provisioned the cluster, as secrets", async () => {
+  it("reads secret credentials from the provisioning stack", async () => {
     const { upgrade, inputs } = await make({ clusterStack });
     assert.match(textOf(inputs["talosconfig"]), /from the stack/);
     assert.match(textOf(inputs["kubeconfig"]), /from the stack too/);
@@ -48,7 +48,7 @@ describe("ClusterUpgrade", () => {
     assert.equal("clusterStack" in inputs, false);
   });
 
-  it("prefers access that is given", async () => {
+  it("prefers credentials in the arguments", async () => {
     const { inputs } = await make({ clusterStack, talosconfigPath: "talosconfig" });
     assert.equal("talosconfig" in inputs, false);
     assert.equal(inputs["talosconfigPath"], "talosconfig");
@@ -59,7 +59,7 @@ describe("ClusterUpgrade", () => {
 describe("readClusterStack", () => {
   const outputs = { talosconfig: "secret", admin: "secret 2", talosVersion: "1.12.0" };
 
-  it("reads access as secrets and versions in clear", async () => {
+  it("reads credentials as secrets and versions as plain values", async () => {
     recordResources({ outputs, secretOutputNames: ["talosconfig"] });
     const stack = new pulumi.StackReference("stack", { name: "org/p/s" });
     const { talosconfig, kubeconfig, declared } = readClusterStack(stack, { kubeconfig: "admin" });
@@ -74,7 +74,7 @@ describe("readClusterStack", () => {
     });
   });
 
-  it("does without a kubeconfig", async () => {
+  it("does not require a kubeconfig", async () => {
     recordResources({ outputs, secretOutputNames: [] });
     const stack = new pulumi.StackReference("stack", { name: "org/p/s" });
     assert.equal(await valueOf(readClusterStack(stack, {}).kubeconfig()), undefined);
@@ -83,15 +83,15 @@ describe("readClusterStack", () => {
 
 describe("describeOlderDeclarations", () => {
   const running = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
-  const ofTalos = /^The stack org\/p\/s still declares Talos 1\.12\.0, older than the 1\.13\.0/;
-  const ofKubernetes = /Kubernetes 1\.34\.1, older than the 1\.35\.1/;
+  const ofTalos = /^The stack org\/p\/s still declares Talos 1\.12\.0, older than .* 1\.13\.0/;
+  const ofKubernetes = /Kubernetes 1\.34\.1, older than .* 1\.35\.1/;
   const table: [string | undefined, string | undefined, RegExp[]][] = [
     ["v1.12.0", "1.34.1", [ofTalos, ofKubernetes]],
     ["1.13.0", "v1.36.0", []],
     [undefined, "latest", []],
   ];
   for (const [talosVersion, kubernetesVersion, wanted] of table) {
-    it(`tells ${String(wanted.length)} older versions of ${String(talosVersion)} and ${String(kubernetesVersion)}`, () => {
+    it(`returns ${String(wanted.length)} warnings for ${String(talosVersion)} and ${String(kubernetesVersion)}`, () => {
       const declared = { stack: "org/p/s", talosVersion, kubernetesVersion };
       const lines = describeOlderDeclarations(declared, running);
       assert.equal(lines.length, wanted.length);

@@ -19,12 +19,12 @@ describe("the Dockerfile", () => {
   const pod = backupPod("nightly", readScheduleSettings("nightly", leastArguments), "/etc/config");
   const [container] = pod.containers;
 
-  it("runs as the user that the pod asks for, by its number", () => {
+  it("runs as the pod's numeric user", () => {
     const { runAsUser, runAsGroup } = pod.securityContext;
     assert.deepEqual(wordsOf("USER").at(-1), [`${String(runAsUser)}:${String(runAsGroup)}`]);
   });
 
-  it("has an entry point that the pod's arguments go on with", () => {
+  it("has an entry point that accepts the pod's arguments", () => {
     const words = JSON.parse(wordsOf("ENTRYPOINT").at(-1)?.join(" ") ?? "[]") as string[];
     assert.equal(words.at(-1), backupCommand.name);
     const [flag = ""] = container?.args ?? [];
@@ -33,22 +33,25 @@ describe("the Dockerfile", () => {
     assert.ok(existsSync(join(projectRoot(), program.replace("/opt/pulumi-talos-upgrade/", ""))));
   });
 
-  it("takes of this project what its command needs, and installs what the lock file says", () => {
+  it("copies what the command needs and installs from the lock file", () => {
     const copied = wordsOf("COPY").map((words) => words.join(" "));
     const { files } = JSON.parse(readFileSync(join(projectRoot(), "package.json"), "utf8")) as {
       readonly files: readonly string[];
     };
-    const rooms = files.flatMap((file) => /^dist\/(\w+)\/.*\.js$/.exec(file)?.[1] ?? []);
-    // A Pulumi program alone loads the components, and a rehearsal the others.
+    const directories = files.flatMap((file) => /^dist\/(\w+)\/.*\.js$/.exec(file)?.[1] ?? []);
+    // Only a Pulumi program loads the components, and only `rehearse` the simulator.
     const unneeded = ["components", "simulator"];
-    for (const room of rooms.filter((each) => !unneeded.includes(each))) {
-      assert.ok(copied.includes(`--from=build /build/dist/${room} ./dist/${room}`), room);
+    for (const directory of directories.filter((each) => !unneeded.includes(each))) {
+      assert.ok(
+        copied.includes(`--from=build /build/dist/${directory} ./dist/${directory}`),
+        directory,
+      );
     }
     assert.ok(copied.includes("package.json package-lock.json ./"));
     assert.match(dockerfile, /^RUN npm ci --omit=dev /m);
   });
 
-  it("sends neither secrets nor what was built here to the builder", () => {
+  it("excludes secrets and build output from the build context", () => {
     const ignored = readFileSync(join(projectRoot(), ".dockerignore"), "utf8").split("\n");
     for (const name of [".git", "node_modules", "dist", "talos-backups", "**/talosconfig"]) {
       assert.ok(ignored.includes(name), name);

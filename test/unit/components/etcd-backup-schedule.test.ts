@@ -27,7 +27,7 @@ describe("EtcdBackupSchedule", function () {
     });
   }
 
-  it("registers nothing when an argument is wrong", async () => {
+  it("registers nothing if an argument is invalid", async () => {
     const registered = recordResources();
     const wrong = { ...leastArguments, schedule: "never" };
     assert.throws(() => new EtcdBackupSchedule("nightly", wrong), /schedule/);
@@ -35,7 +35,7 @@ describe("EtcdBackupSchedule", function () {
     assert.deepEqual(registered, []);
   });
 
-  it("is imported without @pulumi/kubernetes, which only a schedule loads", () => {
+  it("can be imported without loading @pulumi/kubernetes", () => {
     const module = join(projectRoot(), "dist", "components", "index.js");
     const script = `require(${JSON.stringify(module)}); console.log(Object.keys(require.cache).filter((path) => path.includes("@pulumi/kubernetes")).length)`;
     assert.equal(execFileSync(process.execPath, ["-e", script], { encoding: "utf8" }).trim(), "0");

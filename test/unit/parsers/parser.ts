@@ -4,14 +4,14 @@ import { openSealing } from "../../../provider/backup/encryption/age";
 import { createCertificateAuthority } from "../../../simulator/pki/certificate-authority";
 import { sealed } from "../provider/backup/encryption/scenarios";
 
-/** A function of ours that reads text or data from outside. */
+/** A function that parses untrusted text or data. */
 export interface Parser {
   readonly name: string;
   /** Valid inputs. */
   readonly samples: readonly unknown[];
-  /** Inputs with mistakes. */
+  /** Mutated inputs. */
   readonly wrong: fc.Arbitrary<unknown>;
-  /** Returns a value or a promise, or throws an error of ours. */
+  /** Returns a value or a promise, or throws one of this package's errors. */
   readonly parse: (input: unknown) => unknown;
 }
 
@@ -52,11 +52,11 @@ export function readsValue(
   samples: readonly unknown[],
   parse: (value: never) => unknown,
 ): Parser {
-  const instead = fc.anything({ withBigInt: true, withDate: true, withMap: true });
+  const replacement = fc.anything({ withBigInt: true, withDate: true, withMap: true });
   return {
     name,
     samples,
-    wrong: wrongValue(samples, instead),
+    wrong: wrongValue(samples, replacement),
     parse: (input) => parse(input as never),
   };
 }
@@ -69,13 +69,13 @@ export function readsBytes(
 ): Parser {
   const wrong = fc
     .tuple(fc.constantFrom(...samples), fc.nat(), fc.nat(20), fc.uint8Array({ maxLength: 20 }))
-    .map(([bytes, place, gone, instead]) => {
-      const from = place % (bytes.length + 1);
-      return Buffer.concat([bytes.subarray(0, from), instead, bytes.subarray(from + gone)]);
+    .map(([bytes, position, removed, replacement]) => {
+      const from = position % (bytes.length + 1);
+      return Buffer.concat([bytes.subarray(0, from), replacement, bytes.subarray(from + removed)]);
     });
   const cut = fc
     .tuple(fc.constantFrom(...samples), fc.nat())
-    .map(([bytes, place]) => bytes.subarray(0, place % (bytes.length + 1)));
+    .map(([bytes, position]) => bytes.subarray(0, position % (bytes.length + 1)));
   return {
     name,
     samples,
@@ -84,11 +84,11 @@ export function readsBytes(
   };
 }
 
-/** Length of a text that a program might produce by mistake. */
+/** Length of an oversized input. */
 const long = 100_000;
 const deep = 10_000;
 
-/** Inserts a piece, cuts the text off, or adds an endless piece. */
+/** Inserts a fragment, truncates the text, or repeats a fragment many times. */
 function wrongText(samples: readonly string[]): fc.Arbitrary<string> {
   const sample = fc.constantFrom(...samples);
   const piece = fc.oneof(
@@ -97,15 +97,17 @@ function wrongText(samples: readonly string[]): fc.Arbitrary<string> {
   );
   const changed = fc
     .tuple(sample, fc.nat(), fc.nat(20), piece)
-    .map(([text, place, gone, instead]) => {
-      const from = place % (text.length + 1);
-      return text.slice(0, from) + instead + text.slice(from + gone);
+    .map(([text, position, removed, replacement]) => {
+      const from = position % (text.length + 1);
+      return text.slice(0, from) + replacement + text.slice(from + removed);
     });
-  const cut = fc.tuple(sample, fc.nat()).map(([text, place]) => text.slice(0, place % text.length));
+  const cut = fc
+    .tuple(sample, fc.nat())
+    .map(([text, position]) => text.slice(0, position % text.length));
   const endless = fc
     .tuple(sample, fc.nat(), fc.integer({ min: 1, max: 10 }))
-    .map(([text, place, length]) => {
-      const from = place % text.length;
+    .map(([text, position, length]) => {
+      const from = position % text.length;
       const repeated = text.slice(from, from + length);
       return text.slice(0, from) + repeated.repeat(long / repeated.length) + text.slice(from);
     });
@@ -128,26 +130,26 @@ function wrongJson(samples: readonly string[], values: readonly unknown[]): fc.A
 
 function wrongValue(
   samples: readonly unknown[],
-  instead: fc.Arbitrary<unknown>,
+  replacement: fc.Arbitrary<unknown>,
 ): fc.Arbitrary<unknown> {
-  const places = samples.flatMap((sample) => [...placesIn(sample)]);
+  const replacers = samples.flatMap((sample) => [...replacersFor(sample)]);
   const others = fc.oneof(
-    { weight: 8, arbitrary: instead },
+    { weight: 8, arbitrary: replacement },
     fc.constantFrom(undefined, null, -1, 1e308, Number.MAX_SAFE_INTEGER + 2, "a".repeat(long)),
   );
-  return fc.tuple(fc.constantFrom(...places), others).map(([put, other]) => put(other));
+  return fc.tuple(fc.constantFrom(...replacers), others).map(([put, other]) => put(other));
 }
 
-/** For each place in the value: a function that replaces what is there. */
-function* placesIn(value: unknown): Generator<(instead: unknown) => unknown> {
-  yield (instead) => instead;
+/** For each position in the value, a function that replaces what is there. */
+function* replacersFor(value: unknown): Generator<(replacement: unknown) => unknown> {
+  yield (replacement) => replacement;
   if (typeof value !== "object" || value === null) return;
   for (const [key, inner] of Object.entries(value)) {
-    for (const put of placesIn(inner)) {
-      yield (instead) =>
+    for (const put of replacersFor(inner)) {
+      yield (replacement) =>
         Array.isArray(value)
-          ? value.with(Number(key), put(instead))
-          : { ...value, [key]: put(instead) };
+          ? value.with(Number(key), put(replacement))
+          : { ...value, [key]: put(replacement) };
     }
   }
 }
@@ -170,10 +172,10 @@ export async function createSamples(): Promise<Samples> {
   const authority = await createCertificateAuthority("talos", validity);
   const subject = { commonName: undefined, organizations: ["os:admin"] };
   const { certificate, talosPrivateKey } = await authority.issueClient(subject, validity);
-  return { certificate, key: talosPrivateKey, sealed: await sealedFile() };
+  return { certificate, key: talosPrivateKey, sealed: await encryptedFile() };
 }
 
-async function sealedFile(): Promise<Samples["sealed"]> {
+async function encryptedFile(): Promise<Samples["sealed"]> {
   const { generateIdentity, identityToRecipient } = await import("age-encryption");
   const identity = await generateIdentity();
   const recipients = [await identityToRecipient(identity)];

@@ -23,30 +23,30 @@ const lists: Readonly<Record<string, (samples: Samples) => readonly Parser[]>> =
   "the Talos API": talosParsers,
   Kubernetes: kubernetesParsers,
   "arguments and profiles": inputsParsers,
-  "marks, leases and journals": runParsers,
+  "annotations, Leases and journals": runParsers,
   "stored state": lifecycleParsers,
   "image factories and registries": imageFactoryParsers,
   backups: backupParsers,
   "the command line and stack files": cliParsers,
-  "schedules of backups": scheduleParsers,
+  "backup schedules": scheduleParsers,
 };
 
-/** Longest message of an error, in characters: it must fit a terminal and the engine's events. */
-const longestMessage = 20_000;
+/** Maximum length of an error message: it must fit a terminal and the engine's events. */
+const maxMessageLength = 20_000;
 /** Processor time for one input, in milliseconds: a hundred times what any input needs. */
-const longestMs = 5_000;
+const maxCpuMs = 5_000;
 
-/** Wrong inputs for each parser. `npm run test:all` tries more. */
+/** Mutated inputs per parser. `npm run test:all` tries more. */
 const draws = testEnvironment[purposeVariable] === "all" ? 300 : 30;
 
-describe(`what others wrote, with ${draws} mistakes for each parser`, () => {
+describe(`parsers, fuzzed with ${draws} inputs each`, () => {
   let samples: Samples;
   before(async () => {
     samples = await createSamples();
   });
 
   for (const [what, parsersWith] of Object.entries(lists)) {
-    it(`${what}: a value or an error of ours, soon`, async () => {
+    it(`${what}: return a value or throw a known error, in bounded time`, async () => {
       for (const parser of parsersWith(samples)) {
         for (const sample of parser.samples)
           assert.ok(await givesValue(parser, sample), `${parser.name} refuses a good sample`);
@@ -59,7 +59,7 @@ describe(`what others wrote, with ${draws} mistakes for each parser`, () => {
   }
 });
 
-/** False if the input is refused properly. Throws on any other behaviour. */
+/** False if the input is rejected properly. Throws on any other behaviour. */
 async function givesValue({ name, parse }: Parser, input: unknown): Promise<boolean> {
   const before = process.cpuUsage();
   let isValue = true;
@@ -69,10 +69,10 @@ async function givesValue({ name, parse }: Parser, input: unknown): Promise<bool
     if (!isOurs(error)) throw new Error(`${name} threw another error`, { cause: error });
     isValue = false;
     const { length } = error.message;
-    assert.ok(length <= longestMessage, `${name} refused in ${length} characters`);
+    assert.ok(length <= maxMessageLength, `${name} refused in ${length} characters`);
   }
   const { user } = process.cpuUsage(before);
-  assert.ok(user <= longestMs * 1_000, `${name} took ${Math.round(user / 1_000)} ms`);
+  assert.ok(user <= maxCpuMs * 1_000, `${name} took ${Math.round(user / 1_000)} ms`);
   return isValue;
 }
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { v1 } from "../../../provider/lifecycle";
 
 describe("lifecycle", () => {
-  it("keeps the door that the shell in every state goes through", () => {
+  it("exports the methods that the serialized provider calls", () => {
     assert.deepEqual(Object.keys(v1).sort(), [
       "check",
       "create",
@@ -13,7 +13,7 @@ describe("lifecycle", () => {
     ]);
   });
 
-  it("checks with this machine's files and folders", async () => {
+  it("validates against the local file system", async () => {
     const { failures } = await v1.check({}, { backup: { directory: "/tmp/backups" } });
     assert.deepEqual(
       failures.map(({ reason }) => reason.split(" ", 1)[0]),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { PortError } from "../../../provider/ports";
 
 describe("PortError", () => {
-  it("is an error that tells its kind, its message and its cause", () => {
+  it("has a kind, a message and a cause", () => {
     const cause = new Error("connect ECONNREFUSED");
     const error = new PortError({ kind: "unreachable", message: "nothing answers" }, { cause });
     assert.ok(error instanceof Error);
@@ -12,7 +12,7 @@ describe("PortError", () => {
     );
   });
 
-  it("holds no secret, since it also gets where nobody looks for any", () => {
+  it("redacts its message", () => {
     const message = "GET https://ann:quiet@cp-1 failed";
     const error = new PortError({ kind: "other", message });
     assert.equal(error.message, "GET https://[redacted]@cp-1 failed");

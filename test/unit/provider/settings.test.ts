@@ -25,7 +25,7 @@ const settings = {
 };
 
 describe("ignoredSettings", () => {
-  const folder = mkdtempSync(join(tmpdir(), "program-"));
+  const directory = mkdtempSync(join(tmpdir(), "program-"));
 
   beforeEach(() => {
     recordResources();
@@ -34,7 +34,7 @@ describe("ignoredSettings", () => {
 
   after(() => {
     pulumi.runtime.setAllConfig({});
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   for (const { program, sources, ignored } of [
@@ -44,7 +44,7 @@ describe("ignoredSettings", () => {
       ignored: ["maintenanceWindows", "nodes", "worker"],
     },
     {
-      program: "that reads others for itself, here, below and beside its folder",
+      program: "that reads others in its own directory, a subdirectory and a sibling",
       sources: {
         "index.ts": `${readsThree} import "../shared/config"; config.getObject("nodes");`,
         "lib/windows.mjs": 'config.get("project:maintenanceWindows")',
@@ -71,29 +71,29 @@ describe("ignoredSettings", () => {
       ignored: [],
     },
   ]) {
-    it(`knows them of a program ${program}`, () => {
+    it(`handles a program ${program}`, () => {
       assert.deepEqual(ignoredSettings({ talosVersion: "1.13.0" }, write(sources)), ignored);
     });
   }
 
-  it("takes what is given for the setting where it is the same, or cannot be seen", () => {
+  it("does not report a setting whose argument is equal or is an output", () => {
     const given = { nodes: ["worker-1"], maintenanceWindows: pulumi.output([]), worker: "mine" };
     assert.deepEqual(ignoredSettings(given, write({ "index.ts": readsThree })), ["worker"]);
   });
 
-  it("knows them in another namespace that names a version, and leaves those of providers alone", () => {
+  it("checks other namespaces that set a version, but not those of providers", () => {
     const config = { "aws:profile": "p", "cluster:talosVersion": "1.13.0", "cluster:drain": "{}" };
     pulumi.runtime.setAllConfig(config);
     assert.deepEqual(ignoredSettings({}, write({ "index.ts": readsThree })), ["drain"]);
   });
 
   function write(sources: Readonly<Record<string, string>>): string {
-    const place = join(mkdtempSync(join(folder, "case-")), "program");
+    const programDirectory = join(mkdtempSync(join(directory, "case-")), "program");
     for (const [name, text] of Object.entries(sources)) {
-      const path = join(place, name);
+      const path = join(programDirectory, name);
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, text);
     }
-    return place;
+    return programDirectory;
   }
 });

@@ -12,26 +12,26 @@ import {
   type DynamicProvider,
 } from "../../integration/engine/support/dynamic-provider";
 
-/** Changes only together with the format of stored state: older state keeps the older text. */
+/** Changes only with the format of stored state: existing state keeps the old source. */
 const goldenSha256 = "632f2dd497e611ac0d170c973f5aa8b404bdc565ac2cee8571ba2a6ad02d678a";
 
 const serialise = () => runtime.serializeFunction(() => shell, { allowSecrets: true });
 
-/** The text as the resource gives it to the engine. */
+/** The serialized provider that the resource passes to the engine. */
 async function storedText(): Promise<unknown> {
   const registered = recordResources();
   await valueOf(new TalosClusterVersion("cluster", {}).urn);
   return registered[0]?.inputs["__provider"];
 }
 
-describe("shell: the text that Pulumi stores", () => {
-  it("is the one whose format we promised to keep", async () => {
+describe("the serialized provider", () => {
+  it("is unchanged", async () => {
     const text = await storedText();
     assert.ok(typeof text === "string");
     assert.equal(createHash("sha256").update(text).digest("hex"), goldenSha256);
   });
 
-  it("is small, the same each time, and free of secrets and of paths", async () => {
+  it("is small, deterministic, and free of secrets and paths", async () => {
     const [first, second] = [await serialise(), await serialise()];
     assert.equal(first.text, second.text);
     assert.equal(first.containsSecrets, false);
@@ -44,24 +44,24 @@ describe("shell: the text that Pulumi stores", () => {
 });
 
 describe("shell: in Pulumi's own dynamic provider process", () => {
-  let folder: string;
+  let directory: string;
   let provider: DynamicProvider | undefined;
   let text: string;
 
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), "shell-test-"));
+    directory = mkdtempSync(join(tmpdir(), "shell-test-"));
     text = (await serialise()).text;
   });
 
   afterEach(async () => {
     await provider?.stop();
     provider = undefined;
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   it("forwards every call to v1 of the installed package's runtime", async () => {
-    installRuntime(folder);
-    provider = await startDynamicProvider(folder);
+    installRuntime(directory);
+    provider = await startDynamicProvider(directory);
     const inputs = { __provider: text, request: "a" };
     assert.equal((await provider.check({ old: 1 }, inputs)).inputs.seen, "check 1 a");
     assert.deepEqual(await provider.create(inputs), {
@@ -75,28 +75,28 @@ describe("shell: in Pulumi's own dynamic provider process", () => {
     await assert.rejects(provider.delete("id", inputs), /deleted id a/);
   });
 
-  it("finds the package through the library that depends on it, where the program does not see it", async () => {
-    // As pnpm lays packages out: links into a store in which each package sees its own dependencies alone.
-    const store = join(folder, "node_modules", ".pnpm", "platform@1.0.0", "node_modules");
+  it("finds the package through a library that depends on it", async () => {
+    // pnpm's layout: links into a store in which each package sees only its own dependencies.
+    const store = join(directory, "node_modules", ".pnpm", "platform@1.0.0", "node_modules");
     const library = join(store, "@acme", "platform");
     mkdirSync(library, { recursive: true });
-    mkdirSync(join(folder, "node_modules", "@acme"));
-    symlinkSync(library, join(folder, "node_modules", "@acme", "platform"));
+    mkdirSync(join(directory, "node_modules", "@acme"));
+    symlinkSync(library, join(directory, "node_modules", "@acme", "platform"));
     const manifest = (name: string) => JSON.stringify({ name, dependencies: { [name]: "1" } });
-    writeFileSync(join(folder, "package.json"), manifest("@acme/platform"));
+    writeFileSync(join(directory, "package.json"), manifest("@acme/platform"));
     writeFileSync(join(library, "package.json"), manifest("pulumi-talos-upgrade"));
     installRuntime(join(store, ".."));
-    provider = await startDynamicProvider(folder);
+    provider = await startDynamicProvider(directory);
     assert.equal((await provider.create({ __provider: text, request: "a" })).id, "id of a");
   });
 
-  it("lets Pulumi forget a cluster without the package", async () => {
-    provider = await startDynamicProvider(folder);
+  it("deletes the resource even if the package is not installed", async () => {
+    provider = await startDynamicProvider(directory);
     await provider.delete("id", { __provider: text });
   });
 
   it("says what to run when the package is not installed", async () => {
-    provider = await startDynamicProvider(folder);
+    provider = await startDynamicProvider(directory);
     await assert.rejects(
       provider.create({ __provider: text }),
       /pulumi-talos-upgrade cannot be loaded from .*Nothing was changed\. Run `npm ci` there.*Cannot find module 'pulumi-talos-upgrade\/runtime'/s,
@@ -104,8 +104,8 @@ describe("shell: in Pulumi's own dynamic provider process", () => {
   });
 });
 
-function installRuntime(folder: string): void {
-  const installed = join(folder, "node_modules", "pulumi-talos-upgrade");
+function installRuntime(directory: string): void {
+  const installed = join(directory, "node_modules", "pulumi-talos-upgrade");
   mkdirSync(installed, { recursive: true });
   const manifest = { name: "pulumi-talos-upgrade", exports: { "./runtime": "./runtime.js" } };
   writeFileSync(join(installed, "package.json"), JSON.stringify(manifest));

@@ -7,14 +7,14 @@ import { projectRoot } from "../../../scripts/project-root";
 
 const project = "pulumi-talos-upgrade:";
 
-/** Arguments of the component alone, which turns them into access. */
+/** Arguments of ClusterUpgrade only, which turns them into credentials. */
 const ofComponent = ["clusterStack", "clusterStackOutputs"];
 
-/** Every setting of the example, also those that are commented out: their lines begin deeper than prose does. */
+/** Every setting of the example, including commented-out ones, which are indented more than prose. */
 function readExample(): Readonly<Record<string, unknown>> {
   const text = readFileSync(join(projectRoot(), "stacks", "Pulumi.example.yaml"), "utf8");
-  const whole = text.replace(new RegExp(`^  # (?=${project}| )`, "gm"), "  ");
-  const { config } = parse(whole) as { readonly config: Readonly<Record<string, unknown>> };
+  const uncommented = text.replace(new RegExp(`^  # (?=${project}| )`, "gm"), "  ");
+  const { config } = parse(uncommented) as { readonly config: Readonly<Record<string, unknown>> };
   return Object.fromEntries(
     Object.entries(config).map(([key, value]) => [key.slice(project.length), value]),
   );
@@ -23,8 +23,8 @@ function readExample(): Readonly<Record<string, unknown>> {
 describe("stacks/Pulumi.example.yaml", () => {
   const example = readExample();
 
-  it("holds every setting", () => {
-    // A talosconfig is shown; what a kubeconfig looks like is then clear. The other two are objects of a program.
+  it("includes every setting", () => {
+    // kubeconfig works like talosconfig. The other two are only useful in a program.
     const names = [...(argumentNames[""] ?? []), ...ofComponent];
     const left = names.filter((name) => !(name in example));
     assert.deepEqual(left, ["clientConfiguration", "endpoints", "kubeconfig"]);
@@ -33,14 +33,14 @@ describe("stacks/Pulumi.example.yaml", () => {
   it("shows each group with all of its settings", () => {
     for (const [group, value] of Object.entries(example)) {
       const names = argumentNames[group];
-      // A health check has one kind of question; docs/health-checks.md shows them all.
+      // The kinds of health check are mutually exclusive; docs/health-checks.md shows them all.
       if (names === undefined || group === "healthChecks") continue;
       const shown: unknown = Array.isArray(value) ? value[0] : value;
       assert.deepEqual(Object.keys(shown as object).toSorted(), [...names].toSorted(), group);
     }
   });
 
-  it("gives each a value that is accepted", () => {
+  it("has only valid values", () => {
     for (const [name, value] of Object.entries(example)) {
       if (ofComponent.includes(name) || name === "talosconfig") continue;
       const parsed = argumentsSchema.safeParse({ [name]: value });

@@ -12,7 +12,7 @@ import { countedResources } from "../../../../provider/ports/object-counts";
 import { backupArguments } from "../../../../provider/backup/arguments";
 import { allArguments, leastArguments } from "../support/schedule-arguments";
 
-const folder = join(projectRoot(), "test/unit/components/backup-schedule");
+const directory = join(projectRoot(), "test/unit/components/backup-schedule");
 
 const objectsOf = (args: typeof leastArguments) =>
   scheduleObjects("nightly", readScheduleSettings("nightly", args));
@@ -25,13 +25,13 @@ describe("scheduleObjects", () => {
     ["least.golden.json", leastArguments],
     ["all.golden.json", allArguments],
   ] as const) {
-    it(`makes the objects of ${golden}`, () => {
-      const written: unknown = JSON.parse(readFileSync(join(folder, golden), "utf8"));
+    it(`renders the objects in ${golden}`, () => {
+      const written: unknown = JSON.parse(readFileSync(join(directory, golden), "utf8"));
       assert.deepEqual(JSON.parse(JSON.stringify(objectsOf(args))), written);
     });
   }
 
-  it("lets the pod list exactly what the proof counts, and nothing of it for checksum", () => {
+  it("grants list access to the counted kinds only for the read level", () => {
     const listed = (args: typeof leastArguments) =>
       objectsOf(args)
         .clusterRole.rules.slice(4)
@@ -40,12 +40,12 @@ describe("scheduleObjects", () => {
     assert.deepEqual(listed(leastArguments), []);
   });
 
-  it("configures a backup that the resource would take too", () => {
+  it("renders a backup configuration that the resource accepts", () => {
     const { backup } = configOf(allArguments);
     assert.equal(backupArguments.safeParse(backup).success, true);
   });
 
-  it("gives the snapshot half of the time that the whole backup has", () => {
+  it("gives the snapshot half of the backup's deadline", () => {
     const { timeouts } = configOf({ ...leastArguments, deadlineSeconds: 86_400 });
     assert.deepEqual(timeouts, { backupSeconds: 43_200 });
   });
@@ -55,7 +55,7 @@ const podOf = (args: typeof leastArguments) =>
   backupPod("nightly", readScheduleSettings("nightly", args), "/etc/x/backup.yaml");
 
 describe("backupPod", () => {
-  it("mounts the talosconfig that Talos writes, where its clients look", () => {
+  it("mounts the talosconfig at the path that Talos clients use", () => {
     const { volumes, containers } = podOf(leastArguments);
     const [talos] = volumes;
     assert.deepEqual(talos, {
@@ -65,7 +65,7 @@ describe("backupPod", () => {
     assert.equal(containers[0]?.volumeMounts[0]?.mountPath, "/var/run/secrets/talos.dev");
   });
 
-  it("takes credentials by reference and only where a Secret is named", () => {
+  it("references credentials only if a Secret is set", () => {
     const names = (args: typeof leastArguments) =>
       podOf(args).containers[0]?.env.map(({ name }) => name);
     assert.deepEqual(names(leastArguments), ["HOME", "TMPDIR"]);
@@ -78,12 +78,12 @@ describe("backupPod", () => {
     ]);
   });
 
-  it("bounds its room, and claims a volume where a class is named", () => {
+  it("limits its working space, and claims a volume if a storage class is set", () => {
     assert.ok(JSON.stringify(podOf(leastArguments)).includes('"emptyDir":{"sizeLimit":"10Gi"}'));
     assert.ok(JSON.stringify(podOf(allArguments)).includes('"requests":{"storage":"20Gi"}'));
   });
 
-  it("runs on control-plane nodes only where it may", () => {
+  it("tolerates control-plane nodes only if configured", () => {
     assert.equal("tolerations" in podOf(leastArguments), false);
     assert.equal("tolerations" in podOf(allArguments), true);
   });

@@ -7,7 +7,7 @@ import {
 import { allArguments, leastArguments, recipient } from "../support/schedule-arguments";
 
 describe("readScheduleSettings", () => {
-  it("fills in what is left out", () => {
+  it("applies defaults", () => {
     const settings = readScheduleSettings("nightly", leastArguments);
     assert.equal(settings.namespace, "etcd-backup");
     assert.equal(settings.workingSpace, "10Gi");
@@ -18,7 +18,7 @@ describe("readScheduleSettings", () => {
     });
   });
 
-  it("gives stores, recipients and retention to the backup", () => {
+  it("passes stores, recipients and retention to the backup", () => {
     const { backup } = readScheduleSettings("nightly", allArguments);
     assert.deepEqual(backup["encryption"], { recipients: [recipient] });
     assert.deepEqual(backup["retention"], { newest: 10, days: 90, perVersionPair: true });
@@ -56,12 +56,12 @@ describe("readScheduleSettings", () => {
     ["deadlineSeconds", { deadlineSeconds: 59 }],
     ["shedule", { shedule: "@daily" }],
   ] as const) {
-    it(`names ${property} for ${JSON.stringify(wrong)}`, () => {
+    it(`reports ${property} for ${JSON.stringify(wrong)}`, () => {
       assert.deepEqual(propertiesOf({ ...leastArguments, ...wrong }), [property]);
     });
   }
 
-  it("names all mistakes at once, each once, and the name that no object can have", () => {
+  it("reports each validation error once, including an invalid name", () => {
     const wrong = { schedule: "x", image: "x", stores: [{ bucket: "-" }], proof: "all" };
     assert.deepEqual(propertiesOf(wrong, "Nightly"), [
       "name",
@@ -72,17 +72,14 @@ describe("readScheduleSettings", () => {
     ]);
   });
 
-  it("refuses what is no group of arguments", () => {
+  it("rejects arguments that are not an object", () => {
     for (const nothing of [null, undefined, "0 3 * * *"]) {
       const args = nothing as unknown as EtcdBackupScheduleArgs;
-      assert.throws(
-        () => readScheduleSettings("nightly", args),
-        /args must be a group of arguments/,
-      );
+      assert.throws(() => readScheduleSettings("nightly", args), /args must be an object/);
     }
   });
 
-  it("repeats no secret key that was given as a recipient", () => {
+  it("does not echo a private key that was passed as a recipient", () => {
     const recipients = ["AGE-SECRET-KEY-1QQQQ"];
     assert.throws(
       () => readScheduleSettings("nightly", { ...leastArguments, recipients }),
@@ -112,7 +109,7 @@ describe("cronProblem", () => {
     "@daily",
     "@hourly",
   ]) {
-    it(`takes ${expression}`, () => {
+    it(`accepts ${expression}`, () => {
       assert.equal(cronProblem(expression), undefined);
     });
   }
@@ -123,18 +120,18 @@ describe("cronProblem", () => {
     ["0 0 3 * * *", /five fields/],
     ["@reboot", /five fields/],
     ["TZ=UTC 0 3 * * *", /five fields/],
-    ["60 3 * * *", /no minute/],
-    ["0 24 * * *", /no hour/],
-    ["0 3 0 * *", /no day of the month/],
-    ["0 3 * 13 *", /no month/],
-    ["0 3 * * 7", /no day of the week/],
-    ["*/0 3 * * *", /no minute/],
-    ["5-1 3 * * *", /no minute/],
-    ["1-2-3 3 * * *", /no minute/],
-    ["1/2/3 3 * * *", /no minute/],
-    ["1,, 3 * * *", /no minute/],
+    ["60 3 * * *", /invalid minute/],
+    ["0 24 * * *", /invalid hour/],
+    ["0 3 0 * *", /invalid day of the month/],
+    ["0 3 * 13 *", /invalid month/],
+    ["0 3 * * 7", /invalid day of the week/],
+    ["*/0 3 * * *", /invalid minute/],
+    ["5-1 3 * * *", /invalid minute/],
+    ["1-2-3 3 * * *", /invalid minute/],
+    ["1/2/3 3 * * *", /invalid minute/],
+    ["1,, 3 * * *", /invalid minute/],
   ] as const) {
-    it(`refuses "${expression}"`, () => {
+    it(`rejects "${expression}"`, () => {
       assert.match(cronProblem(expression) ?? "", problem);
     });
   }

@@ -6,13 +6,13 @@ export interface Registered {
   readonly inputs: Record<string, unknown>;
 }
 
-/** What a stack that is referred to exports; secret outputs are named. */
+/** The outputs of a referenced stack, and which of them are secret. */
 export interface ReferredStack {
   readonly outputs: Record<string, unknown>;
   readonly secretOutputNames: readonly string[];
 }
 
-/** Lets programs run without an engine and records what they register. Secrets keep their wrapping. */
+/** Mocks the engine and records the registered resources. Secrets stay wrapped. */
 export function recordResources(
   stack: ReferredStack = { outputs: {}, secretOutputNames: [] },
   live: Record<string, unknown> = {},

@@ -1,12 +1,12 @@
 import type { EtcdBackupScheduleArgs } from "../../../../components";
 
-/** A public key of age without a known identity. */
+/** An age public key whose identity is unknown. */
 export const recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
 
-/** The least that a schedule needs. */
+/** Only the required arguments. */
 export const leastArguments: EtcdBackupScheduleArgs = {
   schedule: "0 3 * * *",
-  image: "registry.example.org/pulumi-talos-upgrade:0.1.0",
+  image: "registry.example.org/pulumi-talos-upgrade:1.0.0",
   stores: [{ bucket: "backups" }],
 };
 

@@ -133,7 +133,7 @@ const storeParsers: readonly Parser[] = [
     (value: object) => {
       const message = (value as { readonly message?: unknown } | null)?.message;
       const error = new Error(typeof message === "string" ? message : "");
-      // The message of an Error is always a text.
+      // The message of an Error is always a string.
       return failureFacts(Object.assign(error, value, { message: error.message }));
     },
   ),
@@ -143,12 +143,12 @@ const sealingParsers = ({ identity, file }: Samples["sealed"]): readonly Parser[
   readsBytes("unseal", [file], async (bytes) => {
     const by = { identities: identity, passphrase: undefined };
     let size = 0;
-    for await (const piece of (await sealing()).unseal(once(bytes), by)) size += piece.length;
+    for await (const chunk of (await sealing()).unseal(once(bytes), by)) size += chunk.length;
     return size;
   }),
   readsText("identityLines", [identity], async (text) => {
     const by = { identities: text, passphrase: undefined };
-    for await (const piece of (await sealing()).unseal(once(file), by)) return piece.length;
+    for await (const chunk of (await sealing()).unseal(once(file), by)) return chunk.length;
     return undefined;
   }),
   readsText("readIdentities", ["correct horse\nmore\n"], (text) =>
@@ -166,7 +166,7 @@ const config = stringify({
 const variables = { KUBERNETES_SERVICE_HOST: "10.96.0.1", KUBERNETES_SERVICE_PORT: "443" };
 
 /** A cluster with a Node that reports this system. */
-const clusterTelling = (osImage: string) => ({
+const clusterReporting = (osImage: string) => ({
   talos: {
     etcdStatus: () => Promise.reject(new Error("no etcd is asked")),
     etcdMembers: () => Promise.reject(new Error("no etcd is asked")),
@@ -205,6 +205,6 @@ export const scheduleParsers = (): readonly Parser[] => [
     }),
   ),
   readsText("nodeOf", ["Talos (v1.13.0)", "Talos (v1.14.0-alpha.1)", "Ubuntu 24.04"], (text) =>
-    observeForBackup({ ...clusterTelling(text), clock: { sleep: () => Promise.resolve() } }),
+    observeForBackup({ ...clusterReporting(text), clock: { sleep: () => Promise.resolve() } }),
   ),
 ];

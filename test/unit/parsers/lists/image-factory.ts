@@ -11,23 +11,23 @@ import { type Parser, readsJson, readsText, readsYaml } from "../parser";
 const options = { clock: { sleep: () => Promise.resolve() }, mirrors: {} };
 const host = "factory.talos.dev";
 
-interface FakeAnswer {
+interface FakeResponse {
   readonly status: number;
   readonly text: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** The result of `work` while every server gives this answer. */
-async function whileAnswered<T>(
-  answers: readonly FakeAnswer[],
+/** Runs `work` while every server returns these responses. */
+async function withResponses<T>(
+  responses: readonly FakeResponse[],
   work: () => Promise<T>,
 ): Promise<T> {
   const { fetch } = globalThis;
-  let asked = 0;
+  let requests = 0;
   globalThis.fetch = () => {
-    const answer = answers[Math.min(asked, answers.length - 1)];
-    asked += 1;
-    return Promise.resolve(responseOf(answer ?? { status: 404, text: "" }));
+    const response = responses[Math.min(requests, responses.length - 1)];
+    requests += 1;
+    return Promise.resolve(responseOf(response ?? { status: 404, text: "" }));
   };
   try {
     return await work();
@@ -37,7 +37,7 @@ async function whileAnswered<T>(
 }
 
 /** Only the used parts of a Response: creating real ones would take most of the time. */
-function responseOf({ status, text, headers = {} }: FakeAnswer): Response {
+function responseOf({ status, text, headers = {} }: FakeResponse): Response {
   const bytes = Buffer.from(text);
   const body = (async function* () {
     await Promise.resolve();
@@ -47,26 +47,28 @@ function responseOf({ status, text, headers = {} }: FakeAnswer): Response {
   return { status, headers: { get }, body } as unknown as Response;
 }
 
-const answered = <T>(text: string, work: () => Promise<T>): Promise<T> =>
-  whileAnswered([{ status: 200, text }], work);
+const withResponse = <T>(text: string, work: () => Promise<T>): Promise<T> =>
+  withResponses([{ status: 200, text }], work);
 
 const factory = imageFactory(options);
 
 export const imageFactoryParsers = (): readonly Parser[] => [
   readsJson("versions", [["v1.13.0", "v1.12.0"]], (text) =>
-    answered(text, () => factory.versions(host)),
+    withResponse(text, () => factory.versions(host)),
   ),
   readsJson("extensions", [[{ name: "siderolabs/zfs", ref: "a", digest: "b" }]], (text) =>
-    answered(text, () => factory.extensions(host, "1.13.0")),
+    withResponse(text, () => factory.extensions(host, "1.13.0")),
   ),
   readsJson("createSchematic", [{ id: "ab".repeat(32) }], (text) =>
-    answered(text, () => factory.createSchematic(host, "customization: {}\n")),
+    withResponse(text, () => factory.createSchematic(host, "customization: {}\n")),
   ),
   readsYaml(
     "schematicExtensions",
     ["customization:\n  systemExtensions:\n    officialExtensions:\n      - siderolabs/zfs\n"],
     (text) =>
-      answered(text, async () => schematicExtensions((await factory.schematic(host, "a")) ?? "")),
+      withResponse(text, async () =>
+        schematicExtensions((await factory.schematic(host, "a")) ?? ""),
+      ),
   ),
   readsText(
     "bearerToken",
@@ -75,7 +77,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
     ],
     (text) => {
       const refused = { status: 401, text: "", headers: { "www-authenticate": text } };
-      return whileAnswered([refused, { status: 200, text: '{"token":"a"}' }], async () =>
+      return withResponses([refused, { status: 200, text: '{"token":"a"}' }], async () =>
         bearerToken(
           await ask({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
           options,
@@ -89,7 +91,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
       text: "",
       headers: { "www-authenticate": 'Bearer realm="/a"' },
     };
-    return whileAnswered([refused, { status: 200, text }], async () =>
+    return withResponses([refused, { status: 200, text }], async () =>
       bearerToken(
         await ask({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
         options,
@@ -99,7 +101,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
   readsText("ask", ["https://ghcr.io/v2/", "/v2/b", "//cdn/a"], (text) => {
     const moved = { status: 307, text, headers: { location: text } };
     const busy = { status: 503, text, headers: { "retry-after": text } };
-    return whileAnswered([moved, busy, { status: 200, text }], () =>
+    return withResponses([moved, busy, { status: 200, text }], () =>
       imageRegistry(options).exists("ghcr.io/siderolabs/installer:v1.13.0"),
     );
   }),

@@ -21,11 +21,11 @@ const pod = { namespace: "default", name: "web-1", uid: "uid-1" };
 
 const parsed = async (text: string): Promise<unknown> => Promise.resolve(JSON.parse(text));
 
-/** An API server with this answer. Later pages are empty, so that lists end. */
-function answering(text: string, more = '{"items":[]}') {
-  let asked = 0;
+/** An API server that returns this response. Later pages are empty, so that lists end. */
+function respondingWith(text: string, more = '{"items":[]}') {
+  let requests = 0;
   const client: KubernetesClient = {
-    get: () => parsed((asked += 1) > 3 ? more : text),
+    get: () => parsed((requests += 1) > 3 ? more : text),
     getText: () => Promise.resolve(text),
     write: () => Promise.resolve(text),
     ask: () => parsed(text),
@@ -58,42 +58,46 @@ const list = (...items: object[]) => ({ items, metadata: { continue: "" } });
 export const kubernetesParsers = (): readonly Parser[] => [
   ...readsParsers,
   ...inspectionParsers,
-  ...markParsers,
+  ...leaseParsers,
   ...failureParsers,
 ];
 
 const readsParsers: readonly Parser[] = [
-  readsJson("clusterUid", [objects.namespace], (text) => answering(text).api.clusterUid()),
-  readsJson("nodeFacts", [list(objects.node)], (text) => answering(text).api.nodes()),
-  readsJson("podFacts", [list(objects.pod)], (text) => answering(text).api.systemPods()),
+  readsJson("clusterUid", [objects.namespace], (text) => respondingWith(text).api.clusterUid()),
+  readsJson("nodeFacts", [list(objects.node)], (text) => respondingWith(text).api.nodes()),
+  readsJson("podFacts", [list(objects.pod)], (text) => respondingWith(text).api.systemPods()),
   readsJson("budgetFacts", [list({ ...objects.pod, ...objects.budget })], (text) =>
-    answering(text).api.budgets(),
+    respondingWith(text).api.budgets(),
   ),
   readsJson(
     "objectCounts",
     [{ items: [{}], metadata: { resourceVersion: "12", remainingItemCount: 3 } }],
-    (text) => answering(text, text).api.objectCounts(),
+    (text) => respondingWith(text, text).api.objectCounts(),
   ),
   readsJson("workload", [objects.workload], async (text) => [
-    await answering(text).api.workload("Deployment", "a", "b"),
-    await answering(text).api.workload("DaemonSet", "a", "b"),
+    await respondingWith(text).api.workload("Deployment", "a", "b"),
+    await respondingWith(text).api.workload("DaemonSet", "a", "b"),
   ]),
 ];
 
 const inspectionParsers: readonly Parser[] = [
-  readsJson("placedPodFacts", [list(objects.pod)], (text) => answering(text).inspection.pods()),
+  readsJson("placedPodFacts", [list(objects.pod)], (text) =>
+    respondingWith(text).inspection.pods(),
+  ),
   readsJson("nodeCapacityFacts", [list(objects.node)], (text) =>
-    answering(text).inspection.capacities(),
+    respondingWith(text).inspection.capacities(),
   ),
   readsJson("persistentVolumeFacts", [list(objects.persistentVolume)], (text) =>
-    answering(text).inspection.persistentVolumes(),
+    respondingWith(text).inspection.persistentVolumes(),
   ),
-  readsJson("nodeLeases", [list(objects.lease)], (text) => answering(text).inspection.nodeLeases()),
+  readsJson("nodeLeases", [list(objects.lease)], (text) =>
+    respondingWith(text).inspection.nodeLeases(),
+  ),
   readsJson("customResources", [list({ metadata: { name: "disks.longhorn.io" } })], (text) =>
-    answering(text).inspection.customResources(),
+    respondingWith(text).inspection.customResources(),
   ),
   readsJson("askPermission", [{ status: { allowed: true } }], (text) =>
-    answering(text).inspection.permits({
+    respondingWith(text).inspection.permits({
       verb: "get",
       group: "",
       resource: "pods",
@@ -104,7 +108,7 @@ const inspectionParsers: readonly Parser[] = [
     "objectFinder",
     [{ resources: [{ name: "deployments", kind: "Deployment", namespaced: true }] }],
     (text) =>
-      answering(text).inspection.object({
+      respondingWith(text).inspection.object({
         apiVersion: "apps/v1",
         kind: "Deployment",
         namespace: "a",
@@ -112,16 +116,16 @@ const inspectionParsers: readonly Parser[] = [
       }),
   ),
   readsText("deprecatedCalls", [objects.metrics], (text) =>
-    answering(text).inspection.deprecatedCalls(),
+    respondingWith(text).inspection.deprecatedCalls(),
   ),
 ];
 
-const markParsers: readonly Parser[] = [
+const leaseParsers: readonly Parser[] = [
   readsJson("leaseFacts", [objects.lease], async (text) => {
-    const lease = await answering(text).leases.read(key);
+    const lease = await respondingWith(text).leases.read(key);
     if (lease === undefined) return undefined;
     const { now } = clock;
-    const replaced = await answering(text).leases.replace(lease);
+    const replaced = await respondingWith(text).leases.replace(lease);
     return [
       replaced,
       withoutHolder(lease),
@@ -130,7 +134,7 @@ const markParsers: readonly Parser[] = [
     ];
   }),
   readsJson("journalIn", [objects.configMap], async (text) => {
-    const { journals } = answering(text);
+    const { journals } = respondingWith(text);
     await journals.remove(key);
     return journals.read(key);
   }),

@@ -88,8 +88,8 @@ export const lifecycleParsers = (): readonly Parser[] => [
     ['{"version":1,"clusterUid":"a","startedAt":"2026-11-23T09:00:00.000Z","nodes":[]}'],
     (text) => {
       const journals = { read: () => Promise.resolve(text), remove: () => Promise.resolve() };
-      const places = { leases: memoryLeases(), journals, files: memoryFiles() };
-      return readEarlierRuns(buildRequest(), "a", places);
+      const sources = { leases: memoryLeases(), journals, files: memoryFiles() };
+      return readEarlierRuns(buildRequest(), "a", sources);
     },
   ),
 ];

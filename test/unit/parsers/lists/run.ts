@@ -46,10 +46,10 @@ export const runParsers = (): readonly Parser[] => [
       "talos-upgrade.pulumi.com/stop-requested": text,
       "talos-upgrade.pulumi.com/in-flight": text,
     };
-    const asked = stopRequestedOn({ annotations });
+    const request = stopRequestedOn({ annotations });
     // As the run prints it.
-    const when = asked?.at === undefined ? "" : new Date(asked.at).toISOString();
-    return [asked, when, inFlightOn({ annotations })];
+    const when = request?.at === undefined ? "" : new Date(request.at).toISOString();
+    return [request, when, inFlightOn({ annotations })];
   }),
   readsJson("readAttempt", [attempt], readAttempt),
   readsJson("readFallback", [fallback], (text) => {

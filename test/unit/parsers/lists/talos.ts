@@ -276,7 +276,7 @@ const messageParsers: readonly Parser[] = [
   ),
 ];
 
-/** Without compression, so that the mistakes are in the archive itself. */
+/** Uncompressed, so that mutations hit the archive itself. */
 function archiveContent(): Buffer {
   const header = Buffer.alloc(512);
   const text = Buffer.from("apiVersion: v1\nkind: Config\n");

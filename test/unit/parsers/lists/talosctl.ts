@@ -66,17 +66,17 @@ const endParsers: readonly Parser[] = [
 ];
 
 /** What the reporter prints for these lines. */
-function toldOf(text: string, tell: (reporter: Reporter) => (line: string) => void): string[] {
-  const told: string[] = [];
-  const note = (line: string): void => void told.push(line);
-  const onLine = tell({ status: note, info: note, warn: note });
+function outputOf(text: string, follow: (reporter: Reporter) => (line: string) => void): string[] {
+  const lines: string[] = [];
+  const note = (line: string): void => void lines.push(line);
+  const onLine = follow({ status: note, info: note, warn: note });
   for (const line of text.split("\n", 50)) onLine(line);
-  return told;
+  return lines;
 }
 
 export const talosctlParsers = (): readonly Parser[] => [
   ...endParsers,
-  readsText("tellKubernetesProgress", outputs, (text) => toldOf(text, tellKubernetesProgress)),
+  readsText("tellKubernetesProgress", outputs, (text) => outputOf(text, tellKubernetesProgress)),
   readsText("explainFailure", outputs, (text) => explainFailure({ stdout: text, stderr: text })),
   readsText(
     "redact",

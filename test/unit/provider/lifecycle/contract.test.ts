@@ -15,12 +15,12 @@ import { fakeSimulated, resultOf, unreachable, type FakeSimulated } from "./supp
 type Properties = Readonly<Record<string, unknown>>;
 
 const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
-/** Of the other two the resource makes a talosconfig: where they come this far, they are mistakes. */
+/** The resource turns the other two into a talosconfig, so they are invalid if they reach the provider. */
 const names = (argumentNames[""] ?? []).filter(
   (name) => !["clientConfiguration", "endpoints"].includes(name),
 );
 
-/** How far a run came when it stopped. */
+/** How far a run got before it stopped. */
 interface Stop {
   /** Names of the nodes that run the requested Talos. */
   readonly reached: readonly string[];
@@ -34,7 +34,7 @@ const stops: fc.Arbitrary<Stop> = fc.record({
   directory: fc.string(),
 });
 
-// What the engine may count on, whatever the order of its calls (pulumi/pulumi sdk/nodejs/cmd/dynamic-provider).
+// What the engine relies on, in any order of calls (pulumi/pulumi sdk/nodejs/cmd/dynamic-provider).
 describe("the contract with the engine", () => {
   let sim: FakeSimulated;
   let lifecycle: Lifecycle;
@@ -72,8 +72,8 @@ describe("the contract with the engine", () => {
   };
 
   for (const name of names) {
-    it(`gives an unknown ${name} back untouched, and asks no cluster`, async () => {
-      const news = { ...withoutTwin(sim.inputs, name), [name]: unknownValue };
+    it(`returns an unknown ${name} unchanged, without contacting the cluster`, async () => {
+      const news = { ...withoutConflict(sim.inputs, name), [name]: unknownValue };
       const { inputs, failures } = await lifecycle.check({}, news);
       assert.deepEqual(failures, []);
       assert.deepEqual(inputs, { ...news, plan: unknownValue });
@@ -82,7 +82,7 @@ describe("the contract with the engine", () => {
     });
   }
 
-  it("takes unknown values anywhere at once, and in an element of a list", async () => {
+  it("accepts any combination of unknown values, including list items", async () => {
     const olds = (await lifecycle.create(sim.inputs)).outs;
     const { opened } = sim.calls;
     await fc.assert(
@@ -94,7 +94,7 @@ describe("the contract with the engine", () => {
           const nodes = deep ? { nodes: ["demo-worker-1", unknownValue] } : {};
           const news = { ...sim.inputs, ...unknowns, ...nodes };
           const { inputs, failures } = await lifecycle.check(olds, news);
-          carry(inputs);
+          assertSerializable(inputs);
           assert.ok(failures.length > 0 || inputs.plan === unknownValue);
           if (failures.length === 0) assert.equal(inputs.clusterUid, clusterUid);
           assert.deepEqual(await lifecycle.diff("id", olds, news), { changes: true });
@@ -105,13 +105,13 @@ describe("the contract with the engine", () => {
     assert.equal(sim.calls.opened, opened);
   });
 
-  it("tells every partial failure in values that the engine's wire carries", async () => {
+  it("reports partial failures in values that protobuf can serialize", async () => {
     const olds = (await lifecycle.create(sim.inputs)).outs;
     await fc.assert(
       fc.asyncProperty(stops, async (stop) => {
         failsAfter(stop);
         const failure = await updateThatFails(olds);
-        carry(failure.properties);
+        assertSerializable(failure.properties);
         assert.equal(failure.id, "the id");
         assert.equal(failure.properties["__provider"], "the shell");
         assert.equal(failure.properties["clusterUid"], clusterUid);
@@ -121,7 +121,7 @@ describe("the contract with the engine", () => {
     );
   });
 
-  it("goes on after a partial failure: diff asks for the rest, read and delete work, update ends it", async () => {
+  it("resumes after a partial failure: diff reports changes, read and delete work, update finishes", async () => {
     const succeed = sim.run;
     const olds = (await lifecycle.create(sim.inputs)).outs;
     failsAfter({ reached: ["demo-control-plane-1"], hasBackup: true, directory: "/backups" });
@@ -139,7 +139,7 @@ describe("the contract with the engine", () => {
     assert.deepEqual([sim.calls.opened, sim.calls.ran], [opened, ran]);
   });
 
-  it("knows that a partial failure left work, although the cluster is away and the request the same", async () => {
+  it("reports changes after a partial failure even if the cluster is unreachable", async () => {
     failsAfter({ reached: ["demo-control-plane-1"], hasBackup: true, directory: "/backups" });
     const { properties } = await updateThatFails({});
     sim.openingError = unreachable();
@@ -147,7 +147,7 @@ describe("the contract with the engine", () => {
     assert.deepEqual(await lifecycle.diff("the id", properties, news), { changes: true });
   });
 
-  it("answers a refresh, which gives the checked inputs of last time as the request", async () => {
+  it("handles a refresh, which passes the last checked inputs as the request", async () => {
     const { inputs } = await lifecycle.check({}, sim.inputs);
     const { outs } = await lifecycle.create(inputs);
     assert.deepEqual(await lifecycle.diff("id", outs, inputs), { changes: false });
@@ -158,7 +158,7 @@ describe("the contract with the engine", () => {
     assert.deepEqual(await lifecycle.diff("id", props, inputs), { changes: true });
   });
 
-  it("lets no refresh forget a cluster: read gives the id and the old values whatever it is told", async () => {
+  it("returns the ID and the old values if read fails", async () => {
     const { outs } = await lifecycle.create(sim.inputs);
     sim.openingError = unreachable();
     for (const olds of [outs, { ...outs, schemaVersion: 2 }, { ...outs, requested: undefined }]) {
@@ -166,7 +166,7 @@ describe("the contract with the engine", () => {
     }
   });
 
-  it("takes one look for check and diff, and another for other credentials", async () => {
+  it("shares one observation between check and diff, unless the credentials differ", async () => {
     const olds = (await lifecycle.create(sim.inputs)).outs;
     const { opened } = sim.calls;
     const { inputs } = await lifecycle.check({}, { ...sim.inputs, ...request });
@@ -179,42 +179,42 @@ describe("the contract with the engine", () => {
     assert.equal(sim.calls.opened, opened + 2);
   });
 
-  it("looks anew after an update, failed or not", async () => {
+  it("observes again after an update, failed or not", async () => {
     const olds = (await lifecycle.create(sim.inputs)).outs;
     const news = { ...sim.inputs, ...request };
-    const looksAgain = async () => {
+    const observesAgain = async () => {
       const { opened } = sim.calls;
       await lifecycle.diff("the id", olds, news);
       assert.equal(sim.calls.opened, opened + 1);
     };
     await lifecycle.check({}, news);
     await lifecycle.update("the id", olds, news);
-    await looksAgain();
+    await observesAgain();
     failsAfter({ reached: [], hasBackup: false, directory: "/backups" });
     await updateThatFails(olds);
-    await looksAgain();
+    await observesAgain();
   });
 
-  it("opens no run and lends no talosctl for check, diff, read and delete", async () => {
+  it("starts no run and no talosctl for check, diff, read and delete", async () => {
     const news = { ...sim.inputs, ...request };
     const { outs } = await lifecycle.create(sim.inputs);
     await lifecycle.check({}, news);
     await lifecycle.diff("id", outs, news);
     await lifecycle.read("id", outs);
     await lifecycle.delete("id", outs);
-    assert.deepEqual([sim.calls.ran, sim.calls.lent], [0, 0]);
+    assert.deepEqual([sim.calls.ran, sim.calls.talosctl], [0, 0]);
     assert.equal(sim.calls.closed, sim.calls.opened);
   });
 });
 
-/** Fails unless the engine would get the very value. */
-function carry(value: unknown): void {
+/** Asserts that the value survives protobuf serialization unchanged. */
+function assertSerializable(value: unknown): void {
   const sent = Struct.fromJavaScript(value as never).toJavaScript();
   assert.deepEqual(sent, value);
 }
 
-/** The inputs without the credential that may not stand beside the named one. */
-function withoutTwin(inputs: Properties, name: string): Properties {
+/** The inputs without the credential that conflicts with the named one. */
+function withoutConflict(inputs: Properties, name: string): Properties {
   if (name !== "talosconfigPath") return inputs;
   const { talosconfig: _talosconfig, ...others } = inputs;
   return others;

@@ -9,12 +9,12 @@ import { readStoredState } from "../../../../provider/lifecycle/engine/outputs";
 import { projectRoot } from "../../../../scripts/project-root";
 import { fakeSimulated, type FakeSimulated } from "./support/fake-joints";
 
-const folder = join(projectRoot(), "test/unit/provider/lifecycle/golden");
-const shapes = readdirSync(folder).sort();
+const directory = join(projectRoot(), "test/unit/provider/lifecycle/golden");
+const shapes = readdirSync(directory).sort();
 
-/** Outputs as each version of ours has written them, oldest first: none may ever be lost by a newer one. */
+/** The outputs of each earlier version, oldest first. A newer version must read them all. */
 for (const shape of shapes) {
-  describe(`state as ${shape} has it`, () => {
+  describe(`the state in ${shape}`, () => {
     let sim: FakeSimulated;
     let lifecycle: Lifecycle;
     let olds: Record<string, unknown>;
@@ -23,7 +23,7 @@ for (const shape of shapes) {
     beforeEach(async () => {
       sim = await fakeSimulated();
       lifecycle = createLifecycle(sim.dependencies);
-      const text = readFileSync(join(folder, shape), "utf8");
+      const text = readFileSync(join(directory, shape), "utf8");
       written = JSON.parse(text) as Record<string, unknown>;
       const requested = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
       olds = { ...sim.inputs, ...written, requested };
@@ -34,7 +34,7 @@ for (const shape of shapes) {
       sim.remove();
     });
 
-    it("is read whole", () => {
+    it("is read completely", () => {
       const { clusterUid, nodes, plan, lastUpgrade, talosctl, fallbacks } =
         readStoredState(written);
       assert.deepEqual(
@@ -50,7 +50,7 @@ for (const shape of shapes) {
       );
     });
 
-    it("differs from nothing where nothing is pending", async () => {
+    it("has no diff if nothing is pending", async () => {
       assert.deepEqual(await lifecycle.diff("id", olds, sim.inputs), { changes: false });
       assert.deepEqual(
         await lifecycle.diff("id", olds, { ...sim.inputs, talosVersion: "1.13.0" }),
@@ -72,7 +72,7 @@ for (const shape of shapes) {
       }
     });
 
-    it("can be forgotten", async () => {
+    it("can be deleted", async () => {
       await lifecycle.delete("id", olds);
     });
   });

@@ -21,17 +21,17 @@ function callsByName({ sim, calls }: Simulator): Record<string, number> {
 }
 
 describe("the calls of openCluster", () => {
-  let folder: string;
+  let directory: string;
   let simulator: Simulator;
 
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), "open-cluster-calls-"));
+    directory = mkdtempSync(join(tmpdir(), "open-cluster-calls-"));
     const sim = { controlPlanes: 3, workers: 20, workloads: [] };
-    simulator = await startSimulator({ sim, directory: folder, latencyMs: 20 });
+    simulator = await startSimulator({ sim, directory, latencyMs: 20 });
   });
   afterEach(() => {
     simulator.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const withCluster = async (
@@ -47,8 +47,8 @@ describe("the calls of openCluster", () => {
     }
   };
 
-  it("are five at a worker, seven at a control-plane node, and six for all, one of them for alarms", async () => {
-    // What was asked at the opening stays fresh, however busy the machine is.
+  it("are five per worker, seven per control-plane node and six cluster-wide, one of them for alarms", async () => {
+    // A frozen clock keeps the prefetched responses fresh on a slow machine.
     const now = patientClock.now();
     await withCluster((cluster) => cluster.observe(), { ...patientClock, now: () => now });
     const { total, methods } = simulator.calls();
@@ -64,7 +64,7 @@ describe("the calls of openCluster", () => {
     assert.equal(total, 20 * 5 + 3 * 7 + 6, JSON.stringify(methods));
   });
 
-  it("are those of the whole cluster again in every observation but the first", async () => {
+  it("repeat the cluster-wide calls in every observation after the first", async () => {
     await withCluster(async (cluster) => {
       const before = await cluster.observe();
       const leaving = simulator.sim.nodes.get("demo-worker-20");
@@ -75,7 +75,7 @@ describe("the calls of openCluster", () => {
     });
   });
 
-  it("are those of the whole cluster again in a first observation that comes late", async () => {
+  it("repeat the cluster-wide calls if the first observation is late", async () => {
     let later = 0;
     const clock = { ...patientClock, now: () => patientClock.now() + later };
     await withCluster(async (cluster) => {
@@ -85,16 +85,16 @@ describe("the calls of openCluster", () => {
     assert.equal(simulator.calls().total, 20 * 5 + 3 * 7 + 6 + 4);
   });
 
-  it("are three more at a node whose kubelet has not told of its last boot", async () => {
+  it("are three more for a node whose kubelet has not reported since its boot", async () => {
     const [node] = [...simulator.sim.nodes.values()].filter(({ role }) => role === "worker");
     assert.ok(node);
-    // As Talos tells before its Node is Ready again.
+    // As Talos reports it before the Node is Ready again.
     node.ready = false;
     await withCluster((cluster) => cluster.observe());
     assert.equal(callsByName(simulator)[node.name], 8);
   });
 
-  it("are never more than 32 at once, those of a rehearsal among them", async () => {
+  it("are at most 32 at once, including preflight checks", async () => {
     await withCluster(async (cluster) => {
       const { inspection } = cluster;
       const { nodes } = await cluster.observe();

@@ -43,18 +43,18 @@ const snapshots: Readonly<Record<string, ClusterSnapshot>> = {
   healthy,
   "an alarm": withView({ alarms: [`NOSPACE ${memberId(1)}`] }),
   "an alarm of no known member": withView({ alarms: ["CORRUPT 0000000000000000"] }),
-  "a silent member": withoutView(healthy),
-  "no member that answers": { ...healthy, etcd: [] },
+  "an unreachable member": withoutView(healthy),
+  "no member that responds": { ...healthy, etcd: [] },
   "a node without a member": withoutView(withMembers(alone)),
-  "a member that was removed and answers": withMembers(alone),
+  "a member that was removed and responds": withMembers(alone),
   "a member that runs on no node": withMembers(more({ name: "old" })),
   "a member of no node that has not started": withMembers(more({})),
   "a member that has not started": withMembers(more({ peerUrls: ["https://10.5.1.2:2380"] })),
   "a learner that has not started": withMembers(more(learning)),
   "a learner by every list": withMembers(withSecond(learning)),
-  "a learner by its own word": withView(learning),
-  "a learner that tells no list": withView({ ...learning, members: [] }),
-  "a silent learner": withoutView(withMembers(withSecond(learning))),
+  "a learner by its own status": withView(learning),
+  "a learner without a list": withView({ ...learning, members: [] }),
+  "an unreachable learner": withoutView(withMembers(withSecond(learning))),
   "learners alone": withMembers([], {
     ...healthy,
     etcd: healthy.etcd.map((view) => ({ ...view, ...learning })),
@@ -79,39 +79,39 @@ function snapshotOf(state: string): ClusterSnapshot {
   return snapshot;
 }
 
-// The state of etcd, who refuses it before a control-plane node goes down, and in which words.
+// The state of etcd, what refuses it before a control-plane node goes down, and the message.
 const rows = rowsOf(`
-  healthy                                  |                             |
-  an alarm                                 | plan preview alarms guard   | etcd is out of space (alarm on cp-2)
-  an alarm of no known member              | plan preview alarms guard   | etcd holds different data on its members (alarm CORRUPT 0000000000000000)
-  a silent member                          | plan preview members guard  | etcd on cp-2 does not answer
-  no member that answers                   | plan preview members guard  | etcd on cp-1 does not answer; etcd on cp-2 does not answer; etcd on cp-3 does not answer
-  a node without a member                  | preview members guard       | etcd has no member on cp-2
-  a member that was removed and answers    | preview members guard       | etcd on cp-2 is in no list of members
-  a member that runs on no node            | plan preview members guard  | etcd member old runs on no node of this cluster
-  a member of no node that has not started | plan preview members guard  | etcd member ff has not started and belongs on no node of this cluster
-  a member that has not started            | plan preview members guard  | etcd on demo-worker-1 was added and has not started
-  a learner that has not started           | preview members guard       | etcd member ff is a learner without a vote
-  a learner by every list                  | preview members guard       | etcd on cp-2 is a learner without a vote
-  a learner by its own word                | preview members guard       | etcd on cp-2 is a learner without a vote
-  a learner that tells no list             | preview members guard       | etcd on cp-2 is a learner without a vote
-  a silent learner                         | preview members guard       | etcd on cp-2 is a learner without a vote
-  learners alone                           | plan preview members guard  | etcd has no voting member
-  a member without a leader                | plan members guard          | etcd on cp-2 knows no leader
-  a learner without a leader               | plan preview members guard  | etcd on cp-2 is a learner without a vote; etcd on cp-2 knows no leader
-  two leaders                              | members guard               | etcd members follow different leaders
-  two terms                                | members guard               | etcd members are in different terms
-  a member that is behind                  | members guard               | etcd on cp-2 still has to apply 1 committed entries
-  a member that reports an error           | plan members guard          | etcd on cp-2 reports: etcdserver: corrupt
-  a list that lacks a member               | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1
-  a list that lacks its own member         | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
-  an empty list                            | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1, 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
-  a list that lacks a name                 | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but cp-2 does not know the name of 8e9e05c521646941 (cp-2)
-  a list with another peer URL             | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2 at no address on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
-  a list with a learner                    | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2, a learner, at https://10.5.0.3:2380 on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
+  healthy                                   |                             |
+  an alarm                                  | plan preview alarms guard   | etcd is out of space (alarm on cp-2)
+  an alarm of no known member               | plan preview alarms guard   | etcd holds different data on its members (alarm CORRUPT 0000000000000000)
+  an unreachable member                     | plan preview members guard  | etcd on cp-2 does not respond
+  no member that responds                   | plan preview members guard  | etcd on cp-1 does not respond; etcd on cp-2 does not respond; etcd on cp-3 does not respond
+  a node without a member                   | preview members guard       | etcd has no member on cp-2
+  a member that was removed and responds    | preview members guard       | etcd on cp-2 is in no list of members
+  a member that runs on no node             | plan preview members guard  | etcd member old runs on no node of this cluster
+  a member of no node that has not started  | plan preview members guard  | etcd member ff has not started and belongs on no node of this cluster
+  a member that has not started             | plan preview members guard  | etcd on demo-worker-1 was added and has not started
+  a learner that has not started            | preview members guard       | etcd member ff is a learner without a vote
+  a learner by every list                   | preview members guard       | etcd on cp-2 is a learner without a vote
+  a learner by its own status               | preview members guard       | etcd on cp-2 is a learner without a vote
+  a learner without a list                  | preview members guard       | etcd on cp-2 is a learner without a vote
+  an unreachable learner                    | preview members guard       | etcd on cp-2 is a learner without a vote
+  learners alone                            | plan preview members guard  | etcd has no voting member
+  a member without a leader                 | plan members guard          | etcd on cp-2 has no leader
+  a learner without a leader                | plan preview members guard  | etcd on cp-2 is a learner without a vote; etcd on cp-2 has no leader
+  two leaders                               | members guard               | etcd members follow different leaders
+  two terms                                 | members guard               | etcd members are in different terms
+  a member that is behind                   | members guard               | etcd on cp-2 still has to apply 1 committed entries
+  a member that reports an error            | plan members guard          | etcd on cp-2 reports: etcdserver: corrupt
+  a list that lacks a member                | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1
+  a list that lacks its own member          | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
+  an empty list                             | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1, 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
+  a list that lacks a name                  | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but cp-2 does not know the name of 8e9e05c521646941 (cp-2)
+  a list with another peer URL              | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2 at no address on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
+  a list with a learner                     | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2, a learner, at https://10.5.0.3:2380 on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
 `);
 
-/** Who refuses this state. `members` and `alarms` are checks, the guard is asked before each node. */
+/** What refuses this state. `members` and `alarms` are checks; the quorum guard runs before each node. */
 async function refusing(snapshot: ClusterSnapshot): Promise<string> {
   const facts = buildFacts({ snapshot });
   const subject = subjectFor(snapshot);
@@ -128,12 +128,15 @@ async function refusing(snapshot: ClusterSnapshot): Promise<string> {
     .join(" ");
 }
 
-describe("what is wrong with etcd", () => {
-  for (const [state = "", refusedBy = "", words = ""] of rows)
+describe("etcd problems", () => {
+  for (const [state = "", refusedBy = "", message = ""] of rows)
     it(`${state}: refused by ${refusedBy || "nobody"}`, async () => {
       const snapshot = snapshotOf(state);
       assert.equal(await refusing(snapshot), refusedBy);
-      assert.equal(summed(judgeEtcd(snapshot)).what.replaceAll("demo-control-plane", "cp"), words);
+      assert.equal(
+        summed(judgeEtcd(snapshot)).what.replaceAll("demo-control-plane", "cp"),
+        message,
+      );
     });
 
   const remedies = [
@@ -142,18 +145,18 @@ describe("what is wrong with etcd", () => {
       "a member that runs on no node",
       /Remove ff only if it is dead: its machine .* remove-member ff/,
     ],
-    ["a list that lacks a member", /All of them answer, so remove none\.$/],
+    ["a list that lacks a member", /All of them respond, so do not remove any\.$/],
     [
       "a list that lacks a name",
-      /^All members are there: remove none\. Wait .* reboot -n 10\.5\.0\.3$/,
+      /^All members are present, so do not remove any\. Wait .* reboot -n 10\.5\.0\.3$/,
     ],
   ] as const;
   for (const [state, remedy] of remedies)
-    it(`${state}: tells what to do`, () => {
+    it(`${state}: has a remedy`, () => {
       assert.match(summed(judgeEtcd(snapshotOf(state))).remedy, remedy);
     });
 
-  it("names the view that most do not share", () => {
+  it("names the member that disagrees with the majority", () => {
     const snapshot = withEtcdView(healthy, "demo-control-plane-1", { members: listed.slice(0, 2) });
     assert.deepEqual(
       judgeEtcd(snapshot).map(({ fact, node }) => [fact, node]),
@@ -175,7 +178,9 @@ const cluster = fc
     let views = [...buildSnapshot({ controlPlaneNodes: count }).etcd];
     for (const { at, kind, size } of defects) {
       const index = at % count;
-      views = views.map((view, place) => (place === index ? defectIn(view, kind, size) : view));
+      views = views.map((view, position) =>
+        position === index ? defectIn(view, kind, size) : view,
+      );
     }
     return views;
   });
@@ -203,12 +208,12 @@ function defectIn(view: EtcdView, kind: number, size: number): EtcdView {
     case 8:
       return { ...view, members: [{ ...first, peerUrls: ["https://192.0.2.1:2380"] }, ...rest] };
     default:
-      // The order in which a member lists the others says nothing.
+      // The order of a member list is irrelevant.
       return { ...view, members: [...rest, first] };
   }
 }
 
-/** The rules once more, written without a look at the code that is tested. */
+/** An independent implementation of the rules. */
 function isPlainlySafe(views: readonly EtcdView[], allowsDowntime: boolean): boolean {
   const lists = views.map(({ members }) =>
     JSON.stringify(members.toSorted((a, b) => (a.id < b.id ? -1 : 1))),
@@ -230,25 +235,25 @@ function isPlainlySafe(views: readonly EtcdView[], allowsDowntime: boolean): boo
   );
 }
 
-function judge(views: readonly EtcdView[]): boolean {
+function isHealthy(views: readonly EtcdView[]): boolean {
   const { nodes } = buildSnapshot({ controlPlaneNodes: views.length });
   return judgeEtcd({ etcd: views, nodes, unreadable: [] }).length === 0;
 }
 
 describe("the loss of a member", () => {
-  it("is none of quorum with three or more voters, and a learner is no voter", () => {
+  it("keeps quorum with three or more voters, not counting learners", () => {
     const learning = withMembers(withSecond({ isLearner: true })).etcd;
     const lost = /^etcd has no quorum without it: 2 of 2 voting members must stay/;
     assert.deepEqual(judgeLoss(healthy.etcd), []);
     assert.match(judgeLoss(learning)[0]?.what ?? "", lost);
   });
 
-  it("is judged for random views as a plain reading of the rules does", () => {
+  it("matches an independent implementation on random views", () => {
     let refused = 0;
     let allowed = 0;
     fc.assert(
       fc.property(cluster, fc.boolean(), (views, allowsDowntime) => {
-        const isSafe = judge(views) && (allowsDowntime || judgeLoss(views).length === 0);
+        const isSafe = isHealthy(views) && (allowsDowntime || judgeLoss(views).length === 0);
         assert.equal(isSafe, isPlainlySafe(views, allowsDowntime));
         if (isSafe) allowed += 1;
         else refused += 1;

@@ -14,7 +14,7 @@ const views = healthy.etcd;
 const member = { id: "ff", name: "host", isLearner: false, peerUrls: ["https://10.5.0.3:2380"] };
 
 describe("the members of etcd", () => {
-  it("are told once, by id, with the name that one list alone knows", () => {
+  it("are deduplicated by ID, with a name that only one list has", () => {
     const unnamed = views.map((view, index) => ({
       ...view,
       members: view.members.map((each) => (index === 0 ? each : { ...each, name: "" })),
@@ -22,14 +22,14 @@ describe("the members of etcd", () => {
     assert.deepEqual(membersOf(unnamed.toReversed()), views[0]?.members);
   });
 
-  const places: readonly (readonly [by: string, EtcdMember, node: string | undefined])[] = [
-    ["its answer", { ...member, id: memberId(0) }, "demo-control-plane-1"],
+  const cases: readonly (readonly [by: string, EtcdMember, node: string | undefined])[] = [
+    ["its reported ID", { ...member, id: memberId(0) }, "demo-control-plane-1"],
     ["its address", member, "demo-control-plane-2"],
     ["its name", { ...member, name: "demo-worker-1", peerUrls: [] }, "demo-worker-1"],
     ["its IPv6 address", { ...member, peerUrls: ["https://[fd00::9]:2380"] }, "unread"],
     ["nothing", { ...member, peerUrls: ["no url"] }, undefined],
   ];
-  for (const [by, given, node] of places)
+  for (const [by, given, node] of cases)
     it(`are found on their node by ${by}`, () => {
       const unread = { name: "unread", address: "fd00::9", role: undefined, reason: "silent" };
       assert.equal(nodeOfMember(given, { ...healthy, unreadable: [unread] }), node);
@@ -49,13 +49,13 @@ describe("quorum", () => {
     });
 });
 
-describe("steadinessOf", () => {
-  it("stays while leader and term stay, in any order of members and after writes", () => {
+describe("leadershipFingerprint", () => {
+  it("ignores member order and writes", () => {
     const later = views.map((view) => ({ ...view, raftIndex: 99_999 })).toReversed();
     assert.equal(steadinessOf(later), steadinessOf(views));
   });
 
-  it("changes with the leader and with the term, also where one member alone tells it", () => {
+  it("changes with the leader or the term, even on one member", () => {
     const moved = views.map((view) => ({ ...view, leaderId: memberId(1) }));
     const elected = views.map((view, index) => (index === 2 ? { ...view, raftTerm: 5 } : view));
     assert.notEqual(steadinessOf(moved), steadinessOf(views));

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { attemptMark, fallbackKinds, fallbackMark } from "../../../../provider/model/fallback";
 
-describe("the marks of a fallback", () => {
-  // Kubernetes: names of annotations have a DNS prefix and a name of at most 63 characters.
-  it("are two annotations that Kubernetes takes", () => {
-    for (const mark of [attemptMark, fallbackMark]) {
-      assert.match(mark, /^[a-z.-]+\/[a-z-]{1,63}$/);
+describe("the fallback annotations", () => {
+  // Kubernetes: an annotation key has a DNS prefix and a name of at most 63 characters.
+  it("are valid and distinct keys", () => {
+    for (const key of [attemptMark, fallbackMark]) {
+      assert.match(key, /^[a-z.-]+\/[a-z-]{1,63}$/);
     }
     assert.notEqual(attemptMark, fallbackMark);
   });
 
-  it("tell each kind apart", () => {
+  it("have distinct kinds", () => {
     assert.equal(new Set(fallbackKinds).size, fallbackKinds.length);
   });
 });

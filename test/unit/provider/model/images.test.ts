@@ -20,7 +20,7 @@ import { vanillaSchematicId } from "../../../support/snapshot-builder";
 const digest = `sha256:${"ab".repeat(32)}`;
 
 describe("parseImageReference", () => {
-  // The first part is a registry only if it looks like a host. A dash is none.
+  // The first component is a registry only if it looks like a host. A dash means undefined.
   const rows = rowsOf(`
     registry.local:5000/kube-apiserver:v1.34.1 | registry.local:5000 kube-apiserver v1.34.1 -
     registry.local:5000/kube-apiserver     | registry.local:5000 kube-apiserver - -
@@ -55,7 +55,7 @@ describe("parseImageReference", () => {
     );
   });
 
-  it("comes back as it was written", () => {
+  it("round-trips with formatImageReference", () => {
     const part = fc.stringMatching(/^[a-z0-9]{1,8}$/);
     const references = fc.record({
       registry: fc.option(fc.constantFrom("ghcr.io", "registry.local:5000", "localhost"), {
@@ -85,7 +85,7 @@ describe("extensionName", () => {
     nvidia-container-toolkit-production | siderolabs/nvidia-container-toolkit-new-feature
     i915-ucode               | siderolabs/i915
   `);
-  it("is one for what a node reports and a factory lists", () => {
+  it("is the same for the name that a node reports and the one that a factory lists", () => {
     for (const [reported = "", listed = ""] of aliases)
       assert.equal(extensionName(reported), extensionName(listed), reported);
     assert.notEqual(extensionName("i915"), extensionName("amdgpu"));
@@ -93,7 +93,7 @@ describe("extensionName", () => {
 });
 
 describe("extensionsWithout", () => {
-  it("gives what is not among the others, as written", () => {
+  it("returns the missing extensions as written", () => {
     assert.deepEqual(extensionsWithout(["a/zfs", "gvisor"], ["siderolabs/gvisor"]), ["a/zfs"]);
     assert.deepEqual(extensionsWithout([], ["gvisor"]), []);
   });
@@ -105,14 +105,14 @@ describe("extensionsWithout", () => {
     assert.deepEqual(extensionsWithout(names, ["open-lts"]), names);
   });
 
-  it("is text also for what every object inherits", () => {
+  it("handles the names of inherited properties", () => {
     assert.equal(extensionName("constructor"), "constructor");
     assert.equal(extensionName("a/__proto__"), "__proto__");
   });
 });
 
 describe("isSchematicId", () => {
-  it("knows a SHA-256 from a name", () => {
+  it("distinguishes a SHA-256 from a name", () => {
     assert.ok(isSchematicId(vanillaSchematicId));
     for (const text of ["installer", vanillaSchematicId.slice(1), `${vanillaSchematicId}0`, ""]) {
       assert.ok(!isSchematicId(text), text);
@@ -157,13 +157,13 @@ const names = [
 
 describe("the name of an installer", () => {
   for (const [text, name] of names) {
-    it(`${text} is read and written`, () => {
+    it(`${text} round-trips`, () => {
       assert.deepEqual(parseInstallerName(text), name);
       assert.equal(formatInstallerName(name), text);
     });
   }
 
-  it("may be a mirror's own", () => {
+  it("is undefined for a mirror's custom name", () => {
     for (const text of ["talos", "installer-old", "metalinstaller", ""]) {
       assert.equal(parseInstallerName(text), undefined, text);
     }
@@ -176,12 +176,12 @@ describe("installerNameIn", () => {
     return reference && installerNameIn(reference);
   };
 
-  it("reads the part in front of the schematic, behind a proxy too", () => {
+  it("reads the component before the schematic, also behind a proxy", () => {
     const image = `proxy.example/factory/aws-installer/${vanillaSchematicId}:v1.13.0`;
     assert.deepEqual(nameIn(image), { platform: "aws", secureBoot: false });
   });
 
-  it("says nothing of an image that no factory has made", () => {
+  it("is undefined for an image that does not come from a factory", () => {
     for (const image of ["ghcr.io/siderolabs/installer:v1.13.0", `a.example/${vanillaSchematicId}`])
       assert.equal(nameIn(image), undefined);
   });
@@ -190,7 +190,7 @@ describe("installerNameIn", () => {
 const schematic = "ab".repeat(32);
 
 describe("installerContents", () => {
-  // Vendors add a suffix to versions, mirrors a path to images. A dash is none.
+  // Vendors add a suffix to versions, and mirrors a path to images. A dash means undefined.
   const rows = rowsOf(`
     factory.talos.dev/metal-installer/ID:v1.13.0 | 1.13.0 ID
     mirror.local:5000/factory/metal-installer/ID:v1.13.0 | 1.13.0 ID

@@ -7,7 +7,7 @@ import {
 } from "../../../../provider/model/kubernetes-objects";
 
 describe("parseQuantity", () => {
-  it("refuses a long number that goes on otherwise, without trying each of its ends", () => {
+  it("rejects a long invalid number without backtracking", () => {
     assert.equal(parseQuantity(`${"9".repeat(500_000)}x`), undefined);
   });
 
@@ -53,7 +53,7 @@ describe("parseQuantity", () => {
 describe("isSelected", () => {
   const labels = { app: "web", tier: "front" };
 
-  it("chooses nothing without a selector and everything with an empty one", () => {
+  it("matches nothing without a selector and everything with an empty one", () => {
     assert.equal(isSelected(undefined, labels), false);
     assert.equal(isSelected({}, labels), true);
     assert.equal(isSelected({}, {}), true);
@@ -79,7 +79,7 @@ describe("isSelected", () => {
     });
   }
 
-  it("wants every label and every expression", () => {
+  it("requires every label and every expression", () => {
     const matchLabels = { app: "web" };
     const met = { key: "tier", operator: "Exists" };
     const unmet = { key: "tier", operator: "DoesNotExist" };
@@ -91,7 +91,7 @@ describe("isSelected", () => {
     );
   });
 
-  it("chooses by matchLabels what has them all", () => {
+  it("matches objects that have all matchLabels", () => {
     const dictionary = fc.dictionary(fc.constantFrom("a", "b", "c"), fc.constantFrom("1", "2"));
     fc.assert(
       fc.property(dictionary, dictionary, (wanted, own) => {
@@ -103,7 +103,7 @@ describe("isSelected", () => {
     );
   });
 
-  it("finds no label that every object inherits", () => {
+  it("ignores inherited properties", () => {
     const matchExpressions = [{ key: "constructor", operator: "Exists" }];
     assert.equal(isSelected({ matchExpressions }, {}), false);
   });
@@ -150,10 +150,10 @@ describe("parseLabelSelector", () => {
     });
   }
 
-  it("tells everything that is wrong at once", () => {
+  it("reports all errors at once", () => {
     assert.deepEqual(validationErrorsIn("a=b c,,d>1,-x=1,y=bad_,z in ()"), [
       '"a=b c" is not a requirement: write "key=value", "key!=value", "key in (a, b)", "key notin (a, b)", "key" or "!key"',
-      "has an empty requirement: take a comma out",
+      "has an empty requirement: remove a comma",
       '"d>1" compares numbers, which is not supported',
       '"-x" is not a valid label key',
       '"bad_" is not a valid label value',
@@ -161,7 +161,7 @@ describe("parseLabelSelector", () => {
     ]);
   });
 
-  it("refuses keys and values that no label can have", () => {
+  it("rejects invalid label keys and values", () => {
     for (const text of [
       "a/b/c",
       "/b",
@@ -177,7 +177,7 @@ describe("parseLabelSelector", () => {
     assert.deepEqual(validationErrorsIn(`${"x".repeat(63)}=${"y".repeat(63)}`), []);
   });
 
-  it("reads what it is given back as it was meant", () => {
+  it("parses generated selectors correctly", () => {
     const word = fc.stringMatching(/^[a-z0-9]([-a-z0-9_.]{0,8}[a-z0-9])?$/);
     fc.assert(
       fc.property(
@@ -195,7 +195,7 @@ describe("parseLabelSelector", () => {
     );
   });
 
-  it("never throws and never selects by a text with a mistake", () => {
+  it("never throws, and reports an error for every invalid selector", () => {
     fc.assert(
       fc.property(
         fc.string({
@@ -209,7 +209,7 @@ describe("parseLabelSelector", () => {
     );
   });
 
-  it("refuses what is too long for any selector before it is looked at", () => {
+  it("rejects an overlong selector without parsing it", () => {
     assert.deepEqual(parseLabelSelector("a,".repeat(500_000)), {
       kind: "invalid",
       validationErrors: ["is longer than 5000 characters"],

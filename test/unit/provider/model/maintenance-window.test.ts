@@ -17,7 +17,7 @@ function next(time: string, ...windows: readonly MaintenanceWindow[]): string | 
 }
 
 describe("closedUntil", () => {
-  it("lets changes begin at any time where there is no window", () => {
+  it("allows changes at any time if there is no window", () => {
     assert.equal(next("2026-12-20T12:00:00Z"), undefined);
   });
 
@@ -32,18 +32,18 @@ describe("closedUntil", () => {
     ["2026-12-18T01:00:00Z", "fri 22:00 (UTC)"],
   ];
   for (const [time, expected] of moments) {
-    it(`knows a window over midnight at ${time}`, () => {
+    it(`handles a window that spans midnight at ${time}`, () => {
       assert.equal(next(time, weekend), expected);
     });
   }
 
-  it("goes over the end of the week", () => {
+  it("wraps around the end of the week", () => {
     const sunday: MaintenanceWindow = { ...weekend, days: ["sun"] };
     assert.equal(next("2026-12-21T04:59:00Z", sunday), undefined);
     assert.equal(next("2026-12-21T05:00:00Z", sunday), "sun 22:00 (UTC)");
   });
 
-  it("goes by the clocks of the time zone, in summer and in winter", () => {
+  it("uses the time zone, including daylight saving time", () => {
     const berlin: MaintenanceWindow = {
       days: weekdays,
       start: night,
@@ -57,13 +57,13 @@ describe("closedUntil", () => {
     assert.equal(next("2026-12-01T21:00:00Z", berlin), undefined);
   });
 
-  it("tells the nearest of several", () => {
+  it("returns the nearest of several windows", () => {
     const noon: MaintenanceWindow = { days: ["mon"], start: 720, end: 780, timeZone: "UTC" };
     assert.equal(next("2026-12-20T12:00:00Z", weekend, noon), "mon 12:00 (UTC)");
     assert.equal(next("2026-12-21T12:30:00Z", weekend, noon), undefined);
   });
 
-  it("takes a window that closes when it opens for a whole day", () => {
+  it("treats equal start and end as a whole day", () => {
     const always: MaintenanceWindow = { ...weekend, days: weekdays, end: night };
     const time = fc.integer({ min: 0, max: 4_000_000_000_000 });
     fc.assert(fc.property(time, (now) => closedUntil([always], now) === undefined));
@@ -89,7 +89,7 @@ describe("firstWindow", () => {
     ["2026-12-18T12:00:00Z", 7 * 60],
     ["2026-12-19T04:00:00Z", 60],
   ] as const)
-    it(`tells how long a run may work that is asked for at ${time}`, () => {
+    it(`returns the minutes available to a run requested at ${time}`, () => {
       assert.equal(firstWindow([weekend], Date.parse(time)), minutes);
       assert.equal(firstWindow([], Date.parse(time)), undefined);
     });

@@ -8,7 +8,7 @@ import {
 } from "../../../../provider/model/node";
 
 describe("isSameMachine", () => {
-  it("goes by the platform's id, and believes the name where there is none", () => {
+  it("compares system UUIDs, and assumes a match if one is missing", () => {
     assert.equal(isSameMachine({ systemUuid: "a" }, { systemUuid: "a" }), true);
     assert.equal(isSameMachine({ systemUuid: "a" }, { systemUuid: "b" }), false);
     assert.equal(isSameMachine({ systemUuid: "" }, { systemUuid: "b" }), true);
@@ -22,16 +22,16 @@ describe("isSameMachine", () => {
   });
 });
 
-describe("lockMark", () => {
-  // Users write it by hand: it stands in docs/operations.md, and never changes.
+describe("the lock annotation", () => {
+  // Users set it manually, so it must never change.
   it("is the annotation that the documentation names", () => {
     assert.equal(lockMark, "talos-upgrade.pulumi.com/locked");
   });
 });
 
-describe("cordon marks", () => {
+describe("the cordon annotations", () => {
   // Kubernetes: an optional DNS subdomain, a slash, and a name of at most 63 characters.
-  it("are annotation keys that Kubernetes takes, and not each other's", () => {
+  it("are valid and distinct keys", () => {
     const key = /^[a-z0-9.-]{1,253}\/[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
     assert.match(cordonMark, key);
     assert.match(talosCordonMark, key);
@@ -40,7 +40,7 @@ describe("cordon marks", () => {
 });
 
 describe("takesPods", () => {
-  it("is true for an open node and for one that only we cordoned", () => {
+  it("is true for a schedulable node and for one that only we cordoned", () => {
     assert.ok(takesPods({ unschedulable: false, cordonMark: undefined }));
     assert.ok(takesPods({ unschedulable: true, cordonMark: "false" }));
     assert.ok(!takesPods({ unschedulable: true, cordonMark: "true" }));

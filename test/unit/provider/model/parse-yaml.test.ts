@@ -17,12 +17,12 @@ const codesOf = (documents: readonly Document.Parsed[]) =>
   documents.map(({ errors }) => errors.map(({ code }) => code));
 
 describe("yamlValue", () => {
-  it("gives the value, its scalars as the schema reads them", () => {
+  it("parses scalars according to the schema", () => {
     assert.deepEqual(yamlValue("a: 1.10\nb: [x]"), { a: 1.1, b: ["x"] });
     assert.deepEqual(yamlValue("a: 1.10", { schema: "failsafe" }), { a: "1.10" });
   });
 
-  it("throws for what is no YAML, and for a second document", () => {
+  it("throws for invalid YAML and for a second document", () => {
     for (const text of ["a: b: c", "[", "a: *nobody", "a\n---\nb", "a: 1\na: 2"])
       assert.throws(() => yamlValue(text), text);
   });
@@ -36,25 +36,27 @@ describe("yamlValue", () => {
 });
 
 describe("yamlDocument", () => {
-  it("tells the line of its first error", () => {
+  it("reports the line of the first error", () => {
     assert.equal(yamlDocument("a: 1\nb: 2\n  a: 3\n").errors[0]?.linePos?.[0].line, 2);
     const [error] = yamlDocument("a: 1\nb: 2\na: 3\n").errors;
     assert.equal(error?.code, "DUPLICATE_KEY");
     assert.deepEqual(error.linePos?.[0], { line: 3, col: 1 });
   });
 
-  // The library takes time for both that grows with the square of the text. A short text shows it as well.
-  it("leaves neither the search for keys that stand twice nor the places of all errors to the library", () => {
+  // Both take quadratic time in the library. A short text is enough to show that they are off.
+  it("turns off the library's duplicate key search and error positions", () => {
     const codes = yamlDocument("a: 1\na: 2\na: 3\n").errors.map(({ code }) => code);
     assert.deepEqual(codes, ["DUPLICATE_KEY"]);
-    const places = yamlDocument("&a &a &a &a").errors.map(({ linePos }) => linePos !== undefined);
-    assert.deepEqual(places, [true, ...places.slice(1).map(() => false)]);
-    assert.ok(places.length > 1);
+    const positions = yamlDocument("&a &a &a &a").errors.map(
+      ({ linePos }) => linePos !== undefined,
+    );
+    assert.deepEqual(positions, [true, ...positions.slice(1).map(() => false)]);
+    assert.ok(positions.length > 1);
   });
 });
 
 describe("yamlDocuments", () => {
-  it("finds the keys that stand twice where the library does", () => {
+  it("finds the same duplicate keys as the library", () => {
     const scalar = fc.constantFrom(
       "a",
       '"a"',
@@ -97,11 +99,11 @@ const problem = (text: string): string => {
 };
 
 describe("fromYaml", () => {
-  it("gives what the parser makes of the text", () => {
+  it("returns the parsed value", () => {
     assert.deepEqual(read("a: [1]"), { kind: "value", value: { a: [1] } });
   });
 
-  it("names what is wrong and quotes nothing", () => {
+  it("describes the problem without quoting the text", () => {
     assert.equal(
       problem("a: secret: [b"),
       "is not readable YAML: line 1, column 4 (block as implicit key)",
@@ -111,20 +113,20 @@ describe("fromYaml", () => {
     assert.equal(problem("#".repeat(longestFile + 1)), "is longer than 250000 characters");
   });
 
-  it("refuses a value that holds itself", () => {
+  it("rejects a circular value", () => {
     assert.equal(problem("a: &a [*a, *a]"), "is not readable YAML");
   });
 });
 
 describe("isDeeperThan", () => {
-  it("counts lists and objects that lie in each other", () => {
+  it("counts nested lists and objects", () => {
     assert.equal(isDeeperThan(0, "text"), false);
     assert.equal(isDeeperThan(0, []), true);
     assert.equal(isDeeperThan(2, { a: [1, null] }), false);
     assert.equal(isDeeperThan(1, { a: [1, null] }), true);
   });
 
-  it("comes to an end with values that hold themselves, in however many ways", () => {
+  it("terminates on circular values", () => {
     const circle: unknown[] = [];
     circle.push(circle, circle, { circle });
     assert.equal(isDeeperThan(1_000, circle), true);
@@ -132,7 +134,7 @@ describe("isDeeperThan", () => {
 });
 
 describe("isTooDeep", () => {
-  // Node 20 ended as a whole when the parser met 12,000 of these.
+  // Node 20 aborted when the parser met 12,000 of these.
   it("notices every kind of nesting before the parser does", () => {
     for (const text of ["[", "{a: ", "- ", "? ", '{"a":[']) {
       assert.equal(isTooDeep(text.repeat(deepest + 1)), true, text);
@@ -141,13 +143,13 @@ describe("isTooDeep", () => {
     assert.equal(isTooDeep(block.join("")), true);
   });
 
-  it("does not take length for depth", () => {
+  it("does not confuse length with depth", () => {
     for (const text of ["- a\n", "a: [b]\n", "  - - c\nd:\n", "---\n", "------ \n", "{}"]) {
       assert.equal(isTooDeep(text.repeat(10 * deepest)), false, text);
     }
   });
 
-  it("takes no document that people write for a deep one", () => {
+  it("accepts documents of ordinary depth", () => {
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 30 }), (value) => {
         assert.equal(isTooDeep(stringify(value)), false);

@@ -17,15 +17,19 @@ describe("texts of findings", () => {
     assert.equal(listed(["a", "b"], 1), "a and 1 more");
   });
 
-  it("say once what holds for several nodes", () => {
-    const away = (node: string, address: string, why = "it is off") => ({
+  it("merge reports that apply to several nodes", () => {
+    const report = (node: string, address: string, why = "it is off") => ({
       node,
       message: `${node} (${address}): ${why}. Try: ping ${address}`,
     });
-    const told = [away("a-1", "10.5.0.2"), away("b", "10.5.0.3", "no"), away("a-2", "fd00::7")];
-    const messages = mergeByNode(told, ({ message }) => message).map(({ message }) => message);
+    const reports = [
+      report("a-1", "10.5.0.2"),
+      report("b", "10.5.0.3", "no"),
+      report("a-2", "fd00::7"),
+    ];
+    const messages = mergeByNode(reports, ({ message }) => message).map(({ message }) => message);
     assert.deepEqual(messages, [
-      "a-1 (10.5.0.2): it is off. Try: ping 10.5.0.2. The same holds for a-2.",
+      "a-1 (10.5.0.2): it is off. Try: ping 10.5.0.2. The same applies to a-2.",
       "b (10.5.0.3): no. Try: ping 10.5.0.3",
     ]);
   });
@@ -42,7 +46,7 @@ describe("texts of findings", () => {
     assert.equal(nameOf({ namespace: "", name: "system:coredns" }), "system:coredns");
   });
 
-  it("name the program of a command, and nothing that it is given", () => {
+  it("name a command's executable without its arguments", () => {
     const commands = [
       ["C:\\tools\\kubectl.exe", "get"],
       ["/opt/scripts/check.sh", "--token", "hunter2"],
@@ -72,7 +76,7 @@ describe("texts of findings", () => {
 });
 
 describe("describeDuration", () => {
-  it("says seconds, minutes and hours", () => {
+  it("formats seconds, minutes and hours", () => {
     assert.equal(describeDuration(0), "0 s");
     assert.equal(describeDuration(40_400), "40 s");
     assert.equal(describeDuration(60_000), "1 min");

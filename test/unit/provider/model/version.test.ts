@@ -17,13 +17,13 @@ const versions = fc
   .map(([major, minor, patch]) => `${String(major)}.${String(minor)}.${String(patch)}`);
 
 describe("parseVersion", () => {
-  it("takes a full version with or without v", () => {
+  it("accepts a full version with or without v", () => {
     assert.equal(parseVersion("1.13.0"), "1.13.0");
     assert.equal(parseVersion("v1.13.0"), "1.13.0");
     assert.equal(parseVersion(" v1.14.0-rc.1 "), "1.14.0-rc.1");
   });
 
-  it("takes nothing else", () => {
+  it("rejects anything else", () => {
     for (const text of [
       "",
       "latest",
@@ -37,7 +37,7 @@ describe("parseVersion", () => {
       assert.equal(parseVersion(text), undefined, text);
   });
 
-  it("never throws and gives only what it takes itself", () => {
+  it("never throws and is idempotent", () => {
     fc.assert(
       fc.property(fc.oneof(fc.string(), versions), (text) => {
         const version = parseVersion(text);
@@ -72,7 +72,7 @@ describe("parseBuildVersion", () => {
 });
 
 describe("comparing versions", () => {
-  it("goes by number, not by letter, and puts a pre-release below its release", () => {
+  it("compares numerically, with a pre-release below its release", () => {
     assert.ok(isOlder("1.9.6", "1.10.0"));
     assert.ok(isOlder("1.14.0-rc.1", "1.14.0"));
     assert.ok(!isOlder("1.13.0", "1.13.0"));
@@ -92,12 +92,12 @@ describe("comparing versions", () => {
     );
   });
 
-  it("has no lowest and no highest of nothing", () => {
+  it("returns undefined for an empty list", () => {
     assert.equal(lowestVersion([]), undefined);
     assert.equal(highestVersion([]), undefined);
   });
 
-  it("leaves the list as it was", () => {
+  it("does not modify the list", () => {
     const list = ["1.2.0", "1.1.0"];
     lowestVersion(list);
     highestVersion(list);

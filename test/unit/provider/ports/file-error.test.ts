@@ -11,7 +11,7 @@ import {
 const failing = (code: string) => Object.assign(new Error(`${code}: raw text`), { code });
 
 describe("FileError", () => {
-  it("says in words what Node says in codes", () => {
+  it("translates Node.js error codes", () => {
     const full = new FileError("write", "/backups/a", failing("ENOSPC"));
     assert.equal(full.message, "cannot write /backups/a: the disk is full");
     assert.equal(full.code, "ENOSPC");
@@ -19,7 +19,7 @@ describe("FileError", () => {
     assert.match(new FileError("write", "/b", failing("EACCES")).message, /permission denied$/);
     assert.match(new FileError("write", "/b", failing("EROFS")).message, /read-only$/);
   });
-  it("keeps the text of a code that it does not know", () => {
+  it("keeps the message for an unknown code", () => {
     assert.match(new FileError("read", "/b", failing("EWEIRD")).message, /EWEIRD: raw text$/);
   });
 });
@@ -40,7 +40,7 @@ describe("withFileError", () => {
 });
 
 describe("codeOf", () => {
-  it("is empty for what is no error of Node's", () => {
+  it("is empty for other errors", () => {
     assert.equal(codeOf(new Error("x")), "");
     assert.equal(codeOf("ENOENT"), "");
     assert.equal(codeOf(failing("ENOENT")), "ENOENT");
@@ -48,7 +48,7 @@ describe("codeOf", () => {
 });
 
 describe("isDiskFull", () => {
-  it("knows a full disk and a used-up quota", () => {
+  it("is true for a full disk and an exceeded quota", () => {
     for (const code of ["ENOSPC", "EDQUOT"]) assert.ok(isDiskFull(failing(code)));
     assert.ok(!isDiskFull(failing("EROFS")));
   });
@@ -59,13 +59,13 @@ main.main()
 \t/src/cmd/talosctl/main.go:12 +0x1d
 `;
 
-describe("ownWords", () => {
+describe("lastErrorLines", () => {
   it("are the last lines", () => {
     assert.deepEqual(ownWords("one\n\n two \nthree\n", 2), ["two", "three"]);
     assert.deepEqual(ownWords("\n", 2), []);
   });
 
-  it("are the reason of a program that broke down, not its stack trace", () => {
+  it("are the reason of a Go panic, not its stack trace", () => {
     const panic = "panic: runtime error: invalid memory address or nil pointer dereference";
     const signal = "[signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0x1]";
     assert.deepEqual(ownWords(`warning\n${panic}\n${signal}\n\n${trace}`, 1), [panic]);
@@ -88,7 +88,7 @@ describe("unusableFile", () => {
     );
   });
 
-  it("looks at a folder that is still there, and asks for rights where these are missing", () => {
+  it("names the given directory, and advises on permissions", () => {
     assert.match(unusableFile(failure("EDQUOT", "/srv")).message, /df -h \/srv\)/);
     assert.match(unusableFile(failure("EACCES")).message, /permission denied.*ls -la \/srv\/a\)/s);
   });

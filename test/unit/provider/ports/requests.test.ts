@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { renewable, requestLimiter } from "../../../../provider/ports/requests";
 
-/** A request that lasts until it is told to end. */
+/** A request that stays pending until `end` is called. */
 function openRequest() {
   let end: (outcome: "value" | "failure") => void = () => undefined;
   const ended = new Promise<string>((resolve, reject) => {
@@ -17,7 +17,7 @@ function openRequest() {
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe("requestLimiter", () => {
-  it("never lets more than its number be in flight, and lets all come to their end, who came last first", async () => {
+  it("limits concurrency and runs waiting requests last in, first out", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 1, max: 5 }),
@@ -51,7 +51,7 @@ describe("requestLimiter", () => {
     );
   });
 
-  it("gives the turn of a request back that throws before it waits", async () => {
+  it("releases the slot of a request that throws synchronously", async () => {
     const limiter = requestLimiter(1);
     const broken = (): Promise<string> => {
       throw new TypeError("ours");
@@ -64,20 +64,20 @@ describe("requestLimiter", () => {
 const expired = new Error("certificate has expired");
 const isRefused = (error: unknown): boolean => error === expired;
 
-/** A door that opens for all names but the first one, which does not hold any more. */
-const enter = (door: string) =>
-  door === "first" ? Promise.reject(expired) : Promise.resolve(door);
+/** A call that succeeds with every client but the first, which has expired. */
+const call = (client: string) =>
+  client === "first" ? Promise.reject(expired) : Promise.resolve(client);
 
 describe("renewable", () => {
-  it("opens once for uses that are refused together, and stays with what it opened", async () => {
+  it("renews once for concurrent rejections and keeps the new client", async () => {
     let opened = 0;
     const use = renewable("first", { isRefused, renew: () => Promise.resolve(`${(opened += 1)}`) });
-    assert.deepEqual(await Promise.all([use(enter), use(enter), use(enter)]), ["1", "1", "1"]);
-    assert.equal(await use(enter), "1");
+    assert.deepEqual(await Promise.all([use(call), use(call), use(call)]), ["1", "1", "1"]);
+    assert.equal(await use(call), "1");
     assert.equal(opened, 1);
   });
 
-  it("fails with the second refusal, and with what keeps it from opening", async () => {
+  it("fails on a second rejection, or if the renewal fails", async () => {
     const still = renewable("first", { isRefused, renew: () => Promise.resolve("second") });
     await assert.rejects(
       still(() => Promise.reject(expired)),
@@ -85,23 +85,23 @@ describe("renewable", () => {
     );
     const gone = new Error("there is no file");
     await assert.rejects(
-      renewable("first", { isRefused, renew: () => Promise.reject(gone) })(enter),
+      renewable("first", { isRefused, renew: () => Promise.reject(gone) })(call),
       gone,
     );
   });
 
-  it("fails with the refusal where nothing new can be read", async () => {
-    await assert.rejects(renewable("first", { isRefused, renew: undefined })(enter), expired);
+  it("fails with the rejection if there are no new credentials", async () => {
+    await assert.rejects(renewable("first", { isRefused, renew: undefined })(call), expired);
     const renew = () => Promise.resolve(undefined);
-    await assert.rejects(renewable("first", { isRefused, renew })(enter), expired);
+    await assert.rejects(renewable("first", { isRefused, renew })(call), expired);
   });
 
-  it("does not open again for any other failure", async () => {
-    const away = new Error("no answer");
+  it("does not renew on other failures", async () => {
+    const timeout = new Error("no answer");
     const use = renewable("first", { isRefused, renew: () => Promise.resolve("second") });
     await assert.rejects(
-      use(() => Promise.reject(away)),
-      away,
+      use(() => Promise.reject(timeout)),
+      timeout,
     );
   });
 });

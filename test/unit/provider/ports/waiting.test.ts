@@ -10,66 +10,66 @@ import {
 const never = <T>() => new Promise<T>(() => undefined);
 const anHour = 3_600_000;
 
-async function collect<T>(pieces: AsyncIterable<T>): Promise<T[]> {
+async function collect<T>(chunks: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = [];
-  for await (const piece of pieces) all.push(piece);
+  for await (const chunk of chunks) all.push(chunk);
   return all;
 }
 
-describe("answerWithin", () => {
-  it("gives what comes, and passes on what fails", async () => {
+describe("withTimeout", () => {
+  it("passes on results and errors", async () => {
     assert.equal(await answerWithin(anHour, Promise.resolve(1)), 1);
     const broken = new Error("it broke");
     await assert.rejects(answerWithin(anHour, Promise.reject(broken)), broken);
   });
 
-  it("waits for nothing without end", async () => {
-    await assert.rejects(answerWithin(1, never()), { name: "NoAnswer" });
+  it("times out", async () => {
+    await assert.rejects(answerWithin(1, never()), { name: "ResponseTimeoutError" });
   });
 
-  it("tells the time in words", () => {
+  it("formats the timeout", () => {
     assert.deepEqual(
       [30_000, 120_000].map((ms) => new NoAnswer(ms).message),
-      ["no answer after 30 s", "no answer after 2 min"],
+      ["no response after 30 s", "no response after 2 min"],
     );
   });
 });
 
-describe("answerWhileFed", () => {
-  it("lets a source take its time", async () => {
+describe("withConsumerTimeout", () => {
+  it("does not count the wait for the source", async () => {
     const slow = async function* () {
       yield 1;
-      // More than a taker has.
+      // Longer than the consumer's timeout.
       await sleep(60);
       yield 2;
     };
     assert.deepEqual(await answerWhileFed(30, slow(), collect), [1, 2]);
   });
 
-  it("ends the content for a taker that hangs, so that it can take back what it began", async () => {
-    let goOn = (): void => undefined;
+  it("ends the stream for a consumer that hangs, so that it can clean up", async () => {
+    let resume = (): void => undefined;
     const hanging = new Promise<void>((resolve) => {
-      goOn = resolve;
+      resume = resolve;
     });
     let taken: unknown;
     const end = new Promise<void>((resolve) => {
-      const answer = answerWhileFed(1, numbers(), async (content) => {
+      const result = answerWhileFed(1, numbers(), async (content) => {
         try {
-          for await (const piece of content) await hanging.then(() => piece);
+          for await (const chunk of content) await hanging.then(() => chunk);
         } catch (error) {
           taken = error;
         }
         resolve();
       });
-      void assert.rejects(answer, { name: "NoAnswer" }).then(goOn);
+      void assert.rejects(result, { name: "ResponseTimeoutError" }).then(resume);
     });
     await end;
     assert.ok(taken instanceof NoAnswer);
   });
 });
 
-describe("piecesWithin", () => {
-  it("gives every piece and closes a source that is left early", async () => {
+describe("withChunkTimeout", () => {
+  it("yields every chunk and closes the source on an early return", async () => {
     assert.deepEqual(await collect(piecesWithin(anHour, numbers())), [1, 2]);
     let isClosed = false;
     const source = async function* () {
@@ -79,20 +79,20 @@ describe("piecesWithin", () => {
         isClosed = true;
       }
     };
-    const pieces = piecesWithin(anHour, source());
-    await pieces.next();
-    await pieces.return(undefined);
+    const chunks = piecesWithin(anHour, source());
+    await chunks.next();
+    await chunks.return(undefined);
     assert.ok(isClosed);
   });
 
-  it("waits for no piece without end, nor for its source to close", async () => {
+  it("times out without waiting for the source to close", async () => {
     const silent = {
       [Symbol.asyncIterator]: () => ({
         next: never<IteratorResult<number>>,
         return: never<IteratorResult<number>>,
       }),
     };
-    await assert.rejects(collect(piecesWithin(1, silent)), { name: "NoAnswer" });
+    await assert.rejects(collect(piecesWithin(1, silent)), { name: "ResponseTimeoutError" });
   });
 });
 

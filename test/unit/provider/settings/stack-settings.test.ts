@@ -13,7 +13,7 @@ describe("stackSettings", () => {
     pulumi.runtime.setAllConfig({});
   });
 
-  it("gives lists and objects as such, and anything else as the text that it is", () => {
+  it("parses lists and objects, and keeps other values as strings", () => {
     const access = { talosconfig: '{"context":"demo"}', kubeconfig: '{"kind":"Config"}' };
     pulumi.runtime.setAllConfig({
       "project:talosVersion": "1.13.0",
@@ -34,7 +34,7 @@ describe("stackSettings", () => {
     });
   });
 
-  it("keeps what was set as a secret one", async () => {
+  it("keeps secrets secret", async () => {
     const settings = { "project:backup": '{"directory":"d"}', "project:talosVersion": "1.13.0" };
     pulumi.runtime.setAllConfig(settings, ["project:backup"]);
     const { backup, talosVersion } = stackSettings();
@@ -43,7 +43,7 @@ describe("stackSettings", () => {
     assert.deepEqual(await valueOf(backup as pulumi.Output<unknown>), { directory: "d" });
   });
 
-  it("leaves out what belongs to the program, to other projects and to providers", () => {
+  it("omits the settings of the program, other projects and providers", () => {
     pulumi.runtime.setAllConfig({
       "project:talosVerion": "1.13.0",
       "project:domain": "example.org",

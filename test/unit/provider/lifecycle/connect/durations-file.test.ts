@@ -14,52 +14,48 @@ import {
 } from "../../../../integration/compatibility/old-files";
 
 describe("the durations file", () => {
-  let folder: string;
+  let directory: string;
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "durations-test-"));
+    directory = mkdtempSync(join(tmpdir(), "durations-test-"));
   });
 
   afterEach(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  it("is empty before the first run, also where the folder is not there yet", async () => {
-    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {});
+  it("is empty before the first run, even if the directory does not exist", async () => {
+    assert.deepEqual(await readDurations({ directory, clusterUid: "a" }, systemFiles), {});
     assert.deepEqual(
-      await readDurations({ directory: join(folder, "absent"), clusterUid: "a" }, systemFiles),
+      await readDurations({ directory: join(directory, "absent"), clusterUid: "a" }, systemFiles),
       {},
     );
   });
 
-  it("keeps what a run measured, for its owner only", async () => {
+  it("stores the durations with mode 0600", async () => {
     await writeDurations(
-      { directory: folder, clusterUid: "a" },
+      { directory, clusterUid: "a" },
       { workerMs: 90_000, kubernetesMs: 240_000 },
       systemFiles,
     );
-    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {
+    assert.deepEqual(await readDurations({ directory, clusterUid: "a" }, systemFiles), {
       workerMs: 90_000,
       kubernetesMs: 240_000,
     });
-    assert.equal(statSync(join(folder, "durations-a.json")).mode & 0o777, 0o600);
+    assert.equal(statSync(join(directory, "durations-a.json")).mode & 0o777, 0o600);
   });
 
-  it("keeps older values of what the run did not do", async () => {
-    await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
-    await writeDurations(
-      { directory: folder, clusterUid: "a" },
-      { kubernetesMs: 1_000 },
-      systemFiles,
-    );
-    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {
+  it("keeps earlier values for steps that the run did not have", async () => {
+    await writeDurations({ directory, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
+    await writeDurations({ directory, clusterUid: "a" }, { kubernetesMs: 1_000 }, systemFiles);
+    assert.deepEqual(await readDurations({ directory, clusterUid: "a" }, systemFiles), {
       workerMs: 90_000,
       kubernetesMs: 1_000,
     });
   });
 
   it("keeps the values of two clusters that write at the same time", async () => {
-    const clusters = ["a", "b"].map((clusterUid) => ({ directory: folder, clusterUid }));
+    const clusters = ["a", "b"].map((clusterUid) => ({ directory, clusterUid }));
     await Promise.all(
       clusters.map((each, index) => writeDurations(each, { workerMs: index + 1 }, systemFiles)),
     );
@@ -98,8 +94,8 @@ describe("the durations file", () => {
         ...others,
         "durations.json": oldFile("durations"),
       }))
-        writeFileSync(join(folder, name), text);
-      const location = { directory: folder, clusterUid: oldClusterUid };
+        writeFileSync(join(directory, name), text);
+      const location = { directory, clusterUid: oldClusterUid };
       const expected = counts ? (JSON.parse(oldFile("durations")) as object) : {};
       assert.deepEqual(await readDurations(location, systemFiles), expected);
       await writeDurations(location, { kubernetesMs: 5 }, systemFiles);
@@ -110,21 +106,18 @@ describe("the durations file", () => {
     });
 
   for (const damaged of ["", "{", "[]", "null", '{"workerMs":"soon"}', '{"workerMs":-1}']) {
-    it(`takes ${JSON.stringify(damaged)} for nothing, and writes over it`, async () => {
-      writeFileSync(join(folder, "durations-a.json"), damaged);
-      assert.deepEqual(
-        await readDurations({ directory: folder, clusterUid: "a" }, systemFiles),
-        {},
-      );
-      await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 5 }, systemFiles);
-      const text = readFileSync(join(folder, "durations-a.json"), "utf8");
+    it(`treats ${JSON.stringify(damaged)} as empty and overwrites it`, async () => {
+      writeFileSync(join(directory, "durations-a.json"), damaged);
+      assert.deepEqual(await readDurations({ directory, clusterUid: "a" }, systemFiles), {});
+      await writeDurations({ directory, clusterUid: "a" }, { workerMs: 5 }, systemFiles);
+      const text = readFileSync(join(directory, "durations-a.json"), "utf8");
       assert.deepEqual(JSON.parse(text), { workerMs: 5 });
     });
   }
 
-  it("writes nothing where nothing was measured", async () => {
-    await writeDurations({ directory: folder, clusterUid: "a" }, {}, systemFiles);
-    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {});
-    assert.throws(() => statSync(join(folder, "durations-a.json")));
+  it("writes nothing if nothing was measured", async () => {
+    await writeDurations({ directory, clusterUid: "a" }, {}, systemFiles);
+    assert.deepEqual(await readDurations({ directory, clusterUid: "a" }, systemFiles), {});
+    assert.throws(() => statSync(join(directory, "durations-a.json")));
   });
 });

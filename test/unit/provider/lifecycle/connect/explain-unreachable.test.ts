@@ -4,13 +4,13 @@ import { explainSilence } from "../../../../../provider/lifecycle/connect/explai
 import { PortError } from "../../../../../provider/ports";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 
-const silence = new UpgradeError("CLUSTER_UNREACHABLE");
-const place = { directory: "/srv/backups", clusterName: "demo" };
+const unreachable = new UpgradeError("CLUSTER_UNREACHABLE");
+const location = { directory: "/srv/backups", clusterName: "demo" };
 
-/** The leaders that the members know; undefined for one that does not answer. */
+/** Takes the leader that each member reports; undefined for an unreachable member. */
 async function explained(
   leaders: readonly (string | undefined | PortError["kind"])[],
-  error = silence,
+  error = unreachable,
 ) {
   const files = memoryFiles();
   for (const name of ["demo-7-20261101T010101Z.snapshot", "other-9-20261201T010101Z.snapshot"])
@@ -30,23 +30,20 @@ async function explained(
     typeof explainSilence
   >[1]["talos"];
   const clock = { sleep: () => new Promise<void>(() => undefined) };
-  return explainSilence(error, { talos, clock, files }, place);
+  return explainSilence(error, { talos, clock, files }, location);
 }
 
 const none = "0000000000000000";
 
-describe("explainSilence", () => {
-  it("finds an etcd without a leader, and names the newest backup of this cluster", async () => {
+describe("explainUnreachable", () => {
+  it("detects that etcd has no leader, and names the cluster's newest backup", async () => {
     const error = await explained([none, undefined, undefined]);
     assert.equal(error?.code, "ETCD_WITHOUT_LEADER");
-    assert.match(
-      error.message,
-      /cp-0 knows no leader; the one on cp-1 does not answer; the one on/,
-    );
+    assert.match(error.message, /cp-0 has no leader; the one on cp-1 is unreachable; the one on/);
     assert.match(error.message, /restore-help \/srv\/backups\/demo-7-20261101T010101Z\.snapshot/);
   });
 
-  it("says nothing where a member has a leader, may not be asked, or nobody is known", async () => {
+  it("returns undefined if a member has a leader or denies access, or there are no members", async () => {
     assert.equal(await explained([none, "8e9e05c52164694d", undefined]), undefined);
     assert.equal(await explained([none, "not-permitted"]), undefined);
     assert.equal(await explained([]), undefined);

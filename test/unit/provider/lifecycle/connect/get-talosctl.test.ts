@@ -16,39 +16,39 @@ import {
   startReleaseServer,
 } from "../../../scripts/fixtures/release-server";
 
-const programOf = (version: string): string => `#!/bin/sh\necho "Talos v${version}"\n`;
+const scriptOf = (version: string): string => `#!/bin/sh\necho "Talos v${version}"\n`;
 const name = "talosctl-linux-amd64";
 const ofWindows = "talosctl-windows-amd64.exe";
 const request: TalosctlRequest = { target: "1.13.2", running: ["1.12.0"] };
 
 describe("getTalosctl", () => {
-  let folder: string;
+  let directory: string;
   let server: ReleaseServer | undefined;
-  let told: string[];
+  let lines: string[];
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "get-talosctl-test-"));
-    told = [];
+    directory = mkdtempSync(join(tmpdir(), "get-talosctl-test-"));
+    lines = [];
   });
 
   afterEach(async () => {
     await server?.close();
     server = undefined;
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const get = (change: Partial<TalosctlPlaces>, wanted = request) => {
-    const places = {
+    const locations = {
       explicit: undefined,
-      searchPath: [join(folder, "bin")],
-      cacheFolder: join(folder, "cache"),
+      searchPath: [join(directory, "bin")],
+      cacheFolder: join(directory, "cache"),
       releases: undefined,
       platform: "linux",
       arch: "x64",
       environment: {},
       ...change,
     };
-    return getTalosctl(wanted, places, (line) => told.push(line));
+    return getTalosctl(wanted, locations, (line) => lines.push(line));
   };
 
   async function serve(answers: Readonly<Record<string, Answer>>): Promise<string> {
@@ -56,83 +56,86 @@ describe("getTalosctl", () => {
     return server.address;
   }
 
-  const release = (version: string, program = programOf(version), file = name) => ({
-    [`/v${version}/sha256sum.txt`]: answerFile(checksumLine(program, file)),
-    [`/v${version}/${file}`]: answerFile(program),
+  const release = (version: string, script = scriptOf(version), file = name) => ({
+    [`/v${version}/sha256sum.txt`]: answerFile(checksumLine(script, file)),
+    [`/v${version}/${file}`]: answerFile(script),
   });
 
   const cacheOf = (version: string): string =>
-    join(folder, "cache", "talosctl", version, "linux-x64");
+    join(directory, "cache", "talosctl", version, "linux-x64");
 
-  it("downloads the official release once, and finds it from then on", async () => {
+  it("downloads the official release once and caches it", async () => {
     const releases = await serve(release("1.13.2"));
     const expected = { path: join(cacheOf("1.13.2"), "talosctl"), version: "1.13.2" };
     assert.deepEqual(await get({ releases }), expected);
     assert.match(
-      told.join(),
+      lines.join(),
       /^Downloading talosctl 1\.13\.2 from 127\.0\.0\.1:\d+ \(about 100 MB\)\.$/,
     );
     assert.deepEqual(await get({ releases }), expected);
     assert.equal(server?.requests.length, 2);
   });
 
-  it("downloads the newest minor of the cluster where the request is older", async () => {
+  it("downloads the cluster's newest minor if the requested version is older", async () => {
     const releases = await serve(release("1.13.0"));
     const found = await get({ releases }, { target: "1.12.3", running: ["1.13.0"] });
     assert.equal(found.version, "1.13.0");
   });
 
-  it("knows the names of Windows, also where one was downloaded by hand", async () => {
+  it("uses Windows file names, including that of a manual download", async () => {
     const platform = "win32";
-    const releases = await serve(release("1.13.2", programOf("1.13.2"), ofWindows));
+    const releases = await serve(release("1.13.2", scriptOf("1.13.2"), ofWindows));
     const { path } = await get({ releases, platform });
-    assert.equal(path, join(folder, "cache", "talosctl", "1.13.2", "win32-x64", "talosctl.exe"));
+    assert.equal(path, join(directory, "cache", "talosctl", "1.13.2", "win32-x64", "talosctl.exe"));
     assert.equal((await get({ platform })).path, path);
-    mkdirSync(join(folder, "bin"));
-    const byHand = join(folder, "bin", ofWindows);
-    writeFileSync(byHand, programOf("1.13.2"), { mode: 0o755 });
+    mkdirSync(join(directory, "bin"));
+    const byHand = join(directory, "bin", ofWindows);
+    writeFileSync(byHand, scriptOf("1.13.2"), { mode: 0o755 });
     assert.equal((await get({ platform })).path, byHand);
   });
 
-  it("takes releases from a folder", async () => {
-    const releases = join(folder, "releases");
+  it("reads releases from a directory", async () => {
+    const releases = join(directory, "releases");
     mkdirSync(join(releases, "v1.13.2"), { recursive: true });
-    writeFileSync(join(releases, "v1.13.2", name), programOf("1.13.2"));
-    const sums = checksumLine(programOf("1.13.2"), name);
+    writeFileSync(join(releases, "v1.13.2", name), scriptOf("1.13.2"));
+    const sums = checksumLine(scriptOf("1.13.2"), name);
     writeFileSync(join(releases, "v1.13.2", "sha256sum.txt"), sums);
     assert.equal((await get({ releases: `file://${releases}` })).version, "1.13.2");
   });
 
-  it("downloads nothing where one of this machine fits, one is named, or none may be downloaded", async () => {
+  it("does not download if a local binary fits, a path is set, or downloads are off", async () => {
     const releases = await serve(release("1.13.2"));
-    await assert.rejects(get({ releases, explicit: join(folder, "absent") }), /TALOSCTL_MISSING/);
+    await assert.rejects(
+      get({ releases, explicit: join(directory, "absent") }),
+      /TALOSCTL_MISSING/,
+    );
     await assert.rejects(get({}), /TALOSCTL_MISSING/);
-    mkdirSync(join(folder, "bin"));
-    writeFileSync(join(folder, "bin", "talosctl"), programOf("1.13.0"), { mode: 0o755 });
+    mkdirSync(join(directory, "bin"));
+    writeFileSync(join(directory, "bin", "talosctl"), scriptOf("1.13.0"), { mode: 0o755 });
     assert.equal((await get({ releases })).version, "1.13.0");
     assert.deepEqual(server?.requests, []);
   });
 
   const bad: Readonly<Record<string, [Readonly<Record<string, Answer>>, RegExp]>> = {
-    "has another checksum": [
+    "has the wrong checksum": [
       {
         ...release("1.13.2"),
         [`/v1.13.2/${name}`]: answerFile("something else"),
       },
       /Download failed: .* has the SHA-256 [0-9a-f]{64}, published is/,
     ],
-    "is cut off": [
-      { ...release("1.13.2"), [`/v1.13.2/${name}`]: answerCutOff(programOf("1.13.2"), 10) },
+    "is truncated": [
+      { ...release("1.13.2"), [`/v1.13.2/${name}`]: answerCutOff(scriptOf("1.13.2"), 10) },
       /Download failed: .* was cut off/,
     ],
-    "is not there": [{}, /Download failed: .*\/v1\.13\.2\/sha256sum\.txt answers 404/],
-    "is another version than it says": [
-      release("1.13.2", programOf("1.12.0")),
+    "does not exist": [{}, /Download failed: .*\/v1\.13\.2\/sha256sum\.txt answers 404/],
+    "reports another version": [
+      release("1.13.2", scriptOf("1.12.0")),
       /Download failed: .* is talosctl 1\.12\.0/,
     ],
   };
   for (const [what, [answers, expected]] of Object.entries(bad)) {
-    it(`takes no release that ${what}, and says what to do`, async () => {
+    it(`rejects a release that ${what}, with advice`, async () => {
       const releases = await serve(answers);
       await assert.rejects(get({ releases }), (error) => {
         assert.ok(error instanceof Error);
@@ -148,10 +151,13 @@ describe("getTalosctl", () => {
     });
   }
 
-  it("asks no server over plain HTTP but one of this machine", async () => {
+  it("rejects plain HTTP except on loopback", async () => {
     const plain = get({ releases: "http://mirror.invalid/talos" });
-    await assert.rejects(plain, /mirror\.invalid would be asked over plain HTTP/);
-    await assert.rejects(get({ releases: "mirror" }), /mirror is no address and no absolute path/);
-    assert.deepEqual(told, []);
+    await assert.rejects(plain, /mirror\.invalid would be contacted over plain HTTP/);
+    await assert.rejects(
+      get({ releases: "mirror" }),
+      /mirror is neither a URL nor an absolute path/,
+    );
+    assert.deepEqual(lines, []);
   });
 });

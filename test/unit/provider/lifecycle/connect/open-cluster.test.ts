@@ -21,14 +21,17 @@ const ports = { clock: patientClock, files: systemFiles };
 const small = { controlPlanes: 1, workers: 0, workloads: [] };
 
 describe("openCluster", () => {
-  let folder: string;
+  let directory: string;
   let own: Simulator;
   let other: Simulator;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
-    own = await startSimulator({ sim: small, directory: join(folder, "own") });
-    other = await startSimulator({ sim: { ...small, seed: 2 }, directory: join(folder, "other") });
+    directory = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
+    own = await startSimulator({ sim: small, directory: join(directory, "own") });
+    other = await startSimulator({
+      sim: { ...small, seed: 2 },
+      directory: join(directory, "other"),
+    });
   });
 
   afterEach(() => {
@@ -38,7 +41,7 @@ describe("openCluster", () => {
   after(() => {
     own.stop();
     other.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const open = (settings: object = {}) =>
@@ -55,7 +58,7 @@ describe("openCluster", () => {
     }
   };
 
-  it("reads the cluster through the kubeconfig that Talos hands out", async () => {
+  it("reads the cluster with the kubeconfig from Talos", async () => {
     const { nodes } = await observe();
     assert.deepEqual(
       nodes.map(({ name }) => name),
@@ -63,12 +66,12 @@ describe("openCluster", () => {
     );
   });
 
-  it("reads it through a given kubeconfig of the same cluster", async () => {
+  it("reads the cluster with the user's kubeconfig", async () => {
     const kubeconfig = { kind: "path", path: own.kubeconfigPath };
     assert.equal((await observe({ kubeconfig })).nodes.length, 1);
   });
 
-  it("refuses Talos without Kubernetes with a code of its own", async () => {
+  it("fails with CLUSTER_WITHOUT_KUBERNETES if Talos runs no Kubernetes", async () => {
     const [node] = own.sim.nodes.values();
     assert.ok(node);
     const { machineConfig } = node;
@@ -80,22 +83,22 @@ describe("openCluster", () => {
     }
   });
 
-  it("refuses a given kubeconfig of another cluster", async () => {
+  it("rejects a kubeconfig of another cluster", async () => {
     const kubeconfig = { kind: "content", content: other.kubeconfig };
     await assert.rejects(observe({ kubeconfig }), /CLUSTER_MISMATCH/);
   });
 
-  it("says when nobody answers, and what is wrong with a credential", async () => {
+  it("reports an unreachable cluster and invalid credentials", async () => {
     const { port, stop } = await refusingPort();
     const nobody = { kind: "content", content: await talosconfigText(`127.0.0.1:${port}`) };
     await assert.rejects(open({ talosconfig: nobody }), /CLUSTER_UNREACHABLE/).finally(stop);
     const empty = { kind: "content", content: "contexts: {}" };
     await assert.rejects(open({ talosconfig: empty }), /TALOSCONFIG_UNUSABLE/);
-    const absent = { kind: "path", path: join(folder, "absent") };
+    const absent = { kind: "path", path: join(directory, "absent") };
     await assert.rejects(open({ kubeconfig: absent }), /KUBECONFIG_UNREADABLE/);
   });
 
-  /** What was opened before the end is refused from then on, on both sides. */
+  /** After `end`, both APIs reject the connections that were opened earlier. */
   function credentials(): { readonly end: () => void; readonly openings: () => number } {
     let hasEnded = false;
     let openings = 0;
@@ -124,7 +127,7 @@ describe("openCluster", () => {
     return { end: () => (hasEnded = true), openings: () => openings };
   }
 
-  it("reads talosconfig and kubeconfig again, and goes on", async () => {
+  it("rereads expired credentials and continues", async () => {
     const { end, openings } = credentials();
     const talosconfig = { kind: "path", path: own.talosconfigPath } as const;
     const cluster = await openCluster(buildRequest({ talosconfig }), ports);
@@ -137,8 +140,8 @@ describe("openCluster", () => {
     assert.equal(openings(), 2);
   });
 
-  it("refuses a kubeconfig file that leads to another cluster by then", async () => {
-    const path = join(folder, "kubeconfig");
+  it("rejects a reread kubeconfig that points to another cluster", async () => {
+    const path = join(directory, "kubeconfig");
     writeFileSync(path, own.kubeconfig, { mode: 0o600 });
     const { end } = credentials();
     const request = buildRequest({
@@ -159,23 +162,23 @@ const validity = {
   notAfter: new Date("2126-01-01T00:00:00Z"),
 };
 
-// Such as a load balancer that ends TLS itself, at the endpoint that the machine configuration names.
-describe("openCluster: where another certificate stands at the endpoint that Talos names", () => {
-  let folder: string;
+// For example, a load balancer that terminates TLS at the endpoint in the machine configuration.
+describe("openCluster with an untrusted certificate at the cluster endpoint", () => {
+  let directory: string;
   let simulator: Simulator;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
-    simulator = await startSimulator({ sim: small, directory: folder });
+    directory = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
+    simulator = await startSimulator({ sim: small, directory });
   });
 
   after(() => {
     mock.restoreAll();
     simulator.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  it("tells it as a cluster that turns us away, not as one that is merely absent", async () => {
+  it("reports rejected access, not an unreachable cluster", async () => {
     const stranger = await createCertificateAuthority("kubernetes", validity);
     const data = Buffer.from(stranger.certificate).toString("base64");
     const distrustful = simulator.kubeconfig.replace(

@@ -25,14 +25,14 @@ describe("withAccess", () => {
       return Promise.resolve({ exitCode: 0, outcome: "done" });
     },
     problemWithProgram: () => Promise.resolve(undefined),
-    send: () => Promise.reject(new Error("nobody asked")),
+    send: () => Promise.reject(new Error("unexpected request")),
   };
   const run = (environment: OutsideProgram["environment"]) =>
     withAccess(outside, () => Promise.resolve(access)).run({
       ...{ command: ["kubectl"], environment, deadlineMs: 1 },
     });
 
-  it("leads programs to the cluster of the run, by private files that are gone afterwards", async () => {
+  it("passes the credentials in private files and removes them afterwards", async () => {
     assert.equal((await run({})).exitCode, 0);
     const [kubeconfig, talosconfig = ""] = seen.files;
     assert.equal(kubeconfig, "of the run");
@@ -44,7 +44,7 @@ describe("withAccess", () => {
     assert.equal(existsSync(seen.folder), false);
   });
 
-  it("has talosctl take the node of a hook where the talosconfig names none", async () => {
+  it("defaults talosctl to the hook's node if the talosconfig lists none", async () => {
     await run({ UPGRADE_ADDRESS: "10.0.0.7" });
     const { contexts } = parse(seen.files[1] ?? "") as { contexts: Record<string, unknown> };
     assert.deepEqual(contexts["demo"], { endpoints: ["10.0.0.2"], nodes: ["10.0.0.7"] });

@@ -79,7 +79,7 @@ describe("openProgress", () => {
     [100, "production-in-frankfurt-west", 1],
     [undefined, "dev", 0],
   ] as const)
-    it(`gives ${hints} hints at status --watch at width ${width} for stack ${stack}`, async () => {
+    it(`shows ${hints} hints about status --watch at width ${width} for stack ${stack}`, async () => {
       const { progress, reporter } = start(width, { urn: urnOf("cluster", stack) });
       reporter.begins?.(draining);
       reporter.status("w-1: drained");

@@ -7,7 +7,7 @@ import {
 import type { StopReason } from "../../../../../provider/ports/external";
 import { buildRequest } from "../../../../support/request-builder";
 
-describe("stopsOfProcess", () => {
+describe("processStopSource", () => {
   let cancel: () => void;
   let lose: () => void;
   let exits: number;
@@ -32,7 +32,7 @@ describe("stopsOfProcess", () => {
     exits = 0;
   });
 
-  it("hands the engine's Cancel to every run that is under way, and to no other", () => {
+  it("forwards the engine's Cancel to active runs only", () => {
     const source = open();
     const [one, two, over] = [run(source), run(source), run(source)];
     over.end();
@@ -46,7 +46,7 @@ describe("stopsOfProcess", () => {
     assert.equal(exits, 0);
   });
 
-  it("ends the process without engine once its last run is over", () => {
+  it("exits after the last run once the engine is gone", () => {
     const source = open();
     const [one, two] = [run(source), run(source)];
     lose();
@@ -57,7 +57,7 @@ describe("stopsOfProcess", () => {
     assert.equal(exits, 1);
   });
 
-  it("ends an idle process without engine at once, and stops a run that begins nevertheless", () => {
+  it("exits immediately if idle when the engine goes, and stops a run that still starts", () => {
     const source = open();
     lose();
     assert.equal(exits, 1);
@@ -66,32 +66,32 @@ describe("stopsOfProcess", () => {
 });
 
 describe("beforeProcessEnd", () => {
-  it("listens to the signals that end a process until it is taken back", () => {
+  it("listens for termination signals until it is unregistered", () => {
     const before = process.listenerCount("SIGTERM");
-    const takeBack = beforeProcessEnd(() => Promise.resolve("the last word"));
+    const unregister = beforeProcessEnd(() => Promise.resolve("the last word"));
     assert.equal(process.listenerCount("SIGTERM"), before + 1);
-    takeBack();
+    unregister();
     assert.equal(process.listenerCount("SIGTERM"), before);
   });
 });
 
 describe("openStopping", () => {
   let now: number;
-  let told: string[];
+  let warnings: string[];
   const ports = {
     clock: { now: () => now, sleep: () => Promise.resolve() },
     reporter: {
       status: () => undefined,
       info: () => undefined,
-      warn: (line: string) => void told.push(line),
+      warn: (line: string) => void warnings.push(line),
     },
   };
   beforeEach(() => {
     now = 0;
-    told = [];
+    warnings = [];
   });
 
-  it("stops a run when the time that the request gives it is over", () => {
+  it("stops a run after timeouts.runSeconds", () => {
     const timeouts = { ...buildRequest().timeouts, runMs: 60_000 };
     const limited = openStopping(buildRequest({ timeouts }), ports);
     const unlimited = openStopping(buildRequest(), ports);
@@ -102,20 +102,23 @@ describe("openStopping", () => {
     unlimited.end();
   });
 
-  it("listens to its source until its end, and tells the first request at once", () => {
+  it("listens to its source until it ends, and logs only the first request", () => {
     const listeners = new Set<(request: StopReason) => void>();
-    const source = (ask: (request: StopReason) => void) => {
-      listeners.add(ask);
-      return () => listeners.delete(ask);
+    const source = (listener: (request: StopReason) => void) => {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
     };
     const stopping = openStopping(buildRequest(), { ...ports, source });
-    for (const ask of listeners) {
-      ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
-      ask({ cause: "engine-gone", reason: "Pulumi is gone" });
+    for (const listener of listeners) {
+      listener({ cause: "cancelled", reason: "Pulumi was interrupted" });
+      listener({ cause: "engine-gone", reason: "Pulumi is gone" });
     }
     assert.equal(stopping.reason()?.cause, "cancelled");
-    assert.equal(told.length, 1);
-    assert.match(told[0] ?? "", /^Stopping: Pulumi was interrupted\. The run starts no new change/);
+    assert.equal(warnings.length, 1);
+    assert.match(
+      warnings[0] ?? "",
+      /^Stopping: Pulumi was interrupted\. The run starts no new change/,
+    );
     stopping.end();
     assert.equal(listeners.size, 0);
   });

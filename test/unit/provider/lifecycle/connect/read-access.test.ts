@@ -24,7 +24,7 @@ import { talosconfigText } from "../support/talosconfig-text";
 
 const ports = { files: systemFiles, clock: { now: () => Date.parse("2030-01-01T00:00:00Z") } };
 
-describe("access", () => {
+describe("reading credentials", () => {
   let folder: string;
   const content = (text: string) => ({ kind: "content", content: text }) as const;
   const path = (name: string) => ({ kind: "path", path: join(folder, name) }) as const;
@@ -37,7 +37,7 @@ describe("access", () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("is read from a text and from a file", async () => {
+  it("accepts content and a path", async () => {
     const text = await talosconfigText();
     writeFileSync(join(folder, "talosconfig"), text);
     for (const talosconfig of [content(text), path("talosconfig")]) {
@@ -47,7 +47,7 @@ describe("access", () => {
     }
   });
 
-  it("names what is wrong and never the secret", async () => {
+  it("reports the problem without the secret", async () => {
     const text = await talosconfigText();
     const key = /key: (\S+)/.exec(text)?.[1] ?? "";
     const wrong = { talosconfig: content(text), context: "other" };
@@ -62,7 +62,7 @@ describe("access", () => {
     await assert.rejects(readTalosconfig(absent, ports), /there is no file/);
   });
 
-  it("finds the files that a kubeconfig names beside it", async () => {
+  it("resolves the files in a kubeconfig relative to it", async () => {
     const kubeconfig = "clusters: [{ name: c, cluster: { certificate-authority: ca.crt } }]\n";
     writeFileSync(join(folder, "kubeconfig"), kubeconfig);
     const read = await readKubeconfig({ kubeconfig: path("kubeconfig") }, systemFiles);
@@ -142,7 +142,7 @@ describe("access", () => {
       await assert.rejects(readKubeconfig({ kubeconfig: content(given) }, systemFiles), advice);
   });
 
-  it("may do without a kubeconfig", async () => {
+  it("does not require a kubeconfig", async () => {
     assert.equal(await readKubeconfig({ kubeconfig: undefined }, systemFiles), undefined);
     assert.equal(await readKubeconfig({ kubeconfig: content("text") }, systemFiles), "text");
     await assert.rejects(
@@ -163,7 +163,7 @@ function filesWith(texts: Readonly<Record<string, string>>) {
 }
 
 describe("readOwnPod", () => {
-  it("knows the pod by the token of its service account", async () => {
+  it("identifies the pod from its service account token", async () => {
     const [pod] = createCluster({}, virtualClock()).kubernetes.list("Pod");
     assert.ok(pod);
     const files = filesWith({ token: podToken(pod) });
@@ -171,7 +171,7 @@ describe("readOwnPod", () => {
     assert.deepEqual(await readOwnPod({ files, variables: {} }), { namespace, name, uid });
   });
 
-  it("finds it among those that the Kubernetes API of its cluster lists", async () => {
+  it("identifies a pod that the Kubernetes API lists", async () => {
     const directory = mkdtempSync(join(tmpdir(), "own-pod-"));
     const simulator = await startSimulator({ sim: { controlPlanes: 1, workers: 1 }, directory });
     try {
@@ -190,7 +190,7 @@ describe("readOwnPod", () => {
     }
   });
 
-  it("goes by the host's name where no token tells, which proves nothing", async () => {
+  it("falls back to the hostname, without a UID, if there is no usable token", async () => {
     for (const token of ["", "opaque", "a.b.c", `a.${Buffer.from("{}").toString("base64url")}.c`]) {
       const files = filesWith({ token, namespace: "pulumi\n" });
       assert.deepEqual(await readOwnPod({ files, variables: inPod }), {
@@ -199,11 +199,11 @@ describe("readOwnPod", () => {
         uid: undefined,
       });
     }
-    const told = { ...inPod, POD_NAME: "told", POD_NAMESPACE: "by-downward-api" };
+    const downward = { ...inPod, POD_NAME: "named", POD_NAMESPACE: "by-downward-api" };
     const denied = { readText: () => Promise.reject(new Error("not permitted")) };
-    assert.deepEqual(await readOwnPod({ files: denied, variables: told }), {
+    assert.deepEqual(await readOwnPod({ files: denied, variables: downward }), {
       namespace: "by-downward-api",
-      name: "told",
+      name: "named",
       uid: undefined,
     });
   });
@@ -233,14 +233,14 @@ function podFiles(names: readonly string[] = ["token", "ca.crt"]) {
 }
 
 describe("readInCluster", () => {
-  it("makes a kubeconfig of what Kubernetes gives to a pod", async () => {
+  it("builds a kubeconfig from the pod's service account", async () => {
     const access = parseKubeconfig(await readInCluster({ files: podFiles(), variables }));
     assert.equal(access.server, "https://10.96.0.1:443");
     assert.equal(access.plain?.token, "token of a pod");
     assert.equal(access.plain.tls.ca, "ca.crt of a pod\n");
   });
 
-  it("says what is missing outside of a cluster", async () => {
+  it("reports what is missing outside a cluster", async () => {
     const outside: readonly [Parameters<typeof readInCluster>[0], RegExp][] = [
       [{ files: podFiles(), variables: {} }, /KUBERNETES_SERVICE_HOST is not set/],
       [

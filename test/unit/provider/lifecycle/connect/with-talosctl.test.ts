@@ -29,8 +29,8 @@ import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { simulate } from "../../../../simulation/simulate";
 import { talosconfigText } from "../support/talosconfig-text";
 
-/** Tells its version, and for any other command where its talosconfig lies, of which it keeps a copy as it was. */
-const program = `#!/bin/sh
+/** A fake talosctl. It prints its version, or else copies its talosconfig and prints the path. */
+const script = `#!/bin/sh
 if [ "$1" = version ]; then printf 'Client:\\n\\tTag:         v1.13.0\\n'; exit; fi
 while [ "$1" != --talosconfig ]; do shift; done
 cp -p "$2" "$(dirname "$0")/seen"
@@ -38,20 +38,20 @@ echo "$2"
 `;
 
 describe("withTalosctl", () => {
-  let folder: string;
+  let directory: string;
   let talosconfig: string;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "with-talosctl-test-"));
-    writeFileSync(join(folder, "talosctl"), program, { mode: 0o755 });
+    directory = mkdtempSync(join(tmpdir(), "with-talosctl-test-"));
+    writeFileSync(join(directory, "talosctl"), script, { mode: 0o755 });
     talosconfig = await talosconfigText();
   });
 
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  const lend = <T>(work: Parameters<typeof withTalosctl<T>>[1], found = true) =>
+  const runWith = <T>(work: Parameters<typeof withTalosctl<T>>[1], found = true) =>
     withTalosctl(
       {
         request: buildRequest({ talosconfig: { kind: "content", content: talosconfig } }),
@@ -62,23 +62,23 @@ describe("withTalosctl", () => {
         clock: systemClock,
         files: systemFiles,
         environment: () => ({
-          talosctl: found ? join(folder, "talosctl") : undefined,
+          talosctl: found ? join(directory, "talosctl") : undefined,
           talosReleases: undefined,
           etcd: undefined,
           etcdutl: undefined,
           searchPath: [],
-          cacheFolder: join(folder, "cache"),
+          cacheFolder: join(directory, "cache"),
           variables: { PATH: process.env.PATH ?? "" },
         }),
       },
     );
 
-  it("has the talosconfig lie in a private file while a command runs, and leaves nothing on any way out", async () => {
+  it("keeps the talosconfig in a private file only while a command runs, and cleans up on failure", async () => {
     let path = "";
-    const work = lend(async (talosctl) => {
+    const work = runWith(async (talosctl) => {
       const { stdout } = await talosctl.health("10.5.0.2", { deadlineMs: 120_000 });
       path = stdout.trim();
-      const seen = join(folder, "seen");
+      const seen = join(directory, "seen");
       assert.equal(readFileSync(seen, "utf8"), talosconfig);
       assert.equal(statSync(seen).mode & 0o777, 0o600);
       assert.equal(existsSync(path), false);
@@ -94,9 +94,12 @@ describe("withTalosctl", () => {
     const scriptOf = (version: string) => `#!/bin/sh\necho "Talos v${version}"\n`;
     const newest = bundledPatch("talos", "1.14");
 
-    /** The version that is lent for an upgrade to Talos 1.14.0, or the error code. */
-    async function lent(kubernetesVersion: string, others: { onPath?: string; released?: string }) {
-      const root = mkdtempSync(join(folder, "clients-"));
+    /** The version that is chosen for an upgrade to Talos 1.14.0, or the error code. */
+    async function chosenVersion(
+      kubernetesVersion: string,
+      others: { onPath?: string; released?: string },
+    ) {
+      const root = mkdtempSync(join(directory, "clients-"));
       const searchPath = ["1.14.0", others.onPath ?? []].flat().map((version) => {
         mkdirSync(join(root, version));
         writeFileSync(join(root, version, "talosctl"), scriptOf(version), { mode: 0o755 });
@@ -130,14 +133,14 @@ describe("withTalosctl", () => {
       ["uses it if Kubernetes stays", "1.35.1", {}, "1.14.0"],
     ] as const) {
       it(title, async () => {
-        assert.equal(await lent(kubernetesVersion, others), expected);
+        assert.equal(await chosenVersion(kubernetesVersion, others), expected);
       });
     }
   });
 
-  it("does not begin the work without a talosctl", async () => {
+  it("does not start the work without a talosctl", async () => {
     let hasBegun = false;
-    const work = lend(() => {
+    const work = runWith(() => {
       hasBegun = true;
       return Promise.resolve();
     }, false);
@@ -170,7 +173,7 @@ async function healthWith(texts: readonly (string | Error)[]): Promise<readonly 
 }
 
 describe("freshTalosctl", () => {
-  it("gives each command the talosconfig as it is then", async () => {
+  it("gives each command the current talosconfig", async () => {
     assert.deepEqual(await healthWith(["first", "second", "second"]), [
       "first",
       "second",

@@ -9,8 +9,8 @@ import { unreachable } from "../support/fake-joints";
 describe("withLastBackup", () => {
   const minute = 60_000;
   const taken = Date.parse("2026-11-23T10:00:00Z");
-  const sought = { request: { backupDirectory: "/backups" }, clusterUid: "a-cluster" };
-  const tell = async (error: UpgradeError, uid: string | undefined, sinceMs: number) => {
+  const query = { request: { backupDirectory: "/backups" }, clusterUid: "a-cluster" };
+  const explain = async (error: UpgradeError, uid: string | undefined, sinceMs: number) => {
     const cluster = { ...buildManifest().cluster, uid: "a-cluster" };
     const text = manifestText(buildManifest({ cluster, takenAt: taken }));
     const files = {
@@ -24,30 +24,30 @@ describe("withLastBackup", () => {
         path === "/backups/demo.manifest.json" ? Promise.resolve(text) : assert.fail(path),
     };
     const clock = { now: () => taken + sinceMs, sleep: () => Promise.resolve() };
-    return withLastBackup(error, { ...sought, clusterUid: uid }, { files, clock });
+    return withLastBackup(error, { ...query, clusterUid: uid }, { files, clock });
   };
 
-  it("tells of a backup that was taken shortly before the cluster went silent", async () => {
-    const { code, message } = await tell(unreachable(), "a-cluster", 20 * minute);
+  it("mentions a backup taken shortly before the cluster became unreachable", async () => {
+    const { code, message } = await explain(unreachable(), "a-cluster", 20 * minute);
     assert.equal(code, "CLUSTER_UNREACHABLE");
-    assert.match(message, /nothing answers\. Its etcd was backed up 2026-11-23T10:00:00\.000Z: if/);
+    assert.match(message, /Its etcd was backed up at 2026-11-23T10:00:00\.000Z/);
   });
 
   for (const [name, error, uid, sinceMs] of [
-    ["where the backup is old", unreachable(), "a-cluster", 180 * minute],
-    ["where it is of another cluster", unreachable(), "another", minute],
-    ["where state names no cluster", unreachable(), undefined, minute],
-    ["that says something else", new UpgradeError("PLAN_REFUSED"), "a-cluster", minute],
+    ["if the backup is old", unreachable(), "a-cluster", 180 * minute],
+    ["if the backup is of another cluster", unreachable(), "another", minute],
+    ["if the state names no cluster", unreachable(), undefined, minute],
+    ["if it has another code", new UpgradeError("PLAN_REFUSED"), "a-cluster", minute],
   ] as const) {
-    it(`leaves an error as it is ${name}`, async () => {
-      assert.equal(await tell(error, uid, sinceMs), error);
+    it(`leaves the error unchanged ${name}`, async () => {
+      assert.equal(await explain(error, uid, sinceMs), error);
     });
   }
 
-  it("leaves it as it is where the folder cannot be read", async () => {
+  it("leaves the error unchanged if the directory cannot be read", async () => {
     const error = unreachable();
     const files = { ...memoryFiles(), list: () => Promise.reject(new Error("EACCES")) };
     const clock = { now: () => taken, sleep: () => Promise.resolve() };
-    assert.equal(await withLastBackup(error, sought, { files, clock }), error);
+    assert.equal(await withLastBackup(error, query, { files, clock }), error);
   });
 });

@@ -27,7 +27,7 @@ afterEach(() => {
 });
 
 describe("the lifecycle", () => {
-  it("creates, updates under the same id, and forgets without touching anything", async () => {
+  it("creates, updates with the same ID, and deletes without contacting the cluster", async () => {
     const { id, outs } = await lifecycle.create(sim.inputs);
     assert.equal(id, clusterUid);
     const news = { ...sim.inputs, talosVersion: "1.13.0" };
@@ -36,11 +36,11 @@ describe("the lifecycle", () => {
     const { opened } = sim.calls;
     await lifecycle.delete(id, updated);
     assert.equal(sim.calls.opened, opened);
-    assert.match(sim.told.at(-1) ?? "", /Nothing on the cluster is touched/);
+    assert.match(sim.logs.at(-1) ?? "", /The cluster is not changed/);
   });
 
-  it("gives the engine nothing that its wire cannot carry", async () => {
-    const carry = (value: unknown) => {
+  it("returns only values that protobuf can serialize", async () => {
+    const assertSerializable = (value: unknown) => {
       const sent = Struct.fromJavaScript(value as never).toJavaScript();
       assert.deepEqual(sent, JSON.parse(JSON.stringify(value)));
     };
@@ -57,12 +57,12 @@ describe("the lifecycle", () => {
     await fc.assert(
       fc.asyncProperty(requests, async (request) => {
         const checked = await lifecycle.check({}, { ...sim.inputs, ...request });
-        carry(checked.inputs);
+        assertSerializable(checked.inputs);
         if (checked.failures.length > 0) return;
         const { id, outs } = await lifecycle.create(checked.inputs);
-        carry(outs);
-        carry((await lifecycle.read(id, outs)).props);
-        carry(await lifecycle.diff(id, outs, checked.inputs));
+        assertSerializable(outs);
+        assertSerializable((await lifecycle.read(id, outs)).props);
+        assertSerializable(await lifecycle.diff(id, outs, checked.inputs));
       }),
       { numRuns: 40 },
     );
@@ -82,25 +82,25 @@ describe("check", () => {
     assert.deepEqual(inputs, { ...sim.inputs, talosVersion, plan, clusterUid });
   });
 
-  it("gives an empty plan where the request is what runs, and says nothing", async () => {
+  it("returns an empty plan and logs nothing if the cluster matches the request", async () => {
     const { inputs, failures } = await check({ plan: ["that of last time"], clusterUid });
-    assert.deepEqual([failures, inputs.plan, sim.told], [[], [], []]);
+    assert.deepEqual([failures, inputs.plan, sim.logs], [[], [], []]);
   });
 
-  it("says in words what is pending, and loudly where a new resource would upgrade the cluster", async () => {
+  it("logs the plan, as a warning if creating the resource would upgrade the cluster", async () => {
     await check({ talosVersion }, { clusterUid });
     await check({ talosVersion });
     const summary = "5 reboots, ~10 min: Talos 1.12.0 → 1.13.0. Every step: pulumi preview --diff";
     const backup = `info: Before it changes anything, pulumi up backs up etcd to ${join(sim.folder, "backups")}, without backup.encryption.`;
-    assert.deepEqual(sim.told, [
+    assert.deepEqual(sim.logs, [
       `info: Plan: ${summary}`,
       backup,
-      `warning: The first pulumi up UPGRADES A CLUSTER THAT ALREADY RUNS: ${summary}. To only adopt the cluster, set the versions from before the upgrade: talosVersion: 1.12.0 and kubernetesVersion: 1.34.1.`,
+      `warning: The first pulumi up UPGRADES A RUNNING CLUSTER: ${summary}. To only adopt the cluster, set the versions from before the upgrade: talosVersion: 1.12.0 and kubernetesVersion: 1.34.1.`,
       backup,
     ]);
   });
 
-  it("has Pulumi show the plan of a second upgrade as an addition", async () => {
+  it("shows the plan of a second upgrade as an addition", async () => {
     const shown: unknown[] = [];
     const withDetailedDiff = (changed: ReadonlyMap<string, string>) => {
       shown.push(Object.fromEntries(changed));
@@ -119,14 +119,14 @@ describe("check", () => {
     ["windows-closed", "note"],
     ["image-missing", "blocker"],
   ] as const) {
-    it(`is not loud where pulumi up would upgrade nothing: ${code}`, async () => {
+    it(`does not warn if pulumi up would upgrade nothing: ${code}`, async () => {
       sim.findings = [{ code, severity, node: undefined, message: "Not now.", remedy: "Wait." }];
       await check({ talosVersion });
-      assert.doesNotMatch(sim.told.join("\n"), /UPGRADES/);
+      assert.doesNotMatch(sim.logs.join("\n"), /UPGRADES/);
     });
   }
 
-  it("gives nodes the schematic that a profile names only where that is asked for", async () => {
+  it("uses the profile's schematic only with profileSchematic", async () => {
     const profile = join(sim.folder, "profile.yaml");
     const versions = "version: 1.12.0, kubernetes_version: 1.34.1";
     const schematic = "ab".repeat(32);
@@ -136,12 +136,12 @@ describe("check", () => {
     assert.match((await planOf({ profile, profileSchematic: true })).join("\n"), /abababab/);
   });
 
-  it("refuses what a rehearsal forbids, tells what it warns of, and keeps both out of the plan", async () => {
+  it("fails on preflight blockers, logs warnings, and keeps both out of the plan", async () => {
     const about = { node: "cp-1", message: "It hurts.", remedy: "Repair it." };
     sim.findings = [{ code: "small-boot-partition", severity: "warning", ...about }];
     const warned = await check({ talosVersion }, { clusterUid });
     assert.deepEqual(warned.failures, []);
-    const warnings = sim.told.filter((line) => line.startsWith("warning"));
+    const warnings = sim.logs.filter((line) => line.startsWith("warning"));
     assert.deepEqual(warnings, ["warning: [cp-1] It hurts. Repair it. (small-boot-partition)"]);
     assert.ok(!JSON.stringify(warned.inputs).includes("It hurts"));
     sim.findings = [{ code: "image-missing", severity: "blocker", ...about }];
@@ -151,34 +151,34 @@ describe("check", () => {
     assert.deepEqual(failures, [{ property: "", reason }]);
   });
 
-  it("warns where the hooks of an interrupted run stay undone, since the plan is refused", async () => {
+  it("warns if a refused plan prevents the hooks of an interrupted run", async () => {
     const hooks = { afterRun: [{ command: ["clear"] }] };
     const { failures } = await check({ talosVersion: "1.11.6", hooks });
     assert.match(failures[0]?.reason ?? "", /downgrade/);
-    assert.ok(!sim.told.join().includes("afterRun"));
+    assert.ok(!sim.logs.join().includes("afterRun"));
     await sim.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
     await check({ talosVersion: "1.11.5", hooks });
-    assert.match(sim.told.join("\n"), /did not run your afterRun hooks/);
+    assert.match(sim.logs.join("\n"), /did not run your afterRun hooks/);
   });
 
-  it("reports all mistakes at once by argument, without asking the cluster", async () => {
+  it("reports all validation errors by argument, without contacting the cluster", async () => {
     const { failures } = await check({ talosVersion: "1.13", workers: { parallel: 0 } });
     const named = failures.map(({ reason }) => reason.split(" ", 1)[0]);
     assert.deepEqual(named, ["talosVersion", "workers.parallel"]);
     assert.equal(sim.calls.opened, 0);
   });
 
-  it("says which unknown input leaves the plan open", async () => {
+  it("names the unknown input that prevents a plan", async () => {
     await check({ talosVersion: unknownValue });
-    const told = /^info: What is pending is not known yet, because talosVersion will/;
-    assert.match(sim.told.join(), told);
+    const expected = /^info: What is pending is not known yet, because talosVersion will/;
+    assert.match(sim.logs.join(), expected);
   });
 
-  it("keeps old values when the cluster is away: warns, plans nothing, forgets no identity", async () => {
+  it("warns, plans nothing and keeps the cluster UID if the cluster is unreachable", async () => {
     sim.openingError = unreachable();
     const { inputs, failures } = await check({ talosVersion }, { clusterUid: "known" });
     assert.deepEqual([failures, inputs.plan, inputs.clusterUid], [[], [], "known"]);
-    assert.match(sim.told.join(), /warning: THE CLUSTER CANNOT BE REACHED.*nothing answers/);
+    assert.match(sim.logs.join(), /warning: THE CLUSTER CANNOT BE REACHED.*nothing answers/);
   });
 
   const file = () => join(sim.folder, "file");
@@ -186,7 +186,7 @@ describe("check", () => {
     [
       "a downgrade",
       () => ({ talosVersion: "1.11.0" }),
-      /Write talosVersion: "1\.12\.\d".*TALOS_DOWNGRADE/,
+      /talosVersion: "1\.12\.\d".*TALOS_DOWNGRADE/,
     ],
     [
       "a talosconfig that cannot be used",
@@ -195,7 +195,7 @@ describe("check", () => {
     ],
     ["a profile that cannot be used", () => ({ profile: file() }), /PROFILE_UNUSABLE/],
     [
-      "a backup folder that cannot be used",
+      "a backup directory that cannot be used",
       () => ({ backup: { directory: join(file(), "backups") } }),
       /BACKUP_FOLDER_UNWRITABLE/,
     ],
@@ -206,28 +206,28 @@ describe("check", () => {
     });
   }
 
-  it("refuses an absent cluster with onUnreachable: fail", async () => {
+  it("fails for an unreachable cluster with onUnreachable: fail", async () => {
     sim.openingError = unreachable();
     const { failures } = await check({ onUnreachable: "fail" });
     assert.match(failures[0]?.reason ?? "", /CLUSTER_UNREACHABLE/);
   });
 
-  it("refuses another cluster than the known one, unless that hazard is allowed", async () => {
+  it("refuses a different cluster unless cluster-changed is allowed", async () => {
     const { failures } = await check({}, { clusterUid: "another" });
     assert.match(failures[0]?.reason ?? "", /CLUSTER_CHANGED/);
     const allowed = await check({ allow: ["cluster-changed"] }, { clusterUid: "another" });
     assert.deepEqual([allowed.failures, allowed.inputs.clusterUid], [[], clusterUid]);
   });
 
-  it("asks for the programs of a restore only where that is to prove the backup", async () => {
+  it("requires etcd and etcdutl only for the restore verification level", async () => {
     const assertReady = () => Promise.reject(new UpgradeError("ETCD_PROGRAMS_MISSING"));
     const restorations = { ...sim.dependencies.restorations, assertReady };
     lifecycle = createLifecycle({ ...sim.dependencies, restorations });
-    const provenBy = (proof: string) =>
+    const checkWithLevel = (proof: string) =>
       check({ backup: { ...(sim.inputs["backup"] as object), proof } });
-    const { failures } = await provenBy("restore");
+    const { failures } = await checkWithLevel("restore");
     assert.match(failures[0]?.reason ?? "", /^etcd or etcdutl is missing/);
-    assert.deepEqual((await provenBy("read")).failures, []);
+    assert.deepEqual((await checkWithLevel("read")).failures, []);
   });
 
   it("does not hide a bug", async () => {
@@ -244,16 +244,21 @@ describe("diff", () => {
 
   const diff = (settings: object = {}) =>
     lifecycle.diff("id", olds, { ...sim.inputs, ...settings });
-  const away = () => (sim.openingError = unreachable());
+  const makeUnreachable = () => (sim.openingError = unreachable());
   const drifted = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.11.3" });
 
-  // What is live, what is requested, and whether there is a difference.
+  // The live cluster, the request, and whether they differ.
   const cases: readonly (readonly [string, () => unknown, Values, boolean])[] = [
-    ["the request is what runs", () => undefined, {}, false],
+    ["the cluster matches the request", () => undefined, {}, false],
     ["another version is requested", () => undefined, { talosVersion: "1.13.0" }, true],
     ["the live cluster has drifted", () => (sim.snapshot = drifted), {}, true],
-    ["the cluster is away", away, {}, false],
-    ["the cluster is away, and another version requested", away, { talosVersion: "1.13.0" }, true],
+    ["the cluster is unreachable", makeUnreachable, {}, false],
+    [
+      "the cluster is unreachable and another version is requested",
+      makeUnreachable,
+      { talosVersion: "1.13.0" },
+      true,
+    ],
     [
       "there is another cluster, which must be recorded",
       () => (sim.snapshot = { ...buildSnapshot(), clusterUid: "another" }),
@@ -261,24 +266,24 @@ describe("diff", () => {
       true,
     ],
     [
-      "only the shell and the URN are other ones",
+      "only the serialized provider and the URN differ",
       () => undefined,
       { __provider: "other", __urn: "other" },
       false,
     ],
   ];
   for (const [title, prepare, settings, changes] of cases) {
-    it(`is ${changes} where ${title}`, async () => {
+    it(`is ${changes} if ${title}`, async () => {
       prepare();
       assert.deepEqual(await diff(settings), { changes });
     });
   }
 
-  it("is false where only the credentials are other ones", async () => {
+  it("is false if only the credentials differ", async () => {
     assert.deepEqual(await diff({ talosconfig: await talosconfigText() }), { changes: false });
   });
 
-  it("is true where a run that could not answer has reached the request, until state tells so", async () => {
+  it("is true if a killed run reached the request, until the state records it", async () => {
     sim.snapshot = buildSnapshot({ talosVersion: "1.13.0" });
     const news = { ...sim.inputs, talosVersion: "1.13.0" };
     assert.deepEqual(await diff(news), { changes: true });
@@ -294,11 +299,11 @@ describe("diff", () => {
     await seizeLease(sim, { holder: "bob" });
     const { failures } = await lifecycle.check(olds, sim.inputs);
     assert.deepEqual(failures, []);
-    assert.match(sim.told.join("\n"), /warning: .*"bob" has held its lease/);
+    assert.match(sim.logs.join("\n"), /warning: .*"bob" has held its Lease/);
     assert.deepEqual(await diff(), { changes: true });
   });
 
-  it("is false for a node that is kept where it is, once state tells so", async () => {
+  it("is false for a locked node once the state records it", async () => {
     const locked = { talosVersion: "1.11.3", lock: "its disk is replaced" };
     sim.snapshot = withNode(buildSnapshot(), "demo-worker-1", locked);
     const { outs } = await lifecycle.update("id", olds, sim.inputs);
@@ -324,7 +329,7 @@ describe("read", () => {
     return props;
   };
 
-  it("gives live values and what is pending against the last request", async () => {
+  it("returns live values and the plan for the last request", async () => {
     sim.snapshot = buildSnapshot({ talosVersion: "1.11.5" });
     const props = await read();
     assert.equal(props["talosVersion"], "1.11.5");
@@ -332,18 +337,18 @@ describe("read", () => {
     assert.equal((props["plan"] as string[]).length, 9);
   });
 
-  it("changes nothing in outputs that are true, nor in those without a request", async () => {
+  it("leaves current outputs and outputs without a request unchanged", async () => {
     assert.deepEqual(await read(), outputs);
     outputs = { talosVersion: "1.12.0", clusterUid: "x" };
     assert.deepEqual(await read(), outputs);
   });
 
-  it("keeps the old values of a cluster that is away or another one, and says so", async () => {
+  it("keeps the old values and warns if the cluster is unreachable or different", async () => {
     sim.openingError = unreachable();
     assert.deepEqual(await read(), outputs);
     sim.openingError = undefined;
     sim.snapshot = { ...buildSnapshot({ talosVersion: "1.13.0" }), clusterUid: "another" };
     assert.deepEqual(await read(), outputs);
-    assert.equal(sim.told.filter((line) => line.includes("the old ones are kept")).length, 2);
+    assert.equal(sim.logs.filter((line) => line.includes("the old ones are kept")).length, 2);
   });
 });

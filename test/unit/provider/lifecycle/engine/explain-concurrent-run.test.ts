@@ -39,47 +39,47 @@ const refused = (...codes: Refusal["code"][]): Planned => ({
 
 const rest = { snapshot: { unreadable: [] } };
 
-describe("explainUnrest", () => {
+describe("explainConcurrentRun", () => {
   let reads = 0;
   beforeEach(() => {
     reads = 0;
   });
   const explain = (
-    look: typeof rest & { planned: Planned; findings: readonly Finding[] },
-    answer: () => Promise<LeaseFacts | undefined> = () => Promise.resolve(lease),
+    preview: typeof rest & { planned: Planned; findings: readonly Finding[] },
+    read: () => Promise<LeaseFacts | undefined> = () => Promise.resolve(lease),
   ) =>
-    explainConcurrentRun(look, {
-      leases: { read: () => ((reads += 1), answer()) },
+    explainConcurrentRun(preview, {
+      leases: { read: () => ((reads += 1), read()) },
       clock: { now: () => 600_000 },
       request: buildRequest(),
     });
 
-  it("says who is at work in place of what passes with his work", async () => {
-    const look = {
+  it("replaces transient refusals and blockers with a warning that names the holder", async () => {
+    const preview = {
       ...rest,
       planned: refused("NODE_UNREADABLE", "ETCD_NOT_WHOLE"),
       findings: [blocker("etcd-member-missing")],
     };
-    const { planned, findings } = await explain(look);
+    const { planned, findings } = await explain(preview);
     assert.equal(planned.kind, "plan");
-    const [told, ...others] = findings;
+    const [warning, ...others] = findings;
     assert.deepEqual(others, []);
-    assert.equal(told?.severity, "warning");
+    assert.equal(warning?.severity, "warning");
     assert.match(
-      told.message,
-      /bob@desk.* for 10 min, renewed 10 s ago; in flight: demo-worker-1\. A node .* is part of that/,
+      warning.message,
+      /bob@desk.* for 10 min, renewed 10 s ago; in progress: demo-worker-1\. A node .* expected to be down/,
     );
-    assert.match(told.remedy, /Do not repair or remove anything now/);
+    assert.match(warning.remedy, /Do not repair or remove anything now/);
     assert.ok(isUnderWay(findings));
   });
 
-  it("keeps what does not pass with it", async () => {
-    const look = {
+  it("keeps other refusals and blockers", async () => {
+    const preview = {
       ...rest,
       planned: refused("NODE_UNREADABLE", "TALOS_DOWNGRADE"),
       findings: [blocker("image-missing")],
     };
-    const { planned, findings } = await explain(look);
+    const { planned, findings } = await explain(preview);
     assert.ok(planned.kind === "refused");
     assert.deepEqual(
       planned.refusals.map(({ code }) => code),
@@ -91,11 +91,11 @@ describe("explainUnrest", () => {
     );
   });
 
-  it("says that the next up waits for rest where the holder has ended or seems dead", async () => {
+  it("says that the next pulumi up waits if the holder has exited or appears dead", async () => {
     const ended = { ...lease, annotations: { [endedMark]: holder } };
-    const look = { ...rest, planned: refused("NODE_UNREADABLE"), findings: [] };
+    const preview = { ...rest, planned: refused("NODE_UNREADABLE"), findings: [] };
     for (const dead of [ended, { ...lease, renewedAt: 0 }]) {
-      const { findings } = await explain(look, () => Promise.resolve(dead));
+      const { findings } = await explain(preview, () => Promise.resolve(dead));
       assert.match(
         findings[0]?.remedy ?? "",
         /pulumi up waits until the cluster has stopped changing/,
@@ -103,18 +103,18 @@ describe("explainUnrest", () => {
     }
   });
 
-  it("changes nothing where nobody is known to be at work", async () => {
-    const look = {
+  it("changes nothing if there is no known holder", async () => {
+    const preview = {
       ...rest,
       planned: refused("NODE_UNREADABLE"),
       findings: [blocker("etcd-learner")],
     };
-    const answers = [
+    const readers = [
       () => Promise.resolve(undefined),
       () => Promise.resolve({ ...lease, holder: "" }),
       () => Promise.reject(new Error("it is away")),
     ];
-    for (const answer of answers) assert.equal(await explain(look, answer), look);
+    for (const read of readers) assert.equal(await explain(preview, read), preview);
     assert.equal(reads, 3);
   });
 
@@ -122,28 +122,28 @@ describe("explainUnrest", () => {
     const node = { name: "demo-worker-1", address: "10.5.0.5", role: "worker" as const };
     const snapshot = { unreadable: [{ ...node, reason: "it boots" }] };
     const none: readonly Finding[] = [];
-    const look = { snapshot, planned: refused("NODE_UNREADABLE"), findings: none };
-    const reading = {
+    const preview = { snapshot, planned: refused("NODE_UNREADABLE"), findings: none };
+    const context = {
       leases: { read: () => Promise.resolve(lease) },
       clock: { now: () => 600_000 },
       request: buildRequest(),
     };
-    const { findings } = await explainConcurrentRun(look, reading);
+    const { findings } = await explainConcurrentRun(preview, context);
     assert.match(findings[0]?.message ?? "", /demo-worker-1 cannot be read now\./);
   });
 
-  it("explains nothing by a lease whose holder died long ago", async () => {
-    const look = { ...rest, planned: refused("NODE_UNREADABLE"), findings: [] };
+  it("ignores a Lease whose holder died long ago", async () => {
+    const preview = { ...rest, planned: refused("NODE_UNREADABLE"), findings: [] };
     const old = { ...lease, renewedAt: 600_000 - 120_000 - buildRequest().timeouts.nodeMs };
-    assert.equal(await explain(look, () => Promise.resolve(old)), look);
+    assert.equal(await explain(preview, () => Promise.resolve(old)), preview);
     const younger = { ...old, renewedAt: old.renewedAt + 1 };
-    assert.notEqual(await explain(look, () => Promise.resolve(younger)), look);
+    assert.notEqual(await explain(preview, () => Promise.resolve(younger)), preview);
   });
 
-  it("says who is at work also where all of the cluster answers, and keeps the rest", async () => {
+  it("names the holder and keeps everything else if the whole cluster is reachable", async () => {
     for (const planned of [refused("TALOS_DOWNGRADE"), { kind: "plan", plan } as const]) {
-      const look = { ...rest, planned, findings: [blocker("image-missing")] };
-      const { findings, ...others } = await explain(look);
+      const preview = { ...rest, planned, findings: [blocker("image-missing")] };
+      const { findings, ...others } = await explain(preview);
       assert.deepEqual(others, { ...rest, planned });
       assert.deepEqual(
         findings.map(({ code }) => code),

@@ -13,8 +13,8 @@ import type { Finding, Severity } from "../../../../../provider/model/plan";
 import { unreachable } from "../support/fake-joints";
 
 describe("failures", () => {
-  // The engine prints the value beside each property that a failure names.
-  it("name the argument in their text alone", () => {
+  // The engine prints the value of any property that a failure names.
+  it("name the argument only in the reason", () => {
     const invalid = { property: "workers.parallel", reason: "must be a number" };
     assert.deepEqual(failuresOfErrors([invalid]), [
       { property: "", reason: "workers.parallel must be a number" },
@@ -36,7 +36,7 @@ describe("isUnreachable", () => {
   const refusedWith = (kind: PortError["kind"]) =>
     new UpgradeError("CLUSTER_UNREACHABLE", { cause: new PortError({ kind, message: "no" }) });
 
-  it("tells a cluster that is away from one that turns us away", () => {
+  it("distinguishes an unreachable cluster from one that denies access", () => {
     assert.equal(isUnreachable(refusedWith("unreachable")), true);
     assert.equal(isUnreachable(refusedWith("not-permitted")), false);
     assert.equal(isUnreachable(new UpgradeError("CLUSTER_UNREACHABLE")), true);
@@ -54,30 +54,30 @@ const finding = (severity: Severity, node?: string): Finding => ({
 });
 
 describe("describeFinding", () => {
-  it("names the node in front, and the code at the end", () => {
+  it("puts the node first and the code last", () => {
     assert.equal(
       describeFinding(finding("warning", "cp-1")),
       "[cp-1] The budget default/web lets no pod go. Add a replica. (drain-blocked-by-budget)",
     );
   });
 
-  it("names nobody for the whole cluster", () => {
+  it("has no prefix for a cluster-wide finding", () => {
     assert.match(describeFinding(finding("note")), /^The budget/);
   });
 });
 
-describe("tellFindings", () => {
-  it("warns of warnings, tells notes, and leaves blockers to the failures", () => {
-    const told: string[] = [];
+describe("logFindings", () => {
+  it("logs warnings and notes, but not blockers", () => {
+    const lines: string[] = [];
     tellFindings(
       {
-        info: (line) => void told.push(`note ${line}`),
-        warn: (line) => void told.push(`warning ${line}`),
+        info: (line) => void lines.push(`note ${line}`),
+        warn: (line) => void lines.push(`warning ${line}`),
       },
       [finding("blocker", "a"), finding("warning", "b"), finding("note", "c")],
     );
     assert.deepEqual(
-      told.map((line) => line.slice(0, 11)),
+      lines.map((line) => line.slice(0, 11)),
       ["warning [b]", "note [c] Th"],
     );
   });

@@ -18,7 +18,7 @@ import { fakeSimulated, type FakeSimulated } from "../support/fake-joints";
 const now = 10_000_000;
 const snapshot = buildSnapshot();
 
-async function told(change: Partial<Request>): Promise<readonly string[]> {
+async function logged(change: Partial<Request>): Promise<readonly string[]> {
   const ports = disk(now);
   const cluster = { name: "demo", uid: snapshot.clusterUid };
   await put(ports.files, "demo-7-young", {
@@ -48,16 +48,16 @@ async function told(change: Partial<Request>): Promise<readonly string[]> {
   return ports.lines;
 }
 
-describe("tellBackup", () => {
-  it("names the backup that would be used again", async () => {
-    assert.deepEqual(await told({}), [
-      "The etcd backup demo-7-young of 1970-01-01T02:46:39.000Z is younger than backup.maxAgeSeconds, so pulumi up would use it again.",
+describe("logBackup", () => {
+  it("names the backup that would be reused", async () => {
+    assert.deepEqual(await logged({}), [
+      "The etcd backup demo-7-young of 1970-01-01T02:46:39.000Z is younger than backup.maxAgeSeconds, so pulumi up would reuse it.",
     ]);
   });
 
-  it("names the places of a new one, and whether it is encrypted", async () => {
+  it("names the destinations of a new backup, and whether it is encrypted", async () => {
     const { backupKeeping } = buildRequest();
-    assert.deepEqual(await told({ backupKeeping }), [
+    assert.deepEqual(await logged({ backupKeeping }), [
       `Before it changes anything, pulumi up backs up etcd to ${folder}, without backup.encryption.`,
     ]);
     const stores = [
@@ -65,20 +65,20 @@ describe("tellBackup", () => {
       { kind: "module", module: "./vault.js", options: {} },
     ] as const;
     const encryption = { recipients: ["age1a"], passphrasePath: undefined };
-    assert.deepEqual(await told({ backupKeeping: { ...backupKeeping, stores, encryption } }), [
+    assert.deepEqual(await logged({ backupKeeping: { ...backupKeeping, stores, encryption } }), [
       "Before it changes anything, pulumi up backs up etcd to /mnt/nas and ./vault.js, encrypted by backup.encryption.",
     ]);
   });
 
-  it("says nothing where nothing is pending", async () => {
+  it("logs nothing if nothing is pending", async () => {
     const { talos, kubernetes } = factsOfCluster(backupSubjectOf(snapshot)).versions;
-    assert.deepEqual(await told({ talosVersion: talos, kubernetesVersion: kubernetes }), []);
+    assert.deepEqual(await logged({ talosVersion: talos, kubernetesVersion: kubernetes }), []);
   });
 
-  it("refuses an encryption before anything is begun", async () => {
+  it("rejects invalid encryption settings", async () => {
     const { backupKeeping } = buildRequest();
     const encryption = { recipients: [], passphrasePath: "/no/such/file" };
-    await assert.rejects(told({ backupKeeping: { ...backupKeeping, encryption } }), {
+    await assert.rejects(logged({ backupKeeping: { ...backupKeeping, encryption } }), {
       code: "BACKUP_NOT_SEALED",
     });
   });
@@ -96,7 +96,7 @@ describe("a fallback that only the state knows", () => {
     lifecycle = createLifecycle(sim.dependencies);
     const { outs } = await lifecycle.create(sim.inputs);
     olds = { ...outs, fallbacks: [fallbackOf(node)] };
-    sim.told.length = 0;
+    sim.logs.length = 0;
   });
 
   afterEach(() => {
@@ -109,10 +109,10 @@ describe("a fallback that only the state knows", () => {
     allow,
   });
 
-  it("is told in the preview, which cannot refuse for it, and refuses the update", async () => {
+  it("is a warning in the preview and refuses the update", async () => {
     assert.deepEqual((await lifecycle.check({}, request())).failures, []);
     assert.deepEqual(await lifecycle.diff("id", olds, request()), { changes: true });
-    const refused = sim.told.filter((line) => line.includes("will be refused"));
+    const refused = sim.logs.filter((line) => line.includes("will be refused"));
     assert.equal(refused.length, 1);
     assert.match(
       refused[0] ?? "",
@@ -122,7 +122,7 @@ describe("a fallback that only the state knows", () => {
     assert.equal(sim.calls.ran, 0);
   });
 
-  it("is not told twice where the annotation makes check refuse", async () => {
+  it("is not logged again if the annotation already fails check", async () => {
     sim.snapshot = withFallbacks(buildSnapshot(), fallbackOf(node));
     const { failures } = await lifecycle.check({}, request());
     assert.match(
@@ -130,13 +130,13 @@ describe("a fallback that only the state knows", () => {
       /^[^(]*retry-fallback[^(]*\(NODE_FELL_BACK_BEFORE\)$/,
     );
     await lifecycle.diff("id", olds, request());
-    assert.deepEqual(sim.told, []);
+    assert.deepEqual(sim.logs, []);
   });
 
-  it("is lifted by its name, and then stands no more in the outputs", async () => {
+  it("is cleared by retry-fallback and removed from the outputs", async () => {
     const cleared = request([`retry-fallback:${node}`]);
     await lifecycle.diff("id", olds, cleared);
-    assert.deepEqual(sim.told, []);
+    assert.deepEqual(sim.logs, []);
     const { outs } = await lifecycle.update("id", olds, cleared);
     assert.equal(sim.calls.ran, 1);
     assert.deepEqual(outs["fallbacks"], []);
@@ -148,17 +148,17 @@ describe("a fallback that only the state knows", () => {
   });
 });
 
-describe("retry-fallback that lifts nothing", () => {
-  it("is no mistake, and is told with every preview and when a cluster is adopted", async () => {
+describe("a retry-fallback that has no effect", () => {
+  it("is valid, and is logged in every preview and on create", async () => {
     const sim = await fakeSimulated();
     const lifecycle = createLifecycle(sim.dependencies);
     const inputs = { ...sim.inputs, allow: ["retry-fallback:demo-worker-9"] };
     const note = /^info: allow has "retry-fallback:demo-worker-9", but no node has that name/;
     const { outs } = await lifecycle.create(inputs);
-    assert.match(sim.told.join("\n"), note);
-    sim.told.length = 0;
+    assert.match(sim.logs.join("\n"), note);
+    sim.logs.length = 0;
     assert.deepEqual(await lifecycle.diff("id", outs, inputs), { changes: false });
-    assert.match(sim.told.join("\n"), note);
+    assert.match(sim.logs.join("\n"), note);
     sim.remove();
   });
 });

@@ -34,7 +34,7 @@ const facts = {
 };
 
 describe("outputs", () => {
-  it("put the live truth in place of the request, and keep the request beside it", () => {
+  it("replace requested values with live ones, and keep the request under requested", () => {
     const seen = {
       snapshot: buildSnapshot(),
       plan: [],
@@ -51,7 +51,7 @@ describe("outputs", () => {
     assert.deepEqual(outputs["plan"], []);
   });
 
-  it("keep fallbacks of the state and of the run, until lifted, overcome or gone with their node", () => {
+  it("keep fallbacks until they are cleared, resolved or their node is gone", () => {
     const stored = readStoredState({
       fallbacks: ["demo-worker-1", "demo-worker-2", "gone"].map((name) => fallbackOf(name)),
     });
@@ -69,7 +69,7 @@ describe("outputs", () => {
     assert.deepEqual(outputs["plan"], ["upgrade …"]);
   });
 
-  it("record a resumed run together with the part that ended early, and with no other upgrade", () => {
+  it("merge a resumed run with the interrupted one, but not with another upgrade", () => {
     const begun = { talosVersion: "1.11.0", kubernetesVersion: "1.33.0" };
     const [started, finished] = [1_000, 2_000].map((time) => new Date(time).toISOString());
     const stored = readStoredState({
@@ -93,7 +93,7 @@ const outputs = { ...toLiveState(buildSnapshot()), schemaVersion: 1, plan: [] as
 const reached = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
 
 describe("stored state", () => {
-  it("is read from outputs of this version, of none, and not of a later one", () => {
+  it("is read from current and empty outputs, but not from a later version's", () => {
     assert.equal(readStoredState(outputs).nodes?.length, 5);
     assert.equal(readStoredState({}).clusterUid, undefined);
     assert.equal(readStoredState({ lastUpgrade: undefined }).lastUpgrade, null);
@@ -106,7 +106,7 @@ describe("stored state", () => {
       readStoredState({ ...outputs, ...changed }),
     );
 
-  it("differs from a request that asks for anything else than what was reached", () => {
+  it("differs from a request for anything that was not reached", () => {
     assert.equal(differs({}), false);
     assert.equal(differs({ talosVersion: "1.13.0" }), true);
     assert.equal(differs({ kubernetesVersion: "1.35.1" }), true);
@@ -115,7 +115,7 @@ describe("stored state", () => {
     assert.equal(differs({}, { nodes: undefined }), true);
   });
 
-  it("does not differ in what is not asked for", () => {
+  it("ignores what is not requested", () => {
     assert.equal(differs({ talosVersion: undefined }), false);
     const nodes = outputs.nodes.map((node) =>
       node.name === "demo-worker-1" ? { ...node, talosVersion: "1.13.0" } : node,
@@ -125,7 +125,7 @@ describe("stored state", () => {
     assert.equal(differs({ ...request, nodes: ["demo-worker-2"] }, { nodes }), true);
   });
 
-  it("counts what no version of ours wrote as absent", () => {
+  it("treats malformed values as absent", () => {
     for (const nodes of [[null], [{ name: 1 }], {}, "a"]) {
       assert.equal(readStoredState({ ...outputs, nodes }).nodes, undefined);
     }
@@ -134,7 +134,7 @@ describe("stored state", () => {
     assert.equal(readStoredState({ ...outputs, lastUpgrade: { from: 1 } }).lastUpgrade, null);
   });
 
-  it("keeps a node that fell back in mind whatever else became of its record", () => {
+  it("keeps a fallback even if its record is malformed", () => {
     const fallbacks = [{ node: "w-1", kind: 7 }, null, { kind: "old-slot" }];
     assert.deepEqual(readStoredState({ ...outputs, fallbacks }).fallbacks, [
       { node: "w-1", kind: "old-slot", image: "", bootId: "" },
@@ -151,11 +151,11 @@ describe("properties", () => {
     backup: { directory: "/backups" },
   };
 
-  it("lose what check has computed", () => {
+  it("drop the inputs that check computed", () => {
     assert.deepEqual(withoutComputed({ ...inputs, plan: ["a"], clusterUid: "uid" }), inputs);
   });
 
-  it("come back from outputs in which live values have taken their names", () => {
+  it("are reconstructed from outputs that shadow them", () => {
     const outputs = {
       ...inputs,
       requested: requestedOf(inputs),
@@ -170,7 +170,7 @@ describe("properties", () => {
 });
 
 describe("PartialFailure", () => {
-  it("carries what Pulumi needs to store what was reached, clean of what JSON does not know", () => {
+  it("carries the partial state as plain JSON", () => {
     const cause = new Error("The disk is full.");
     const outputs = { nodes: [], talosconfig: undefined };
     const failure = new PartialFailure({ id: "uid", outputs, provider: "text", cause });
@@ -215,7 +215,7 @@ describe("failureAfter", () => {
     assert.deepEqual(plan, ["back up etcd"]);
   });
 
-  it("is the cause where the arguments alone are too much", () => {
+  it("returns the cause if the arguments alone are too large", () => {
     assert.equal(after({ ...outputsOf(1), kubeconfig: "k".repeat(50_000) }), cause);
   });
 });

@@ -26,8 +26,8 @@ afterEach(() => {
 });
 const holders = () => [...sim.leases.all.values()].map(({ holder }) => holder).join();
 
-describe("planAtRest", () => {
-  /** Done at each pause, with the time that has passed. */
+describe("planWhenIdle", () => {
+  /** Called at each sleep, with the elapsed time. */
   let meanwhile: (passedMs: number) => Promise<unknown>;
   beforeEach(() => {
     meanwhile = () => Promise.resolve();
@@ -44,44 +44,44 @@ describe("planAtRest", () => {
     return planWhenIdle(planning, { ...sim.dependencies, clock });
   }
 
-  const whole = buildSnapshot();
-  const away = {
-    ...whole,
-    nodes: whole.nodes.filter(({ name }) => name !== "demo-worker-1"),
+  const healthy = buildSnapshot();
+  const degraded = {
+    ...healthy,
+    nodes: healthy.nodes.filter(({ name }) => name !== "demo-worker-1"),
     unreadable: [
       { name: "demo-worker-1", address: "10.5.0.5", role: "worker" as const, reason: "it boots" },
     ],
   };
 
-  it("gives the refusal where nobody else is at work", async () => {
-    sim.snapshot = away;
+  it("returns the refusal if no other run is active", async () => {
+    sim.snapshot = degraded;
     const { planned } = await plan();
     assert.equal(planned.kind, "refused");
     assert.deepEqual(sim.leases.writes, []);
   });
 
-  it("says who is at work instead of what his work brings about", async () => {
-    sim.snapshot = away;
+  it("fails with LEASE_HELD instead of the refusal that the other run causes", async () => {
+    sim.snapshot = degraded;
     await seizeLease(sim);
     await assert.rejects(plan(), { code: "LEASE_HELD", message: /bob@desk/ });
   });
 
-  it("waits for him where that is requested, and plans for what is there then", async () => {
-    sim.snapshot = away;
+  it("waits for the holder if configured, then plans again", async () => {
+    sim.snapshot = degraded;
     let held = await seizeLease(sim);
     meanwhile = async (passed) => {
       if (passed % minute === 0) held = await sim.leases.replace({ ...held, renewedAt: passed });
       if (passed !== 10 * minute) return;
-      sim.snapshot = whole;
+      sim.snapshot = healthy;
       await sim.leases.replace(withoutHolder(held));
     };
     const { planned, snapshot } = await plan(60 * minute);
     assert.equal(planned.kind, "plan");
-    assert.equal(snapshot, whole);
+    assert.equal(snapshot, healthy);
   });
 
-  it("gives the refusal after all where the holder is dead and the node stays away", async () => {
-    sim.snapshot = away;
+  it("returns the refusal if the holder is dead and the node stays down", async () => {
+    sim.snapshot = degraded;
     await seizeLease(sim);
     const begun = sim.now;
     sim.now += 5 * minute;
@@ -91,16 +91,16 @@ describe("planAtRest", () => {
     assert.match(holders(), /^bob/);
   });
 
-  it("gives the refusal at once where the holder died long ago", async () => {
-    sim.snapshot = away;
+  it("returns the refusal immediately if the holder died long ago", async () => {
+    sim.snapshot = degraded;
     await seizeLease(sim);
     const begun = (sim.now += 40 * minute);
     assert.equal((await plan()).planned.kind, "refused");
     assert.equal(sim.now, begun);
   });
 
-  it("says that he is at work where he only slept, instead of waiting for his node", async () => {
-    sim.snapshot = away;
+  it("fails with LEASE_HELD if the holder resumes renewing", async () => {
+    sim.snapshot = degraded;
     let held = await seizeLease(sim);
     const begun = (sim.now += 5 * minute);
     meanwhile = async (passed) => {
@@ -111,13 +111,13 @@ describe("planAtRest", () => {
     assert.ok(sim.now - begun < 8 * minute, String(sim.now - begun));
   });
 
-  it("asks for no lease where the plan is not refused, or for another reason", async () => {
+  it("ignores the Lease if the plan is not refused", async () => {
     await seizeLease(sim);
     assert.equal((await plan()).planned.kind, "plan");
   });
 
-  it("keeps the refusal where it may not read the lease, and advises to repair nothing where it cannot", async () => {
-    sim.snapshot = away;
+  it("keeps the refusal if the Lease is forbidden, and fails if it is unreachable", async () => {
+    sim.snapshot = degraded;
     const failing = (kind: "not-permitted" | "unreachable") => ({
       ...sim.leases,
       read: () => Promise.reject(new PortError({ kind, message: "no lease" })),
@@ -127,9 +127,9 @@ describe("planAtRest", () => {
   });
 });
 
-describe("outwaitOthers", () => {
-  /** A holder who renews his lease at each pause of ours, until he is done. */
-  async function outwait({ workMs, waitMs }: { workMs: number; waitMs: number }) {
+describe("waitForOtherRuns", () => {
+  /** Waits for a holder that renews its Lease at each sleep until its work is done. */
+  async function waitFor({ workMs, waitMs }: { workMs: number; waitMs: number }) {
     const request = buildRequest();
     let held = await seizeLease(sim);
     const leaseClock = passingClock(sim, async (passed) => {
@@ -143,13 +143,13 @@ describe("outwaitOthers", () => {
     return outwaitOthers({ request, cluster, progress, stopping }, dependencies, waitMs);
   }
 
-  it("waits as long as it is told to, by the clock of leases", async () => {
-    assert.equal(await outwait({ workMs: 10 * minute, waitMs: 20 * minute }), true);
+  it("waits up to waitMs on the Lease clock", async () => {
+    assert.equal(await waitFor({ workMs: 10 * minute, waitMs: 20 * minute }), true);
     assert.equal(holders(), "");
   });
 
-  it("refuses while the holder lives longer than that", async () => {
-    await assert.rejects(outwait({ workMs: 10 * minute, waitMs: minute }), { code: "LEASE_HELD" });
+  it("fails if the holder is active for longer", async () => {
+    await assert.rejects(waitFor({ workMs: 10 * minute, waitMs: minute }), { code: "LEASE_HELD" });
     assert.match(holders(), /^bob/);
   });
 });

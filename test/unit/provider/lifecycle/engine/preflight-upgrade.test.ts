@@ -18,7 +18,7 @@ import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { fixedMatrix } from "../../../../support/releases";
 
-const verdict = (exitCode: number | undefined, stderr = ""): CommandResult => ({
+const commandResult = (exitCode: number | undefined, stderr = ""): CommandResult => ({
   exitCode,
   signal: undefined,
   timedOut: exitCode === undefined,
@@ -27,7 +27,7 @@ const verdict = (exitCode: number | undefined, stderr = ""): CommandResult => ({
   durationMs: 1,
 });
 
-interface Stage {
+interface Setup {
   readonly cluster?: PreflightCluster;
   readonly talosctl?: CommandResult | UpgradeError;
   readonly exists?: boolean;
@@ -36,7 +36,7 @@ interface Stage {
 const planned = (changes: Partial<PreflightCluster> = {}): PreflightCluster =>
   healthyCluster({ plan: makePlan(buildSnapshot(), buildRequest()).plan, ...changes });
 
-async function rehearseOn({ cluster = planned(), talosctl, exists = true }: Stage = {}) {
+async function preflight({ cluster = planned(), talosctl, exists = true }: Setup = {}) {
   const { snapshot, plan, request } = cluster;
   const { talos, kubernetes } = portsOf(cluster);
   const open = {
@@ -44,40 +44,40 @@ async function rehearseOn({ cluster = planned(), talosctl, exists = true }: Stag
     kubernetes: { ...kubernetes, objects: () => Promise.resolve(undefined) },
     inspection: { talos, kubernetes },
   } as unknown as OpenCluster;
-  const means: PreflightDependencies = {
+  const dependencies: PreflightDependencies = {
     clock: { now: () => now },
     images: {
       registry: { exists: () => Promise.resolve(exists) },
       factory: {
         schematic: () => Promise.resolve("customization: {}\n"),
-        createSchematic: () => Promise.reject(new Error("a rehearsal only reads")),
+        createSchematic: () => Promise.reject(new Error("preflight checks only read")),
         versions: () => Promise.resolve(["1.12.0", "1.13.0"]),
         brokenVersions: () => Promise.resolve([]),
         extensions: () => Promise.resolve([]),
       },
     },
     outside: outsidePort({ wait: () => Promise.resolve() }),
-    withTalosctl: (_wish, work) => {
+    withTalosctl: (_selection, work) => {
       if (talosctl instanceof UpgradeError) return Promise.reject(talosctl);
-      const validateConfiguration = () => Promise.resolve(talosctl ?? verdict(0));
+      const validateConfiguration = () => Promise.resolve(talosctl ?? commandResult(0));
       return work({ validateConfiguration } as unknown as Talosctl);
     },
   };
   const findings = await preflightUpgrade(
     { cluster: open, snapshot, plan, request, matrix: fixedMatrix },
-    means,
+    dependencies,
   );
   return findings.map(({ severity, code }) => `${severity} ${code}`);
 }
 
-describe("rehearseUpgrade", () => {
-  it("finds nothing where cluster, talosctl and registries are well", async () => {
-    assert.deepEqual(await rehearseOn(), []);
+describe("preflightUpgrade", () => {
+  it("finds nothing if the cluster, talosctl and registries are healthy", async () => {
+    assert.deepEqual(await preflight(), []);
   });
 
-  it("joins what the cluster and what the registries tell, blockers first", async () => {
+  it("combines cluster and registry findings, blockers first", async () => {
     const cluster = planned({ access: { roles: ["os:reader"], expiresAt: undefined } });
-    const findings = await rehearseOn({ cluster, exists: false });
+    const findings = await preflight({ cluster, exists: false });
     assert.ok(findings.includes("blocker role-too-weak"));
     assert.ok(findings.includes("blocker image-missing"), findings.join());
     const severities = findings.map((finding) => finding.split(" ")[0]);
@@ -87,14 +87,16 @@ describe("rehearseUpgrade", () => {
     );
   });
 
-  it("has the target's talosctl judge machine configurations", async () => {
-    const findings = await rehearseOn({ talosctl: verdict(1, "1 error occurred:\n\t* wrong\n") });
+  it("validates machine configurations with the target talosctl", async () => {
+    const findings = await preflight({
+      talosctl: commandResult(1, "1 error occurred:\n\t* wrong\n"),
+    });
     assert.deepEqual([...new Set(findings)], ["blocker configuration-rejected"]);
   });
 
-  it("takes a talosctl that came to no verdict for unknown, not for a refusal", async () => {
+  it("treats a crashed talosctl as unknown, not as a rejection", async () => {
     for (const exitCode of [2, undefined]) {
-      const findings = await rehearseOn({ talosctl: verdict(exitCode, "panic: …") });
+      const findings = await preflight({ talosctl: commandResult(exitCode, "panic: …") });
       assert.ok(findings.length > 0);
       assert.ok(
         findings.every((finding) => finding.startsWith("note ")),
@@ -103,10 +105,10 @@ describe("rehearseUpgrade", () => {
     }
   });
 
-  it("warns of a talosctl that is missing, and rehearses the rest", async () => {
+  it("warns about a missing talosctl and runs the other checks", async () => {
     const missing = new UpgradeError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
     const cluster = planned({ access: { roles: ["os:reader"], expiresAt: undefined } });
-    const findings = await rehearseOn({ cluster, talosctl: missing });
+    const findings = await preflight({ cluster, talosctl: missing });
     assert.deepEqual(findings, ["blocker role-too-weak", "warning talosctl-unusable"]);
   });
 });

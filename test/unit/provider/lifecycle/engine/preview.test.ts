@@ -61,14 +61,14 @@ describe("previewUpgrade", () => {
     sim.remove();
   });
 
-  it("gives the cluster and what is pending on it, and closes the cluster", async () => {
+  it("returns the snapshot and the plan, and closes the cluster", async () => {
     const { snapshot, planned } = await previewUpgrade(buildRequest(), sim.dependencies);
     assert.equal(snapshot, sim.snapshot);
     assert.equal(planned.plan.changes.length, 6);
     assert.equal(sim.calls.closed, 1);
   });
 
-  it("rehearses a plan that moves something, on the open cluster, and no other", async () => {
+  it("runs preflight checks only for a plan that changes the cluster", async () => {
     const texts = { message: "It is cordoned.", remedy: "It stays so." };
     const finding = { code: "human-cordon", severity: "note", node: "cp-1", ...texts } as const;
     sim.findings = [finding];
@@ -76,24 +76,24 @@ describe("previewUpgrade", () => {
     assert.deepEqual((await previewUpgrade(buildRequest(running), sim.dependencies)).findings, []);
   });
 
-  // What is requested beside what runs, and what is asked of whom, in order.
-  const asked = ["BOOT of 10.5.0.2", "10.5.0.4", "BOOT of 10.5.0.4"];
+  // The request, and the expected calls in order.
+  const requested = ["BOOT of 10.5.0.2", "10.5.0.4", "BOOT of 10.5.0.4"];
   for (const [request, expected] of [
     [{}, ["observed"]],
     [
       { talosVersion: "1.13.0" },
-      ["for 1.13.0", "10.5.0.2", "10.5.0.5", "observed", "with /bin/talosctl 1.13.0", ...asked],
+      ["for 1.13.0", "10.5.0.2", "10.5.0.5", "observed", "with /bin/talosctl 1.13.0", ...requested],
     ],
     [
       { kubernetesVersion: "1.35.1" },
-      ["for 1.12.0", "observed", "with /bin/talosctl 1.12.0", "10.5.0.2", ...asked],
+      ["for 1.12.0", "observed", "with /bin/talosctl 1.12.0", "10.5.0.2", ...requested],
     ],
   ] as const) {
-    it(`asks ahead for what the rehearsal of ${JSON.stringify(request)} needs, and nothing twice`, async () => {
-      const told: string[] = [];
+    it(`prefetches what the preflight checks of ${JSON.stringify(request)} need, without duplicates`, async () => {
+      const calls: string[] = [];
       const volumes = (address: string): Promise<VolumeFacts[]> => {
-        told.push(address);
-        return Promise.resolve([{ label: `BOOT of ${address}`, sizeBytes: told.length }]);
+        calls.push(address);
+        return Promise.resolve([{ label: `BOOT of ${address}`, sizeBytes: calls.length }]);
       };
       const dependencies: Dependencies = {
         ...sim.dependencies,
@@ -109,27 +109,27 @@ describe("previewUpgrade", () => {
                 { ...candidate, address: "10.5.0.4", kubernetes: undefined },
                 { ...candidate, address: "10.5.0.5" },
               ]);
-              told.push("observed");
+              calls.push("observed");
               return Promise.resolve(sim.snapshot);
             },
           };
         },
         prepareTalosctl: ({ talosVersion = "" }) => {
-          told.push(`for ${talosVersion}`);
+          calls.push(`for ${talosVersion}`);
           return Promise.resolve(new Map([["/bin/talosctl", talosVersion]]));
         },
         rehearse: async ({ ahead, cluster }) => {
           const [[path, version] = []] = [...((await ahead) ?? [])];
-          told.push(`with ${String(path)} ${String(version)}`);
+          calls.push(`with ${String(path)} ${String(version)}`);
           for (const address of ["10.5.0.2", "10.5.0.4"]) {
             const [volume] = await cluster.inspection.talos.volumes(address);
-            told.push(volume?.label ?? "");
+            calls.push(volume?.label ?? "");
           }
           return [];
         },
       };
       await previewUpgrade(buildRequest({ ...running, ...request }), dependencies);
-      assert.deepEqual(told, expected);
+      assert.deepEqual(calls, expected);
     });
   }
 
@@ -142,7 +142,7 @@ describe("previewUpgrade", () => {
     assert.equal(sim.calls.closed, 1);
   });
 
-  it("plans the profile only where one is named and says something else", async () => {
+  it("plans a profile update only if the profile has other versions", async () => {
     const profile = join(sim.folder, "profile.yaml");
     const kinds = async () => {
       const planned = await planFor(sim.snapshot, buildRequest({ profile }), sim.dependencies);
@@ -182,7 +182,7 @@ describe("previewCache", () => {
     assert.equal(taken, 2);
   });
 
-  it("keeps previews of different requests and credentials apart, until it forgets them", async () => {
+  it("caches by request and credentials until it is cleared", async () => {
     const other = buildRequest({ talosVersion: "1.13.1" });
     const credentials = buildRequest({ talosconfig: { kind: "content", content: "a" } });
     for (const each of [request, other, credentials, request]) await cache.get(each, take);
@@ -192,7 +192,7 @@ describe("previewCache", () => {
     assert.equal(taken, 4);
   });
 
-  it("gives a failure again without another attempt", async () => {
+  it("caches failures", async () => {
     const fail = () => {
       taken += 1;
       return Promise.reject(new Error("away"));
@@ -205,15 +205,15 @@ describe("previewCache", () => {
 
 const boot: VolumeFacts = { label: "BOOT", sizeBytes: 1_000 };
 
-/** Notes who is asked for partitions. */
-function inspectionNotedIn(
-  asked: string[],
-  answer: () => Promise<readonly VolumeFacts[]>,
+/** Records the addresses whose volumes are requested. */
+function recordingInspection(
+  requested: string[],
+  respond: () => Promise<readonly VolumeFacts[]>,
 ): TalosInspection {
   return {
     volumes: (address) => {
-      asked.push(address);
-      return answer();
+      requested.push(address);
+      return respond();
     },
     isConfigurationStaged: () => Promise.resolve(false),
     manifests: () => Promise.resolve([]),
@@ -221,27 +221,27 @@ function inspectionNotedIn(
   };
 }
 
-describe("volumes ahead", () => {
-  it("are asked when they are begun, and only others when they are wanted", async () => {
-    const asked: string[] = [];
-    const ahead = volumesAhead(inspectionNotedIn(asked, () => Promise.resolve([boot])));
+describe("prefetched volumes", () => {
+  it("are requested in advance, and other nodes' on demand", async () => {
+    const requested: string[] = [];
+    const ahead = volumesAhead(recordingInspection(requested, () => Promise.resolve([boot])));
     ahead.begin(["10.5.0.2", "10.5.0.3"]);
-    assert.deepEqual(asked, ["10.5.0.2", "10.5.0.3"]);
+    assert.deepEqual(requested, ["10.5.0.2", "10.5.0.3"]);
     assert.deepEqual(await ahead.talos.volumes("10.5.0.3"), [boot]);
     assert.deepEqual(await ahead.talos.volumes("10.5.0.4"), [boot]);
-    assert.deepEqual(asked, ["10.5.0.2", "10.5.0.3", "10.5.0.4"]);
+    assert.deepEqual(requested, ["10.5.0.2", "10.5.0.3", "10.5.0.4"]);
   });
 
   it("leave the other reads as they are", async () => {
-    const inspection = inspectionNotedIn([], () => Promise.resolve([boot]));
+    const inspection = recordingInspection([], () => Promise.resolve([boot]));
     const { talos } = volumesAhead(inspection);
     assert.deepEqual(await talos.manifests(), []);
     assert.deepEqual(talos.access(), inspection.access());
   });
 
-  it("fail where they are wanted, and nowhere else", async () => {
+  it("fail only when they are used", async () => {
     const gone = new PortError({ kind: "unreachable", message: "gone" });
-    const ahead = volumesAhead(inspectionNotedIn([], () => Promise.reject(gone)));
+    const ahead = volumesAhead(recordingInspection([], () => Promise.reject(gone)));
     ahead.begin(["10.5.0.2", "10.5.0.3"]);
     // An unhandled rejection would fail this test.
     await setImmediate();
@@ -250,34 +250,34 @@ describe("volumes ahead", () => {
 });
 
 describe("planContext", () => {
-  let folder: string;
+  let directory: string;
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "context-test-"));
+    directory = mkdtempSync(join(tmpdir(), "context-test-"));
   });
 
   afterEach(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const contextOf = (settings: object) =>
     planContext(
-      buildRequest({ backupDirectory: folder, ...settings }),
+      buildRequest({ backupDirectory: directory, ...settings }),
       { clusterUid: "a" },
       systemFiles,
     );
 
-  it("has only the bundled data where the request names no file and nothing was measured", async () => {
+  it("has only the bundled data if there are no files", async () => {
     assert.deepEqual(await contextOf({}), { durations: {}, matrix: builtInMatrix });
   });
 
-  it("holds what the last run measured", async () => {
-    await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
+  it("includes the last run's durations", async () => {
+    await writeDurations({ directory, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
     assert.deepEqual((await contextOf({})).durations, { workerMs: 90_000 });
   });
 
-  it("holds the user's entries of the support matrix", async () => {
-    const supportMatrix = join(folder, "matrix.yaml");
+  it("includes the user's support matrix entries", async () => {
+    const supportMatrix = join(directory, "matrix.yaml");
     const entry = "{ minor: 1.38, latest: 1.38.2, kubeletSkew: 3 }";
     writeFileSync(supportMatrix, `kubernetes:\n  - ${entry}\n`);
     const { matrix } = await contextOf({ supportMatrix });
@@ -285,8 +285,8 @@ describe("planContext", () => {
     assert.deepEqual([found?.latest, found?.source], ["1.38.2", supportMatrix]);
   });
 
-  it("names the file and every mistake in it", async () => {
-    const supportMatrix = join(folder, "matrix.yaml");
+  it("names the file and every validation error in it", async () => {
+    const supportMatrix = join(directory, "matrix.yaml");
     writeFileSync(supportMatrix, "kubernetes:\n  - { minor: 1.38, lates: 1.38.2 }\n");
     await assert.rejects(contextOf({ supportMatrix }), (error: Error) => {
       assert.match(error.message, /SUPPORT_MATRIX_UNUSABLE|Cannot use the supportMatrix file/);
@@ -294,7 +294,7 @@ describe("planContext", () => {
       assert.match(error.message, /did you mean "latest"/);
       return error.message.includes(supportMatrix);
     });
-    const absent = join(folder, "absent.yaml");
+    const absent = join(directory, "absent.yaml");
     await assert.rejects(contextOf({ supportMatrix: absent }), /there is no such file/);
   });
 });
@@ -307,20 +307,20 @@ describe("previewCache: what it keeps", () => {
     mock.restoreAll();
   });
 
-  it("holds nothing of the credentials, neither in a key nor in a preview", async () => {
+  it("contains no credentials in its keys or previews", async () => {
     const sim = await fakeSimulated();
     const request = buildRequest({ talosconfig: credential, kubeconfig: credential });
     const cache = previewCache(sim.dependencies.clock);
     const kept = mock.method(Map.prototype, "set");
-    const looked = cache.get(request, () => previewUpgrade(request, sim.dependencies));
+    const preview = cache.get(request, () => previewUpgrade(request, sim.dependencies));
     const [key, entry] = kept.mock.calls[0]?.arguments ?? [];
     mock.restoreAll();
     assert.ok(
-      isEntry(entry) && entry.preview === looked,
+      isEntry(entry) && entry.preview === preview,
       "the cache keeps its previews in another way",
     );
     assert.match(String(key), /^[0-9a-f]{64}$/);
-    const text = JSON.stringify([key, { ...entry, preview: await looked }]);
+    const text = JSON.stringify([key, { ...entry, preview: await preview }]);
     assert.ok(!text.includes(secret));
     sim.remove();
   });

@@ -24,7 +24,7 @@ const backup = (name: string): BackupState => ({
 
 const stopped = new UpgradeError("RUN_STOPPED", { values: { where: "before w-2 went down" } });
 
-describe("keepReport", () => {
+describe("recordReport", () => {
   let directory: string;
   let now: number;
 
@@ -51,7 +51,7 @@ describe("keepReport", () => {
       writes.push(writing);
       return writing;
     };
-    const keeping = await recordReport(
+    const recorder = await recordReport(
       {
         ...{ request: buildRequest({ backupDirectory: directory }), cluster: "demo", snapshot },
         ...{ holder: "ana", reporter: unheard.reporter, isResumed: false, stored: undefined },
@@ -70,10 +70,10 @@ describe("keepReport", () => {
         ...{ talosctl: undefined, started: now, finished: now, durations: {}, checks: [] },
         ...{ fallbacks: [], cleared: [] },
       };
-      return { ...result, report: await keeping.end(result) };
+      return { ...result, report: await recorder.end(result) };
     };
     const kill = async (taken: BackupState) => {
-      keeping.noteBackup(taken);
+      recorder.noteBackup(taken);
       await new Promise(setImmediate);
       await Promise.all(writes);
       now += 60_000;

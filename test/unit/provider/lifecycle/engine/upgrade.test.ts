@@ -46,16 +46,16 @@ describe("upgrade", () => {
       sim.dependencies,
     );
 
-  it("adopts a cluster that runs the request already: no run, no talosctl", async () => {
+  it("adopts a cluster that already matches the request, without a run or talosctl", async () => {
     const { id, outputs } = await start();
     assert.equal(id, clusterUid);
     assert.equal(outputs.talosVersion, "1.12.0");
     assert.deepEqual(outputs.plan, []);
     assert.equal(outputs.lastUpgrade, null);
-    assert.deepEqual([sim.calls.ran, sim.calls.lent], [0, 0]);
+    assert.deepEqual([sim.calls.ran, sim.calls.talosctl], [0, 0]);
   });
 
-  it("runs, and tells the live truth with the record of the run", async () => {
+  it("runs the upgrade and returns the live state with the run's record", async () => {
     const { outputs } = await start(request);
     assert.equal(sim.calls.ran, 1);
     assert.deepEqual(sim.published, ["none"]);
@@ -73,7 +73,7 @@ describe("upgrade", () => {
     });
   });
 
-  it("leaves a report beside the backups and in the outputs, and goes on with that of a killed run", async () => {
+  it("writes the report to the backup directory and outputs, and continues that of a killed run", async () => {
     mkdirSync(join(sim.folder, "backups"));
     const { run } = sim;
     const report = (outputs: Record<string, unknown>) => outputs["report"] as UpgradeReport;
@@ -83,17 +83,17 @@ describe("upgrade", () => {
       reporter.begins?.({ of: "node", name: "demo-worker-1", does: "reboots" });
       reporter.warn("shop/web pauses");
       sim.now += 60_000;
-      // Whoever is killed writes no more.
+      // Let pending writes finish: a killed process writes nothing afterwards.
       await new Promise((resolve) => setTimeout(resolve, 200));
       throw new Error("killed");
     };
     await assert.rejects(start(request), /killed/);
-    const half = join(
+    const partial = join(
       sim.folder,
       "backups",
       `.upgrade-20261123T100000Z-${clusterUid}.json.0123456789ab.part`,
     );
-    writeFileSync(half, "");
+    writeFileSync(partial, "");
     sim.run = run;
     const { outputs } = await start(request);
     const { runs, nodes, tracks, warnings, to } = report(outputs);
@@ -113,10 +113,10 @@ describe("upgrade", () => {
       [worker?.before.talosVersion, worker?.after?.talosVersion],
       ["1.12.0", "1.13.0"],
     );
-    assert.equal(existsSync(half), false);
+    assert.equal(existsSync(partial), false);
     const file = join(sim.folder, "backups", `upgrade-20261123T100000Z-${clusterUid}.json`);
     assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), report(outputs));
-    // With nothing to do it stays what it was.
+    // A run with nothing to do keeps the report.
     assert.deepEqual(report((await start(request, outputs)).outputs), report(outputs));
   });
 
@@ -127,7 +127,7 @@ describe("upgrade", () => {
     [{ talosVersion: "1.13.0" }, oneNode({ talosVersion: "1.13.0" }), "1/5"],
     [request, oneNode({ talosVersion: "1.13.0" }, newKubernetes), "2/6"],
   ] as const)
-    it(`counts as done only what the run before has changed: ${count}`, async () => {
+    it(`counts only the previous run's changes as done: ${count}`, async () => {
       mkdirSync(join(sim.folder, "backups"));
       const { run } = sim;
       sim.run = async (upgradeRun) => {
@@ -136,23 +136,26 @@ describe("upgrade", () => {
         return { ...(await resultOf(sim, upgradeRun, reached)), kind: "failed", error };
       };
       await assert.rejects(start(wanted), PartialFailure);
-      const told: string[] = [];
+      const overviews: string[] = [];
       const { openProgress } = sim.dependencies;
       Object.assign(sim.dependencies, {
-        openProgress: () => ({ ...openProgress(undefined), overview: told.push.bind(told) }),
+        openProgress: () => ({
+          ...openProgress(undefined),
+          overview: overviews.push.bind(overviews),
+        }),
       });
       sim.run = async (upgradeRun) => {
         await upgradeRun.plan(sim.snapshot);
         return run(upgradeRun);
       };
       await start(wanted);
-      assert.match(told.join(), new RegExp(`^${count} done`));
+      assert.match(overviews.join(), new RegExp(`^${count} done`));
     });
 
-  it("begins nothing whose backup would be lost, and still adopts a cluster there", async () => {
+  it("refuses to upgrade with an ephemeral backup directory, but still adopts a cluster", async () => {
     const inMemory = "1 0 0:1 / / rw - tmpfs tmpfs rw\n";
     Object.assign(sim.dependencies, { readMounts: () => Promise.resolve(inMemory) });
-    await assert.rejects(start(request), /backup\.directory is no place that keeps a backup/);
+    await assert.rejects(start(request), /backup\.directory[^]*Code: INPUTS_WRONG/);
     assert.deepEqual([sim.calls.ran, sim.published], [0, []]);
     assert.deepEqual((await start()).outputs.plan, []);
   });
@@ -161,7 +164,7 @@ describe("upgrade", () => {
     // The clock of these tests stands still on a Monday.
     const maintenanceWindows = [{ days: ["sat"], start: "22:00", end: "05:00" }];
 
-    it("begins nothing, and says when it may", async () => {
+    it("starts nothing and names the next window", async () => {
       await assert.rejects(start({ ...request, maintenanceWindows }), (error: unknown) => {
         assert.ok(error instanceof UpgradeError);
         assert.equal(error.code, "RUN_STOPPED");
@@ -174,7 +177,7 @@ describe("upgrade", () => {
       assert.deepEqual([sim.calls.ran, sim.published], [0, []]);
     });
 
-    it("still runs the hooks that a killed run has left, and gives a factory nothing", async () => {
+    it("still runs the hooks of a killed run, but uploads no schematic", async () => {
       await sim.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
       const hooks = { afterRun: [{ command: ["clear"] }] };
       await start({ ...request, maintenanceWindows, hooks });
@@ -187,21 +190,21 @@ describe("upgrade", () => {
     });
   });
 
-  it("does not say which backups an unfinished run needs while an earlier record cannot be read", async () => {
+  it("fails to list needed backups if an earlier record is unreadable", async () => {
     const { journals, run: plain } = sim;
-    let asked = 0;
-    // What is told before the lease is ours does not count.
+    let reads = 0;
+    // The read before the Lease is acquired does not count.
     journals.read = () =>
-      asked++ === 0 ? Promise.resolve(undefined) : Promise.reject(new Error("503"));
+      reads++ === 0 ? Promise.resolve(undefined) : Promise.reject(new Error("503"));
     sim.run = async (run) => {
       await assert.rejects(run.neededBackups(), /the ConfigMap .* could not be read: 503$/);
       return plain(run);
     };
     await start(request);
-    assert.equal(asked, 2);
+    assert.equal(reads, 2);
   });
 
-  it("gives no factory a schematic where there is no talosctl to go on with", async () => {
+  it("uploads no schematic if there is no talosctl", async () => {
     const missing = new UpgradeError("TALOSCTL_MISSING");
     const dependencies = { ...sim.dependencies, withTalosctl: () => Promise.reject(missing) };
     const requested = { inputs: { ...sim.inputs, ...request }, stored: undefined, id: undefined };
@@ -209,7 +212,7 @@ describe("upgrade", () => {
     assert.deepEqual([sim.published, sim.calls.ran], [[], 0]);
   });
 
-  it("gives what was reached to the engine when the run fails in the middle", async () => {
+  it("returns the partial state if the run fails", async () => {
     const reached = withNode(buildSnapshot(), "demo-control-plane-1", { talosVersion: "1.13.0" });
     sim.run = async (run) => ({
       ...(await resultOf(sim, run, reached)),
@@ -228,14 +231,14 @@ describe("upgrade", () => {
     });
   });
 
-  it("keeps the record of the last run where nothing is to be done", async () => {
+  it("keeps the last run's record if nothing is pending", async () => {
     const { outputs: first } = await start(request);
     const { outputs: second } = await start(request, first);
     assert.deepEqual(second.lastUpgrade, first.lastUpgrade);
     assert.deepEqual(second.talosctl, first.talosctl);
   });
 
-  it("takes over no record of another cluster in whose place this one was built", async () => {
+  it("discards the records of a cluster that this one replaced", async () => {
     const { outputs: first } = await start(request);
     const former = { ...first, clusterUid: "another" };
     const { outputs } = await start({ ...request, allow: ["cluster-changed"] }, former);
@@ -243,7 +246,7 @@ describe("upgrade", () => {
     assert.deepEqual([outputs.lastUpgrade, outputs.talosctl], [null, null]);
   });
 
-  it("writes versions into the profile when the run asks for it", async () => {
+  it("writes versions to the profile", async () => {
     const profile = join(sim.folder, "profile.yaml");
     writeFileSync(profile, "talos:\n  version: 1.12.0 # ours\n  kubernetes_version: 1.34.1\n");
     const plain = sim.run;
@@ -258,12 +261,17 @@ describe("upgrade", () => {
   });
 
   for (const [title, prepare, settings, code] of [
-    ["absent cluster", () => (sim.openingError = unreachable()), request, /CLUSTER_UNREACHABLE/],
-    ["refused plan", () => undefined, { talosVersion: "1.11.0" }, /PLAN_REFUSED/],
-    ["wrong input", () => undefined, { talosVersion: "1.13" }, /INPUTS_WRONG/],
-    ["unknown input", () => undefined, { talosVersion: unknownValue }, /INPUTS_UNKNOWN/],
+    [
+      "an unreachable cluster",
+      () => (sim.openingError = unreachable()),
+      request,
+      /CLUSTER_UNREACHABLE/,
+    ],
+    ["a refused plan", () => undefined, { talosVersion: "1.11.0" }, /PLAN_REFUSED/],
+    ["an invalid input", () => undefined, { talosVersion: "1.13" }, /INPUTS_WRONG/],
+    ["an unknown input", () => undefined, { talosVersion: unknownValue }, /INPUTS_UNKNOWN/],
   ] as const) {
-    it(`fails on an ${title} before anything is touched, and leaves state alone`, async () => {
+    it(`fails on ${title} without changing the cluster or the state`, async () => {
       prepare();
       await assert.rejects(start(settings), (error: unknown) => {
         assert.ok(error instanceof UpgradeError);
@@ -275,7 +283,7 @@ describe("upgrade", () => {
     });
   }
 
-  it("refuses another cluster than the one in state", async () => {
+  it("refuses a cluster other than the one in the state", async () => {
     await assert.rejects(start(request, { clusterUid: "another" }), /CLUSTER_CHANGED/);
     assert.equal(sim.calls.ran, 0);
   });
@@ -283,13 +291,13 @@ describe("upgrade", () => {
 
 const minute = 60_000;
 
-describe("the lease of a dead run on a cluster on which nothing is pending", () => {
-  /** Gives for how long it was watched, and whether no other run is at work. */
+describe("a dead run's Lease when nothing is pending", () => {
+  /** Returns how long the Lease was watched, and whether no other run is active. */
   async function clear({
     meanwhile = () => Promise.resolve(),
     stopping = createStopping({ clock: { now: () => sim.now } }),
   }: {
-    /** Done at each pause, with the time that has passed. */
+    /** Called at each sleep, with the elapsed time. */
     readonly meanwhile?: (passedMs: number) => Promise<unknown>;
     readonly stopping?: ReturnType<typeof createStopping>;
   } = {}) {
@@ -308,24 +316,24 @@ describe("the lease of a dead run on a cluster on which nothing is pending", () 
     return lease;
   };
 
-  it("is seen at once where there is none", async () => {
+  it("causes no wait if there is none", async () => {
     assert.deepEqual(await clear(), { passed: 0, isAlone: true });
     assert.deepEqual(sim.leases.writes, []);
   });
 
-  it("is released when it was not renewed for its duration and the cluster is at rest", async () => {
+  it("is released once it has expired and the cluster is stable", async () => {
     await seizeLease(sim, { durationMs: minute });
     const { passed, isAlone } = await clear();
     assert.deepEqual([isAlone, live().holder], [true, ""]);
     assert.ok(passed >= 2 * minute, String(passed));
-    const told = /warning: The lease .* was abandoned\. This run releases it/;
-    assert.match(sim.told.join("\n"), told);
+    const expected = /warning: The lease .* abandoned/i;
+    assert.match(sim.logs.join("\n"), expected);
   });
 
-  // What others write on the lease meanwhile, whether no other run is at work then, and who has the lease.
+  // What others write to the Lease meanwhile, whether no other run is active, and the final holder.
   for (const [title, write, isAlone, holder] of [
     [
-      "is released also where others note something on it",
+      "is released even if others annotate it",
       (passed: number) =>
         [20_000, 70_000].includes(passed)
           ? { annotations: { "a.test/note": String(passed) } }
@@ -334,13 +342,13 @@ describe("the lease of a dead run on a cluster on which nothing is pending", () 
       /^$/,
     ],
     [
-      "stays with a holder who renews it",
+      "stays with a holder that renews it",
       (passed: number) => (passed % 20_000 === 0 ? { renewedAt: sim.now } : undefined),
       false,
       /^bob/,
     ],
     [
-      "stays with a run that takes it over in the last moment",
+      "stays with a run that takes it over at the last moment",
       (passed: number) =>
         passed > minute && live().holder !== "carol" ? { holder: "carol" } : undefined,
       false,
@@ -358,12 +366,12 @@ describe("the lease of a dead run on a cluster on which nothing is pending", () 
     });
   }
 
-  it("stays when the run is asked to stop, which fails nothing", async () => {
+  it("stays, without an error, if the run is stopped", async () => {
     await seizeLease(sim, { durationMs: minute });
     const stopping = createStopping({ clock: { now: () => sim.now } });
     stopping.ask({ cause: "cancelled", reason: "test asks" });
     assert.deepEqual(await clear({ stopping }), { passed: 0, isAlone: false });
     assert.match(live().holder, /^bob/);
-    assert.match(sim.told.join("\n"), /info: Cannot clean up after an earlier run/);
+    assert.match(sim.logs.join("\n"), /info: Cannot clean up after an earlier run/);
   });
 });

@@ -33,17 +33,17 @@ const up = (
   dependencies: Dependencies = sim.dependencies,
 ) => upgrade({ inputs, stored: undefined, id: undefined }, dependencies);
 
-/** Another run takes the lease from the one that has it. */
+/** Another run takes over the Lease. */
 async function steal(): Promise<void> {
   const [held] = sim.leases.all.values();
   assert.ok(held !== undefined);
   await sim.leases.replace({ ...held, holder: "thief" });
 }
 
-describe("the lease of a run", () => {
+describe("the Lease of a run", () => {
   const holders = () => [...sim.leases.all.values()].map(({ holder }) => holder);
 
-  it("is held while the run works, and given back", async () => {
+  it("is held during the run and released afterwards", async () => {
     const { run } = sim;
     sim.run = (given) => {
       assert.deepEqual(holders(), [mine]);
@@ -54,13 +54,13 @@ describe("the lease of a run", () => {
     assert.deepEqual(holders(), [""]);
   });
 
-  it("is given back by a run that fails and one that breaks", async () => {
+  it("is released if the run throws", async () => {
     sim.run = () => Promise.reject(new Error("it broke"));
     await assert.rejects(up(), /it broke/);
     assert.deepEqual(holders(), [""]);
   });
 
-  it("lies where the request says", async () => {
+  it("has the requested name and namespace", async () => {
     await up({ ...pending(), lease: { name: "ours", namespace: "upgrades" } });
     assert.deepEqual([...sim.leases.all.keys()], ["upgrades/ours"]);
   });
@@ -77,7 +77,7 @@ describe("the lease of a run", () => {
     assert.deepEqual(sim.leases.writes, []);
   });
 
-  it("is proven ours before a change that follows a suspension of this machine", async () => {
+  it("is verified before a change that follows a suspension of this machine", async () => {
     let suspendedMs = 0;
     const { clock } = sim.dependencies;
     const leaseClock = { ...clock, now: () => clock.now() + suspendedMs };
@@ -92,36 +92,36 @@ describe("the lease of a run", () => {
     await assert.rejects(upgraded, { code: "LEASE_LOST" });
   });
 
-  it("lets no second run begin", async () => {
+  it("prevents a second run", async () => {
     await seizeLease(sim, { holder: "bob" });
     await assert.rejects(up(), { code: "LEASE_HELD" });
     assert.equal(sim.calls.ran, 0);
     assert.deepEqual(sim.leases.writes, ["create bob"]);
   });
 
-  it("is given back with the last words of a process that is ended, and no change is begun then", async () => {
-    let lastWords: ShutdownHandler | undefined;
+  it("is released by the shutdown handler, which also stops the run", async () => {
+    let handler: ShutdownHandler | undefined;
     const dependencies: Dependencies = {
       ...sim.dependencies,
       beforeEnd: (given) => {
-        lastWords = given;
-        return () => (lastWords = undefined);
+        handler = given;
+        return () => (handler = undefined);
       },
     };
     sim.run = async ({ stopping }) => {
-      assert.match((await lastWords?.("SIGTERM")) ?? "", /^The lease \S+ is released\.$/);
+      assert.match((await handler?.("SIGTERM")) ?? "", /^The lease \S+ is released\.$/);
       assert.deepEqual(holders(), [""]);
       assert.equal(stopping.reason()?.reason, "this process was ended by SIGTERM");
       throw new Error("it ended");
     };
     await assert.rejects(up(pending(), dependencies), /it ended/);
-    assert.equal(lastWords, undefined);
+    assert.equal(handler, undefined);
     assert.equal(sim.leases.writes.at(-1), "replace ");
   });
 
   for (const [change, cause, reason] of [
     [{ holder: "thief" }, "lease-lost", /was taken by "thief"/],
-    [undefined, "stop-requested", /^bob asked for it at 1970-01-01T00:00:00\.005Z/],
+    [undefined, "stop-requested", /^bob requested it at 1970-01-01T00:00:00\.005Z/],
   ] as const) {
     it(`stops its run: ${cause}`, async () => {
       const { ports, settle, clock } = startCluster({ workloads: [] });
@@ -136,8 +136,8 @@ describe("the lease of a run", () => {
         withLease(run, dependencies, async () => {
           const found = await leases.read(key);
           assert.ok(found !== undefined);
-          const asked = withStopRequest(found, { by: "bob", at: 5 });
-          await leases.replace(change === undefined ? asked : { ...found, ...change });
+          const withStop = withStopRequest(found, { by: "bob", at: 5 });
+          await leases.replace(change === undefined ? withStop : { ...found, ...change });
           await ports.clock.sleep(60_000);
           throw new Error("it has slept");
         }),
@@ -166,37 +166,37 @@ describe("the record of a run", () => {
     return { ...(await resultOf(sim, run, sim.snapshot)), kind: "failed" as const, error };
   };
 
-  it("begins with the backup, stands there before a hook, and goes when the run ended well", async () => {
+  it("starts with the backup, is written before a hook, and is removed on success", async () => {
     const { run } = sim;
     sim.run = async (given) => {
       given.onStep?.("check-health", newRecord());
       step(given, "begin-hooks");
       assert.equal(onLease(), undefined);
       await given.onHooks?.(true);
-      const told = onLease();
-      assert.deepEqual([told?.step?.name, told?.backup], ["begin-hooks", backup.path]);
-      assert.deepEqual([told?.run.runId, told?.areHooksOpen], ["1", true]);
-      assert.equal(told?.clusterUid, sim.snapshot.clusterUid);
+      const recorded = onLease();
+      assert.deepEqual([recorded?.step?.name, recorded?.backup], ["begin-hooks", backup.path]);
+      assert.deepEqual([recorded?.run.runId, recorded?.areHooksOpen], ["1", true]);
+      assert.equal(recorded?.clusterUid, sim.snapshot.clusterUid);
       return run(given);
     };
     await up();
     assert.equal(textOnLease(), undefined);
   });
 
-  it("stays after a failure, and is told by the next run", async () => {
+  it("stays after a failure, and is logged by the next run", async () => {
     sim.run = (given) => failing(given);
     await assert.rejects(up());
     assert.equal(onLease()?.backup, backup.path);
-    sim.told.length = 0;
+    sim.logs.length = 0;
     sim.run = (given) => resultOf(sim, given, buildSnapshot({}));
     await up();
-    const lines = sim.told.filter((line) => line.includes("did not finish"));
+    const lines = sim.logs.filter((line) => line.includes("did not finish"));
     assert.equal(lines.length, 1);
     assert.match(lines[0] ?? "", /^info: .*upgrade-workers.* \/backups\/demo\.snapshot on laptop/);
     assert.equal(textOnLease(), undefined);
   });
 
-  it("is that of the run before for as long as a run has no backup", async () => {
+  it("stays that of the previous run until this run has a backup", async () => {
     await sim.leases.create(freeLease(buildRecord({ clusterUid: sim.snapshot.clusterUid })));
     const before = textOnLease();
     sim.run = () => Promise.reject(new Error("it broke"));
@@ -204,7 +204,7 @@ describe("the record of a run", () => {
     assert.equal(textOnLease(), before);
   });
 
-  it("tells of the backups of all runs that have failed since one ended well", async () => {
+  it("lists the backups of all failed runs since the last success", async () => {
     const needed: (readonly string[])[] = [];
     for (const number of [1, 2, 3]) {
       sim.run = async (given) => {
@@ -216,15 +216,15 @@ describe("the record of a run", () => {
     assert.deepEqual(needed, [[], ["demo-1"], ["demo-2", "demo-1"]]);
   });
 
-  it("says that one of an earlier release was left unread, until a run ends well", async () => {
+  it("remembers an unread record of an earlier release until a run succeeds", async () => {
     const read = sim.journals.read.bind(sim.journals);
     const needed: string[] = [];
     const unlessSilent = [read, () => Promise.reject(new Error("503")), read, read];
     for (const [index, journal] of unlessSilent.entries()) {
       sim.journals.read = journal;
       sim.run = async (given) => {
-        const told = given.neededBackups().then((names) => names.join());
-        needed.push(await told.catch((error: unknown) => String(error)));
+        const listed = given.neededBackups().then((names) => names.join());
+        needed.push(await listed.catch((error: unknown) => String(error)));
         return index === 2 ? resultOf(sim, given, buildSnapshot({})) : failing(given);
       };
       await up().catch(() => undefined);
@@ -234,7 +234,7 @@ describe("the record of a run", () => {
     for (const reason of [second, third]) assert.match(reason ?? "", /could not be read: 503$/);
   });
 
-  it("of a run that has lost its lease is not written any more", async () => {
+  it("is not written after the Lease is lost", async () => {
     sim.run = async (given) => {
       await steal();
       return failing(given);
@@ -243,7 +243,7 @@ describe("the record of a run", () => {
     assert.equal(textOnLease(), undefined);
   });
 
-  it("has an up without pending steps verify what its run left, and is taken away then", async () => {
+  it("makes the next run verify the cluster even if nothing is pending", async () => {
     const { create } = createLifecycle(sim.dependencies);
     await create(sim.inputs);
     assert.equal(sim.calls.ran, 0);
@@ -262,7 +262,7 @@ describe("the record of a run", () => {
     assert.equal(textOnLease(), undefined);
   });
 
-  it("keeps a node back whose annotation is gone, in preview and up, until it is named", async () => {
+  it("blocks a node whose fallback annotation is gone, until retry-fallback names it", async () => {
     const fallback = JSON.stringify({ kind: "old-slot", image: nextImage, bootId: "b" });
     const nodes = [buildMarkedNode({ node: "demo-worker-1", fallback })];
     const { clusterUid } = sim.snapshot;
@@ -284,10 +284,10 @@ describe("the record of a run", () => {
     const allowed = { ...pending(), allow: ["retry-fallback:demo-worker-1"] };
     await assert.rejects(up(allowed));
     assert.equal(onLease()?.nodes[0]?.fallback, fallback, "carried into the next record");
-    assert.ok(!sim.told.some((line) => line.includes("did not fall back")));
+    assert.ok(!sim.logs.some((line) => line.includes("did not fall back")));
   });
 
-  it("leaves those of earlier releases there while the lease cannot be written", async () => {
+  it("keeps the records of earlier releases while the Lease cannot be written", async () => {
     const text = recordText(buildRecord({ clusterUid: sim.snapshot.clusterUid }));
     sim.journals.all.set(`${key.namespace}/${key.name}-journal`, text);
     const { run } = sim;
@@ -303,7 +303,7 @@ describe("the record of a run", () => {
     assert.equal(sim.journals.all.size, 1);
   });
 
-  it("takes the place of those of earlier releases, which go with a good end", async () => {
+  it("replaces the records of earlier releases, which are removed on success", async () => {
     const { clusterUid } = sim.snapshot;
     const backups = join(sim.folder, "backups");
     mkdirSync(backups);

@@ -19,59 +19,58 @@ import { memoryJournals, type MemoryJournals } from "./memory-journals";
 import { memoryLeases, type MemoryLeases } from "./memory-leases";
 import { talosconfigText } from "./talosconfig-text";
 
-/** A world for the lifecycle: what stands here decides what it sees, and records what it does. */
+/** Fake dependencies for the lifecycle. The fields control what it sees and record what it does. */
 export interface FakeSimulated {
   readonly dependencies: Dependencies;
   readonly folder: string;
-  /** Inputs that are right, with the snapshot's own versions as the request. */
+  /** Valid inputs that request the snapshot's own versions. */
   readonly inputs: Record<string, unknown>;
   snapshot: ClusterSnapshot;
   /** Thrown by every attempt to open the cluster. */
   openingError: Error | undefined;
   /** Schematics that were published, in order; "none" where the request describes none. */
   readonly published: string[];
-  /** Those of an API server of our own. */
   readonly leases: MemoryLeases;
   readonly journals: MemoryJournals;
-  /** What every rehearsal finds. */
+  /** What the preflight checks return. */
   findings: readonly Finding[];
   /** How the next runs end; by default they reach the request. */
   run: (run: UpgradeRun) => Promise<RunResult>;
   now: number;
-  readonly told: string[];
-  readonly calls: { opened: number; closed: number; ran: number; lent: number };
+  readonly logs: string[];
+  readonly calls: { opened: number; closed: number; ran: number; talosctl: number };
   remove(): void;
 }
 
-/** Methods that no test here may reach. */
-const untouched = (): never =>
+/** A port that throws if a test uses it. */
+const unusedPort = (): never =>
   new Proxy(
     {},
     {
       get: (_target, name) => {
-        throw new Error(`${String(name)} was asked`);
+        throw new Error(`unexpected use of ${String(name)}`);
       },
     },
   ) as never;
 
 export async function fakeSimulated(): Promise<FakeSimulated> {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), "lifecycle-test-")));
-  const told: string[] = [];
-  const calls = { opened: 0, closed: 0, ran: 0, lent: 0 };
-  const tell = (kind: string) => (line: string) => void told.push(`${kind}: ${line}`);
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), "lifecycle-test-")));
+  const logs: string[] = [];
+  const calls = { opened: 0, closed: 0, ran: 0, talosctl: 0 };
+  const record = (kind: string) => (line: string) => void logs.push(`${kind}: ${line}`);
   const clock = { now: () => sim.now, sleep: () => setImmediate() };
   const dependencies: Dependencies = {
     clock,
     files: systemFiles,
     inputContext: () => ({
       environment: {},
-      programDirectory: join(folder, "program"),
+      programDirectory: join(directory, "program"),
       temporaryDirectories: [],
     }),
     openProgress: () => ({
-      status: tell("status"),
-      info: tell("info"),
-      warn: tell("warning"),
+      status: record("status"),
+      info: record("info"),
+      warn: record("warning"),
       overview: () => undefined,
       end: () => Promise.resolve(),
     }),
@@ -81,28 +80,28 @@ export async function fakeSimulated(): Promise<FakeSimulated> {
       if (sim.openingError !== undefined) return Promise.reject(sim.openingError);
       return Promise.resolve({
         name: "demo",
-        talos: Object.create(untouched(), {
+        talos: Object.create(unusedPort(), {
           nodeId: { value: () => Promise.resolve("") },
         }) as never,
-        kubernetes: untouched(),
+        kubernetes: unusedPort(),
         leases: sim.leases,
         journals: sim.journals,
-        inspection: { talos: untouched(), kubernetes: untouched() },
+        inspection: { talos: unusedPort(), kubernetes: unusedPort() },
         observe: () => Promise.resolve(sim.snapshot),
         close: () => {
           calls.closed += 1;
         },
       });
     },
-    withTalosctl: (_wish, work) => {
-      calls.lent += 1;
-      return work(untouched());
+    withTalosctl: (_selection, work) => {
+      calls.talosctl += 1;
+      return work(unusedPort());
     },
     newHolder: () => ({ who: "alice", host: "laptop", processId: 1, runId: "1" }),
     assertCanHoldBackups,
-    restorations: untouched(),
-    backupStores: untouched(),
-    outside: untouched(),
+    restorations: unusedPort(),
+    backupStores: unusedPort(),
+    outside: unusedPort(),
     toolVersion: "0.0.0",
     placeOf,
     missingMount: () => Promise.resolve(undefined),
@@ -118,14 +117,14 @@ export async function fakeSimulated(): Promise<FakeSimulated> {
   };
   const sim: FakeSimulated = {
     dependencies,
-    folder,
+    folder: directory,
     inputs: {
       __provider: "the shell",
       __urn: "urn:pulumi:dev::project::type::cluster",
       talosVersion: "1.12.0",
       kubernetesVersion: "1.34.1",
       talosconfig: await talosconfigText(),
-      backup: { directory: join(folder, "backups") },
+      backup: { directory: join(directory, "backups") },
     },
     snapshot: buildSnapshot(),
     openingError: undefined,
@@ -133,18 +132,18 @@ export async function fakeSimulated(): Promise<FakeSimulated> {
     published: [],
     leases: memoryLeases(),
     journals: memoryJournals(),
-    run: async (run) => resultOf(sim, run, buildSnapshot(wishIn(run))),
+    run: async (run) => resultOf(sim, run, buildSnapshot(requestedVersions(run))),
     now: Date.parse("2026-11-23T10:00:00Z"),
-    told,
+    logs,
     calls,
     remove: () => {
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     },
   };
   return sim;
 }
 
-/** Another run has the lease from now on. */
+/** Another run acquires the Lease. */
 export function seizeLease(
   { leases, now }: FakeSimulated,
   facts: Partial<LeaseContent> = {},
@@ -157,7 +156,7 @@ export function seizeLease(
   });
 }
 
-/** A clock on which time passes with each pause; then something happens, given the time that has passed. */
+/** A clock that advances on each sleep and then calls `meanwhile` with the elapsed time. */
 export function passingClock(
   sim: FakeSimulated,
   meanwhile: (passedMs: number) => Promise<unknown> = () => Promise.resolve(),
@@ -178,7 +177,7 @@ export function unreachable(): UpgradeError {
   return new UpgradeError("CLUSTER_UNREACHABLE", { values, cause });
 }
 
-/** A run that ended well with the given cluster. */
+/** The result of a successful run that ends with the given cluster. */
 export async function resultOf(
   sim: FakeSimulated,
   run: UpgradeRun,
@@ -203,7 +202,7 @@ export async function resultOf(
   };
 }
 
-function wishIn({ request }: UpgradeRun) {
+function requestedVersions({ request }: UpgradeRun) {
   return {
     ...(request.talosVersion === undefined ? {} : { talosVersion: request.talosVersion }),
     ...(request.kubernetesVersion === undefined

@@ -1,6 +1,6 @@
 import type { Journals, LeaseKey } from "../../../../../provider/ports/leases";
 
-/** What earlier releases left in an API server that always answers at once. */
+/** In-memory journals of earlier releases. */
 export interface MemoryJournals extends Journals {
   /** By namespace and name. */
   readonly all: Map<string, string>;

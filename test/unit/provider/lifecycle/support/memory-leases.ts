@@ -1,7 +1,7 @@
 import { PortError } from "../../../../../provider/ports";
 import type { LeaseFacts, LeaseKey, Leases } from "../../../../../provider/ports/leases";
 
-/** Leases of an API server that always answers at once. */
+/** In-memory Leases. */
 export interface MemoryLeases extends Leases {
   readonly all: Map<string, LeaseFacts>;
   /** `create` and `replace` with the holder, in order. A release has none. */

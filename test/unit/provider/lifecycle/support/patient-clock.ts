@@ -3,10 +3,7 @@ import { systemClock } from "../../../../../provider/adapters/system/clock";
 
 const longMs = 9_000;
 
-/**
- * For tests whose sandbox does answer, on however slow a machine: deadlines lie far ahead, and a long wait for an answer
- * never runs out.
- */
+/** A clock for tests against the simulator on a slow machine: deadlines are far away, and long timeouts never fire. */
 export const patientClock: Clock = {
   now: () => systemClock.now() + 600_000,
   sleep: (ms) => (ms >= longMs ? new Promise(() => undefined) : systemClock.sleep(ms)),

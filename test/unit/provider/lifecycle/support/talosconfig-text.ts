@@ -6,7 +6,7 @@ const validity = {
   notAfter: new Date("2036-01-01T00:00:00Z"),
 };
 
-/** A talosconfig with the context `demo` that is good from 2026 to 2036. */
+/** A talosconfig with the context `demo`, valid from 2026 to 2036. */
 export async function talosconfigText(endpoint = "cp-1.invalid"): Promise<string> {
   const authority = await createCertificateAuthority("talos", validity);
   const subject = { commonName: undefined, organizations: ["os:admin"] };
