@@ -5,7 +5,7 @@ import { counted, listed, nameOf } from "../model/text";
 import type { BudgetFacts, PodFacts } from "../ports";
 import { isHeldBy, operatorOf } from "../ports/inspection";
 
-/** What it takes for a PodDisruptionBudget that allows no disruption to let its pods on a node go. */
+/** What has to happen before a PodDisruptionBudget that allows no disruption permits the eviction of its pods. */
 export type Outlook =
   /** The pods run to completion. */
   | "finishing"
@@ -20,10 +20,12 @@ export type Outlook =
   /** All replicas are ready and the PDB still allows nothing. */
   | "never";
 
-/** Right after an eviction, the status of a PDB can look like `never`. Only an outlook that lasts this long is acted on. */
+/**
+ * Right after an eviction, the status of a PDB can look like `never`. Only an outlook that lasts this long is acted on.
+ */
 export const statusLagMs = 20_000;
 
-/** A PodDisruptionBudget that allows no disruption, with the pods that it holds on one node. */
+/** A PodDisruptionBudget that allows no disruption, with the pods that it blocks on one node. */
 export interface BlockingPdb {
   readonly budget: BudgetFacts;
   readonly pods: readonly PodFacts[];
@@ -38,27 +40,27 @@ export function blockingPdbs(
 ): readonly BlockingPdb[] {
   return budgets.flatMap((budget) => {
     if (budget.disruptionsAllowed >= 1) return [];
-    const held = pods.filter((pod) => !pod.terminating && isHeldBy(pod, budget));
-    if (held.length === 0) return [];
-    return [{ budget, pods: held, outlook: outlookOf(budget, held, brokenPods) }];
+    const blocked = pods.filter((pod) => !pod.terminating && isHeldBy(pod, budget));
+    if (blocked.length === 0) return [];
+    return [{ budget, pods: blocked, outlook: outlookOf(budget, blocked, brokenPods) }];
   });
 }
 
 function outlookOf(
   budget: BudgetFacts,
-  held: readonly PodFacts[],
+  blocked: readonly PodFacts[],
   brokenPods: Request["brokenPods"],
 ): Outlook {
-  if (held.every(({ runsToCompletion }) => runsToCompletion === true)) return "finishing";
+  if (blocked.every(({ runsToCompletion }) => runsToCompletion === true)) return "finishing";
   const isFailing = (pod: PodFacts): boolean => isStalled(pod, brokenPods);
-  if (held.some(isDatabasePrimary)) return switchoverOutlook(budget, held, isFailing);
-  const operator = operatorOf(budget, held);
+  if (blocked.some(isDatabasePrimary)) return switchoverOutlook(budget, blocked, isFailing);
+  const operator = operatorOf(budget, blocked);
   if (releaseOnCordon.includes(operator ?? "") || isLonghornSidecar(budget)) return "on-cordon";
   const { expectedPods, currentHealthy, desiredHealthy, unreadyPods = [] } = budget;
   const failing = unreadyPods.filter(isFailing).length;
   if (currentHealthy < expectedPods && expectedPods > desiredHealthy)
     return expectedPods - failing > desiredHealthy ? "recovering" : "degraded";
-  // Rook closes its PDBs until all placement groups are clean and all monitors are in quorum (rook:
+  // Rook's PDBs allow no disruption until all placement groups are clean and all monitors are in quorum (rook:
   // pkg/operator/ceph/disruption/clusterdisruption/osd.go, pkg/operator/ceph/cluster/mon/drain.go).
   if (isRook(budget)) return "recovering";
   return operator === undefined ? "never" : "operator";
@@ -90,7 +92,7 @@ export function isRook({ name, controller }: BudgetFacts): boolean {
   return controller?.kind === "CephCluster" || /^rook-ceph-(?:mon-pdb$|osd)/.test(name);
 }
 
-/** Whether a pod that is not ready gives no reason to wait for it. */
+/** Whether an unready pod is not expected to become ready. */
 export function isStalled(pod: PodFacts, brokenPods: Request["brokenPods"]): boolean {
   return pod.stalled !== undefined || isSelected(brokenPods, pod.labels);
 }
@@ -131,7 +133,7 @@ function unreadyReplicas({ unreadyPods = [], siblingPods = [] }: BudgetFacts): r
   return [...unreadyPods, ...siblingPods.filter(({ ready }) => !ready)];
 }
 
-/** What to do about it, in whole sentences. `force-drain` is offered only where waiting cannot help. */
+/** Advice for a blocking PDB, in full sentences. `force-drain` is suggested only if waiting cannot help. */
 export function pdbRemedy({ budget, pods, outlook }: BlockingPdb, allow: Request["allow"]): string {
   const { namespace, name } = budget;
   const inspect = `kubectl describe pdb ${name} --namespace ${namespace}`;

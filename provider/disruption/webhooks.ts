@@ -5,7 +5,7 @@ import type { KubernetesApi, PodFacts } from "../ports";
 
 type Labels = Readonly<Record<string, string>>;
 
-/** A request of the run, or of a controller that the run depends on. */
+/** A kind of API request made by the run, or by a controller that it depends on. */
 export type Intercepted = "nodes" | "leases" | "evictions" | "pods";
 
 /** An admission webhook with `failurePolicy: Fail` that is served by pods of the cluster. */
@@ -89,7 +89,7 @@ function matches(rule: Fields, request: (typeof requests)[number]): boolean {
   );
 }
 
-/** Nothing for a webhook that is called by URL, or whose Service selects no pods: no drain affects it. */
+/** Empty for a webhook that is called by URL, or whose Service selects no pods: no drain affects it. */
 async function resolve(
   kubernetes: Reads,
   { configuration, webhook, intercepts }: Candidate,

@@ -2,32 +2,32 @@ import { createRequire } from "node:module";
 import type * as Cel from "@bufbuild/cel";
 import { type Fields, isFields } from "../model/fields";
 
-/** What an expression may speak of. */
+/** The variables available to an expression. */
 const roots = ["object", "spec", "status", "metadata"] as const;
 
 /**
- * Names of types, as in `type(status.replicas) == int` (cel-spec doc/langdef.md, Values); `google` begins
- * those of times.
+ * Type names, as in `type(status.replicas) == int` (cel-spec doc/langdef.md, Values). `google` is the prefix of the
+ * timestamp and duration types.
  */
 const types = "bool bytes double google int list map null_type string type uint".split(" ");
 
-/** A CEL expression that has been read. */
+/** A compiled CEL expression. */
 export interface Expression {
-  /** Why it does not hold for an object; undefined where it does. */
+  /** Why the expression fails for an object; undefined if it is true. */
   readonly problemWith: (object: Fields) => string | undefined;
 }
 
 type Compiled =
   | { readonly kind: "expression"; readonly expression: Expression }
-  /** A clause without full stop. */
+  /** `reason` is a clause without a full stop. */
   | { readonly kind: "mistake"; readonly reason: string };
 
-/** Loads the language only for those who use it. */
+/** Loaded lazily, since most stacks have no expressions. */
 function loadCel(): typeof Cel {
   return createRequire(__filename)("@bufbuild/cel") as typeof Cel;
 }
 
-/** Reads an expression over `object`, and its `spec`, `status` and `metadata`. */
+/** Compiles an expression over `object`, `spec`, `status` and `metadata`. */
 export function compileExpression(text: string): Compiled {
   const { celEnv, isCelError, parse, plan } = loadCel();
   let evaluate: (bindings: Record<string, Cel.CelInput>) => Cel.CelResult;
@@ -37,26 +37,29 @@ export function compileExpression(text: string): Compiled {
     names = namesIn(parsed);
     evaluate = plan(celEnv(), parsed);
   } catch (error) {
-    const said = error instanceof Error ? error.message : String(error);
+    const message = error instanceof Error ? error.message : String(error);
     return {
       kind: "mistake",
-      reason: `is not CEL: ${said.replace(/^<input>:(\d+):(\d+)/, "line $1, column $2")}`,
+      reason: `is not valid CEL: ${message.replace(/^<input>:(\d+):(\d+)/, "line $1, column $2")}`,
     };
   }
-  const [stranger] = names.unbound;
-  if (stranger !== undefined)
-    return { kind: "mistake", reason: `knows ${roots.join(", ")}, but not "${stranger}"` };
+  const [unknownName] = names.unbound;
+  if (unknownName !== undefined)
+    return {
+      kind: "mistake",
+      reason: `uses the unknown variable "${unknownName}" (available: ${roots.join(", ")})`,
+    };
   const problemWith = (object: Fields): string | undefined => {
     const result = evaluate(bindingsOf(object));
     if (result === true) return undefined;
-    const found = describeFound(names.paths, object);
-    if (isCelError(result)) return `cannot be told: ${result.message}${found}`;
-    return result === false ? `does not hold${found}` : `gives neither true nor false${found}`;
+    const found = describeValues(names.paths, object);
+    if (isCelError(result)) return `cannot be evaluated: ${result.message}${found}`;
+    return result === false ? `is false${found}` : `does not return a boolean${found}`;
   };
   return { kind: "expression", expression: { problemWith } };
 }
 
-/** Whole numbers are integers in CEL, as Kubernetes has them. */
+/** Integral numbers become CEL integers, as they do in Kubernetes. */
 function toCel(value: unknown): Cel.CelInput {
   if (Array.isArray(value)) return value.map(toCel);
   if (isFields(value))
@@ -74,13 +77,13 @@ function bindingsOf(object: Fields): Record<string, Cel.CelInput> {
 }
 
 interface Names {
-  /** Ways to fields, such as `["status", "ceph", "health"]`. */
+  /** Field paths, such as `["status", "ceph", "health"]`. */
   readonly paths: readonly (readonly string[])[];
-  /** Names that are neither ours nor those of a macro's variable. */
+  /** Identifiers that are not a root variable, a type or a macro's variable. */
   readonly unbound: readonly string[];
 }
 
-/** What the syntax tree speaks of (cel-spec proto/cel/expr/syntax.proto). */
+/** Collects the identifiers and field paths of a syntax tree (cel-spec proto/cel/expr/syntax.proto). */
 function namesIn(tree: unknown): Names {
   const paths: (readonly string[])[] = [];
   const used = new Set<string>();
@@ -114,7 +117,7 @@ function isRoot(name: string): boolean {
   return roots.some((root) => root === name);
 }
 
-/** The names of fields that follow each other from a variable on; undefined for any other node. */
+/** The path of an identifier or a chain of field selections; undefined for any other node. */
 function pathOf(node: Fields): readonly string[] | undefined {
   const { case: kind, value } = node;
   if (!isFields(value)) return undefined;
@@ -125,14 +128,14 @@ function pathOf(node: Fields): readonly string[] | undefined {
   return before && [...before, String(value["field"])];
 }
 
-const mostFound = 4;
-const longestFound = 80;
+const maxValues = 4;
+const maxValueLength = 80;
 
-/** What stands in the object where the expression looks: `: status.ceph.health is "HEALTH_WARN"`. */
-function describeFound(paths: Names["paths"], object: Fields): string {
+/** The values of the fields that the expression reads: `: status.ceph.health is "HEALTH_WARN"`. */
+function describeValues(paths: Names["paths"], object: Fields): string {
   const texts = new Set(paths.map((path) => `${path.join(".")} is ${textAt(path, object)}`));
-  const told = [...texts].slice(0, mostFound).join(", ");
-  return told === "" ? "" : `: ${told}`;
+  const summary = [...texts].slice(0, maxValues).join(", ");
+  return summary === "" ? "" : `: ${summary}`;
 }
 
 function textAt([root = "", ...rest]: readonly string[], object: Fields): string {
@@ -143,5 +146,5 @@ function textAt([root = "", ...rest]: readonly string[], object: Fields): string
   );
   if (found === undefined) return "missing";
   const text = JSON.stringify(found);
-  return text.length <= longestFound ? text : `${text.slice(0, longestFound)}…`;
+  return text.length <= maxValueLength ? text : `${text.slice(0, maxValueLength)}…`;
 }

@@ -5,10 +5,10 @@ import type { External } from "../ports/external";
 import { describeDuration } from "../model/text";
 import { runHealthChecks, nameOfCheck } from "./run-health-checks";
 
-/** What the user's own checks say now. Commands are not run, since they may change something. */
+/** Runs the user's health checks for a preview. Commands are skipped, since they may have side effects. */
 export async function previewChecks(
   checks: readonly HealthCheck[],
-  asked: {
+  clients: {
     readonly kubernetes: Pick<KubernetesApi, "objects">;
     readonly outside: Pick<External, "run" | "send">;
   },
@@ -16,14 +16,14 @@ export async function previewChecks(
   const [commands, others] = [true, false].map((isCommand) =>
     checks.filter(({ kind }) => (kind === "command") === isCommand),
   );
-  const closed = await runHealthChecks(others ?? [], asked);
+  const failed = await runHealthChecks(others ?? [], clients);
   return [
-    ...closed.map(({ check, reason }) => ({
+    ...failed.map(({ check, reason }) => ({
       code: "health-check-closed",
       severity: "warning" as const,
       node: undefined,
-      message: `Your health check does not pass: ${nameOfCheck(check)}: ${reason}.`,
-      remedy: `pulumi up waits for it for ${describeDuration(check.timeoutMs)}, then stops before the next change.`,
+      message: `Your health check is failing: ${nameOfCheck(check)}: ${reason}.`,
+      remedy: `pulumi up waits up to ${describeDuration(check.timeoutMs)} for it to pass, then stops before the next change.`,
     })),
     ...(commands ?? []).map((check) => ({
       code: "health-check-not-asked",
@@ -35,7 +35,7 @@ export async function previewChecks(
   ];
 }
 
-/** What hooks and health checks start and is not there. An earlier hook may still bring it, so nothing is refused. */
+/** Warns about missing executables of hooks and health checks. Not a blocker: an earlier hook may install them. */
 export async function previewPrograms(
   { hooks, healthChecks, programDirectory }: Request,
   outside: Pick<External, "problemWithProgram">,
@@ -54,7 +54,7 @@ export async function previewPrograms(
           severity: "warning",
           node: undefined,
           message: `Your hooks or health checks would fail: ${problem}.`,
-          remedy: "Install it where pulumi up runs, or correct the command.",
+          remedy: "Install it on the machine that runs pulumi up, or correct the command.",
         },
       ];
     }),

@@ -20,7 +20,7 @@ const firstResultsMs = 3 * 60_000;
 export const warmUpMs = firstResultsMs + 15 * 60_000;
 
 const requestMs = 10_000;
-const longestDetail = 300;
+const maxDetailLength = 300;
 const unavailableStatuses: readonly number[] = [429, 502, 503, 504];
 
 /** Evaluates the query once. With `detectRestart`, a pass that may be due to a restart of Prometheus is a failure. */
@@ -55,7 +55,7 @@ async function evaluate(
   const samples = samplesIn(body);
   if (status !== 200 || samples === undefined) {
     return {
-      reason: `Prometheus answers ${status} to \`${query}\`${detailOf(body["error"])}`,
+      reason: `Prometheus returned status ${status} for \`${query}\`${detailOf(body["error"])}`,
       ...(unavailableStatuses.includes(status) && { monitoring: "unavailable" }),
     };
   }
@@ -69,8 +69,8 @@ async function evaluate(
 }
 
 /**
- * Thanos reports a store that is down in `warnings`. Before Prometheus had `infos`, it listed its harmless notes there
- * too (Prometheus: util/annotations/annotations.go).
+ * Thanos reports a store that is down in `warnings`. Before Prometheus had `infos`, it listed informational annotations
+ * there too (Prometheus: util/annotations/annotations.go).
  */
 function warningsIn({ warnings }: Fields): readonly unknown[] {
   const all: readonly unknown[] = Array.isArray(warnings) ? warnings : [];
@@ -79,7 +79,7 @@ function warningsIn({ warnings }: Fields): readonly unknown[] {
 
 function detailOf(value: unknown): string {
   const text = redact(textIn(value) ?? "").replace(/\s+/g, " ");
-  return text === "" ? "" : `: ${text.slice(0, longestDetail)}`;
+  return text === "" ? "" : `: ${text.slice(0, maxDetailLength)}`;
 }
 
 const onlyFiring = /\balertstate\s*(?:=~?\s*(["'`])firing\1|![=~]\s*(["'`])pending\2)/g;
@@ -112,7 +112,7 @@ async function readUptime(get: Get): Promise<number | undefined> {
   const read = async (path: string): Promise<Fields> => {
     const { status, text } = await get(path);
     if (!unavailableStatuses.includes(status)) return fieldsOf(parseJson(text));
-    throw new PortError({ kind: "unreachable", message: `Prometheus answers ${status}` });
+    throw new PortError({ kind: "unreachable", message: `Prometheus returned status ${status}` });
   };
   const { startTime } = fieldsOf((await read("status/runtimeinfo"))["data"]);
   const startedAt = Date.parse(textIn(startTime) ?? "");
@@ -121,9 +121,9 @@ async function readUptime(get: Get): Promise<number | undefined> {
   return seconds === undefined ? undefined : seconds * 1000 - startedAt;
 }
 
-/** The values of a vector or a scalar; undefined for what is neither (Prometheus: HTTP API, instant queries). */
-function samplesIn(answer: unknown): readonly number[] | undefined {
-  const { resultType, result } = fieldsOf(fieldsOf(answer)["data"]);
+/** The values of a vector or a scalar; undefined for other result types (Prometheus: HTTP API, instant queries). */
+function samplesIn(body: unknown): readonly number[] | undefined {
+  const { resultType, result } = fieldsOf(fieldsOf(body)["data"]);
   if (!Array.isArray(result)) return undefined;
   if (resultType === "scalar") return [numberIn(result)];
   if (resultType !== "vector") return undefined;
@@ -145,7 +145,7 @@ function compare(
 ): string | undefined {
   if (expect.kind === "empty") {
     if (values.length === 0) return undefined;
-    return `\`${query}\` has ${values.length} ${values.length === 1 ? "result" : "results"}, where none is expected`;
+    return `\`${query}\` has ${values.length} ${values.length === 1 ? "result" : "results"}, but none is expected`;
   }
   if (values.length === 0) return `\`${query}\` has no result`;
   const { kind, limit } = expect;

@@ -8,37 +8,37 @@ import type { External } from "../ports/external";
 import { compileExpression, type Expression } from "./expression";
 import { type CheckFailure, runPrometheusCheck } from "./prometheus";
 
-interface Asked {
+interface Clients {
   readonly kubernetes: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
   readonly outside: Pick<External, "run" | "send">;
-  /** Interrupts commands; by default nothing does. */
+  /** Aborts running commands. */
   readonly signal?: AbortSignal;
-  /** Whether queries fail while a restarted Prometheus warms up; by default they do not. */
+  /** Fail queries while a restarted Prometheus warms up. Default: false. */
   readonly detectRestart?: boolean;
 }
 
-/** A check that does not pass, and why: one clause without full stop. What cannot be answered does not pass either. */
+/** A health check that failed or could not be evaluated. */
 export interface Closed extends CheckFailure {
   readonly check: HealthCheck;
 }
 
-/** Asks each of the checks once, with one list for each kind of objects. Never throws. */
+/** Runs each check once, with one list request per object kind. Never throws. */
 export async function runHealthChecks(
   checks: readonly HealthCheck[],
-  asked: Asked,
+  clients: Clients,
 ): Promise<readonly Closed[]> {
-  const list = sharedLists(checks, asked.kubernetes);
-  const answers = await Promise.all(
+  const list = sharedLists(checks, clients.kubernetes);
+  const results = await Promise.all(
     checks.map(async (check) => {
-      const problem = await problemOf(check, asked, list).catch(reasonOf);
+      const problem = await problemOf(check, clients, list).catch(reasonOf);
       if (problem === undefined) return [];
       return [{ check, ...(typeof problem === "string" ? { reason: problem } : problem) }];
     }),
   );
-  return answers.flat();
+  return results.flat();
 }
 
-/** What people call a check: their description, or what it asks. */
+/** The display name of a check: its description, or else its target. */
 export function nameOfCheck(check: HealthCheck): string {
   if (check.description !== undefined) return check.description;
   switch (check.kind) {
@@ -57,21 +57,24 @@ type ListObjects = (check: ObjectCheck) => Promise<readonly Fields[] | undefined
 
 function problemOf(
   check: HealthCheck,
-  asked: Asked,
+  clients: Clients,
   list: ListObjects,
 ): Promise<CheckFailure | string | undefined> {
   switch (check.kind) {
     case "object":
       return problemWithObjects(check, list);
     case "prometheus":
-      return runPrometheusCheck(check, asked);
+      return runPrometheusCheck(check, clients);
     case "command":
-      return problemWithCommand(check, asked);
+      return problemWithCommand(check, clients);
   }
 }
 
-/** One list of a kind for all who ask for it: of one namespace where they all do. */
-function sharedLists(checks: readonly HealthCheck[], kubernetes: Asked["kubernetes"]): ListObjects {
+/** Lists each kind once for all checks, within one namespace if all its checks use the same one. */
+function sharedLists(
+  checks: readonly HealthCheck[],
+  kubernetes: Clients["kubernetes"],
+): ListObjects {
   const listed = new Map<string, Promise<readonly Fields[] | undefined>>();
   const selectionOf = ({ apiVersion, objectKind }: ObjectCheck): ObjectSelection => {
     const namespaces = new Set(
@@ -103,18 +106,18 @@ async function problemWithObjects(
   if (compiled.kind === "mistake") return `the expression ${compiled.reason}`;
   const all = await list(check);
   const { apiVersion, objectKind } = check;
-  if (all === undefined) return `the cluster has no ${objectKind} of ${apiVersion}`;
-  const chosen = all.filter((object) => isChosen(check, fieldsOf(object["metadata"])));
+  if (all === undefined) return `the API server does not serve ${objectKind} in ${apiVersion}`;
+  const selected = all.filter((object) => matchesCheck(check, fieldsOf(object["metadata"])));
   const isNarrowed = [check.name, check.namespace, check.labels].some((part) => part !== undefined);
-  if (chosen.length === 0) return isNarrowed ? `there is no such ${objectKind}` : undefined;
-  for (const object of chosen) {
+  if (selected.length === 0) return isNarrowed ? `no matching ${objectKind} exists` : undefined;
+  for (const object of selected) {
     const problem = problemWith(compiled.expression, check, object);
     if (problem !== undefined) return problem;
   }
   return undefined;
 }
 
-function isChosen({ name, namespace, labels }: ObjectCheck, metadata: Fields): boolean {
+function matchesCheck({ name, namespace, labels }: ObjectCheck, metadata: Fields): boolean {
   if (name !== undefined && metadata["name"] !== name) return false;
   if (namespace !== undefined && textIn(metadata["namespace"]) !== undefined)
     if (metadata["namespace"] !== namespace) return false;
@@ -123,25 +126,25 @@ function isChosen({ name, namespace, labels }: ObjectCheck, metadata: Fields): b
 }
 
 function problemWith(
-  { problemWith: ask }: Expression,
+  { problemWith: evaluate }: Expression,
   { apiVersion, objectKind, expression }: ObjectCheck,
   object: Fields,
 ): string | undefined {
-  // Items of the lists of built-in kinds lack both.
-  const found = ask({ apiVersion, kind: objectKind, ...object });
+  // List items of built-in kinds have no apiVersion or kind.
+  const found = evaluate({ apiVersion, kind: objectKind, ...object });
   if (found === undefined) return undefined;
   const { name, namespace } = fieldsOf(object["metadata"]);
-  const place = [namespace, name].flatMap((part) => textIn(part) ?? []).join("/");
-  // Neither the content of a Secret nor what it is compared with is told.
-  if (objectKind === "Secret") return `${objectKind} ${place}: its expr does not hold`;
-  return `${objectKind} ${place}: \`${expression}\` ${found}`;
+  const objectName = [namespace, name].flatMap((part) => textIn(part) ?? []).join("/");
+  // Never print the content of a Secret, or the value that it is compared with.
+  if (objectKind === "Secret") return `${objectKind} ${objectName}: its expr is not true`;
+  return `${objectKind} ${objectName}: \`${expression}\` ${found}`;
 }
 
 async function problemWithCommand(
   { command, timeoutMs }: CommandCheck,
-  { outside, signal }: Asked,
+  { outside, signal }: Clients,
 ): Promise<string | undefined> {
-  const deadlineMs = Math.min(timeoutMs, longestCommandMs);
+  const deadlineMs = Math.min(timeoutMs, maxCommandMs);
   const { exitCode, outcome } = await outside.run({
     ...{ command, environment: {}, deadlineMs },
     ...(signal && { signal }),
@@ -149,8 +152,8 @@ async function problemWithCommand(
   return exitCode === 0 ? undefined : outcome;
 }
 
-/** One look must not take the time in which many could be taken. */
-const longestCommandMs = 60_000;
+/** Caps one attempt, so that a hanging command leaves time for retries. */
+const maxCommandMs = 60_000;
 
 function reasonOf(error: unknown): string {
   if (error instanceof PortError) return error.message;

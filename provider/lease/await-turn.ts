@@ -7,9 +7,9 @@ import { describeDuration } from "../model/text";
 import { type Look, waitFor } from "../verify/wait-for";
 import { hasHolderEnded, heldError, holderOf, renewalOf } from "./lease";
 
-const lookEveryMs = 5_000;
-/** The wait ends with an error when the lease could not be read or written for so long. */
-const patienceMs = 60_000;
+const pollIntervalMs = 5_000;
+/** How long errors reading or writing the lease are retried. */
+const retryTimeoutMs = 60_000;
 
 export interface LeasePorts {
   readonly leases: Leases;
@@ -17,28 +17,26 @@ export interface LeasePorts {
   readonly reporter: Reporter;
 }
 
-/** A run that must wait while another one changes the cluster. */
+/** A run that waits for another run to release the lease. */
 export interface Waiting {
   readonly request: LeaseRequest;
   readonly observe: () => Promise<ClusterSnapshot>;
-  /** Longest time for the cluster to come to rest after a dead upgrader, in milliseconds. */
+  /** How long to wait for the cluster to stabilize after the holder has died. */
   readonly restMs: number;
-  /** Ends the wait with an error. */
+  /** Returns an error to cancel the wait. */
   readonly interruption: () => UpgradeError | undefined;
 }
 
-/**
- * Whether the lease that was just read may be taken from its holder. Where not, it is to be read again a little later.
- */
+/** Whether the lease that was just read may be acquired. If not, the caller reads it again on the next poll. */
 export type MayBeTaken = (found: LeaseFacts) => Promise<boolean>;
 
 /**
- * Tries until the attempt gives something. While the holder renews the lease, this fails, or waits where that is
- * requested. When the lease was not renewed for its duration, by our own clock, it may be taken as soon as the cluster
- * is at rest. A lease whose holder said that it ends need not be watched first.
+ * Repeats `attempt` until it returns a value. While the holder renews the lease, this fails, or waits if the user asked
+ * for that. A lease that was not renewed for its duration, by the local clock, may be taken over once the cluster is
+ * stable. If the holder has annotated that it exited, the duration is not waited for.
  *
- * @throws UpgradeError LEASE_HELD, LEASE_TAKEOVER_UNSAFE, and that of the interruption; PortError when the lease cannot
- * be read or written.
+ * @throws UpgradeError LEASE_HELD, LEASE_TAKEOVER_UNSAFE or the interruption's error; PortError if the lease cannot be
+ * read or written.
  */
 export async function awaitTurn<T>(
   ports: LeasePorts,
@@ -46,63 +44,67 @@ export async function awaitTurn<T>(
   attempt: (mayBeTaken: MayBeTaken) => Promise<T | undefined>,
 ): Promise<T> {
   const { clock } = ports;
-  const mayBeTaken = judgeLeases(ports, turn);
-  let answeredAt = clock.now();
+  const mayBeTaken = createTakeoverCheck(ports, turn);
+  let lastSuccessAt = clock.now();
   for (;;) {
     const interruption = turn.interruption();
     if (interruption !== undefined) throw interruption;
     try {
       const result = await attempt(mayBeTaken);
       if (result !== undefined) return result;
-      answeredAt = clock.now();
+      lastSuccessAt = clock.now();
     } catch (error) {
-      if (!mayPass(error) || clock.now() - answeredAt > patienceMs) throw error;
+      if (!isTransient(error) || clock.now() - lastSuccessAt > retryTimeoutMs) throw error;
     }
-    await clock.sleep(lookEveryMs);
+    await clock.sleep(pollIntervalMs);
   }
 }
 
-function judgeLeases(ports: LeasePorts, turn: Waiting): MayBeTaken {
+function createTakeoverCheck(ports: LeasePorts, turn: Waiting): MayBeTaken {
   const watch = createLeaseWatch(ports.clock, turn.request.durationMs);
-  let restedSince: string | undefined;
+  let stableAtRenewal: string | undefined;
   return async (found) => {
     if (found.holder === "") return true;
     const seen = watch.see(found);
     if (!hasHolderEnded(found) && !seen.isAbandoned) {
-      requireWaiting(ports, turn, { found, seen });
+      reportOrRefuseWait(ports, turn, { found, seen });
       return false;
     }
-    if (restedSince === renewalOf(found)) return true;
-    await restAfter(ports, turn, found);
-    // That took minutes: the lease may have another holder by now.
-    restedSince = renewalOf(found);
+    if (stableAtRenewal === renewalOf(found)) return true;
+    await waitAfterDeadHolder(ports, turn, found);
+    // That took minutes, so the lease may have another holder by now.
+    stableAtRenewal = renewalOf(found);
     return false;
   };
 }
 
-/** Ends early where the holder turns out to be alive, as when his machine had slept. */
-async function restAfter(ports: LeasePorts, turn: Waiting, found: LeaseFacts): Promise<void> {
-  const awake = heldError(found, { now: ports.clock.now(), remainingMs: 0 });
-  let isAwake = false;
+/** Returns early if the holder turns out to be alive, for example after its machine was suspended. */
+async function waitAfterDeadHolder(
+  ports: LeasePorts,
+  turn: Waiting,
+  found: LeaseFacts,
+): Promise<void> {
+  const aliveError = heldError(found, { now: ports.clock.now(), remainingMs: 0 });
+  let isAlive = false;
   const observe = async (): Promise<ClusterSnapshot> => {
     const seen = await ports.leases.read(turn.request).catch(() => found);
-    isAwake = seen !== undefined && renewalOf(seen) !== renewalOf(found);
+    isAlive = seen !== undefined && renewalOf(seen) !== renewalOf(found);
     return turn.observe();
   };
-  const interruption = () => turn.interruption() ?? (isAwake ? awake : undefined);
-  const restless = { observe, holder: holderOf(found), deadlineMs: turn.restMs, interruption };
+  const interruption = () => turn.interruption() ?? (isAlive ? aliveError : undefined);
+  const wait = { observe, holder: holderOf(found), deadlineMs: turn.restMs, interruption };
   try {
-    await waitUntilQuiet(ports, restless);
+    await waitUntilQuiet(ports, wait);
   } catch (error) {
-    if (error !== awake) throw error;
+    if (error !== aliveError) throw error;
   }
 }
 
-/** Tells which run we wait for. Throws LEASE_HELD where waiting is not requested, or took too long. */
-function requireWaiting(
+/** Reports which run is being waited for. Throws LEASE_HELD if waiting is disabled or has timed out. */
+function reportOrRefuseWait(
   { clock, reporter }: LeasePorts,
   { request }: Waiting,
-  { found, seen }: { readonly found: LeaseFacts; readonly seen: SeenLease },
+  { found, seen }: { readonly found: LeaseFacts; readonly seen: LeaseStatus },
 ): void {
   const { mayBeAbandoned, remainingMs, watchedMs } = seen;
   if (!mayBeAbandoned && watchedMs >= request.waitMs)
@@ -116,36 +118,36 @@ function requireWaiting(
   );
 }
 
-const passing: readonly PortError["kind"][] = ["conflict", "not-found", "unreachable"];
+const transientKinds: readonly PortError["kind"][] = ["conflict", "not-found", "unreachable"];
 
-/** Another run was faster, or the API server is away for a moment. */
-function mayPass(error: unknown): boolean {
-  return error instanceof PortError && passing.includes(error.kind);
+/** Another run won a race, or the API server is briefly unreachable. */
+function isTransient(error: unknown): boolean {
+  return error instanceof PortError && transientKinds.includes(error.kind);
 }
 
-/** Whatever a lease says of itself, after so long without a renewal it is abandoned. */
-const longestMs = 3_600_000;
+/** Upper bound on the duration that a lease may claim. */
+const maxDurationMs = 3_600_000;
 
-/** What follows from all that was seen of a lease. */
-interface SeenLease {
-  /** We have watched it for its whole duration, and it was not renewed. */
+/** The state of a lease, derived from all observations of it. */
+interface LeaseStatus {
+  /** It was observed for its full duration without a renewal. */
   readonly isAbandoned: boolean;
-  /** By the clocks it has run out, and we have not seen it renewed: worth to be watched. */
+  /** It has expired by its timestamps and no renewal was observed, so it is worth watching. */
   readonly mayBeAbandoned: boolean;
-  /** Until it is abandoned, unless it is renewed. */
+  /** Until it counts as abandoned, unless it is renewed. */
   readonly remainingMs: number;
-  /** Since we saw it first. */
+  /** Since the first observation. */
   readonly watchedMs: number;
 }
 
 interface LeaseWatch {
-  see(lease: LeaseFacts): SeenLease;
+  see(lease: LeaseFacts): LeaseStatus;
 }
 
 /**
- * Judges by renewals that we see, counted by our own clock, as the leader election of client-go does
- * (tools/leaderelection/leaderelection.go: observedTime): other machines' clocks may be wrong. They only tell whether a
- * lease is worth to be watched at all.
+ * Times observed renewals with the local clock, like client-go's leader election
+ * (tools/leaderelection/leaderelection.go: observedTime), because the clocks of other machines may be wrong. The
+ * lease's timestamps only decide whether it is worth watching.
  */
 export function createLeaseWatch(clock: Pick<Clock, "now">, ownDurationMs: number): LeaseWatch {
   const begun = clock.now();
@@ -161,12 +163,12 @@ export function createLeaseWatch(clock: Pick<Clock, "now">, ownDurationMs: numbe
         renewal = current;
         renewalSince = now;
       }
-      const durationMs = Math.min(lease.durationMs ?? ownDurationMs, longestMs);
+      const durationMs = Math.min(lease.durationMs ?? ownDurationMs, maxDurationMs);
       const silentMs = now - renewalSince;
       const remainingMs = Math.max(0, durationMs - silentMs);
       return {
         isAbandoned: silentMs >= durationMs,
-        mayBeAbandoned: !isRenewed && hasRunOut(lease.renewedAt, durationMs, now),
+        mayBeAbandoned: !isRenewed && hasExpired(lease.renewedAt, durationMs, now),
         remainingMs,
         watchedMs: now - begun,
       };
@@ -174,63 +176,64 @@ export function createLeaseWatch(clock: Pick<Clock, "now">, ownDurationMs: numbe
   };
 }
 
-/** A renewal in the future says as little as one long ago: one of the clocks is wrong. */
-function hasRunOut(renewedAt: number | undefined, durationMs: number, now: number): boolean {
+/** A renewal time far in the future also counts as expired: one of the clocks is wrong. */
+function hasExpired(renewedAt: number | undefined, durationMs: number, now: number): boolean {
   return renewedAt === undefined || Math.abs(now - renewedAt) > durationMs;
 }
 
-/** So far lie the two looks apart that must agree. */
-const betweenLooksMs = 60_000;
+/** Time between the two polls that must agree. */
+const stableForMs = 60_000;
 const intervalMs = 10_000;
 
-/** A cluster in which a dead upgrader may have left something under way. */
-interface Restless {
+/** A cluster in which a dead holder may have left an operation in progress. */
+interface QuietWait {
   readonly observe: () => Promise<ClusterSnapshot>;
-  /** Who left it. */
+  /** The dead holder. */
   readonly holder: string;
-  /** Longest time, in milliseconds. */
   readonly deadlineMs: number;
   readonly interruption: () => UpgradeError | undefined;
 }
 
 /**
- * Waits until no node upgrades, boots or is away, and two looks a minute apart agree: what a dead upgrader asked for is
- * over then.
+ * Waits until no node is upgrading, booting or unreachable, and two polls a minute apart agree. Any operation of the
+ * dead holder has finished by then.
  *
- * @throws UpgradeError LEASE_TAKEOVER_UNSAFE at the deadline, and that of the interruption.
+ * @throws UpgradeError LEASE_TAKEOVER_UNSAFE at the deadline, or the interruption's error.
  */
 export async function waitUntilQuiet(
   ports: { readonly clock: Clock; readonly reporter: Reporter },
-  { observe, holder, deadlineMs, interruption }: Restless,
+  { observe, holder, deadlineMs, interruption }: QuietWait,
 ): Promise<void> {
   const result = await waitFor(ports, {
     what: "the cluster to stop changing",
     deadlineMs,
     intervalMs,
     consecutivePasses: 2,
-    passIntervalMs: betweenLooksMs,
+    passIntervalMs: stableForMs,
     sameIn: (facts: string) => facts,
     interruption,
-    look: async () => lookForMovement(await observe()),
+    look: async () => checkStable(await observe()),
   });
   if (result.kind === "passed") return;
   throw new UpgradeError("LEASE_TAKEOVER_UNSAFE", {
-    values: { holder, reason: result.lastAnswer },
+    values: { holder, reason: result.lastReason },
   });
 }
 
-function lookForMovement(snapshot: ClusterSnapshot): Look<string> {
-  const away = snapshot.unreadable.map(({ name, reason }) => `${name} cannot be read: ${reason}`);
-  const moving = snapshot.nodes
+function checkStable(snapshot: ClusterSnapshot): Look<string> {
+  const unreadable = snapshot.unreadable.map(
+    ({ name, reason }) => `${name} cannot be read: ${reason}`,
+  );
+  const notRunning = snapshot.nodes
     .filter(({ stage }) => stage !== "running")
     .map(({ name, stage }) => `${name} is ${stage}`);
-  const reasons = [...moving, ...away];
+  const reasons = [...notRunning, ...unreadable];
   if (reasons.length > 0) return { kind: "waiting", reason: reasons.join("; ") };
-  return { kind: "passed", value: stillness(snapshot) };
+  return { kind: "passed", value: fingerprint(snapshot) };
 }
 
-/** What changes while something is upgraded, and not by itself. */
-function stillness({ nodes, etcd, kubeProxy }: ClusterSnapshot): string {
+/** The facts that change during an upgrade, and only then. */
+function fingerprint({ nodes, etcd, kubeProxy }: ClusterSnapshot): string {
   return JSON.stringify([
     nodes.map((node) => [
       node.name,

@@ -18,10 +18,10 @@ export interface Claim extends Waiting {
 }
 
 /**
- * Makes the lease ours, as soon as `awaitTurn` lets us. One that is free is taken at once.
+ * Acquires the lease as soon as `awaitTurn` allows it. A free lease is acquired immediately.
  *
- * @throws UpgradeError LEASE_HELD, LEASE_FORBIDDEN, LEASE_TAKEOVER_UNSAFE, and that of the interruption; PortError when
- * the lease cannot be read.
+ * @throws UpgradeError LEASE_HELD, LEASE_FORBIDDEN, LEASE_TAKEOVER_UNSAFE or the interruption's error; PortError if the
+ * lease cannot be read.
  */
 export async function claimLease(ports: LeasePorts, claim: Claim): Promise<LeaseFacts> {
   const { leases } = ports;
@@ -38,33 +38,33 @@ export async function claimLease(ports: LeasePorts, claim: Claim): Promise<Lease
       if (found.holder === holderIdentity(claim.holder)) return found;
       if (!(await mayBeTaken(found))) return undefined;
       const ours = await sent(take(ports, claim, found));
-      tellTakeover(ports, found);
+      reportTakeover(ports, found);
       return ours;
     });
   } catch (error) {
-    // It may have become ours and the answer was lost. Then only we can give it back.
-    if (writes.length > 0) await giveBack(ports, claim);
-    throw inOurWords(error, claim);
+    // The write may have succeeded with its response lost. In that case only this run can release the lease.
+    if (writes.length > 0) await releaseIfHeld(ports, claim);
+    throw translateError(error, claim);
   }
 }
 
-/** Takes exactly the version that was looked at: a holder who renewed it since keeps it. */
+/** Replaces the resource version that was read, so a holder that has renewed since then keeps the lease. */
 function take(ports: LeasePorts, claim: Claim, found: LeaseFacts): Promise<LeaseFacts> {
   const { annotations } = withoutHolder(found);
   const transitions = found.transitions + 1;
   return ports.leases.replace({ ...found, ...contentFor(ports, claim), annotations, transitions });
 }
 
-function tellTakeover({ reporter }: LeasePorts, found: LeaseFacts): void {
+function reportTakeover({ reporter }: LeasePorts, found: LeaseFacts): void {
   if (found.holder === "") return;
   const inFlight = inFlightOn(found);
   reporter.warn(
-    `The lease ${leaseName(found)} of ${holderOf(found)} was ${hasHolderEnded(found) ? "left by its holder" : "abandoned"}. This run takes it over${inFlight === "" ? "" : `; in flight was: ${inFlight}`}.`,
+    `The lease ${leaseName(found)} of ${holderOf(found)} was ${hasHolderEnded(found) ? "left by its holder" : "abandoned"}. This run takes it over${inFlight === "" ? "" : `; in flight: ${inFlight}`}.`,
   );
 }
 
-async function giveBack(ports: LeasePorts, { request, holder }: Claim): Promise<void> {
-  // Where it cannot be read it runs out by itself.
+async function releaseIfHeld(ports: LeasePorts, { request, holder }: Claim): Promise<void> {
+  // If the lease cannot be read, it is left to expire.
   const found = await ports.leases.read(request).catch(() => undefined);
   if (found?.holder === holderIdentity(holder)) await releaseLease(ports, found);
 }
@@ -81,7 +81,7 @@ function contentFor({ clock }: LeasePorts, { holder, request }: Claim) {
   };
 }
 
-function inOurWords(error: unknown, { request }: Claim): unknown {
+function translateError(error: unknown, { request }: Claim): unknown {
   if (!(error instanceof PortError) || error.kind !== "not-permitted") return error;
   const { namespace } = request;
   return new UpgradeError("LEASE_FORBIDDEN", {
@@ -91,10 +91,9 @@ function inOurWords(error: unknown, { request }: Claim): unknown {
 }
 
 /**
- * Waits until no other run changes the cluster, as `awaitTurn` lets us, and takes a dead holder off the lease. Gives
- * whether there was a holder.
+ * Waits until no other run holds the lease, and removes a dead holder from it. Returns whether there was a holder.
  *
- * @throws what `awaitTurn` throws.
+ * @throws The errors of `awaitTurn`.
  */
 export async function outwaitHolder(ports: LeasePorts, turn: Waiting): Promise<boolean> {
   const { leases, reporter } = ports;
@@ -112,6 +111,6 @@ export async function outwaitHolder(ports: LeasePorts, turn: Waiting): Promise<b
 
 function describeClearing(lease: LeaseFacts): string {
   const inFlight = inFlightOn(lease);
-  const was = inFlight === "" ? "" : `; in flight was: ${inFlight}`;
+  const was = inFlight === "" ? "" : `; in flight: ${inFlight}`;
   return `The lease ${leaseName(lease)} of ${holderOf(lease)} was abandoned. This run releases it${was}.`;
 }

@@ -6,17 +6,17 @@ import { type Files, PortError } from "../ports";
 import { journalKey, type Journals } from "../ports/leases";
 import { type LeaseRecord, longestRecord, parseRecord } from "./lease-record";
 
-/** What was found in one place. */
+/** The result of reading a run record from one location. */
 export interface FoundRecord {
-  /** Undefined where there is none, or where it is unread. */
+  /** Undefined if there is none or it is unreadable. */
   readonly record: LeaseRecord | undefined;
-  /** A clause for a record that is there and cannot be read. */
+  /** Why an existing record could not be read, as a clause. */
   readonly unread: readonly string[];
-  /** Takes away what is there. Absent for the lease, and where nothing is. Throws what the place throws. */
+  /** Deletes the record, and throws if that fails. Absent for the lease, and if there is no record. */
   readonly remove?: () => Promise<void>;
 }
 
-interface EarlierPlaces {
+interface LegacySources {
   readonly request: Pick<Request, "lease" | "backupDirectory">;
   readonly clusterUid: string;
   readonly journals: Journals;
@@ -24,11 +24,11 @@ interface EarlierPlaces {
 }
 
 /**
- * Earlier releases kept the record of a run twice: in a ConfigMap beside the lease, and in a file in the folder of the
- * backups. Never throws.
+ * Reads the two copies of the run record that earlier releases stored: a ConfigMap next to the lease, and a file in the
+ * backup directory. Never throws.
  */
-export async function readEarlierFormats(places: EarlierPlaces): Promise<readonly FoundRecord[]> {
-  const { request, journals, files, clusterUid } = places;
+export async function readEarlierFormats(sources: LegacySources): Promise<readonly FoundRecord[]> {
+  const { request, journals, files, clusterUid } = sources;
   const key = journalKey(request.lease);
   const path = join(request.backupDirectory, fileName(clusterUid));
   const [shared, own] = await Promise.all([
@@ -38,21 +38,21 @@ export async function readEarlierFormats(places: EarlierPlaces): Promise<readonl
     }),
     readPlace(path, { read: () => readText(path, files), remove: () => files.remove(path) }),
   ]);
-  return [shared, isNewsTo(shared, own) ? own : { ...own, record: nodesAlone(own.record) }];
+  return [shared, describesOtherRun(shared, own) ? own : { ...own, record: nodesOnly(own.record) }];
 }
 
-/** A run that may not read ConfigMaps has left none either. */
+/** A run without permission to read ConfigMaps cannot have written one either. */
 function unlessForbidden(error: unknown): undefined {
   if (error instanceof PortError && error.kind === "not-permitted") return undefined;
   throw error;
 }
 
 interface FoundJournal extends FoundRecord {
-  /** The run has noted in the file that the cluster had its journal, too. */
+  /** The run noted in the file that it had also stored the record in the cluster. */
   readonly isShared: boolean;
 }
 
-/** Reads a record from where it is kept, whose name is for messages. Never throws. */
+/** Reads a record from one location. `name` is used in messages. Never throws. */
 export async function readPlace(
   name: string,
   { read, remove }: { read: () => Promise<string | undefined>; remove?: () => Promise<void> },
@@ -71,29 +71,29 @@ export async function readPlace(
 }
 
 /**
- * Whether the file knows of a run that the ConfigMap does not. One that the cluster has known, and knows no more, was
- * finished since, from wherever that was, or its remains stand in the record of a later one.
+ * Whether the file describes a run that the ConfigMap does not. If the cluster had the record and no longer does, that
+ * run was finished from some other machine, or a later record includes what it left.
  */
-function isNewsTo(shared: FoundJournal, own: FoundJournal): boolean {
+function describesOtherRun(shared: FoundJournal, own: FoundJournal): boolean {
   if (shared.record !== undefined && shared.record.run.runId === own.record?.run.runId)
     return false;
   return !own.isShared || shared.unread.length > 0;
 }
 
-/** A file outlives what later runs from elsewhere made of its nodes, so only what was seen to its end counts there. */
-function nodesAlone(record: LeaseRecord | undefined): LeaseRecord | undefined {
+/** The file misses what later runs on other machines did to its nodes, so its open attempts are dropped. */
+function nodesOnly(record: LeaseRecord | undefined): LeaseRecord | undefined {
   if (record === undefined) return undefined;
   const nodes = record.nodes.map((node) => ({ ...node, attempt: undefined }));
   return { ...record, hasEndedWell: true, nodes };
 }
 
-/** No character takes more bytes in UTF-8. */
-const longestFile = 4 * longestRecord;
+/** UTF-8 uses at most 4 bytes per character. */
+const maxFileBytes = 4 * longestRecord;
 
 async function readText(path: string, files: Files): Promise<string | undefined> {
   const size = (await files.size(path)) ?? 0;
-  // Neither a device nor a pipe tells a size: nothing that could be read without end is begun.
-  if (size === 0 || size > longestFile) return undefined;
+  // Devices and pipes have size 0, so an endless read is never started.
+  if (size === 0 || size > maxFileBytes) return undefined;
   return Buffer.from(await files.readBytes(path, 0, size)).toString("utf8");
 }
 

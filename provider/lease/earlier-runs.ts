@@ -7,38 +7,35 @@ import { type FoundRecord, readEarlierFormats, readPlace } from "./earlier-forma
 import { leaseName, recordMark } from "./lease";
 import type { LeaseRecord, MarkedNode } from "./lease-record";
 
-/** What earlier runs have left. */
+/** What earlier runs left behind. */
 export interface EarlierRuns {
-  /** Those that did not end well, each once, that of the lease first. */
+  /** The records of unfinished runs, without duplicates. The lease's comes first. */
   readonly records: readonly LeaseRecord[];
-  /** The nodes on which any of them left marks, each once. */
+  /** The nodes that any earlier run left annotated, without duplicates. */
   readonly nodes: readonly MarkedNode[];
-  /**
-   * A clause for each record that could not be read, by us or by one of these runs, which wrote over it: of its run
-   * nothing is known.
-   */
+  /** One clause for each record that was unreadable, now or when one of these runs overwrote it. */
   readonly unread: readonly string[];
-  /** Take away what earlier releases left beside the lease. They throw what the place throws. */
+  /** Each deletes a record in the format of an earlier release, and throws if that fails. */
   readonly removals: readonly (() => Promise<void>)[];
 }
 
-interface RecordPlaces {
+interface RecordSources {
   readonly leases: Pick<Leases, "read">;
   readonly journals: Journals;
   readonly files: Files;
 }
 
-/** Records of other clusters are none. Never throws. */
+/** Ignores records of other clusters. Never throws. */
 export async function readEarlierRuns(
   request: Pick<Request, "lease" | "backupDirectory">,
   clusterUid: string,
-  { leases, ...places }: RecordPlaces,
+  { leases, ...sources }: RecordSources,
 ): Promise<EarlierRuns> {
   const { lease } = request;
   const read = async () => (await leases.read(lease))?.annotations[recordMark];
   const [onLease, earlier] = await Promise.all([
     readPlace(`the lease ${leaseName(lease)}`, { read }),
-    readEarlierFormats({ request, clusterUid, ...places }),
+    readEarlierFormats({ request, clusterUid, ...sources }),
   ]);
   const found: readonly FoundRecord[] = [onLease, ...earlier];
   const ofCluster = found.flatMap(({ record }) =>
@@ -47,35 +44,32 @@ export async function readEarlierRuns(
   const records = ofCluster.filter(({ hasEndedWell }) => !hasEndedWell);
   return {
     records,
-    nodes: eachOnce(ofCluster.flatMap(({ nodes }) => nodes)),
+    nodes: mergeByNode(ofCluster.flatMap(({ nodes }) => nodes)),
     unread: [...new Set([...found, ...records].flatMap(({ unread }) => unread))],
     removals: found.flatMap(({ remove }) => remove ?? []),
   };
 }
 
-/**
- * The live cluster and what earlier runs left, read at the same time where that can be. Throws what the observation
- * throws.
- */
+/** Observes the cluster and reads the records of earlier runs concurrently. Throws the errors of `observe`. */
 export async function observeAfterRuns(
   request: Pick<Request, "lease" | "backupDirectory">,
-  places: RecordPlaces,
+  sources: RecordSources,
   observe: () => Promise<ClusterSnapshot>,
 ): Promise<{ readonly snapshot: ClusterSnapshot; readonly earlier: EarlierRuns }> {
-  const lease = places.leases.read(request.lease);
-  const journal = places.journals.read(journalKey(request.lease));
-  // They are looked at when the cluster has been seen: should that fail, their own failures say nothing more.
-  for (const asked of [lease, journal]) asked.catch(() => undefined);
+  const lease = sources.leases.read(request.lease);
+  const journal = sources.journals.read(journalKey(request.lease));
+  // Awaited only after the observation. If that fails, their rejections add nothing.
+  for (const pending of [lease, journal]) pending.catch(() => undefined);
   const snapshot = await observe();
   const earlier = await readEarlierRuns(request, snapshot.clusterUid, {
     leases: { read: () => lease },
-    journals: { ...places.journals, read: () => journal },
-    files: places.files,
+    journals: { ...sources.journals, read: () => journal },
+    files: sources.files,
   });
   return { snapshot, earlier };
 }
 
-function eachOnce(nodes: readonly MarkedNode[]): readonly MarkedNode[] {
+function mergeByNode(nodes: readonly MarkedNode[]): readonly MarkedNode[] {
   const known = new Map<string, MarkedNode>();
   for (const node of nodes) {
     const before = known.get(node.node);
@@ -85,8 +79,8 @@ function eachOnce(nodes: readonly MarkedNode[]): readonly MarkedNode[] {
 }
 
 /**
- * Beginnings of the names of backups that these unfinished runs, and those before them, may need. Rejects with an Error
- * where one of their records could not be read: then none may be removed.
+ * Name prefixes of the backups that these unfinished runs, and the runs before them, may need. Rejects if a record was
+ * unreadable, in which case no backup may be deleted.
  */
 export function neededBackups(earlier: EarlierRuns): Promise<readonly string[]> {
   if (earlier.unread.length === 0) return Promise.resolve(toldBackups(earlier));
@@ -94,7 +88,7 @@ export function neededBackups(earlier: EarlierRuns): Promise<readonly string[]> 
   return Promise.reject(new Error(`an unfinished run may need them: ${reasons}`));
 }
 
-/** Those of which the records tell that could be read. */
+/** The backups that the readable records name. */
 export function toldBackups({ records }: Pick<EarlierRuns, "records">): readonly string[] {
   const names = records.map(({ backup, neededBackups }) => [
     baseOfPlace(backup) ?? [],

@@ -13,16 +13,13 @@ import { type NodesOf, unreadNodes } from "../model/snapshot";
 import { parseBuildVersion } from "../model/version";
 import type { MarkedNode } from "./lease-record";
 
-/** A fallback that the node has not overcome. */
+/** A fallback that the node has not recovered from. */
 export interface StandingFallback extends Fallback {
-  /**
-   * Nothing but the record of a run tells of it: it holds plans back until it is lifted by name, and changes nothing
-   * else of them.
-   */
+  /** Known only from a run record. It blocks plans until it is cleared by name, and has no other effect on them. */
   readonly isHint?: true;
 }
 
-/** What tells of fallbacks beside the marks on the Nodes. */
+/** Sources of fallbacks other than the Node annotations. */
 export interface FallbackSources {
   /** Those in Pulumi's state. */
   readonly stored?: readonly Fallback[] | undefined;
@@ -31,18 +28,18 @@ export interface FallbackSources {
 }
 
 /**
- * Every fallback that counts, sorted by node: as the mark on its Node tells, else as the state does, else as the record
- * of a run. A node that left the cluster has none.
+ * Every unresolved fallback, sorted by node. The Node annotation takes precedence over Pulumi's state, and the state
+ * over a run record. A node that has left the cluster has none.
  */
 export function standingFallbacks(
   snapshot: NodesOf,
   { stored = [], recorded = [] }: FallbackSources = {},
 ): readonly StandingFallback[] {
   const inState = new Map(stored.map((fallback) => [fallback.node, fallback]));
-  const inRecords = new Map(recorded.map((marked) => [marked.node, marked]));
+  const inRecords = new Map(recorded.map((recordedNode) => [recordedNode.node, recordedNode]));
   const seen = snapshot.nodes.map((node) => {
-    const told = node.fallback ?? inState.get(node.name);
-    if (told !== undefined && !hasOvercome(node, told)) return told;
+    const known = node.fallback ?? inState.get(node.name);
+    if (known !== undefined && !hasOvercome(node, known)) return known;
     return hintOf(recordedFallback(inRecords.get(node.name), node));
   });
   const unseen = unreadNodes(snapshot).map(
@@ -57,73 +54,65 @@ function hintOf(fallback: Fallback | undefined): StandingFallback | undefined {
   return fallback && { ...fallback, isHint: true };
 }
 
-/**
- * Of use where the marks are gone, as with a Node that was deleted and came back by itself: what stands on the Node is
- * newer.
- */
-function recordedFallback(marked: MarkedNode | undefined, node: Node): Fallback | undefined {
-  if (marked === undefined || (node.attempt ?? node.fallback) !== undefined) return undefined;
-  const attempt = readAttempt(marked.attempt);
-  const judged = attempt === undefined ? undefined : judgeAttempt(attempt, node);
-  if (judged?.kind === "fell-back") return judged.fallback;
-  if (judged?.kind === "booted") return undefined;
-  const fallback = lastFallback(marked);
-  if (fallback === undefined || hasMovedOn(node, fallback)) return undefined;
+/** Used only if the annotations are gone, as on a Node that was deleted and registered again. Annotations are newer. */
+function recordedFallback(recordedNode: MarkedNode | undefined, node: Node): Fallback | undefined {
+  if (recordedNode === undefined || (node.attempt ?? node.fallback) !== undefined) return undefined;
+  const attempt = readAttempt(recordedNode.attempt);
+  const outcome = attempt === undefined ? undefined : evaluateAttempt(attempt, node);
+  if (outcome?.kind === "fell-back") return outcome.fallback;
+  if (outcome?.kind === "booted") return undefined;
+  const fallback = lastFallback(recordedNode);
+  if (fallback === undefined || runsThirdVersion(node, fallback)) return undefined;
   return hasOvercome(node, fallback) ? undefined : fallback;
 }
 
-/** One of an unknown image would hold the node back from any: that much no record may decide. */
-function lastFallback(marked: MarkedNode | undefined): Fallback | undefined {
-  const fallback = marked && readFallback(marked.node, marked.fallback);
+/** Ignores a fallback of an unknown image: it would block every image, and a record alone must not do that. */
+function lastFallback(recordedNode: MarkedNode | undefined): Fallback | undefined {
+  const fallback = recordedNode && readFallback(recordedNode.node, recordedNode.fallback);
   return fallback?.image === "" ? undefined : fallback;
 }
 
-/**
- * It runs neither the Talos from before nor the one that it did not come back with: it has booted another image since.
- */
-function hasMovedOn(node: Node, { from, image, bootId }: Fallback): boolean {
+/** Whether the node has since booted a third Talos version, neither the previous one nor the one that failed. */
+function runsThirdVersion(node: Node, { from, image, bootId }: Fallback): boolean {
   const { version } = installerContents(image);
   if (from === undefined || version === undefined || node.bootId === bootId) return false;
   return node.talosVersion !== from && node.talosVersion !== version;
 }
 
-/**
- * Whether only the record holds what is open about the node: it fell back, or its attempt has no end that could be
- * seen.
- */
-export function isOpen(marked: MarkedNode, snapshot: NodesOf): boolean {
-  const node = snapshot.nodes.find(({ name }) => name === marked.node);
+/** Whether the record is the only evidence that the node fell back, or that the outcome of its attempt is unknown. */
+export function isOpen(recordedNode: MarkedNode, snapshot: NodesOf): boolean {
+  const node = snapshot.nodes.find(({ name }) => name === recordedNode.node);
   if (node === undefined) {
-    const isUnread = unreadNodes(snapshot).some(({ name }) => name === marked.node);
-    return isUnread && lastFallback(marked) !== undefined;
+    const isUnread = unreadNodes(snapshot).some(({ name }) => name === recordedNode.node);
+    return isUnread && lastFallback(recordedNode) !== undefined;
   }
-  if (recordedFallback(marked, node) !== undefined) return true;
-  const attempt = readAttempt(marked.attempt);
+  if (recordedFallback(recordedNode, node) !== undefined) return true;
+  const attempt = readAttempt(recordedNode.attempt);
   if (attempt === undefined || node.attempt !== undefined) return false;
-  return judgeAttempt(attempt, node).kind === "not-booted";
+  return evaluateAttempt(attempt, node).kind === "not-booted";
 }
 
-/** The node runs what its record names, with the extensions that it had lost, or was only out of sight. */
+/** Whether the node now runs the failed image with all its extensions, or was only unreachable. */
 export function hasOvercome(node: Node, fallback: Fallback): boolean {
-  if (hasNeverLeft(node, fallback)) return true;
+  if (hasNotRebooted(node, fallback)) return true;
   return runsImage(node, fallback.image) && !lacksExtensions(node, fallback);
 }
 
-/** Still in the boot that it was told to leave: the way to it was cut, and it has not tried the image at all. */
-function hasNeverLeft({ bootId }: Pick<Node, "bootId">, fallback: Fallback): boolean {
+/** The node has not rebooted: the connection to it was lost, and it never tried the image. */
+function hasNotRebooted({ bootId }: Pick<Node, "bootId">, fallback: Fallback): boolean {
   return fallback.kind === "not-back" && fallback.bootId !== "" && fallback.bootId === bootId;
 }
 
 /**
- * Version and schematic do not tell that extensions are missing; the names do. Where they were lost and no names kept,
- * nothing proves that they are back.
+ * Missing extensions show only in their names, not in the version or schematic. If extensions were lost and no names
+ * were recorded, their return cannot be verified.
  */
 export function lacksExtensions(node: Pick<Node, "extensions">, fallback: Fallback): boolean {
   if (fallback.extensions === undefined) return fallback.kind === "lost-extensions";
   return missingExtensions(node, fallback.extensions).length > 0;
 }
 
-/** Those of the names that the node does not run. */
+/** The given extensions that the node does not run. */
 export function missingExtensions(
   { extensions }: Pick<Node, "extensions">,
   names: readonly string[],
@@ -138,8 +127,8 @@ type BootedNode = Pick<
 >;
 
 /**
- * How a node came back from earlier upgrades of ours, as its annotations tell. An attempt whose end no run has seen is
- * newer than a recorded fallback: what became of it counts.
+ * Reads the outcome of earlier upgrades from a node's annotations. An attempt whose outcome no run observed is newer
+ * than a recorded fallback, so it takes precedence.
  */
 export function readMarks(
   annotations: Readonly<Record<string, string>>,
@@ -148,21 +137,21 @@ export function readMarks(
   const recorded = readFallback(node.name, annotations[fallbackMark]);
   const attempt = readAttempt(annotations[attemptMark]);
   if (attempt === undefined) return { fallback: recorded };
-  const judged = judgeAttempt(attempt, node);
-  switch (judged.kind) {
+  const outcome = evaluateAttempt(attempt, node);
+  switch (outcome.kind) {
     case "not-booted":
       return { fallback: recorded, attempt };
     case "booted":
       return { fallback: undefined, attempt };
     case "fell-back":
-      return { fallback: judged.fallback, attempt };
+      return { fallback: outcome.fallback, attempt };
   }
 }
 
-/** The attempt that a Node's annotation tells; undefined where there is none or where it cannot be read. */
-export function readAttempt(mark: string | undefined): UpgradeAttempt | undefined {
-  if (mark === undefined) return undefined;
-  const { image, bootId, schematic, extensions } = fieldsOf(parseJson(mark));
+/** Parses the attempt annotation; undefined if it is absent or malformed. */
+export function readAttempt(annotation: string | undefined): UpgradeAttempt | undefined {
+  if (annotation === undefined) return undefined;
+  const { image, bootId, schematic, extensions } = fieldsOf(parseJson(annotation));
   if (typeof image !== "string" || typeof bootId !== "string") return undefined;
   return {
     image,
@@ -172,32 +161,28 @@ export function readAttempt(mark: string | undefined): UpgradeAttempt | undefine
   };
 }
 
-/** What an attempt says about a node. */
-type JudgedAttempt =
-  /** Still in the boot before: nothing is known yet. */
+type AttemptOutcome =
+  /** The node has not rebooted, so the outcome is still unknown. */
   | { readonly kind: "not-booted" }
   | { readonly kind: "booted" }
   | { readonly kind: "fell-back"; readonly fallback: Fallback };
 
-/**
- * How a node came back from an attempt whose end no run has seen. An image that does not tell its version is taken as
- * booted.
- */
-function judgeAttempt(attempt: UpgradeAttempt, node: BootedNode): JudgedAttempt {
+/** Determines the outcome of an attempt that no run observed. An image without a version counts as booted. */
+function evaluateAttempt(attempt: UpgradeAttempt, node: BootedNode): AttemptOutcome {
   const { image, bootId } = attempt;
   if (node.bootId === bootId || node.bootId === "") return { kind: "not-booted" };
   const { version } = installerContents(image);
-  if (version === undefined || runsImage(node, image)) return judgeExtensions(attempt, node);
+  if (version === undefined || runsImage(node, image)) return evaluateExtensions(attempt, node);
   const isOld = version !== node.talosVersion || isSame(node.schematic?.id, attempt.schematic);
   const kind = isOld ? "old-slot" : "other-schematic";
   return fellBack(kind, attempt, node);
 }
 
-function judgeExtensions(attempt: UpgradeAttempt, node: BootedNode): JudgedAttempt {
+function evaluateExtensions(attempt: UpgradeAttempt, node: BootedNode): AttemptOutcome {
   const runs = node.extensions.map(({ name }) => name);
   const lost = extensionsWithout(attempt.extensions ?? [], runs);
   if (lost.length === 0) return { kind: "booted" };
-  // What it tells of its extensions is complete when it has booted.
+  // The list of extensions is incomplete until the boot has finished.
   if (node.stage === "booting") return { kind: "not-booted" };
   return fellBack("lost-extensions", attempt, node);
 }
@@ -206,7 +191,7 @@ function fellBack(
   kind: FallbackKind,
   { image, extensions }: UpgradeAttempt,
   { name, bootId }: BootedNode,
-): JudgedAttempt {
+): AttemptOutcome {
   const fallback = { node: name, kind, image, bootId };
   return {
     kind: "fell-back",
@@ -223,19 +208,19 @@ function isText(value: unknown): value is string {
 }
 
 /**
- * The fallback that a Node's annotation tells; undefined where there is none. A mark that cannot be read still stands
- * for a fallback, of an unknown image: it may only be lifted by name.
+ * Parses the fallback annotation; undefined if it is absent. A malformed one still counts as a fallback, of an unknown
+ * image, and can only be cleared by name.
  */
-export function readFallback(node: string, mark: string | undefined): Fallback | undefined {
-  if (mark === undefined) return undefined;
-  const told = fieldsOf(parseJson(mark));
+export function readFallback(node: string, annotation: string | undefined): Fallback | undefined {
+  if (annotation === undefined) return undefined;
+  const fields = fieldsOf(parseJson(annotation));
   return {
     node,
-    kind: fallbackKinds.find((kind) => kind === told["kind"]) ?? unknownKind,
-    image: textIn(told["image"]) ?? "",
-    bootId: textIn(told["bootId"]) ?? "",
-    ...versionBefore(told["from"]),
-    ...extensionsOf(told["extensions"]),
+    kind: fallbackKinds.find((kind) => kind === fields["kind"]) ?? unknownKind,
+    image: textIn(fields["image"]) ?? "",
+    bootId: textIn(fields["bootId"]) ?? "",
+    ...versionBefore(fields["from"]),
+    ...extensionsOf(fields["extensions"]),
   };
 }
 

@@ -6,23 +6,22 @@ import { waitFor } from "../verify/wait-for";
 import type { Holding } from "./hold-lease";
 import type { Marks } from "./lease-record";
 
-/** Evictions and annotations follow each other fast; a lease that was renewed so shortly before is still ours. */
+/** Evictions and annotations come in bursts. A lease renewed this recently is not renewed again for them. */
 const freshMs = 5_000;
-/** Longest wait for the Kubernetes API before a command that would go without it. */
-const patienceMs = 600_000;
+/** How long to wait for the Kubernetes API before a command that does not itself need it. */
+const apiTimeoutMs = 600_000;
 const intervalMs = 5_000;
 
 /**
- * Told of the marks on a Node that the record of the run must have: before they are set, and after they are taken off.
+ * Called with the Node annotations that the run record must include: before they are set, and after they are removed.
  */
-export type NoteMarks = (node: string, marks: Marks) => void;
+export type NoteMarks = (node: string, changes: Marks) => void;
 
 /**
- * The ports of a run that holds the lease: nothing that changes the cluster is sent before it is proven that the lease
- * is still ours and has the record of it. Reads pass.
+ * Wraps the ports of a run that holds the lease. Before each mutation it verifies that the lease is still held and
+ * carries the current run record. Reads are not affected.
  *
- * Changes throw, beside their own errors, UpgradeError LEASE_LOST and, where talosctl would go without the Kubernetes
- * API, LEASE_UNPROVEN.
+ * In addition to their own errors, mutations throw UpgradeError LEASE_LOST, and talosctl commands LEASE_UNPROVEN.
  */
 export function guardPorts(ports: Ports, holding: Holding, note: NoteMarks): Ports {
   return {
@@ -38,8 +37,12 @@ function guardKubernetes(
   note: NoteMarks,
 ): KubernetesApi {
   const { inFlight } = holding;
-  // Sent and not answered: it may still come true.
-  const sent = async <T>(what: string, freshness: number, send: () => Promise<T>): Promise<T> => {
+  // A request without a response may still take effect.
+  const guarded = async <T>(
+    what: string,
+    freshness: number,
+    send: () => Promise<T>,
+  ): Promise<T> => {
     await holding.prove(freshness);
     holding.unsettled.add(what);
     try {
@@ -48,32 +51,32 @@ function guardKubernetes(
       holding.unsettled.delete(what);
     }
   };
-  const marking = async (
+  const withRecordedAnnotations = async (
     node: string,
     annotations: Annotations,
     write: () => Promise<void>,
   ): Promise<void> => {
-    const marks = marksIn(annotations);
-    note(node, marks.set);
+    const changes = trackedChanges(annotations);
+    note(node, changes.set);
     await write();
-    note(node, marks.removed);
+    note(node, changes.removed);
     if (annotations[cordonMark] === null) settle(holding, node);
   };
   return {
     ...kubernetes,
     patchNode: (node, patch) =>
-      marking(node, patch.annotations, async () => {
+      withRecordedAnnotations(node, patch.annotations, async () => {
         if (typeof patch.annotations[cordonMark] === "string") inFlight.add(node);
-        await sent(`a change of ${node}`, 0, () => kubernetes.patchNode(node, patch));
+        await guarded(`a change of ${node}`, 0, () => kubernetes.patchNode(node, patch));
       }),
     annotateNode: (node, annotations) =>
-      marking(node, annotations, () =>
-        sent(`a change of ${node}`, freshMs, () => kubernetes.annotateNode(node, annotations)),
+      withRecordedAnnotations(node, annotations, () =>
+        guarded(`a change of ${node}`, freshMs, () => kubernetes.annotateNode(node, annotations)),
       ),
     evict: (pod) =>
-      sent(`the eviction of ${pod.namespace}/${pod.name}`, freshMs, () => kubernetes.evict(pod)),
+      guarded(`the eviction of ${pod.namespace}/${pod.name}`, freshMs, () => kubernetes.evict(pod)),
     deletePod: (pod) =>
-      sent(`the deletion of ${pod.namespace}/${pod.name}`, freshMs, () =>
+      guarded(`the deletion of ${pod.namespace}/${pod.name}`, freshMs, () =>
         kubernetes.deletePod(pod),
       ),
   };
@@ -87,9 +90,12 @@ const names = [
   ["fallback", fallbackMark],
 ] as const;
 
-function marksIn(annotations: Annotations): { readonly set: Marks; readonly removed: Marks } {
-  const found = names.flatMap(([name, mark]) => {
-    const value = annotations[mark];
+function trackedChanges(annotations: Annotations): {
+  readonly set: Marks;
+  readonly removed: Marks;
+} {
+  const found = names.flatMap(([name, key]) => {
+    const value = annotations[key];
     return value === undefined ? [] : [{ name, value }];
   });
   const set = found.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const]));
@@ -101,8 +107,8 @@ function marksIn(annotations: Annotations): { readonly set: Marks; readonly remo
 }
 
 /**
- * A node whose cordon is lifted is through. What was told to boot is known by its address only, so that it counts until
- * all are.
+ * A node is done once its cordon is removed. Reboots are tracked by address, so they are cleared when all nodes are
+ * done.
  */
 function settle({ inFlight, unsettled }: Holding, node: string): void {
   inFlight.delete(node);
@@ -126,7 +132,7 @@ function guardTalosctl(ports: Ports, holding: Holding): Talosctl {
     ...talosctl,
     upgrade: (command, options) =>
       guarded(`Talos on ${command.node}`, () => {
-        // The boot goes on when talosctl has ended.
+        // The boot continues after talosctl has exited.
         holding.unsettled.add(`the boot of ${command.node}`);
         return talosctl.upgrade(command, options);
       }),
@@ -142,7 +148,8 @@ function guardTalosctl(ports: Ports, holding: Holding): Talosctl {
 }
 
 /**
- * Proves the lease before something that would go without the Kubernetes API, and waits for that API.
+ * Verifies the lease before an operation that does not itself need the Kubernetes API, waiting for the API if
+ * necessary.
  *
  * @throws UpgradeError LEASE_LOST, LEASE_UNPROVEN.
  */
@@ -151,8 +158,8 @@ export async function proveOrWait(
   holding: Holding,
 ): Promise<void> {
   const result = await waitFor(ports, {
-    what: "proof that this run still holds the lease of the cluster",
-    deadlineMs: patienceMs,
+    what: "confirmation that this run still holds the cluster's lease",
+    deadlineMs: apiTimeoutMs,
     intervalMs,
     look: async () => {
       await holding.prove(0);
@@ -160,5 +167,5 @@ export async function proveOrWait(
     },
   });
   if (result.kind === "passed") return;
-  throw new UpgradeError("LEASE_UNPROVEN", { values: { reason: result.lastAnswer } });
+  throw new UpgradeError("LEASE_UNPROVEN", { values: { reason: result.lastReason } });
 }

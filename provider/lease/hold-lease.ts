@@ -20,47 +20,52 @@ import {
 } from "./lease";
 
 const retryMs = 5_000;
-/** Short, since a process that is being ended waits for it. */
+/** Short, because a terminating process waits for it. */
 const recordRetryMs = 1_000;
 const attempts = 3;
-/** Nobody who watches needs more than a renewal in so much time. */
-const newsMs = 10_000;
+/** Minimum time between renewals that only publish progress. */
+const progressIntervalMs = 10_000;
 
-/** Those who want to know what becomes of the lease. Each is told once. */
+/** Each callback is called at most once. */
 export interface LeaseListener {
-  /** It is lost for good. The reason is a sentence without full stop. */
+  /** The lease is permanently lost. The reason is a sentence without a full stop. */
   readonly onLost: (reason: string) => void;
   readonly onStopRequested: (request: StopRequest) => void;
 }
 
-/** A lease that is ours and renewed in the background until it is released. */
+interface ProgressPublisher {
+  /** Renews the lease early, so that watchers see the new progress. */
+  readonly isNews: () => void;
+}
+
+/** An acquired lease. It is renewed in the background until it is released. */
 export interface Holding {
   /**
-   * To be called before a change. Renews the lease, unless that was done less than so many milliseconds ago and all
-   * that was kept stands on it. Where it cannot be renewed just now, the time since the last renewal decides, by our
-   * own clock: until it has run out, a record that does not stand on it yet is tried again.
+   * Call before a mutation. Renews the lease, unless the last renewal is less than `freshMs` old and included the
+   * current record. If the renewal fails, the lease still counts as held until it expires by the local clock, and an
+   * unwritten record is retried until then.
    *
-   * @throws UpgradeError LEASE_LOST; when it has run out or lacks what was kept, and cannot be renewed, PortError or
-   * the UpgradeError of an access that cannot be used.
+   * @throws UpgradeError LEASE_LOST. If the lease has expired or lacks the record and cannot be renewed: PortError, or
+   * the UpgradeError for unusable credentials.
    */
   prove(freshMs: number): Promise<void>;
   /**
-   * What later runs must know from now on: the text of a `LeaseRecord`, or an empty one. It is written before the next
-   * change, and at the latest when the lease is given up. Before the first call, what an earlier run left stays.
+   * Sets the serialized `LeaseRecord` for later runs; an empty string removes it. It is written before the next
+   * mutation, or on release at the latest. Until the first call, the record of the previous run is kept.
    */
   keep(record: string): void;
-  /** What is being changed now, for those who find the lease after we are gone. */
+  /** What is being changed now. Shown to the next holder if this process dies. */
   readonly inFlight: Set<string>;
-  /** Of these, what goes on without us: the next run must see the cluster at rest first. */
+  /** Operations that continue without this process. The next run must wait for the cluster to stabilize first. */
   readonly unsettled: Set<string>;
-  /** How far we are, for those who watch: asked with each renewal. `isNews` has it renewed soon. */
-  tell(progress: () => RunProgress): { readonly isNews: () => void };
-  /** Gives it up, however the run has ended. Never throws. */
+  /** Sets the source of the progress that each renewal publishes. */
+  tell(progress: () => RunProgress): ProgressPublisher;
+  /** Releases the lease, however the run ended. Never throws. */
   release(): Promise<void>;
   /**
-   * Gives it up because this process ends: no change is begun any more. Where something goes on without us we stay its
-   * holder, with the note that we have ended. Tells what became of it, in a sentence, where it was still ours to give
-   * up. Never throws.
+   * Gives up the lease because the process is exiting, and blocks further mutations. If an operation continues without
+   * this process, the holder stays on the lease, annotated as exited. Returns a sentence that describes the result, or
+   * undefined if the lease was no longer held. Never throws.
    */
   leave(reason: string): Promise<string | undefined>;
 }
@@ -73,21 +78,20 @@ interface Held {
   readonly inFlight: Set<string>;
   readonly unsettled: Set<string>;
   live: LeaseFacts;
-  /** When the last renewal that got through was sent. */
-  provenAt: number;
-  /** What later runs must know, and what of it is known to stand on the lease; undefined before anything is kept. */
+  /** When the last successful renewal was sent. */
+  verifiedAt: number;
+  /** The current run record and the last one written to the lease. Undefined until one is set. */
   record: string | undefined;
   writtenRecord: string | undefined;
   progress: (() => RunProgress) | undefined;
   lost: string | undefined;
   isOver: boolean;
-  hasHeardStop: boolean;
+  hasSeenStopRequest: boolean;
 }
 
 /**
- * Holds a lease that was claimed: renews it every third of its duration. A renewal that does not get through ends
- * nothing by itself: the API server of a single control plane is away while its node reboots. A lease that another one
- * has is lost for good.
+ * Renews an acquired lease every third of its duration. A failed renewal is not fatal, because the API server of a
+ * single control-plane node is down while that node reboots. A lease that another run has taken is permanently lost.
  */
 export function holdLease(
   ports: LeasePorts,
@@ -102,19 +106,19 @@ export function holdLease(
     inFlight: new Set(),
     unsettled: new Set(),
     live: claimed,
-    // It was written before this.
-    provenAt: claimed.renewedAt ?? ports.clock.now(),
+    // Conservative: the write completed after this time.
+    verifiedAt: claimed.renewedAt ?? ports.clock.now(),
     record: undefined,
     writtenRecord: undefined,
     progress: undefined,
     lost: undefined,
     isOver: false,
-    hasHeardStop: false,
+    hasSeenStopRequest: false,
   };
   const next = inTurn();
-  void keepRenewing(held, next);
+  void renewLoop(held, next);
   return {
-    prove: (freshMs) => next(() => prove(held, freshMs)),
+    prove: (freshMs) => next(() => verifyHeld(held, freshMs)),
     keep: (record) => (held.record = record),
     inFlight: held.inFlight,
     unsettled: held.unsettled,
@@ -122,7 +126,8 @@ export function holdLease(
       held.progress = progress;
       return {
         isNews: () => {
-          if (ports.clock.now() - held.provenAt >= newsMs) void next(() => tryToRenew(held));
+          if (ports.clock.now() - held.verifiedAt >= progressIntervalMs)
+            void next(() => tryToRenew(held));
         },
       };
     },
@@ -135,14 +140,14 @@ export function holdLease(
       held.isOver = true;
       await next(() =>
         held.lost === undefined
-          ? releaseLease(ports, held.live, recordMarks(held))
+          ? releaseLease(ports, held.live, runRecordAnnotations(held))
           : Promise.resolve(),
       );
     },
   };
 }
 
-/** Runs what it is given one after the other, in the order in which it came. What fails does not keep the next one. */
+/** Returns a queue that runs tasks one at a time, in order. A failed task does not block the next. */
 export function inTurn(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {
@@ -152,7 +157,7 @@ export function inTurn(): <T>(work: () => Promise<T>) => Promise<T> {
   };
 }
 
-async function keepRenewing(held: Held, next: ReturnType<typeof inTurn>): Promise<void> {
+async function renewLoop(held: Held, next: ReturnType<typeof inTurn>): Promise<void> {
   const { clock } = held.ports;
   let pauseMs = held.durationMs / 3;
   for (;;) {
@@ -167,28 +172,28 @@ function hasEnded({ isOver, lost }: Held): boolean {
   return isOver || lost !== undefined;
 }
 
-async function prove(held: Held, freshMs: number): Promise<void> {
+async function verifyHeld(held: Held, freshMs: number): Promise<void> {
   const { clock } = held.ports;
-  requireOurs(held);
+  throwIfLost(held);
   const isYoungerThan = (ms: number): boolean =>
-    held.writtenRecord === held.record && clock.now() - held.provenAt < ms;
+    held.writtenRecord === held.record && clock.now() - held.verifiedAt < ms;
   if (isYoungerThan(freshMs)) return;
   for (;;) {
     const failure = await tryToRenew(held);
-    requireOurs(held);
+    throwIfLost(held);
     if (failure === undefined || isYoungerThan(held.durationMs)) return;
-    // A busy API server is no reason to end a run, nor to change anything without its record.
-    if (clock.now() - held.provenAt >= held.durationMs) throw failure;
+    // A busy API server must neither end the run nor let a mutation proceed without its record.
+    if (clock.now() - held.verifiedAt >= held.durationMs) throw failure;
     await clock.sleep(recordRetryMs);
   }
 }
 
-function requireOurs({ lost, isOver }: Held): void {
+function throwIfLost({ lost, isOver }: Held): void {
   const reason = lost ?? (isOver ? "this run has ended and released it" : undefined);
   if (reason !== undefined) throw new UpgradeError("LEASE_LOST", { values: { reason } });
 }
 
-/** Gives why it could not be renewed just now; undefined where it was, or is lost or given up. */
+/** Returns the error of a failed renewal; undefined if the lease was renewed, lost or released. */
 async function tryToRenew(held: Held): Promise<Error | undefined> {
   try {
     for (let attempt = 1; !hasEnded(held); attempt += 1) {
@@ -197,31 +202,31 @@ async function tryToRenew(held: Held): Promise<Error | undefined> {
     return undefined;
   } catch (error) {
     const failure = error instanceof Error ? error : new Error(String(error));
-    // A kubeconfig that is just being replaced, say, tells nothing of the lease.
-    if (!leadsElsewhere(failure)) return failure;
+    // Other errors, such as a kubeconfig that is being rewritten, say nothing about the lease.
+    if (!isClusterMismatch(failure)) return failure;
     lose(held, failure.message);
     return undefined;
   }
 }
 
-/** Whether the access that was read again is one to another cluster. */
-function leadsElsewhere(error: Error): boolean {
+/** Whether the reloaded credentials are for a different cluster. */
+function isClusterMismatch(error: Error): boolean {
   return error instanceof UpgradeError && error.code === "CLUSTER_MISMATCH";
 }
 
-/** False where the lease was changed beside us, and is still ours: then it is renewed as it is now. */
+/** Returns false after a write conflict. The lease has then been read again, and the caller retries. */
 async function renew(held: Held, attempt: number): Promise<boolean> {
   const { leases, clock } = held.ports;
   const now = clock.now();
   const { record } = held;
-  const marks = {
-    ...recordMarks(held),
+  const annotations = {
+    ...runRecordAnnotations(held),
     [inFlightMark]: lineOf([...held.inFlight].join(", ")),
     ...(held.progress && { [progressMark]: progressText(held.progress()) }),
   };
   try {
-    held.live = await leases.replace({ ...withMarks(held.live, marks), renewedAt: now });
-    held.provenAt = now;
+    held.live = await leases.replace({ ...withMarks(held.live, annotations), renewedAt: now });
+    held.verifiedAt = now;
     held.writtenRecord = record;
     return true;
   } catch (error) {
@@ -231,7 +236,7 @@ async function renew(held: Held, attempt: number): Promise<boolean> {
   }
 }
 
-function recordMarks({ record }: Held): Readonly<Record<string, string>> {
+function runRecordAnnotations({ record }: Held): Readonly<Record<string, string>> {
   return record === undefined ? {} : { [recordMark]: record };
 }
 
@@ -241,14 +246,14 @@ async function readAgain(held: Held): Promise<void> {
   if (found === undefined) lose(held, `${name} was deleted`);
   else if (found.holder === "") lose(held, `${name} was released by someone else`);
   else if (found.holder !== held.holder) lose(held, `${name} was taken by ${holderOf(found)}`);
-  else hear(held, found);
+  else adoptLease(held, found);
 }
 
-function hear(held: Held, found: LeaseFacts): void {
+function adoptLease(held: Held, found: LeaseFacts): void {
   held.live = found;
   const request = stopRequestedOn(found);
-  if (request === undefined || held.hasHeardStop) return;
-  held.hasHeardStop = true;
+  if (request === undefined || held.hasSeenStopRequest) return;
+  held.hasSeenStopRequest = true;
   held.listener.onStopRequested(request);
 }
 
@@ -258,24 +263,24 @@ function lose(held: Held, reason: string): void {
   held.listener.onLost(reason);
 }
 
-/** Gives a lease up within the few seconds that a process has which is being ended. */
+/** Must finish within the few seconds that a terminating process has. */
 async function leave(held: Held): Promise<string> {
   const { live, inFlight, unsettled } = held;
   const known = [...new Set([...inFlight, ...unsettled])].join(", ");
-  const told = `${known === "" ? "" : `In flight: ${known}. `}The lease ${leaseName(live)}`;
-  const marks = { ...recordMarks(held), [inFlightMark]: lineOf(known) };
-  const isAtRest = unsettled.size === 0;
+  const prefix = `${known === "" ? "" : `In flight: ${known}. `}The lease ${leaseName(live)}`;
+  const annotations = { ...runRecordAnnotations(held), [inFlightMark]: lineOf(known) };
+  const isIdle = unsettled.size === 0;
   try {
     await replaceWhileHeld(held.ports.leases, live, (lease) => {
-      const marked = withMarks(lease, marks);
-      return isAtRest ? withoutHolder(marked) : withHolderEnded(marked);
+      const annotated = withMarks(lease, annotations);
+      return isIdle ? withoutHolder(annotated) : withHolderEnded(annotated);
     });
-    return isAtRest
-      ? `${told} is released.`
-      : `${told} stays for the next run, which takes it over once the cluster has stopped changing.`;
+    return isIdle
+      ? `${prefix} is released.`
+      : `${prefix} is kept. The next run takes it over once the cluster is stable.`;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    return `${told} expires ${describeDuration(held.durationMs)} after its last renewal (${reason}).`;
+    return `${prefix} expires ${describeDuration(held.durationMs)} after its last renewal (${reason}).`;
   }
 }
 
@@ -283,19 +288,19 @@ const releaseAttempts = 6;
 const releasePauseMs = 2_000;
 
 /**
- * Takes us off our lease, and leaves another holder's alone. Where Kubernetes does not take that, the lease runs out by
- * itself, and that is told. Never throws.
+ * Removes this run as the holder, and leaves another holder's lease alone. If the write fails, logs a warning and lets
+ * the lease expire. Never throws.
  */
 export async function releaseLease(
   { leases, clock, reporter }: LeasePorts,
   held: LeaseFacts,
-  marks: Readonly<Record<string, string>> = {},
+  annotations: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   let reason = "";
   for (let attempt = 0; attempt < releaseAttempts; attempt += 1) {
     if (attempt > 0) await clock.sleep(releasePauseMs);
     try {
-      await replaceWhileHeld(leases, held, (lease) => withoutHolder(withMarks(lease, marks)));
+      await replaceWhileHeld(leases, held, (lease) => withoutHolder(withMarks(lease, annotations)));
       return;
     } catch (error) {
       reason = error instanceof Error ? error.message : String(error);
@@ -307,10 +312,7 @@ export async function releaseLease(
   );
 }
 
-/**
- * Writes on top of what others wrote into the lease meanwhile. Where its holder is another by now, it is left alone, and
- * false is given.
- */
+/** Updates the lease, retrying on conflict. Returns false without writing if it now has another holder. */
 export async function replaceWhileHeld(
   leases: Leases,
   held: LeaseFacts,

@@ -4,21 +4,22 @@ import { parseVersion, type Version } from "../model/version";
 import { type Holder, holderIdentity, holderOf, lineOf } from "./lease";
 
 /**
- * In characters of up to 3 bytes. All annotations of an object may have 256 KiB (Kubernetes: ValidateAnnotationsSize).
+ * In characters of up to 3 bytes each. An object's annotations are limited to 256 KiB in total (Kubernetes:
+ * ValidateAnnotationsSize).
  */
 export const longestRecord = 65_536;
 
-const mostNodes = 64;
-const longestName = 253;
-const longestMark = 8_192;
-const longestPath = 4_096;
-const mostBackups = 16;
-const mostUnread = 4;
-const mostPatches = 16;
+const maxNodes = 64;
+const maxNameLength = 253;
+const maxAnnotationLength = 8_192;
+const maxPathLength = 4_096;
+const maxBackups = 16;
+const maxUnread = 4;
+const maxPatches = 16;
 
 /**
- * What a run was doing, as far as neither the cluster nor Pulumi's state would tell it once the run is gone. It stands
- * on the lease. It can hold a later plan back and keep its patches, and nothing else.
+ * What a run was doing, as far as neither the cluster nor Pulumi's state would show it after the run is gone. It is
+ * stored on the lease. Its only effects on a later plan are to block it and to pin its patch versions.
  */
 export interface LeaseRecord {
   /** UID of the cluster's namespace `kube-system`. */
@@ -26,33 +27,30 @@ export interface LeaseRecord {
   readonly run: Holder;
   /** Milliseconds since 1970, by the clock of the run's machine. */
   readonly startedAt: number;
-  /** Only its nodes count then. */
+  /** If true, only `nodes` is relevant. */
   readonly hasEndedWell: boolean;
-  /** Name of the step under way and when it began; undefined before the first that is noted. */
+  /** The current step and its start time; undefined before the first recorded step. */
   readonly step: { readonly name: string; readonly since: number } | undefined;
   /**
-   * Hooks before the run have begun, and those after it are not done: what the first have set, such as Ceph's noout,
-   * may still be set.
+   * The beforeRun hooks have started and the afterRun hooks have not finished, so their effects, such as Ceph's noout,
+   * may still be in place.
    */
   readonly areHooksOpen: boolean;
-  /** Where the run's etcd backup lies: a path on its machine, or a place in a store. */
+  /** Location of the run's etcd backup: a path on its machine, or a location in a store. */
   readonly backup: string | undefined;
-  /** Beginnings of the names of backups that unfinished runs before it may need, newest first; at most 16 are kept. */
+  /** Name prefixes of the backups that earlier unfinished runs may need, newest first. At most 16 are stored. */
   readonly neededBackups: readonly string[];
-  /** A clause for each earlier record that could not be read and was written over. At most 4 are kept. */
+  /** One clause for each earlier record that was unreadable and has been overwritten. At most 4 are stored. */
   readonly unread: readonly string[];
   readonly nodes: readonly MarkedNode[];
   /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
   readonly patches?: readonly Version[];
 }
 
-/**
- * A node on which a run has left marks, with the values of the annotations that are these marks; undefined for those it
- * has not.
- */
+/** A node that a run has annotated, with the value of each annotation; undefined if it is not set. */
 export interface MarkedNode {
   readonly node: string;
-  /** Since when there are marks on it, in milliseconds. */
+  /** When it was first annotated, in milliseconds since 1970. */
   readonly since: number;
   /** `true` or `false`: whether it was unschedulable before. */
   readonly cordon: string | undefined;
@@ -60,29 +58,27 @@ export interface MarkedNode {
   readonly fallback: string | undefined;
 }
 
-/** Marks that are set on a Node, or taken off it where the value is undefined. */
+/** Changes to a Node's annotations. An undefined value removes one. */
 export type Marks = Partial<Pick<MarkedNode, "cordon" | "attempt" | "fallback">>;
 
-/** The record with these marks of a node, which are there since that time, in milliseconds. */
+/** Applies annotation changes to a node in the record. `since` is used if the node was not annotated before. */
 export function noteMarks(
   record: LeaseRecord,
   node: string,
   { marks, since }: { readonly marks: Marks; readonly since: number },
 ): LeaseRecord {
   if (Object.keys(marks).length === 0) return record;
-  const unmarked = { node, since, cordon: undefined, attempt: undefined, fallback: undefined };
-  const known = record.nodes.find((each) => each.node === node) ?? unmarked;
+  const empty = { node, since, cordon: undefined, attempt: undefined, fallback: undefined };
+  const known = record.nodes.find((each) => each.node === node) ?? empty;
   const changed: MarkedNode = { ...known, ...marks };
   const others = record.nodes.filter((each) => each.node !== node);
-  const isMarked = (changed.cordon ?? changed.attempt ?? changed.fallback) !== undefined;
-  return { ...record, nodes: isMarked ? [...others, changed] : others };
+  const isAnnotated = (changed.cordon ?? changed.attempt ?? changed.fallback) !== undefined;
+  return { ...record, nodes: isAnnotated ? [...others, changed] : others };
 }
 
-/**
- * As it is written: never longer than `longestRecord`. What does not fit is left out, nodes that fell back last of all.
- */
+/** Serializes a record to at most `maxRecordLength` characters. Nodes that do not fit are dropped, fallbacks last. */
 export function recordText(record: LeaseRecord): string {
-  const nodes = [...record.nodes].sort(fallbacksFirst).slice(0, mostNodes).map(fitNode);
+  const nodes = [...record.nodes].sort(fallbacksFirst).slice(0, maxNodes).map(fitNode);
   for (let count = nodes.length; count > 0; count -= 1) {
     const text = render({ ...record, nodes: nodes.slice(0, count) });
     if (text.length <= longestRecord) return text;
@@ -90,29 +86,28 @@ export function recordText(record: LeaseRecord): string {
   return render({ ...record, nodes: [] });
 }
 
-/**
- * Reads what `recordText` wrote. What cannot be read is left out; undefined where nothing could be made of it. Never
- * throws.
- */
+/** Parses the output of `recordText`, skipping malformed parts. Undefined if it is unusable. Never throws. */
 export function parseRecord(text: string | undefined): LeaseRecord | undefined {
   if (text === undefined || text.length > longestRecord) return undefined;
-  const told = fieldsOf(parseJson(text));
-  const clusterUid = shortText(told["clusterUid"], longestName);
-  const startedAt = timeOf(told["startedAt"]);
-  if (told["version"] !== 1 || clusterUid === undefined || startedAt === undefined)
+  const fields = fieldsOf(parseJson(text));
+  const clusterUid = shortText(fields["clusterUid"], maxNameLength);
+  const startedAt = timeOf(fields["startedAt"]);
+  if (fields["version"] !== 1 || clusterUid === undefined || startedAt === undefined)
     return undefined;
-  const patches = textsOf(told["patches"], mostPatches).flatMap((each) => parseVersion(each) ?? []);
+  const patches = textsOf(fields["patches"], maxPatches).flatMap(
+    (each) => parseVersion(each) ?? [],
+  );
   return {
     clusterUid,
-    run: runOf(fieldsOf(told["run"])),
+    run: runOf(fieldsOf(fields["run"])),
     startedAt,
-    hasEndedWell: told["ended"] === "well",
-    areHooksOpen: told["areHooksOpen"] === true,
-    step: stepOf(fieldsOf(told["step"])),
-    backup: shortText(told["backup"], longestPath),
-    neededBackups: textsOf(told["neededBackups"], mostBackups),
-    unread: textsOf(told["unread"], mostUnread),
-    nodes: nodesOf(told["nodes"]),
+    hasEndedWell: fields["ended"] === "well",
+    areHooksOpen: fields["areHooksOpen"] === true,
+    step: stepOf(fieldsOf(fields["step"])),
+    backup: shortText(fields["backup"], maxPathLength),
+    neededBackups: textsOf(fields["neededBackups"], maxBackups),
+    unread: textsOf(fields["unread"], maxUnread),
+    nodes: nodesOf(fields["nodes"]),
     ...(patches.length === 0 ? {} : { patches }),
   };
 }
@@ -121,8 +116,8 @@ function render(record: LeaseRecord): string {
   const { clusterUid, run, startedAt, hasEndedWell, areHooksOpen } = record;
   const { step, backup, neededBackups, unread, nodes, patches = [] } = record;
   const { who, host, stack, processId, runId } = run;
-  const cut = (text: string): string => text.slice(0, longestName);
-  const told = {
+  const cut = (text: string): string => text.slice(0, maxNameLength);
+  const fields = {
     version: 1,
     clusterUid: cut(clusterUid),
     run: { who: cut(who), host: cut(host), stack: cut(stack), processId, runId: cut(runId) },
@@ -130,13 +125,13 @@ function render(record: LeaseRecord): string {
     ended: hasEndedWell ? "well" : undefined,
     areHooksOpen: areHooksOpen || undefined,
     step: step === undefined ? undefined : { name: cut(step.name), since: timeText(step.since) },
-    backup: fit(backup, longestPath),
-    neededBackups: neededBackups.slice(0, mostBackups).map(cut),
-    unread: unread.slice(0, mostUnread).map(cut),
+    backup: fit(backup, maxPathLength),
+    neededBackups: neededBackups.slice(0, maxBackups).map(cut),
+    unread: unread.slice(0, maxUnread).map(cut),
     nodes: nodes.map((node) => ({ ...node, since: timeText(node.since) })),
-    patches: patches.length === 0 ? undefined : patches.slice(0, mostPatches).map(cut),
+    patches: patches.length === 0 ? undefined : patches.slice(0, maxPatches).map(cut),
   };
-  return JSON.stringify(told);
+  return JSON.stringify(fields);
 }
 
 function fallbacksFirst(left: MarkedNode, right: MarkedNode): number {
@@ -144,15 +139,15 @@ function fallbacksFirst(left: MarkedNode, right: MarkedNode): number {
 }
 
 function fitNode({ node, since, cordon, attempt, fallback }: MarkedNode): MarkedNode {
-  const [cordonText, attemptText, fallbackText] = [cordon, attempt, fallback].map((mark) =>
-    fit(mark, longestMark),
+  const [cordonText, attemptText, fallbackText] = [cordon, attempt, fallback].map((value) =>
+    fit(value, maxAnnotationLength),
   );
   return { node, since, cordon: cordonText, attempt: attemptText, fallback: fallbackText };
 }
 
-function runOf(told: Fields): Holder {
-  const wordOf = (name: string): string => shortText(told[name], longestName) ?? "unknown";
-  const processId = told["processId"];
+function runOf(fields: Fields): Holder {
+  const wordOf = (name: string): string => shortText(fields[name], maxNameLength) ?? "unknown";
+  const processId = fields["processId"];
   return {
     who: wordOf("who"),
     host: wordOf("host"),
@@ -162,38 +157,39 @@ function runOf(told: Fields): Holder {
   };
 }
 
-function stepOf(told: Fields): LeaseRecord["step"] {
-  const name = shortText(told["name"], longestName);
-  const since = timeOf(told["since"]);
+function stepOf(fields: Fields): LeaseRecord["step"] {
+  const name = shortText(fields["name"], maxNameLength);
+  const since = timeOf(fields["since"]);
   return name === undefined || since === undefined ? undefined : { name, since };
 }
 
-function textsOf(value: unknown, most: number): readonly string[] {
-  const told = Array.isArray(value) ? (value as readonly unknown[]).slice(0, most) : [];
-  return told.flatMap((each) => shortText(each, longestName) ?? []);
+function textsOf(value: unknown, max: number): readonly string[] {
+  const items = Array.isArray(value) ? (value as readonly unknown[]).slice(0, max) : [];
+  return items.flatMap((each) => shortText(each, maxNameLength) ?? []);
 }
 
-/** Each node once: what is told of it first counts. */
+/** If a node is listed twice, the first entry wins. */
 function nodesOf(value: unknown): readonly MarkedNode[] {
-  const told = Array.isArray(value) ? (value as readonly unknown[]).slice(0, mostNodes) : [];
+  const items = Array.isArray(value) ? (value as readonly unknown[]).slice(0, maxNodes) : [];
   const nodes = new Map<string, MarkedNode>();
-  for (const each of told.map(fieldsOf)) {
-    const node = shortText(each["node"], longestName);
+  for (const each of items.map(fieldsOf)) {
+    const node = shortText(each["node"], maxNameLength);
     const since = timeOf(each["since"]);
     if (node === undefined || since === undefined || nodes.has(node)) continue;
-    const markOf = (name: string): string | undefined => shortText(each[name], longestMark);
-    const [cordon, attempt, fallback] = ["cordon", "attempt", "fallback"].map(markOf);
+    const annotationOf = (name: string): string | undefined =>
+      shortText(each[name], maxAnnotationLength);
+    const [cordon, attempt, fallback] = ["cordon", "attempt", "fallback"].map(annotationOf);
     nodes.set(node, { node, since, cordon, attempt, fallback });
   }
   return [...nodes.values()];
 }
 
-function shortText(value: unknown, longest: number): string | undefined {
-  return typeof value === "string" && value !== "" ? fit(value, longest) : undefined;
+function shortText(value: unknown, maxLength: number): string | undefined {
+  return typeof value === "string" && value !== "" ? fit(value, maxLength) : undefined;
 }
 
-function fit(text: string | undefined, longest: number): string | undefined {
-  return text !== undefined && text.length <= longest ? text : undefined;
+function fit(text: string | undefined, maxLength: number): string | undefined {
+  return text !== undefined && text.length <= maxLength ? text : undefined;
 }
 
 function timeText(at: number): string {
@@ -205,14 +201,14 @@ function timeOf(value: unknown): number | undefined {
   return Number.isNaN(at) ? undefined : at;
 }
 
-const mostNamed = 10;
+const maxListedNodes = 10;
 
-/** For the run that follows an unfinished one. */
+/** The message for the run that follows an unfinished one. */
 export function describeLeftRun(record: LeaseRecord): string {
-  return `${describeUnfinishedRun(record)} This run plans from the live cluster alone.`;
+  return `${describeUnfinishedRun(record)} This run plans from the current state of the cluster.`;
 }
 
-/** What an earlier run was doing and where its backup lies, as one safe line of text. */
+/** What an earlier run was doing and where its backup is, as one sanitized line. */
 export function describeUnfinishedRun({
   run,
   startedAt,
@@ -222,12 +218,12 @@ export function describeUnfinishedRun({
 }: LeaseRecord): string {
   const began = `The previous run did not finish: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
   const at = step === undefined ? "" : ` It was at step ${stepText(step)}.`;
-  const left = nodes.length === 0 ? "" : ` It had marked ${namesOf(nodes)}.`;
+  const left = nodes.length === 0 ? "" : ` It left annotations on ${namesOf(nodes)}.`;
   const saved = backup === undefined ? "" : ` ${backupText(backup, run)}`;
   return `${began}${at}${left}${saved}`;
 }
 
-/** Where the holder of a lease is by its record, a line each. Empty where the record is that of another run. */
+/** The holder's current step and backup, one line each. Empty if the record is another run's. */
 export function describeProgress(
   { run, step, backup }: LeaseRecord,
   { holder }: { readonly holder: string },
@@ -244,15 +240,15 @@ function stepText({ name, since }: NonNullable<LeaseRecord["step"]>): string {
 }
 
 function backupText(backup: string, { host }: LeaseRecord["run"]): string {
-  const place = lineOf(backup);
-  // In a bucket it can be had from anywhere.
+  const location = lineOf(backup);
+  // A backup in a bucket is not tied to a host.
   return isAbsolute(backup)
-    ? `Its etcd backup is ${place} on ${lineOf(host)}.`
-    : `Its etcd backup is ${place}.`;
+    ? `Its etcd backup is ${location} on ${lineOf(host)}.`
+    : `Its etcd backup is ${location}.`;
 }
 
 function namesOf(nodes: LeaseRecord["nodes"]): string {
-  const names = nodes.slice(0, mostNamed).map(({ node }) => lineOf(node));
+  const names = nodes.slice(0, maxListedNodes).map(({ node }) => lineOf(node));
   const more = nodes.length - names.length;
   return more === 0 ? names.join(", ") : `${names.join(", ")} and ${more} more`;
 }

@@ -4,7 +4,7 @@ import { fieldsOf, parseJson, textIn } from "../model/fields";
 import type { LeaseFacts, LeaseKey } from "../ports/leases";
 import { describeDuration } from "../model/text";
 
-/** Who upgrades. The run id makes it unique: the same process on the same machine is another holder in its next run. */
+/** Identifies one run. The run id distinguishes runs of the same process. */
 export interface Holder {
   readonly who: string;
   readonly host: string;
@@ -13,79 +13,76 @@ export interface Holder {
   readonly runId: string;
 }
 
-/** A request that the holder stops. */
+/** A request for the holder to stop. */
 export interface StopRequest {
   readonly by: string;
-  /** Milliseconds since 1970, by the clock of the machine that asked; undefined where that is not told. */
+  /** Milliseconds since 1970, by the requester's clock; undefined if unknown. */
   readonly at: number | undefined;
 }
 
-/** Annotation of the lease: JSON of a stop request. */
+/** Lease annotation: a stop request, as JSON. */
 export const stopRequestMark = "talos-upgrade.pulumi.com/stop-requested";
 
-/** Annotation of the lease: what its holder is changing, for people. */
+/** Lease annotation: what the holder is changing, as human-readable text. */
 export const inFlightMark = "talos-upgrade.pulumi.com/in-flight";
 
-/** Annotation of the lease: JSON of how far its holder is, for those who watch. */
+/** Lease annotation: the holder's progress, as JSON. */
 export const progressMark = "talos-upgrade.pulumi.com/progress";
 
-/** How far a run is: `2/5 done, ~4 min`, what goes on beside its nodes, and what each node does that it has come to. */
+/**
+ * The progress of a run: an overview such as `2/5 done, ~4 min`, the cluster-wide activity, and a row for each node.
+ */
 export interface RunProgress {
   readonly overview: string;
   readonly doing: string;
   readonly rows: ReadonlyMap<string, string>;
 }
 
-const mostRows = 200;
+const maxRows = 200;
 
-/** The newest rows, of which the last nodes are. */
+/** Serializes progress. Only the last rows are kept, which are those of the most recent nodes. */
 export function progressText({ overview, doing, rows }: RunProgress): string {
-  const told = [...rows].slice(-mostRows).map(([node, text]) => [lineOf(node), lineOf(text)]);
+  const entries = [...rows].slice(-maxRows).map(([node, text]) => [lineOf(node), lineOf(text)]);
   return JSON.stringify({
     ...{ overview: lineOf(overview), doing: lineOf(redact(doing)) },
-    rows: Object.fromEntries(told) as object,
+    rows: Object.fromEntries(entries) as object,
   });
 }
 
-/** Nothing where its holder tells nothing, as those of older releases. */
+/** Empty if the holder publishes no progress, as in older releases. */
 export function progressOn({ annotations }: Pick<LeaseFacts, "annotations">): RunProgress {
   const { overview, doing, rows } = fieldsOf(parseJson(annotations[progressMark] ?? ""));
-  const told = Object.entries(fieldsOf(rows));
+  const entries = Object.entries(fieldsOf(rows));
   return {
     overview: lineOf(textIn(overview) ?? ""),
     doing: lineOf(textIn(doing) ?? ""),
     rows: new Map(
-      told.flatMap(([node, text]) =>
+      entries.flatMap(([node, text]) =>
         typeof text === "string" ? [[lineOf(node), lineOf(text)] as const] : [],
       ),
     ),
   };
 }
 
-/**
- * Annotation of the lease: the `LeaseRecord` of the last run that changed anything. It stays when the lease is
- * released.
- */
+/** Lease annotation: the `LeaseRecord` of the last run that changed anything. It outlasts the release of the lease. */
 export const recordMark = "talos-upgrade.pulumi.com/run";
 
-/**
- * Annotation of the lease: the holder that wrote, as its last word, that it ends. Of any other holder it says nothing.
- */
+/** Lease annotation: the identity of a holder that has exited. It is ignored if the lease has a different holder. */
 export const endedMark = "talos-upgrade.pulumi.com/holder-ended";
 
-/** The last moment that a date can tell (ECMAScript: Time Values and Time Range), in milliseconds since 1970. */
-const lastMoment = 8_640_000_000_000_000;
+/** The largest valid date (ECMAScript: Time Values and Time Range), in milliseconds since 1970. */
+const maxDateMs = 8_640_000_000_000_000;
 
-const longestPart = 63;
-const longestText = 200;
+const maxPartLength = 63;
+const maxTextLength = 200;
 
-/** What stands in the lease as its holder: for people, and not like that of any other run. */
+/** The lease's `holderIdentity`: human-readable, and unique to the run. */
 export function holderIdentity({ who, host, stack, processId, runId }: Holder): string {
   const [name, machine, of, run] = [who, host, stack, runId].map(wordOf);
   return `${name ?? ""}@${machine ?? ""}, stack ${of ?? ""}, process ${processId}, run ${run ?? ""}`;
 }
 
-/** Reads what `holderIdentity` wrote; undefined for a holder that is none of ours. */
+/** Parses the output of `holderIdentity`; undefined for any other format. */
 export function parseHolder(identity: string): Holder | undefined {
   const parts =
     /^([^\s,@]+)@([^\s,@]+), stack ([^\s,@]+), process (\d{1,15}), run ([^\s,@]+)$/.exec(identity);
@@ -94,18 +91,18 @@ export function parseHolder(identity: string): Holder | undefined {
   return { who, host, stack, processId: Number(processId), runId };
 }
 
-/** Its holder as safe text for one line, without the id of the run. */
+/** The holder as one sanitized line, without the run id. */
 export function holderOf({ holder }: Pick<LeaseFacts, "holder">): string {
   if (parseHolder(holder) === undefined) return `"${lineOf(holder)}"`;
   return holder.replace(/, run [^,]+$/, "");
 }
 
-/** What its holder said last that it was changing; empty where it said nothing. */
+/** What the holder last reported to be changing; empty if nothing. */
 export function inFlightOn({ annotations }: Pick<LeaseFacts, "annotations">): string {
   return lineOf(annotations[inFlightMark] ?? "");
 }
 
-/** Who asked its holder to stop; undefined without a request. One that cannot be read counts, too. */
+/** The stop request on the lease, if any. A malformed one counts too. */
 export function stopRequestedOn({
   annotations,
 }: Pick<LeaseFacts, "annotations">): StopRequest | undefined {
@@ -113,65 +110,67 @@ export function stopRequestedOn({
   if (text === undefined) return undefined;
   const { by, at } = fieldsOf(parseJson(text));
   return {
-    by: typeof by === "string" && lineOf(by) !== "" ? lineOf(by) : "somebody",
-    at: Number.isInteger(at) && Math.abs(Number(at)) <= lastMoment ? Number(at) : undefined,
+    by: typeof by === "string" && lineOf(by) !== "" ? lineOf(by) : "someone",
+    at: Number.isInteger(at) && Math.abs(Number(at)) <= maxDateMs ? Number(at) : undefined,
   };
 }
 
-/** Another text with each renewal and each holder, and the same whatever others write on the lease. */
+/** A key that changes with each renewal and each holder, but not with other writes to the lease. */
 export function renewalOf({ uid, holder, renewedAt }: LeaseFacts): string {
   return JSON.stringify([uid, holder, renewedAt]);
 }
 
-/** Whether its holder has said that it renews it no more, and begins no change. */
+/** Whether the holder has annotated that it will neither renew the lease nor start another change. */
 export function hasHolderEnded({ holder, annotations }: LeaseFacts): boolean {
   return holder !== "" && annotations[endedMark] === holder;
 }
 
-/** The lease with its holder's last word. */
+/** Annotates that the holder has exited. */
 export function withHolderEnded(lease: LeaseFacts): LeaseFacts {
   return withMarks(lease, { [endedMark]: lease.holder });
 }
 
-/** The lease with the request on it. */
 export function withStopRequest(lease: LeaseFacts, request: StopRequest): LeaseFacts {
   return withMarks(lease, { [stopRequestMark]: JSON.stringify(request) });
 }
 
-/** The lease with these annotations; an empty text takes one off. What others wrote stays. */
-export function withMarks(lease: LeaseFacts, marks: Readonly<Record<string, string>>): LeaseFacts {
-  const others = Object.entries(lease.annotations).filter(([key]) => !(key in marks));
-  const set = Object.entries(marks).filter(([, text]) => text !== "");
+/** Sets annotations and keeps all others. An empty value removes one. */
+export function withMarks(
+  lease: LeaseFacts,
+  changes: Readonly<Record<string, string>>,
+): LeaseFacts {
+  const others = Object.entries(lease.annotations).filter(([key]) => !(key in changes));
+  const set = Object.entries(changes).filter(([, text]) => text !== "");
   return { ...lease, annotations: Object.fromEntries([...others, ...set]) };
 }
 
-/** The lease without a holder. What its last run left for later ones stays. */
+/** Removes the holder and its annotations. The run record is kept. */
 export function withoutHolder(lease: LeaseFacts): LeaseFacts {
   const free = { holder: "", durationMs: undefined, acquiredAt: undefined, renewedAt: undefined };
-  const marks = [inFlightMark, progressMark, stopRequestMark, endedMark];
-  const ofHolder = Object.fromEntries(marks.map((mark) => [mark, ""]));
+  const keys = [inFlightMark, progressMark, stopRequestMark, endedMark];
+  const ofHolder = Object.fromEntries(keys.map((key) => [key, ""]));
   return { ...withMarks(lease, ofHolder), ...free };
 }
 
 function wordOf(text: string): string {
-  const word = text.replace(/[^A-Za-z0-9._:/+-]+/g, "-").slice(0, longestPart);
+  const word = text.replace(/[^A-Za-z0-9._:/+-]+/g, "-").slice(0, maxPartLength);
   return word === "" ? "unknown" : word;
 }
 
-/** Others' text on one line, without what a terminal would obey. */
+/** Sanitizes untrusted text: one line of limited length, without control characters. */
 export function lineOf(text: string): string {
   const line = text
-    .slice(0, 4 * longestText)
+    .slice(0, 4 * maxTextLength)
     .replace(/[\p{C}\p{Z}]+/gu, " ")
     .trim();
-  return line.length <= longestText ? line : `${line.slice(0, longestText)}…`;
+  return line.length <= maxTextLength ? line : `${line.slice(0, maxTextLength)}…`;
 }
 
 export function leaseName({ namespace, name }: LeaseKey): string {
   return `${namespace}/${name}`;
 }
 
-/** LEASE_HELD with all that helps to decide what to do. */
+/** Builds the LEASE_HELD error. */
 export function heldError(
   lease: LeaseFacts,
   { now, remainingMs }: { readonly now: number; readonly remainingMs: number },
@@ -188,12 +187,12 @@ export function heldError(
   });
 }
 
-/** For how long its holder has had it, as his clock and ours tell. */
+/** How long the lease has been held. Compares the holder's clock with the local one. */
 export function heldSince({ acquiredAt }: Pick<LeaseFacts, "acquiredAt">, now: number): string {
   return since(acquiredAt, now) ?? "an unknown time";
 }
 
-/** When it was renewed last, as its holder's clock and ours tell. */
+/** When the lease was last renewed. Compares the holder's clock with the local one. */
 export function renewedWhen({ renewedAt }: Pick<LeaseFacts, "renewedAt">, now: number): string {
   const ago = since(renewedAt, now);
   return ago === undefined ? "at an unknown time" : `${ago} ago`;

@@ -4,11 +4,11 @@ import { describeDuration } from "../model/text";
 import { type Beginning, phaseName } from "../model/timeline";
 import type { Clock, Reporter } from "../ports";
 
-/** What a run is doing at this moment. Each text of something in progress has its elapsed time. */
+/** What a run is doing right now. Each text for something in progress includes its elapsed time. */
 export interface Activity {
   /** The most recent of `active`, or else the current step. */
   readonly headline: string;
-  /** What is in progress, by node; under the empty name, what concerns the whole cluster. Most recent last. */
+  /** What is in progress by node, most recent last. The empty name stands for the cluster. */
   readonly active: ReadonlyMap<string, string>;
   /** A text for each node that is queued, finished or active, in that order. */
   readonly rows: ReadonlyMap<string, string>;
@@ -192,7 +192,7 @@ function usual(durations: readonly number[] = []): string {
   return ` of ~${describeDuration(durations.reduce((sum, ms) => sum + ms) / durations.length)}`;
 }
 
-/** As `waitFor` writes it: `still waiting for its pods to leave (30 s): 1 still there`. */
+/** The format of `waitFor`: `still waiting for its pods to leave (30 s): 1 remaining`. */
 const waitLine =
   /^(?<node>\S+: )?(?:still )?(?<name>waiting for .+?)(?: \(\d[^)]*\))?: (?<reason>.+)$/s;
 

@@ -71,7 +71,7 @@ const schema = z.looseObject({
   warnings: z.array(z.string()),
 });
 
-/** Undefined for what is no report of this version. */
+/** Undefined if the value is not a report of this version. */
 export function readReport(value: unknown): UpgradeReport | undefined {
   return schema.safeParse(value).data as UpgradeReport | undefined;
 }
@@ -83,7 +83,9 @@ export interface ReportFile {
   readonly report: UpgradeReport | undefined;
 }
 
-/** The reports in a directory, newest first: all, or those that may be this cluster's. Throws if it cannot be listed. */
+/**
+ * The reports in a directory, newest first: all, or those that may be this cluster's. Throws if it cannot be listed.
+ */
 export async function* reportFiles(
   directory: string,
   files: Pick<Files, "list" | "readText">,
@@ -173,7 +175,7 @@ function summaryOf(problem: string): string {
   return code === undefined ? line : `${line} (${code})`;
 }
 
-/** Whether the last run did all that was asked for. */
+/** Whether the last run completed without an error. */
 export function isDone({ runs }: Pick<UpgradeReport, "runs">): boolean {
   const last = runs.at(-1);
   return last?.ended !== undefined && last.problem === undefined;

@@ -2,24 +2,27 @@ import { redact } from "../errors/redact";
 import type { Beginning, Stretch, Track } from "../model/timeline";
 import type { Clock, Reporter } from "../ports";
 
-/** What is done in a run, and was done. */
+/** The recorded history of a run. */
 export interface Timeline {
-  /** Passes on what it is told, and notes it. */
+  /** Records what is reported, then passes it on. */
   readonly reporter: Reporter;
-  /** Grows with the run, as the warnings do. */
+  /** Appended to during the run, like `warnings`. */
   readonly tracks: Track[];
   readonly warnings: string[];
 }
 
-/** What somebody does now, and what he waits for. */
-interface Doing {
+/** The current phase of a track, and what it is waiting for. */
+interface ActivePhase {
   readonly stretch: Stretch;
   reason: string | undefined;
   since: number;
   longestMs: number;
 }
 
-/** Follows a run by what it reports, without the secrets in that. `earlier` are the tracks of the same upgrade before it was interrupted. */
+/**
+ * Records a run from what it reports, with secrets redacted. `earlier` holds the tracks of an interrupted run to
+ * continue.
+ */
 export function followRun(
   reporter: Reporter,
   clock: Pick<Clock, "now">,
@@ -27,11 +30,11 @@ export function followRun(
 ): Timeline {
   const tracks = structuredClone([...earlier]);
   const byKey = new Map(tracks.map((track) => [keyOf(track), track]));
-  const doing = new Map<string, Doing>();
+  const active = new Map<string, ActivePhase>();
   const warnings: string[] = [];
 
   const wait = (key: string, reason: string | undefined): void => {
-    const now = doing.get(key);
+    const now = active.get(key);
     if (now === undefined || now.reason === reason) return;
     const ms = clock.now() - now.since;
     if (now.reason !== undefined && ms > now.longestMs) {
@@ -41,12 +44,12 @@ export function followRun(
     Object.assign(now, { reason, since: clock.now() });
   };
   const isNew = ({ of, name, does }: Beginning): boolean =>
-    doing.get(keyOf({ of, name }))?.stretch.does !== does;
+    active.get(keyOf({ of, name }))?.stretch.does !== does;
   const begin = ({ of, name, does }: Beginning): void => {
     const key = keyOf({ of, name });
-    const before = doing.get(key);
+    const before = active.get(key);
     wait(key, undefined);
-    doing.delete(key);
+    active.delete(key);
     const from = timeText(clock.now());
     if (before !== undefined) before.stretch.until = from;
     if (does === undefined) return;
@@ -55,7 +58,7 @@ export function followRun(
     if (!byKey.has(key)) tracks.push(track);
     byKey.set(key, track);
     track.stretches.push(stretch);
-    doing.set(key, { stretch, reason: undefined, since: clock.now(), longestMs: 0 });
+    active.set(key, { stretch, reason: undefined, since: clock.now(), longestMs: 0 });
   };
   return {
     tracks,
@@ -63,7 +66,7 @@ export function followRun(
     reporter: {
       ...reporter,
       status: (line) => {
-        const { node = "", what, reason = what } = told.exec(redact(line))?.groups ?? {};
+        const { node = "", what, reason = what } = statusLine.exec(redact(line))?.groups ?? {};
         const key = keyOf({ of: node === "" ? "cluster" : "node", name: node });
         wait(key, reason);
         reporter.status(line);
@@ -90,6 +93,6 @@ export function timeText(at: number): string {
   return new Date(at).toISOString().replace(/\.\d+/, "");
 }
 
-/** As `waitFor` tells it: `cp-1: still waiting for its pods to leave (30 s): 1 still there`. */
-const told =
+/** The format of `waitFor`: `cp-1: still waiting for its pods to leave (30 s): 1 remaining`. */
+const statusLine =
   /^(?:(?<node>[^\s:]+): )?(?:(?:still )?(?<what>waiting for [^:]+?)(?: \([^)]*\))?(?:: (?<reason>.+)|$))?/s;

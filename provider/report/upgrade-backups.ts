@@ -24,7 +24,9 @@ export function earlierBackups(
   return [...older, ...reported, ...recorded].reduce(withBackup, []);
 }
 
-/** Appends a backup unless it is listed already. No run changes anything without one, so the first predates the upgrade. */
+/**
+ * Appends a backup unless it is listed already. No run changes anything without one, so the first predates the upgrade.
+ */
 export function withBackup(
   backups: UpgradeBackup[],
   backup: Located | BackupState,

@@ -18,34 +18,34 @@ import type { HealthCheck } from "../model/request";
 import type { RunState } from "./run-state";
 import { stopError } from "./stopping";
 
-/** Between two looks that are to pass in a row, in milliseconds. */
+/** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
 
 export const checkPasses = 2;
 
 interface AwaitedChecks {
-  /** The node it is about, where it is about one. */
+  /** The node that the wait concerns, if any. */
   readonly node?: string;
-  /** What the checks prove together, such as `the cluster to be healthy`. */
+  /** What the checks verify together, such as `the cluster to be healthy`. */
   readonly what: string;
   readonly checks: readonly Check[];
   readonly deadlineMs: number;
-  /** Ends the wait with an error, asked before each look; by default nothing does. */
+  /** Called before each poll. Returns an error to cancel the wait. */
   readonly interruption?: () => UpgradeError | undefined;
-  /** Wanted in a row, all under the same etcd leader in the same term; 2 by default, since a cluster may flap. */
+  /** Required passes in a row, all with the same etcd leader and term. Default: 2, since a cluster may flap. */
   readonly consecutivePasses?: number;
 }
 
 /**
- * Observes the cluster again and again until all the checks pass.
+ * Polls the cluster until all checks pass.
  *
- * @throws UpgradeError CHECKS_FAILED with every reason, and that of the interruption.
+ * @throws UpgradeError CHECKS_FAILED with every reason, or the interruption's error.
  */
 export async function waitForChecks(run: RunState, awaited: AwaitedChecks): Promise<void> {
   await waitForResults(run, awaited);
 }
 
-/** The same, and gives what came of each check: passed, or skipped with the reason. */
+/** Like `waitForChecks`, and returns the result of each check: passed, or skipped with the reason. */
 export async function waitForResults(
   run: RunState,
   awaited: AwaitedChecks,
@@ -56,13 +56,13 @@ export async function waitForResults(
     deadlineMs: awaited.deadlineMs,
     intervalMs: checkIntervalMs,
     consecutivePasses: awaited.consecutivePasses ?? checkPasses,
-    sameIn: ({ steadiness }) => steadiness,
+    sameIn: ({ leaderAndTerm }) => leaderAndTerm,
     ...(awaited.interruption === undefined ? {} : { interruption: awaited.interruption }),
     look: async () => {
-      const look = await checkNow(run, awaited.checks);
-      const failures = failuresOf(look.results);
-      if (failures.length === 0) return { kind: "passed", value: look };
-      return { kind: "waiting", reason: failures.join("; "), remedy: remedyOf(look.results) };
+      const checked = await checkNow(run, awaited.checks);
+      const failures = failuresOf(checked.results);
+      if (failures.length === 0) return { kind: "passed", value: checked };
+      return { kind: "waiting", reason: failures.join("; "), remedy: remedyOf(checked.results) };
     },
   });
   if (result.kind === "passed") return result.value.results;
@@ -70,17 +70,17 @@ export async function waitForResults(
     values: {
       what: awaited.what,
       node: awaited.node ?? "",
-      reasons: result.lastAnswer,
+      reasons: result.lastReason,
       remedy: result.remedy,
     },
   });
 }
 
-/** What checks say of the cluster as one look found it. */
+/** The check results for one observation of the cluster. */
 interface Checked {
   readonly results: readonly NamedResult[];
-  /** Who leads etcd, in which term. */
-  readonly steadiness: string;
+  /** The etcd leader and term. */
+  readonly leaderAndTerm: string;
 }
 
 type CheckNow = () => Promise<Checked>;
@@ -88,45 +88,42 @@ type CheckNow = () => Promise<Checked>;
 const sharedChecks = new WeakMap<RunState, Map<readonly Check[], CheckNow>>();
 
 /**
- * Observes the cluster and runs the checks on it. Nodes that are upgraded together share the answer, unless
- * it was begun before they asked. Throws PortError and UpgradeError of the observation.
+ * Observes the cluster and runs the checks. Nodes that are upgraded in parallel share a result, provided its
+ * observation started after their call. Throws the observation's PortError or UpgradeError.
  */
 export function checkNow(run: RunState, checks: readonly Check[]): Promise<Checked> {
-  const looks = sharedChecks.get(run) ?? new Map<readonly Check[], CheckNow>();
-  sharedChecks.set(run, looks);
-  const look = looks.get(checks) ?? oneAtATime(() => checkOnce(run, checks));
-  looks.set(checks, look);
-  return look();
+  const byChecks = sharedChecks.get(run) ?? new Map<readonly Check[], CheckNow>();
+  sharedChecks.set(run, byChecks);
+  const check = byChecks.get(checks) ?? oneAtATime(() => checkOnce(run, checks));
+  byChecks.set(checks, check);
+  return check();
 }
 
 async function checkOnce(run: RunState, checks: readonly Check[]): Promise<Checked> {
-  const awayAtFirst = [...run.record.inFlight];
+  const inFlightAtStart = [...run.record.inFlight];
   const snapshot = await run.observe();
   const { talos, kubernetes } = run.ports;
   const expected = expectationOf(run, snapshot);
-  // A node whose upgrade ended during the look may have been seen before its end.
-  const inFlight = new Set([...expected.inFlight, ...awayAtFirst]);
+  // A node whose upgrade finished during the observation may have been read before it finished.
+  const inFlight = new Set([...expected.inFlight, ...inFlightAtStart]);
   const subject = { snapshot, expected: { ...expected, inFlight }, talos, kubernetes };
-  return { results: await runChecks(checks, subject), steadiness: steadinessOf(snapshot.etcd) };
+  return { results: await runChecks(checks, subject), leaderAndTerm: steadinessOf(snapshot.etcd) };
 }
 
-/**
- * Has one call run at a time. Those who ask meanwhile share the next one, so that no answer is older than its
- * question.
- */
-export function oneAtATime<T>(look: () => Promise<T>): () => Promise<T> {
+/** Runs one call at a time. Callers that arrive meanwhile share the next call, so no result predates its request. */
+export function oneAtATime<T>(call: () => Promise<T>): () => Promise<T> {
   let running: Promise<void> | undefined;
   let next: Promise<T> | undefined;
   const begin = (): Promise<T> => {
-    const answer = look();
-    const ended = answer.then(
+    const result = call();
+    const ended = result.then(
       () => undefined,
       () => undefined,
     );
     running = ended.then(() => {
       running = undefined;
     });
-    return answer;
+    return result;
   };
   return () => {
     if (next !== undefined) return next;
@@ -140,12 +137,12 @@ export function oneAtATime<T>(look: () => Promise<T>): () => Promise<T> {
 }
 
 /**
- * What the cluster should look like now: what the run has done, and everything else as it was. A worker that
- * was taken out is not missed, a control-plane node is. Machines that joined count from the next plan on.
+ * The expected state of the cluster: the run's changes applied, and everything else as it was. A removed worker is
+ * tolerated, a removed control-plane node is not. Nodes that joined are checked from the next plan on.
  */
 export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot): Expectation {
   return {
-    before: stillThere(run.before, now),
+    before: withoutRemovedWorkers(run.before, now),
     talosVersions: run.record.upgraded,
     schematics: run.record.schematics,
     leftBoots: run.record.leftBoots,
@@ -154,17 +151,17 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
     replacedExtensions: run.record.begun.findLast((change) => "image" in change)
       ?.replacedExtensions,
     kubernetesVersion: run.record.kubernetesVersion ?? requestedIfReached(run),
-    inFlight: withStrangers(run.record.inFlight, run.snapshot, now),
+    inFlight: withNewNodes(run.record.inFlight, run.snapshot, now),
   };
 }
 
-/** Where no hop of Kubernetes is left, all of it runs the requested version. */
+/** With no Kubernetes hop left, every component must run the requested version. */
 function requestedIfReached({ planned, request }: RunState): Version | undefined {
   const isMoving = planned.plan.hops.some(({ kind }) => kind === "kubernetes");
   return isMoving ? undefined : request.kubernetesVersion;
 }
 
-function stillThere(before: ClusterSnapshot, now: ClusterSnapshot): ClusterSnapshot {
+function withoutRemovedWorkers(before: ClusterSnapshot, now: ClusterSnapshot): ClusterSnapshot {
   const nodes = nodesByName(now);
   const unreadable = new Set(now.unreadable.map(({ name }) => name));
   const isThere = (node: Node): boolean => {
@@ -175,7 +172,7 @@ function stillThere(before: ClusterSnapshot, now: ClusterSnapshot): ClusterSnaps
   return before.nodes.every(isThere) ? before : { ...before, nodes: before.nodes.filter(isThere) };
 }
 
-function withStrangers(
+function withNewNodes(
   inFlight: ReadonlySet<string>,
   known: ClusterSnapshot,
   now: ClusterSnapshot,
@@ -183,22 +180,22 @@ function withStrangers(
   if (known === now) return inFlight;
   const nodes = nodesByName(known);
   const unreadable = new Set(known.unreadable.map(({ name }) => name));
-  const strangers = [
+  const newNodes = [
     ...now.nodes.filter((node) => {
       const last = nodes.get(node.name);
       return last === undefined ? !unreadable.has(node.name) : !isSameMachine(last, node);
     }),
     ...now.unreadable.filter(({ name }) => !nodes.has(name) && !unreadable.has(name)),
   ];
-  if (strangers.length === 0) return inFlight;
-  return new Set([...inFlight, ...strangers.map(({ name }) => name)]);
+  if (newNodes.length === 0) return inFlight;
+  return new Set([...inFlight, ...newNodes.map(({ name }) => name)]);
 }
 
 function nodesByName({ nodes }: ClusterSnapshot): ReadonlyMap<string, Node> {
   return new Map(nodes.map((node) => [node.name, node]));
 }
 
-// What has only just turned good, such as a quorum, may turn back.
+// Something that has only just recovered, such as a quorum, may fail again.
 const confirmMs = 10_000;
 
 /** Time for an evicted Prometheus to be scheduled and start. */
@@ -227,10 +224,10 @@ function timeoutTracker(run: RunState): (failure: Closed, failingMs: number) => 
 }
 
 /**
- * Waits until the user's health checks have all passed twice in a row. Each has its own time from when it
- * began to fail. `before` names what waits for them, such as `before cp-1 went down`.
+ * Waits until all of the user's health checks have passed twice in a row. Each check's timeout counts from its first
+ * failure. `before` names the operation that is waiting, such as `before cp-1 went down`.
  *
- * @throws UpgradeError HEALTH_CHECK_CLOSED with what was found, RUN_STOPPED.
+ * @throws UpgradeError HEALTH_CHECK_CLOSED with the failures, RUN_STOPPED.
  */
 export async function requireOwnChecks(
   run: RunState,
@@ -242,16 +239,16 @@ export async function requireOwnChecks(
     ({ skipAfterHooks }) => !(skipAfterHooks && record.areHooksOpen),
   );
   if (checks.length === 0) return;
-  // Since when each fails, of the last two looks: one that passes every now and then goes on failing.
+  // When each check started failing, kept for two polls so that a flapping check still counts as failing.
   let last = new Map<HealthCheck, number>();
   let beforeLast = last;
   const isOverdue = timeoutTracker(run);
-  const closedError = (closed: readonly Closed[]): UpgradeError =>
-    new UpgradeError("HEALTH_CHECK_CLOSED", { values: { before, checks: describe(closed) } });
+  const failedError = (failed: readonly Closed[]): UpgradeError =>
+    new UpgradeError("HEALTH_CHECK_CLOSED", { values: { before, checks: describe(failed) } });
   await waitFor(ports, {
     ...(node === undefined ? {} : { node }),
     what: "your health checks",
-    // Each check has its own time.
+    // Each check has its own timeout.
     deadlineMs: Infinity,
     intervalMs: confirmMs,
     consecutivePasses: 2,
@@ -259,28 +256,28 @@ export async function requireOwnChecks(
     interruption: () => stopError(run, before),
     look: async () => {
       const now = ports.clock.now();
-      const closed = await runHealthChecks(checks, {
+      const failed = await runHealthChecks(checks, {
         ...ports,
         signal: run.stopping.signal,
         detectRestart: true,
       });
       const since = new Map(
-        closed.map(({ check }) => [check, last.get(check) ?? beforeLast.get(check) ?? now]),
+        failed.map(({ check }) => [check, last.get(check) ?? beforeLast.get(check) ?? now]),
       );
       [beforeLast, last] = [last, since];
-      if (closed.length === 0) return { kind: "passed", value: undefined };
-      // What was interrupted tells nothing.
+      if (failed.length === 0) return { kind: "passed", value: undefined };
+      // The failure of an interrupted check is meaningless.
       const stopped = stopError(run, before);
-      if (stopped !== undefined) return { kind: "hopeless", error: stopped };
-      const overdue = closed.filter((failure) =>
+      if (stopped !== undefined) return { kind: "failed", error: stopped };
+      const overdue = failed.filter((failure) =>
         isOverdue(failure, now - (since.get(failure.check) ?? now)),
       );
-      if (overdue.length > 0) return { kind: "hopeless", error: closedError(overdue) };
-      return { kind: "waiting", reason: describe(closed) };
+      if (overdue.length > 0) return { kind: "failed", error: failedError(overdue) };
+      return { kind: "waiting", reason: describe(failed) };
     },
   });
 }
 
-function describe(closed: readonly Closed[]): string {
-  return closed.map(({ check, reason }) => `${nameOfCheck(check)}: ${reason}`).join("; ");
+function describe(failed: readonly Closed[]): string {
+  return failed.map(({ check, reason }) => `${nameOfCheck(check)}: ${reason}`).join("; ");
 }

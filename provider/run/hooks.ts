@@ -10,37 +10,37 @@ import { sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";
 import { throwIfStopped } from "./stopping";
 
-/** What a hook is told. */
+/** The data passed to a hook. */
 interface HookFacts {
   readonly moment: HookMoment;
   readonly node?: string;
-  /** Of the node. */
+  /** The node's address. */
   readonly address?: string;
   readonly role?: "controlplane" | "worker";
   readonly from?: string;
   readonly to?: string;
-  /** Of what is over: `done`, or the code of the error. */
+  /** For after hooks: `done`, or the error code. */
   readonly outcome?: string;
-  /** Of a run that failed: why, and what to do next. */
+  /** For a failed run: the cause, and what to do next. */
   readonly reason?: string;
   readonly next?: string;
 }
 
 /**
- * Runs the hooks of a moment, one after the other. Before something a command that fails ends the run; after
- * something that is only reported. Webhooks are not waited for.
+ * Runs the hooks for one event, in order. A failed command ends the run in a before hook, and is only reported in an
+ * after hook. Webhooks are not awaited.
  *
- * @throws UpgradeError HOOK_FAILED, before a run or a node.
+ * @throws UpgradeError HOOK_FAILED, from a beforeRun or beforeNode hook.
  */
 export async function runHooks(run: RunState, facts: HookFacts): Promise<void> {
   const { hooks } = run.request;
   for (const hook of hooks[facts.moment]) {
-    if (hook.kind === "webhook") tellWebhook(run, hook, facts);
+    if (hook.kind === "webhook") notifyWebhook(run, hook, facts);
     else await runCommand(run, hook, facts);
   }
 }
 
-/** The versions that ran before the run, and those that it is to reach. */
+/** The versions before the run, and the target versions. */
 export function factsOfRun({ before, request }: RunState): Pick<HookFacts, "from" | "to"> {
   const { talosVersion: talos, kubernetesVersion: kubernetes } = lowestVersions(before);
   const { talosVersion = talos, kubernetesVersion = kubernetes } = request;
@@ -50,16 +50,16 @@ export function factsOfRun({ before, request }: RunState): Pick<HookFacts, "from
   };
 }
 
-/** In a large cluster a reason for each node comes to more than a variable may hold (execve(2)). */
-const longestText = 2_000;
+/** In a large cluster, a reason for each node would exceed the size limit of an environment variable (execve(2)). */
+const maxTextLength = 2_000;
 
-/** Of a run that is over, with its error where it failed. */
+/** The data for the afterRun hooks, including the error if the run failed. */
 export function factsOfEnd(run: RunState, error: UpgradeError | undefined): HookFacts {
   const facts = { moment: "afterRun", ...factsOfRun(run) } as const;
   if (error === undefined) return { ...facts, outcome: "done" };
   const { title, why, next }: ErrorEntry = catalogue[error.code];
   const [reason, advice] = [`${title} ${why(error.values)}`, next(error.values)].map((text) =>
-    redact(withSingleStops(text)).slice(0, longestText),
+    redact(withSingleStops(text)).slice(0, maxTextLength),
   );
   return { ...facts, outcome: error.code, reason, next: advice };
 }
@@ -69,8 +69,8 @@ export function factsOfNode(change: UpgradeNode): Omit<HookFacts, "moment"> {
   return { node: change.node, address: change.address, role, from: change.from, to: change.to };
 }
 
-const mostRepeats = 3;
-const repeatMs = 20_000;
+const maxRetries = 3;
+const retryDelayMs = 20_000;
 
 async function runCommand(
   run: RunState,
@@ -88,14 +88,14 @@ async function runCommand(
     outside.run({
       ...{ command, environment, deadlineMs: timeoutMs },
       onLine: (line) => reporter.detail?.(`${subject}${what}: ${line}`),
-      // What cleans up is not interrupted.
+      // Cleanup hooks are not interrupted.
       ...(isBefore && { signal: run.stopping.signal }),
     });
   let { exitCode, outcome } = await start();
-  // What cleans up often needs a pod that the drain has just moved.
-  for (let again = 0; again < mostRepeats && !isBefore && (exitCode ?? 0) !== 0; again += 1) {
+  // A cleanup hook often needs a pod that the drain has just moved.
+  for (let retries = 0; retries < maxRetries && !isBefore && (exitCode ?? 0) !== 0; retries += 1) {
     reporter.status(`${subject}waiting for the ${what}: it failed, retrying: ${outcome}`);
-    await clock.sleep(repeatMs);
+    await clock.sleep(retryDelayMs);
     ({ exitCode, outcome } = await start());
   }
   endWait?.();
@@ -107,7 +107,7 @@ async function runCommand(
     });
   }
   reporter.warn(
-    `${subject}The ${what} failed: ${outcome}. Check what it was to do, and do it yourself.`,
+    `${subject}The ${what} failed: ${outcome}. Check what it should have done, and do that manually.`,
   );
 }
 
@@ -120,27 +120,27 @@ function variablesOf(facts: HookFacts): Record<string, string> {
 
 const webhookMs = 10_000;
 
-/** Tells those who only listen, where no command is to be run. */
+/** Notifies the webhooks without running any command hooks. */
 export function tellWebhooks(run: RunState, facts: HookFacts): void {
   for (const hook of run.request.hooks[facts.moment])
-    if (hook.kind === "webhook") tellWebhook(run, hook, facts);
+    if (hook.kind === "webhook") notifyWebhook(run, hook, facts);
 }
 
-function tellWebhook(
+function notifyWebhook(
   { ports, clusterName, record }: RunState,
   { url }: Extract<Hook, { kind: "webhook" }>,
   facts: HookFacts,
 ): void {
   const text = escapeForChat(`${clusterName}: ${sentenceOf(facts)}`);
-  // Slack and Mattermost show `text`; everybody else has the facts.
+  // Slack and Mattermost display `text`. Other receivers can use the remaining fields.
   const body = { text, cluster: clusterName, ...facts };
   const sent = sendRequest(ports, { method: "POST", url, body, deadlineMs: webhookMs }).then(
     ({ status }) => {
       if (status >= 400)
-        ports.reporter.info(`The webhook at ${new URL(url).host} answers ${status}.`);
+        ports.reporter.info(`The webhook at ${new URL(url).host} returned status ${status}.`);
     },
     () => {
-      ports.reporter.info(`The webhook at ${new URL(url).host} did not answer.`);
+      ports.reporter.info(`The webhook at ${new URL(url).host} is unreachable.`);
     },
   );
   record.webhooks.push(sent);
@@ -152,17 +152,18 @@ function escapeForChat(text: string): string {
 }
 
 const sentences: Readonly<Record<HookMoment, (facts: HookFacts) => string>> = {
-  beforeRun: ({ from, to }) => `upgrade begins: ${from ?? ""} → ${to ?? ""}`,
-  beforeNode: ({ node, from, to }) => `${node ?? ""} goes down: Talos ${from ?? ""} → ${to ?? ""}`,
-  afterNode: ({ node, outcome = "" }) => `${node ?? ""}: ${inWords(outcome)}`,
+  beforeRun: ({ from, to }) => `upgrade started: ${from ?? ""} → ${to ?? ""}`,
+  beforeNode: ({ node, from, to }) =>
+    `${node ?? ""} is being upgraded: Talos ${from ?? ""} → ${to ?? ""}`,
+  afterNode: ({ node, outcome = "" }) => `${node ?? ""}: ${describeOutcome(outcome)}`,
   afterRun: ({ from = "", to = "", outcome = "", reason, next = "" }) =>
     reason === undefined
-      ? `upgrade ${inWords(outcome)}: ${from} → ${to}`
+      ? `upgrade ${describeOutcome(outcome)}: ${from} → ${to}`
       : `upgrade stopped on the way from ${from} to ${to}: ${reason} Next: ${next}`,
 };
 
-/** A message on a telephone needs words, not a code. */
-function inWords(outcome: string): string {
+/** A chat notification shows the error's title instead of its code. */
+function describeOutcome(outcome: string): string {
   if (outcome === "interrupted") return "interrupted earlier, now cleaned up";
   return Object.hasOwn(catalogue, outcome) ? catalogue[outcome as ErrorCode].title : outcome;
 }
@@ -171,7 +172,7 @@ function sentenceOf(facts: HookFacts): string {
   return sentences[facts.moment](facts);
 }
 
-/** Gives the webhooks of a run that ends a moment to get away. */
+/** Gives pending webhook requests a moment to finish at the end of a run. */
 export async function flushWebhooks({ ports, record }: RunState): Promise<void> {
   if (record.webhooks.length === 0) return;
   await Promise.race([Promise.all(record.webhooks), ports.clock.sleep(webhookMs)]);

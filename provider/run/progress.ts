@@ -12,17 +12,17 @@ import type { RunState } from "./run-state";
 
 type RunOfHop = Pick<RunState, "planned" | "hop">;
 
-/** The hop to be run now. What comes after it is planned anew when it is done. */
+/** The next hop. Later hops are planned again once it is done. */
 export function pendingHop(plan: Plan): Hop | undefined {
   return plan.hops[0];
 }
 
-/** The change of Kubernetes that the hop makes, if it makes one. */
+/** The current hop's Kubernetes upgrade, if it has one. */
 export function pendingKubernetes(run: RunOfHop): UpgradeKubernetes | undefined {
   return changesNow(run).find((change) => change.kind === "upgrade-kubernetes");
 }
 
-/** The nodes of one kind to which the hop gives an image, in the plan's order. */
+/** The current hop's pending node upgrades of one kind, in plan order. */
 export function pendingNodes(run: RunOfHop, kind: UpgradeNode["kind"]): readonly UpgradeNode[] {
   return changesNow(run).filter((change): change is UpgradeNode => change.kind === kind);
 }
@@ -32,14 +32,14 @@ export function hasClusterChanges(plan: Plan): boolean {
   return plan.changes.some(isClusterChange);
 }
 
-/** Nothing as soon as the first hop of the plan is another one than the hop that is being run: that one is done. */
+/** Empty once the plan starts with a different hop, which means that the current one is done. */
 function changesNow({ planned, hop }: RunOfHop): Hop["changes"] {
   const next = pendingHop(planned.plan);
   if (next === undefined || (hop !== undefined && !isSame(hop, next))) return [];
   return next.changes;
 }
 
-// What a hop starts from moves with the nodes that it has brought on.
+// `from` is not compared, because it changes as nodes are upgraded.
 function isSame(left: Hop, right: Hop): boolean {
   return left.kind === right.kind && left.to === right.to;
 }
@@ -49,8 +49,8 @@ function isClusterChange(change: PendingChange): boolean {
 }
 
 /**
- * Throws UpgradeError STEP_WITHOUT_EFFECT when a step left everything pending: it would be repeated for ever.
- * What was added meanwhile is counted elsewhere.
+ * Throws UpgradeError STEP_WITHOUT_EFFECT if a step completed no pending change, since it would repeat forever. Changes
+ * that were added meanwhile are limited by `recordAdded`.
  */
 export function requireProgress(step: string, before: Plan, after: Plan): void {
   const left = new Set(after.changes.map(changeKey));
@@ -60,12 +60,12 @@ export function requireProgress(step: string, before: Plan, after: Plan): void {
   });
 }
 
-/** Throws UpgradeError PLAN_REFUSED with every reason for which the plan may not run. */
+/** Throws UpgradeError PLAN_REFUSED with every reason if the plan is refused. */
 export function requireAllowed(planned: Planned): void {
   if (planned.kind === "refused") throw refusalError(planned.refusals);
 }
 
-/** Equal for a change and the same change in a plan made later: what it starts from may have moved. */
+/** Identifies a change across plans. It excludes the source version, which may have changed. */
 export function changeKey(change: PendingChange): string {
   switch (change.kind) {
     case "upgrade-control-plane-node":

@@ -8,12 +8,12 @@ import { changeKey } from "./progress";
 
 const readableMs = 120_000;
 const intervalMs = 5_000;
-// A pool that replaces its machines during a run changes fewer times than this, or than it has nodes.
-const leastPatience = 10;
+// A node pool that replaces its machines during a run changes fewer times than this, or than it has nodes.
+const minGrowthLimit = 10;
 
 /**
- * Replaces what the run knows of the cluster by what is live. A cluster that has just been changed is asked for two
- * minutes. Nodes that are being upgraded at this moment count as they were seen last.
+ * Observes the cluster and plans again. Retries for two minutes, since the cluster has just been changed. Unreachable
+ * nodes that are being upgraded keep their last known state.
  *
  * @throws UpgradeError CLUSTER_NOT_OBSERVABLE, CLUSTER_KEEPS_CHANGING.
  */
@@ -32,29 +32,28 @@ export async function replan(run: RunState): Promise<void> {
     },
   });
   if (result.kind === "timed-out") {
-    throw new UpgradeError("CLUSTER_NOT_OBSERVABLE", { values: { reason: result.lastAnswer } });
+    throw new UpgradeError("CLUSTER_NOT_OBSERVABLE", { values: { reason: result.lastReason } });
   }
-  await takeOver(run, result.value);
+  await adoptSnapshot(run, result.value);
 }
 
 /**
- * The observed cluster, with silent nodes that we upgrade now as they were seen last: they are no reason to
- * refuse a plan.
+ * Substitutes the last known state for unreadable nodes that are being upgraded, so that they do not block the plan.
  */
 export function withInFlight(
   observed: ClusterSnapshot,
   last: ClusterSnapshot,
   inFlight: ReadonlySet<string>,
 ): ClusterSnapshot {
-  const away = observed.unreadable.flatMap(({ name }) => {
+  const down = observed.unreadable.flatMap(({ name }) => {
     const known = last.nodes.find((node) => node.name === name);
     return known !== undefined && inFlight.has(name) ? [known] : [];
   });
-  if (away.length === 0) return observed;
-  const names = new Set(away.map(({ name }) => name));
+  if (down.length === 0) return observed;
+  const names = new Set(down.map(({ name }) => name));
   return {
     ...observed,
-    nodes: [...observed.nodes, ...away].toSorted(byName),
+    nodes: [...observed.nodes, ...down].toSorted(byName),
     unreadable: observed.unreadable.filter(({ name }) => !names.has(name)),
   };
 }
@@ -63,23 +62,23 @@ function byName(left: Node, right: Node): number {
   return left.name < right.name ? -1 : 1;
 }
 
-async function takeOver(run: RunState, snapshot: ClusterSnapshot): Promise<void> {
+async function adoptSnapshot(run: RunState, snapshot: ClusterSnapshot): Promise<void> {
   const planned = await run.plan(snapshot);
   const { plan } = run.planned;
-  tellWhoLeft(run, snapshot);
+  warnOfRemovedNodes(run, snapshot);
   forgetReplaced(run, snapshot);
   run.snapshot = snapshot;
   run.planned = planned;
   requireSettling(run, plan, planned.plan);
 }
 
-function tellWhoLeft({ ports, snapshot: before }: RunState, now: ClusterSnapshot): void {
+function warnOfRemovedNodes({ ports, snapshot: before }: RunState, now: ClusterSnapshot): void {
   const names = new Set(now.nodes.map(({ name }) => name));
   const left = before.nodes.filter(({ name }) => !names.has(name)).map(({ name }) => name);
   if (left.length > 0) ports.reporter.warn(`No longer in the cluster: ${left.join(", ")}.`);
 }
 
-/** What this run has done to a machine says nothing about another one that has taken its name. */
+/** Drops the record of a machine that was removed or replaced by another with the same name. */
 function forgetReplaced({ record, snapshot: before }: RunState, now: ClusterSnapshot): void {
   for (const node of before.nodes) {
     const other = now.nodes.find(({ name }) => name === node.name);
@@ -91,8 +90,8 @@ function forgetReplaced({ record, snapshot: before }: RunState, now: ClusterSnap
 }
 
 /**
- * Counts a plan that has grown, because nodes joined, came back or were replaced. That may happen as often as
- * the cluster had nodes when the run began, and ten times at least.
+ * Limits how often the plan may grow because nodes joined, returned or were replaced: as many times as the cluster had
+ * nodes at the start of the run, and at least ten.
  *
  * @throws UpgradeError CLUSTER_KEEPS_CHANGING.
  */
@@ -104,17 +103,17 @@ export function requireSettling(run: RunState, before: Plan, after: Plan): void 
   );
 }
 
-/** Counts changes that a plan holds although the plan before it did not, or although this run has made them. */
+/** Counts changes that are new since the previous plan, or are pending again although this run has made them. */
 export function noteAdded(run: RunState, added: readonly PendingChange[]): void {
   if (added.length === 0) return;
   run.record.additions += 1;
-  // Kubernetes is no longer what this run has made of it: a node with another kubelet has come.
+  // A node with a different kubelet has joined, so the cluster no longer runs one Kubernetes version.
   if (added.some(({ kind }) => kind === "upgrade-kubernetes"))
     run.record.kubernetesVersion = undefined;
   const nodes = added.map(subjectOf).join(", ");
   run.ports.reporter.info(`The cluster changed, so the plan grew: ${nodes}.`);
-  const most = Math.max(leastPatience, run.before.nodes.length);
-  if (run.record.additions <= most) return;
+  const limit = Math.max(minGrowthLimit, run.before.nodes.length);
+  if (run.record.additions <= limit) return;
   throw new UpgradeError("CLUSTER_KEEPS_CHANGING", {
     values: { times: run.record.additions, nodes },
   });

@@ -8,15 +8,15 @@ import { PortError } from "../ports";
 import { FileError, unusableFile } from "../ports/file-error";
 import type { Timing } from "./run-state";
 
-/** What is true after a run, however it ended. */
+/** The state after a run, however it ended. */
 export interface RunFacts {
   /** The cluster when the run began. */
   readonly before: ClusterSnapshot;
   /** The cluster as it was last observed. */
   readonly snapshot: ClusterSnapshot;
-  /** What is still pending; empty when done. Plain sentences. */
+  /** What is still pending, as sentences; empty when done. */
   readonly pending: readonly string[];
-  /** What this run has changed, one sentence a fact, without full stops. */
+  /** What this run changed: one sentence per change, without a full stop. */
   readonly changed: readonly string[];
   readonly backup: BackupState | undefined;
   readonly talosctl: TalosctlState | undefined;
@@ -27,19 +27,16 @@ export interface RunFacts {
   readonly checks: readonly ReportedCheck[];
   /** Nodes that fell back in this run. */
   readonly fallbacks: readonly Fallback[];
-  /** Names of the nodes whose earlier fallback this run has lifted. */
+  /** Names of the nodes whose earlier fallback this run cleared. */
   readonly cleared: readonly string[];
 }
 
-/** A failed run tells the same truth as a finished one, and why it stopped. */
+/** A failed run returns the same facts as a successful one, plus its error. */
 export type RunResult =
   | ({ readonly kind: "done" } & RunFacts)
   | ({ readonly kind: "failed"; readonly error: UpgradeError } & RunFacts);
 
-/**
- * What is different on the cluster now: one sentence a fact, without a full stop. What several nodes have in
- * common is told once.
- */
+/** Describes how the cluster has changed: one sentence per change, without a full stop. Equal changes are grouped. */
 export function describeChanges(before: ClusterSnapshot, now: ClusterSnapshot): readonly string[] {
   const names = new Set([...now.nodes, ...now.unreadable].map(({ name }) => name));
   const gone = before.nodes.filter(({ name }) => !names.has(name));
@@ -50,12 +47,12 @@ export function describeChanges(before: ClusterSnapshot, now: ClusterSnapshot): 
   const stayed = pairs.filter(
     (pair): pair is Pair => pair.earlier !== undefined && isSameMachine(pair.earlier, pair.node),
   );
-  const stayedAway = gone.filter((node) => !now.nodes.some((other) => isRenamed(node, other)));
+  const removed = gone.filter((node) => !now.nodes.some((other) => isRenamed(node, other)));
   return [
     ...describeMoves(stayed.flatMap(movesOf), now.nodes.length),
     ...stayed.flatMap(({ earlier, node }) => cordonChanges(earlier, node)),
     ...pairs.flatMap(({ earlier, node }) => arrival(earlier, node, gone)),
-    ...stayedAway.map(({ name }) => `${name} has left the cluster`),
+    ...removed.map(({ name }) => `${name} has left the cluster`),
   ];
 }
 
@@ -67,7 +64,7 @@ interface Pair {
 
 function arrival(earlier: Node | undefined, node: Node, gone: readonly Node[]): readonly string[] {
   if (earlier !== undefined)
-    return isSameMachine(earlier, node) ? [] : [`another machine has taken the name ${node.name}`];
+    return isSameMachine(earlier, node) ? [] : [`${node.name} was replaced by another machine`];
   const renamed = gone.find((other) => isRenamed(other, node));
   return [renamed === undefined ? `${node.name} is new` : `${renamed.name} is now ${node.name}`];
 }
@@ -81,7 +78,7 @@ function cordonChanges(earlier: Node, now: Node): readonly string[] {
   return [`${now.name} is ${now.unschedulable ? "cordoned" : "schedulable again"}`];
 }
 
-/** What of a node went from one version to another. */
+/** A version change on a node. */
 interface Move {
   readonly node: string;
   /** `Talos 1.12.0 → 1.13.0`. */
@@ -104,7 +101,7 @@ interface Part {
   readonly to: string;
 }
 
-/** One part called Kubernetes, where all parts of the node went the same way. */
+/** Merged into one part named Kubernetes if all of the node's components made the same version change. */
 function kubernetesParts(earlier: Node, now: Node): readonly Part[] {
   const components = now.components.flatMap(({ name, version: to }) => {
     const from = earlier.components.find((component) => component.name === name)?.version;
@@ -115,18 +112,18 @@ function kubernetesParts(earlier: Node, now: Node): readonly Part[] {
   return isOne ? [{ ...kubelet, name: "Kubernetes" }] : [...components, kubelet];
 }
 
-const mostNames = 10;
+const maxNames = 10;
 
 function describeMoves(moves: readonly Move[], nodes: number): readonly string[] {
   const byText = new Map<string, string[]>();
   for (const { node, text } of moves) byText.set(text, [...(byText.get(text) ?? []), node]);
   return [...byText].map(([text, names]) => {
     if (names.length > 1 && names.length === nodes) return `${text} on all ${nodes} nodes`;
-    return `${text} on ${listed(names, mostNames)}`;
+    return `${text} on ${listed(names, maxNames)}`;
   });
 }
 
-/** The mean of each kind, in whole milliseconds; kinds that a run did not make are absent. */
+/** The mean duration of each kind of change that the run made, rounded to milliseconds. */
 export function meanDurations(timings: readonly Timing[]): StepDurations {
   const kinds = [...new Set(timings.map(({ kind }) => kind))];
   return Object.fromEntries(kinds.map((kind) => [kind, meanOf(timings, kind)]));
@@ -137,7 +134,7 @@ function meanOf(timings: readonly Timing[], kind: Timing["kind"]): number {
   return Math.round(all.reduce((sum, { ms }) => sum + ms, 0) / all.length);
 }
 
-/** Any failure of a run as the error that the user reads. */
+/** Converts any failure of a run into a user-facing error. */
 export function toUpgradeError(error: unknown): UpgradeError {
   if (error instanceof UpgradeError) return error;
   if (error instanceof FileError) return unusableFile(error);

@@ -9,47 +9,45 @@ import type { Stopping } from "../ports/external";
 import { UpgradeError, whyUnreadable } from "../errors/upgrade-error";
 import type { Node } from "../model/node";
 
-/** What a run needs beside its ports; the lifecycle joins it. */
+/** The inputs and dependencies of a run, assembled by the lifecycle. */
 export interface UpgradeRun {
   readonly ports: Ports;
   readonly request: Request;
-  /** Begins the names of backups: the talosconfig's context or the cluster's name. */
+  /** The prefix of backup names: the talosconfig's context or the cluster's name. */
   readonly clusterName: string;
-  /** SHA-256 of the authority of its Talos API. */
+  /** SHA-256 of the Talos API's CA. */
   readonly talosAuthority?: string | undefined;
-  /** How the names of backups begin that an earlier, unfinished run may need; rejects where that is unknown. */
+  /** Name prefixes of the backups that an unfinished earlier run may need. Rejects if they are unknown. */
   readonly neededBackups: () => Promise<readonly string[]>;
-  /**
-   * The run before this one did not end well, so what it left is not verified, even where nothing is pending.
-   */
+  /** The previous run did not finish, so the cluster must be verified even if nothing is pending. */
   readonly isUnverified: boolean;
-  /** Name of the step at which it ended, where that is known. */
+  /** The step at which the previous run ended, if known. */
   readonly leftStep?: string | undefined;
-  /** Of this package. */
+  /** The version of this package. */
   readonly toolVersion: string;
-  /** The live cluster as one value. */
+  /** Takes a snapshot of the live cluster. */
   readonly observe: () => Promise<ClusterSnapshot>;
-  /** What is pending on the observed cluster, the profile file included. */
+  /** Plans the pending changes for a snapshot, including the profile file. */
   readonly plan: (snapshot: ClusterSnapshot) => Promise<Planned>;
-  /** Asked before each new change. */
+  /** Checked before each new change. */
   readonly stopping: Stopping;
-  /** Told of each step as it begins, with what the run has done before it. */
+  /** Called at the start of each step, with what the run has done so far. */
   readonly onStep?: (step: string, record: RunRecord) => void;
-  /** Told when hooks before the run begin, and when those after it are done. */
+  /** Called when the beforeRun hooks start, and when the afterRun hooks have finished. */
   readonly onHooks?: (areOpen: boolean) => Promise<void>;
-  /** A run before this one has left its hooks after the run undone. */
+  /** An earlier run did not run its afterRun hooks. */
   readonly areHooksLeft?: boolean;
   /** Writes these versions into the profile file and keeps the rest of it. */
   readonly updateProfile: (path: string, versions: Partial<ProfileVersions>) => Promise<void>;
 }
 
-/** How long one change took, from its first guard until it was proven. */
+/** How long one change took, from its first safety check until it was verified. */
 export interface Timing {
   readonly kind: keyof StepDurations;
   readonly ms: number;
 }
 
-/** What was already so before the run, and is therefore not waited for. */
+/** Problems that predate the run, and are therefore not waited for. */
 interface Baseline {
   /** `namespace/name` of the PodDisruptionBudgets that allowed no disruption. */
   readonly closedPdbs: ReadonlySet<string>;
@@ -57,48 +55,48 @@ interface Baseline {
   readonly unreadyPods: ReadonlySet<string>;
 }
 
-/** What a run has done so far and cannot be seen on the cluster. */
+/** What a run has done so far that a snapshot does not show. */
 interface RunRecord {
   backup: BackupState | undefined;
   talosctl: TalosctlState | undefined;
-  /** Sentences about what was changed and leaves no trace in a snapshot. */
+  /** Sentences about changes that leave no trace in a snapshot. */
   readonly notes: string[];
-  /** What was given to talosctl, however it ended. */
+  /** The changes for which talosctl was started, whatever the result. */
   readonly begun: (UpgradeKubernetes | UpgradeNode)[];
-  /** Versions by name of the nodes that this run has upgraded. */
+  /** The new Talos version of each node that this run has upgraded. */
   readonly upgraded: Map<string, Version>;
-  /** Schematic ids by name of the nodes that this run gives another one; undefined where the image does not tell. */
+  /** The new schematic id of each node whose schematic this run changes; undefined if the image does not name one. */
   readonly schematics: Map<string, string | undefined>;
   /** Nodes that fell back in this run, by name. */
   readonly fallbacks: Map<string, Fallback>;
-  /** Names of the nodes whose earlier fallback this run has lifted. */
+  /** Names of the nodes whose earlier fallback this run cleared. */
   readonly cleared: Set<string>;
-  /** By name of the nodes that this run has upgraded, the boot id that each had before. */
+  /** The previous boot id of each node that this run has upgraded. */
   readonly leftBoots: Map<string, string>;
-  /** By name of the node, what it must have again when its upgrade is over. */
+  /** What each node must have again after its upgrade. */
   readonly belongings: Map<string, WorkloadBaseline>;
   /** Names of the nodes that are being upgraded right now. */
   readonly inFlight: Set<string>;
-  /** Names of workloads whose second replica did not come in time: it is not waited for again. */
+  /** Workloads whose second replica did not become ready in time. They are not waited for again. */
   readonly withoutSecond: Set<string>;
   /** The cluster before the run's first change; undefined until it has been read. */
   baseline: Baseline | undefined;
-  /** The Kubernetes version that this run has brought about; undefined before, and while it moves on. */
+  /** The Kubernetes version that this run has reached; undefined before and during an upgrade. */
   kubernetesVersion: Version | undefined;
-  /** Kubernetes has moved, and the checks have not yet passed on it. */
+  /** Kubernetes was upgraded, and the checks have not passed yet. */
   hasUnverifiedKubernetes: boolean;
-  /** The nodes of a hop have got another Talos, and the checks have not yet passed on the whole cluster. */
+  /** Nodes were upgraded in this hop, and the cluster-wide checks have not passed yet. */
   hasUnverifiedTalos: boolean;
-  /** Hooks before the run have begun, and those after it are not done. */
+  /** The beforeRun hooks have started, and the afterRun hooks have not finished. */
   areHooksOpen: boolean;
-  /** Webhooks on their way. */
+  /** Pending webhook requests. */
   readonly webhooks: Promise<void>[];
-  /** How often a plan named nodes that the plan before it did not. */
+  /** How often the plan has grown. */
   additions: number;
-  /** Hops that are done. */
+  /** Number of completed hops. */
   hops: number;
   readonly timings: Timing[];
-  /** What the last look at the whole cluster found. */
+  /** The results of the final cluster verification. */
   checks: readonly ReportedCheck[];
 }
 
@@ -108,7 +106,7 @@ export interface RunState extends UpgradeRun {
   readonly before: ClusterSnapshot;
   snapshot: ClusterSnapshot;
   planned: Planned;
-  /** The hop that is being run, as it was planned when it began; undefined before the first. */
+  /** The current hop, as it was planned at its start; undefined before the first. */
   hop: Hop | undefined;
   readonly record: RunRecord;
 }
@@ -140,32 +138,32 @@ export function newRecord(): RunRecord {
   };
 }
 
-/** One step of the product. It states what must hold before, does one thing and proves what must hold after. */
+/** One step of an upgrade: a precondition, an action and its verification. */
 export interface Step {
   readonly name: string;
-  /** What it does, as the user reads it. */
+  /** Shown to the user, and stored in reports. */
   readonly title: string;
-  /** `until-done`: the step does a part and is repeated for as long as it is due. */
+  /** `until-done`: each execution does part of the work, and the step repeats while it is due. */
   readonly repeats: "once" | "until-done";
   /** Whether the loop observes and plans again after it. */
   readonly changesCluster: boolean;
-  /** Whether the plan, as it stands now, asks for this step. */
+  /** Whether the current plan needs this step. */
   readonly isDue: (run: RunState) => boolean;
-  /** Throws UpgradeError when what must hold before does not. */
+  /** Throws UpgradeError if the step must not run. */
   readonly precondition: (run: RunState) => void;
-  /** Longest time for what the step waits for, in milliseconds, in a cluster of so many nodes. */
+  /** The step's timeout in a cluster with this number of nodes. */
   readonly deadlineMs: (request: Request, nodes: number) => number;
   readonly action: (run: RunState, deadlineMs: number) => Promise<void>;
-  /** Looks at the cluster and throws UpgradeError when what must hold after does not. */
+  /** Checks the cluster after the action, and throws UpgradeError if the postcondition does not hold. */
   readonly proof: (run: RunState, deadlineMs: number) => Promise<void>;
 }
 
-/** Nothing is required. */
+/** The precondition of a step that has none. */
 export function requireNothing(): void {
   return;
 }
 
-/** Throws UpgradeError NODE_UNREADABLE or NODE_UNREGISTERED when a node that should be there could not be read. */
+/** Throws UpgradeError NODE_UNREADABLE or NODE_UNREGISTERED if an expected node could not be read. */
 export function requireReadableCluster({ snapshot }: RunState): void {
   const [node] = snapshot.unreadable;
   if (node === undefined) return;
@@ -178,7 +176,7 @@ export function requireBackup({ record }: RunState): void {
   if (record.backup === undefined) throw new UpgradeError("BACKUP_MISSING");
 }
 
-/** A healthy control-plane node to ask things of. Throws UpgradeError NO_HEALTHY_CONTROL_PLANE. */
+/** Returns a healthy control-plane node to send requests to. Throws UpgradeError NO_HEALTHY_CONTROL_PLANE. */
 export function requireControlPlaneNode(run: RunState): Node {
   const node = run.snapshot.nodes.find(
     ({ role, stage, kubernetesReady }) =>

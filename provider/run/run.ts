@@ -25,13 +25,12 @@ import { steps } from "./steps";
 import { warnOfLeftManifests } from "./steps/upgrade-kubernetes";
 
 /**
- * Brings the cluster to the request, hop by hop. After every step that changed the cluster it observes and
- * plans again. A run that is asked to stop begins no new change; where only verification is left, it does
- * that.
+ * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
+ * plans again. After a stop request it starts no new change, but still completes a verification.
  *
- * @returns What is true at the end, also when the run failed.
+ * @returns The final state, even if the run failed.
  *
- * @throws UpgradeError only when the cluster could not be observed at all: then there is no truth to give.
+ * @throws UpgradeError only if the cluster could not be observed at all, so that there is no state to return.
  */
 export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   const started = upgrade.ports.clock.now();
@@ -72,7 +71,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   };
 }
 
-/** Always the first hop of the newest plan, until there is none. */
+/** Runs the first hop of the latest plan until none is left. */
 async function runHops(run: RunState): Promise<void> {
   for (let hop = firstHop(run); hop !== undefined; hop = firstHop(run)) await runHop(run, hop);
 }
@@ -86,19 +85,19 @@ async function runHop(run: RunState, hop: Hop): Promise<void> {
   const { plan } = run.planned;
   throwIfStopped(run, `before the hop to ${nameOf(hop)} ${hop.to}`);
   run.hop = hop;
-  tellHop(run, hop);
+  reportHop(run, hop);
   for (const step of steps.eachHop) await runStep(run, step);
   requireProgress("hop", plan, run.planned.plan);
   run.record.hops += 1;
 }
 
-/** A way of one hop is told by its steps. */
-function tellHop({ record, planned, ports }: RunState, hop: Hop): void {
+/** A plan with a single hop needs no heading. */
+function reportHop({ record, planned, ports }: RunState, hop: Hop): void {
   const all = record.hops + planned.plan.hops.length;
   if (all === 1) return;
   const move = hop.from === hop.to ? hop.to : `${hop.from} → ${hop.to}`;
-  const place = `Hop ${record.hops + 1} of ${all}`;
-  ports.reporter.info(`${place}: ${nameOf(hop)} ${move} (${hop.reason}).`, "progress");
+  const position = `Hop ${record.hops + 1} of ${all}`;
+  ports.reporter.info(`${position}: ${nameOf(hop)} ${move} (${hop.reason}).`, "progress");
 }
 
 function nameOf({ kind }: Hop): string {
@@ -127,8 +126,8 @@ async function runStep(run: RunState, step: Step): Promise<void> {
 }
 
 /**
- * The hooks after the run, however it ended, where those before it have begun. Without its lease the run
- * leaves them to the next one. Webhooks tell of every failure.
+ * Runs the afterRun hooks if the beforeRun hooks have started, however the run ended. A run that lost its lease leaves
+ * them to the next run. Webhooks are notified of every failure.
  */
 async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
   const { record, areHooksLeft = false, stopping, ports } = run;
@@ -150,31 +149,31 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
   await finishHooks(run, error).catch((reason: unknown) => {
     run.ports.reporter.warn(
-      `The hooks after the run are not done: ${withoutChanges(toUpgradeError(reason))}`,
+      `The afterRun hooks did not finish: ${withoutChanges(toUpgradeError(reason))}`,
     );
   });
-  await lookOnceMore(run);
+  await observeAfterFailure(run);
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
   const described = error.withAllowed(run.request.allow).withChanged(facts.changed, nodes);
   return { kind: "failed", error: described, ...facts };
 }
 
-// The last look is for the state that is stored; where nothing answers, the look before stays the last truth.
-async function lookOnceMore(run: RunState): Promise<void> {
+// Refreshes the state to be stored. If the cluster is unreachable, the previous observation is stored instead.
+async function observeAfterFailure(run: RunState): Promise<void> {
   try {
     run.snapshot = await run.observe();
     run.planned = await run.plan(run.snapshot);
     run.record.notes.push(...describeUnfinished(run));
   } catch (error) {
     run.ports.reporter.warn(
-      `Cannot read the cluster any more: ${withoutChanges(toUpgradeError(error))}`,
+      `Cannot read the final state of the cluster: ${withoutChanges(toUpgradeError(error))}`,
     );
     run.record.notes.push(...describeUnseen(run));
   }
 }
 
-/** A node on its old system looks as before, though it may have rebooted, and its other slot may be overwritten. */
+/** A node on its old system looks unchanged, although it may have rebooted and had its other slot overwritten. */
 function describeUnfinished({ record }: RunState): readonly string[] {
   const changes = record.begun.filter((change) => "node" in change);
   const latest = new Map(changes.map((change) => [change.node, change]));
@@ -187,12 +186,12 @@ function describeUnseen({ record, planned }: RunState): readonly string[] {
   const pending = new Set(planned.plan.changes.map(changeKey));
   return record.begun
     .filter((change) => pending.has(changeKey(change)))
-    .map((change) => `${describeBegun(change)}, and may be done`);
+    .map((change) => `${describeBegun(change)}, and may have finished`);
 }
 
 function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {
   const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
-  return `the upgrade of ${what} ${change.to} was begun`;
+  return `the upgrade of ${what} ${change.to} was started`;
 }
 
 function factsOf(run: RunState, started: number): RunFacts {

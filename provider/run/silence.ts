@@ -54,23 +54,27 @@ export function keepSilence({ ports, request, clusterName }: RunState): () => Pr
     const wanted = { ...newSilence(silences, clusterName, now), ...identityOf(current) };
     const { status, text } = await send("POST", "silences", wanted);
     const id = textIn(fieldsOf(parseJson(text))["silenceID"]);
-    if (status !== 200 || id === undefined) report(`answers ${status}`);
+    if (status !== 200 || id === undefined) report(`returned status ${status}`);
     else current = { id, startsAt: wanted.startsAt, endsAt: wanted.endsAt };
   };
-  const keep = async (): Promise<void> => {
+  const maintain = async (): Promise<void> => {
     while (!isOver) {
       await renew().catch((error: unknown) => {
-        report(isRefusedByApiServer(error) ? `is refused: ${error.message}` : "does not answer");
+        report(
+          isRefusedByApiServer(error)
+            ? `is not accessible through the API server: ${error.message}`
+            : "is unreachable",
+        );
       });
       await Promise.race([clock.sleep(pollMs), ended]);
     }
     if (current !== undefined) await send("DELETE", pathOf(current)).catch(() => undefined);
   };
-  const kept = keep();
+  const maintained = maintain();
   return () => {
     isOver = true;
     end();
-    return kept;
+    return maintained;
   };
 }
 

@@ -14,9 +14,9 @@ import { clearFallbacks, restoreCordons } from "./steps/restore";
 import { updateProfile, verifyCluster, verifyKubernetes, verifyTalos } from "./steps/finish";
 import { upgradeKubernetes } from "./steps/upgrade-kubernetes";
 
-/** An upgrade, step by step. These lists are the product. */
+/** The steps of an upgrade, in order. */
 export const steps = {
-  /** Once, before anything moves. */
+  /** Once, before the first hop. */
   first: [
     checkHealth,
     askOwnChecks,
@@ -28,7 +28,7 @@ export const steps = {
     awaitRecovery,
     clearFallbacks,
   ],
-  /** For every hop of the plan, until none is left: either Kubernetes moves or Talos does. */
+  /** For each hop of the plan. A hop upgrades either Kubernetes or Talos. */
   eachHop: [
     upgradeKubernetes,
     verifyKubernetes,
@@ -38,6 +38,6 @@ export const steps = {
     upgradeWorkers,
     verifyTalos,
   ],
-  /** Once, when everything has moved. */
+  /** Once, after the last hop. */
   last: [verifyCluster, updateProfile, checkTalosctl],
 } as const satisfies Readonly<Record<string, readonly Step[]>>;

@@ -8,11 +8,11 @@ import type { UpgradeRun } from "./run-state";
 
 interface StoppingOptions {
   readonly clock: Pick<Clock, "now">;
-  /** From now on no new change begins after this time, in milliseconds; undefined for no end. */
+  /** No new change starts after this many milliseconds; undefined for no limit. */
   readonly deadlineMs?: number | undefined;
 }
 
-/** Stopping for one run, which begins now. */
+/** Creates the stop state for a run that starts now. */
 export function createStopping({ clock, deadlineMs }: StoppingOptions): Stopping {
   const ending = new AbortController();
   const until = deadlineMs === undefined ? Infinity : clock.now() + deadlineMs;
@@ -36,8 +36,8 @@ function overdue(deadlineMs: number): StopReason {
 }
 
 /**
- * Stopping that also ends a run outside the maintenance windows, or when a change that begins now would end
- * outside. What is under way gets its time.
+ * Also stops a run outside the maintenance windows, or if a change that starts now would end outside them. A change in
+ * progress is allowed to finish.
  */
 export function withinWindows(
   stopping: Stopping,
@@ -72,21 +72,21 @@ function tooLate(windows: readonly MaintenanceWindow[], doneAt: number): StopRea
   if (next === undefined) return undefined;
   return {
     cause: "window-closed",
-    reason: `a change would not be done before the maintenance window closes; the next opens ${next}`,
+    reason: `the next change would not finish before the maintenance window closes; the next window opens ${next}`,
   };
 }
 
 /**
- * To be asked before each new change. `where` says what is not begun, such as `before worker-2 went down`.
+ * Call before each new change. `where` names the point at which the run stops, such as `before worker-2 went down`.
  *
- * @throws UpgradeError RUN_STOPPED when the run is asked to stop, LEASE_LOST when another one may be running.
+ * @throws UpgradeError RUN_STOPPED after a stop request, LEASE_LOST if another run may have taken over.
  */
 export function throwIfStopped(run: Pick<UpgradeRun, "stopping">, where: string): void {
   const error = stopError(run, where);
   if (error !== undefined) throw error;
 }
 
-/** The same as a value; undefined while the run may go on. */
+/** The error that `throwIfStopped` would throw; undefined while the run may continue. */
 export function stopError(
   { stopping }: Pick<UpgradeRun, "stopping">,
   where: string,
@@ -97,7 +97,7 @@ export function stopError(
   return new UpgradeError(code, { values: { ...reason, where } });
 }
 
-/** Whether a failure is nothing but the stop that was asked for, or that the lease asks for. */
+/** Whether an error only reports a requested stop or a lost lease. */
 export function isStop(error: unknown): boolean {
   if (!(error instanceof UpgradeError)) return false;
   return error.code === "RUN_STOPPED" || error.code === "LEASE_LOST";

@@ -2,17 +2,17 @@ import type { Clock, CommandOptions, CommandResult } from "../ports";
 import { ownWords } from "../ports/file-error";
 import { describeDuration } from "../model/text";
 
-/** A talosctl that runs while we look at the node. `result` and `failure` stay undefined until it has ended. */
+/** A talosctl process that runs in the background. `result` and `failure` are undefined until it has exited. */
 export interface StartedCommand {
   readonly result: () => CommandResult | undefined;
-  /** Why it could not be run at all. */
+  /** Why it could not be started. */
   readonly failure: () => Error | undefined;
   readonly hasEnded: () => boolean;
-  /** Resolves, never rejects, once it has ended. */
+  /** Resolves once it has exited. Never rejects. */
   readonly ended: Promise<void>;
 }
 
-/** Follows a command without waiting for it, so that a hanging one cannot hold the run. */
+/** Tracks a command without awaiting it, so that a hanging one cannot block the run. */
 export function startCommand(command: Promise<CommandResult>): StartedCommand {
   let result: CommandResult | undefined;
   let failure: Error | undefined;
@@ -32,10 +32,10 @@ export function startCommand(command: Promise<CommandResult>): StartedCommand {
   };
 }
 
-// The clock of a pause that was not needed runs on for so long at most.
+// Bounds how long a timer outlives a command that has exited.
 const pauseMs = 5_000;
 
-/** Lets a command whose work is seen to be done tell the rest, but not for ever. Time in milliseconds. */
+/** Waits up to `lingerMs` for a command to exit, so that its remaining output is logged. */
 export async function letEnd(
   clock: Clock,
   command: StartedCommand,
@@ -47,33 +47,34 @@ export async function letEnd(
   }
 }
 
-// A talosctl that was told to end does so at once; one that does not is left behind.
+// talosctl normally exits as soon as it is interrupted. After this time it is abandoned.
 const endingMs = 30_000;
 
 export type Unstalled =
   | { readonly kind: "ended"; readonly result: CommandResult }
-  /** It was told to end. */
+  /** It was interrupted. */
   | { readonly kind: "stalled" };
 
 /**
- * Runs a command and ends it when it falls silent after a first line. Before that only its deadline counts:
- * without a terminal `talosctl image pull` prints nothing until it is over (v1.13.0
- * cmd/talosctl/cmd/talos/image.go). Throws when it cannot be run.
+ * Runs a command and interrupts it if its output stalls. Until the first line only the deadline applies, because
+ * without a terminal `talosctl image pull` prints nothing until it has finished (v1.13.0
+ * cmd/talosctl/cmd/talos/image.go). Throws if the command cannot be started.
  */
 export async function endWhenStalled(
   clock: Clock,
   { deadlineMs, stalledMs }: { readonly deadlineMs: number; readonly stalledMs: number },
   start: (options: CommandOptions) => Promise<CommandResult>,
 ): Promise<Unstalled> {
-  let toldAt: number | undefined;
+  let lastLineAt: number | undefined;
   const ending = new AbortController();
   const onLine = (): void => {
-    toldAt = clock.now();
+    lastLineAt = clock.now();
   };
   const command = startCommand(start({ deadlineMs, signal: ending.signal, onLine }));
   while (!command.hasEnded()) {
     await Promise.race([clock.sleep(pauseMs), command.ended]);
-    if (toldAt === undefined || clock.now() - toldAt < stalledMs || command.hasEnded()) continue;
+    if (lastLineAt === undefined || clock.now() - lastLineAt < stalledMs || command.hasEnded())
+      continue;
     ending.abort();
     await Promise.race([clock.sleep(endingMs), command.ended]);
     return { kind: "stalled" };
@@ -85,16 +86,16 @@ export async function endWhenStalled(
   return { kind: "ended", result };
 }
 
-const keptLines = 4;
-const keptCharacters = 300;
+const maxLines = 4;
+const maxLineLength = 300;
 
 /**
- * How a talosctl ended, with the last lines of its error output. Its standard output is left out: that of
- * `upgrade-k8s` shows manifests, which may be Secrets.
+ * Describes how talosctl exited, with the last lines of stderr. Stdout is left out, because `upgrade-k8s` prints
+ * manifests there, which may contain Secrets.
  */
 export function describeOutcome(result: CommandResult): string {
-  const words = ownWords(result.stderr, keptLines)
-    .map((line) => withoutQuote(line).slice(0, keptCharacters))
+  const words = ownWords(result.stderr, maxLines)
+    .map((line) => withoutQuote(line).slice(0, maxLineLength))
     .join(" | ");
   const { explanation } = result;
   if (explanation === undefined || words.includes(explanation)) {
@@ -103,27 +104,29 @@ export function describeOutcome(result: CommandResult): string {
   return `${ending(result)}: ${explanation}${words === "" ? "" : ` (${words})`}`;
 }
 
-/** Kubernetes quotes what it refuses, such as the whole template of a Job with its variables, before it says why. */
+/**
+ * Kubernetes quotes a rejected value before the reason. That may be a Job's template with its environment variables.
+ */
 function withoutQuote(line: string): string {
   return line.replace(/(Invalid value): .*(?=: [^:]*$)/, "$1");
 }
 
 function ending(result: CommandResult): string {
-  if (result.timedOut) return `talosctl was ended after ${describeDuration(result.durationMs)}`;
+  if (result.timedOut) return `talosctl timed out after ${describeDuration(result.durationMs)}`;
   if (result.exitCode !== undefined) return `talosctl exited with code ${result.exitCode}`;
   return `talosctl was killed by ${result.signal ?? "a signal"}`;
 }
 
 /**
- * Refusals of Talos because another upgrade is under way: the etcd upgrade mutex of the legacy API (v1.12.0
- * internal/app/machined/ internal/server/v1alpha1/v1alpha1_server.go, tryLockUpgradeMutex), the lock of the
- * newer one (v1.13.0 internal/app/lifecycle/ lifecycle.go), and the lock of a machine's sequences
+ * The errors with which Talos refuses while another upgrade is in progress: the etcd upgrade mutex of the legacy API
+ * (v1.12.0 internal/app/machined/internal/server/v1alpha1/v1alpha1_server.go, tryLockUpgradeMutex), the lock of the
+ * lifecycle API (v1.13.0 internal/app/lifecycle/lifecycle.go), and the machine's sequence lock
  * (internal/app/machined/pkg/runtime/errors.go).
  */
 const refusals =
   /failed to acquire upgrade mutex|another (?:install|upgrade)[^\n]*in progress|sequence is locked|error: locked/i;
 
-/** Whether a talosctl was refused because of another upgrade. */
+/** Whether Talos refused the command because another upgrade is in progress. */
 export function isBusy(result: CommandResult | undefined): boolean {
   return result !== undefined && result.exitCode !== 0 && refusals.test(result.stderr);
 }

@@ -2,10 +2,7 @@ import { type Fields, fieldsOf } from "../model/fields";
 import { claimsOf } from "../model/kubernetes-objects";
 import { type KubernetesApi, PortError } from "../ports";
 
-/**
- * Names of volumes that are still attached to a drained node, without those of pods that go down with it.
- * Throws PortError.
- */
+/** Volumes that are still attached to a drained node, except those of pods that stay on it. Throws PortError. */
 export async function attachedVolumes(
   kubernetes: Pick<KubernetesApi, "objects">,
   node: string,
@@ -18,24 +15,24 @@ export async function attachedVolumes(
     )
     .map((one) => String(fieldsOf(specOf(one)["source"])["persistentVolumeName"]));
   if (attached.length === 0) return [];
-  const claims = new Set((await list("v1", "Pod", { node })).flatMap(claimsKeptBy));
+  const claims = new Set((await list("v1", "Pod", { node })).flatMap(claimsInUseBy));
   if (claims.size === 0) return attached;
-  // Where their owners cannot be read, all are waited for.
+  // If PersistentVolumes cannot be listed, all volumes are waited for.
   const volumes = (await list("v1", "PersistentVolume").catch(unlessForbidden)) ?? [];
-  const kept = volumes
+  const inUse = volumes
     .filter((volume) => claims.has(claimKey(fieldsOf(specOf(volume)["claimRef"]))))
     .map((volume) => fieldsOf(volume["metadata"])["name"]);
-  return attached.filter((name) => !kept.includes(name));
+  return attached.filter((name) => !inUse.includes(name));
 }
 
-/** A kubeconfig that may not read the storage does not end a run. */
+/** Missing permission to read storage resources does not fail a run. */
 export function unlessForbidden(error: unknown): undefined {
   if (error instanceof PortError && error.kind === "not-permitted") return undefined;
   throw error;
 }
 
-/** None of a pod that has ended or is about to. */
-function claimsKeptBy(pod: Fields): readonly string[] {
+/** Empty for a finished or terminating pod. */
+function claimsInUseBy(pod: Fields): readonly string[] {
   const { name, namespace, deletionTimestamp } = fieldsOf(pod["metadata"]);
   const { phase } = fieldsOf(pod["status"]);
   if (deletionTimestamp !== undefined || phase === "Succeeded" || phase === "Failed") return [];
@@ -51,32 +48,31 @@ function specOf(object: Fields): Fields {
   return fieldsOf(object["spec"]);
 }
 
-/** Why a node should not go down now, or what pauses with it. */
+/** Why a node should not go down now, or which storage is unavailable while it is down. */
 export interface StorageRisk {
   /**
-   * `last-copy`: others are being rebuilt, so waiting helps. `only-copy`: there is one by design. `unclear`:
-   * the storage does not tell.
+   * `last-copy`: other replicas are being rebuilt, so waiting helps. `only-copy`: there is only one by design.
+   * `unclear`: the storage system's status is unknown.
    */
   readonly kind: "last-copy" | "only-copy" | "unclear";
-  /** One clause without full stop. */
+  /** One clause without a full stop. */
   readonly reason: string;
-  /** What to type to see more. */
+  /** A command that shows details. */
   readonly command: string;
   /**
-   * What its operator does with the drain: it never ends, or only when the copy is elsewhere. By default the
-   * node may go.
+   * How the storage operator affects the drain: it blocks it, or first moves the replica. Undefined if it does neither.
    */
   readonly drain?: "blocked" | "moves-copy" | undefined;
-  /** The most careful value of Longhorn's node-drain-policy under which a blocked drain would succeed. */
+  /** The most conservative value of Longhorn's node-drain-policy under which a blocked drain would succeed. */
   readonly policy?: string | undefined;
 }
 
 export type StorageReads = Pick<KubernetesApi, "objects">;
 
-/** A node that is to go down, while others are away already. */
+/** A node that is about to go down, and the nodes that are already down. */
 export interface Leaving {
   readonly node: string;
   readonly away: readonly string[];
-  /** The time of day, in milliseconds since 1970. */
+  /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;
 }

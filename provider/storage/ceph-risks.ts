@@ -7,26 +7,25 @@ import {
   unlessForbidden,
 } from "./attached-volumes";
 
-/** Rook asks Ceph every minute, unless it is told otherwise (Rook: pkg/operator/ceph/cluster/cephstatus.go). */
+/** Rook polls Ceph every minute by default (Rook: pkg/operator/ceph/cluster/cephstatus.go). */
 const freshMs = 600_000;
 
-/** Ceph's own names for copies that are missing (Ceph: Health checks; OSD_HOST_DOWN is one for each type of place). */
+/** Ceph health checks that indicate missing replicas. OSD_HOST_DOWN has a variant for each CRUSH bucket type. */
 const missingCopies = /^(?:PG_DEGRADED|PG_AVAILABILITY|OBJECT_UNFOUND|OSD_(?:\w+_)?DOWN)$/;
-/** Errors that say nothing about copies. All others that Ceph calls errors do, or may. */
+/** Ceph errors that do not concern replicas. Any other error may. */
 const harmlessErrors = ["MGR_MODULE_ERROR", "AUTH_BAD_CAPS", "OSD_OUT_OF_ORDER_FULL", "POOL_FULL"];
 
-/** A Ceph cluster, with the pods that keep its data and those that vote. */
+/** A Ceph cluster with its OSD and monitor pods. */
 interface Cluster {
   readonly namespace: unknown;
   readonly status: Fields;
-  readonly disks: readonly Fields[];
+  readonly osds: readonly Fields[];
   readonly monitors: readonly Fields[];
 }
 
 /**
- * Ceph does not tell Kubernetes which copy lies where: as long as any is missing, no further host with a disk
- * of its own may go, and none with a monitor that the others need for their majority. Undefined where Rook is
- * not served.
+ * Ceph does not expose the placement of replicas to Kubernetes. So while any replica is missing, no other node with an
+ * OSD may go down. Neither may a node whose monitor is needed for quorum. Undefined if the Rook API is not served.
  */
 export async function cephRisks(
   kubernetes: StorageReads,
@@ -78,8 +77,8 @@ function clusterOf(cluster: Fields, pods: readonly Fields[]): Cluster {
   return {
     namespace,
     status: fieldsOf(fieldsOf(cluster["status"])["ceph"]),
-    disks: own.filter((pod) => labelsOf(pod)["app"] === "rook-ceph-osd"),
-    // Rook tries with a canary whether a monitor finds a place.
+    osds: own.filter((pod) => labelsOf(pod)["app"] === "rook-ceph-osd"),
+    // Rook uses canary pods to test whether a monitor can be scheduled.
     monitors: own.filter((pod) => {
       const { app, mon, mon_canary: canary } = labelsOf(pod);
       return canary === undefined && (mon !== undefined || app === "rook-ceph-mon");
@@ -88,45 +87,45 @@ function clusterOf(cluster: Fields, pods: readonly Fields[]): Cluster {
 }
 
 function statusRisks(cluster: Cluster, { node, away, now }: Leaving): readonly Reason[] {
-  const { status, disks, monitors } = cluster;
-  const hasDisk = disks.some(isOn([node]));
-  if (!hasDisk && !monitors.some(isOn([node]))) return [];
+  const { status, osds, monitors } = cluster;
+  const hasOsd = osds.some(isOn([node]));
+  if (!hasOsd && !monitors.some(isOn([node]))) return [];
   const unclear = unclearStatus(cluster, now);
   if (unclear !== undefined) return [{ kind: "unclear", reason: unclear }];
-  if (!hasDisk) return [];
-  // The pod of a disk whose node was drained has no node until that is back.
-  const beside =
-    away.length === 0 ? undefined : disks.find((pod) => isOn([undefined, ...away])(pod));
-  if (beside !== undefined) {
-    const where = nodeOf(beside) ?? "a node that is away";
-    return [{ kind: "last-copy", reason: `disks of Ceph are there and on ${where}` }];
+  if (!hasOsd) return [];
+  // The OSD pod of a drained node is unscheduled until that node is back.
+  const downOsd =
+    away.length === 0 ? undefined : osds.find((pod) => isOn([undefined, ...away])(pod));
+  if (downOsd !== undefined) {
+    const where = nodeOf(downOsd) ?? "a node that is down";
+    return [{ kind: "last-copy", reason: `Ceph has OSDs on the node and on ${where}` }];
   }
   const missing = Object.keys(fieldsOf(status["details"])).filter((code) =>
     missingCopies.test(code),
   );
   if (missing.length === 0) return [];
-  const reason = `Ceph lacks copies (${missing.join(", ")}), and a disk of it is there`;
+  const reason = `Ceph is missing replicas (${missing.join(", ")}) and has an OSD on the node`;
   return [{ kind: "last-copy", reason }];
 }
 
-/** Why the status of a cluster does not tell whether all copies are good now. */
-function unclearStatus({ status, disks, monitors }: Cluster, now: number): string | undefined {
+/** Why the cluster's status does not show whether all replicas are healthy. */
+function unclearStatus({ status, osds, monitors }: Cluster, now: number): string | undefined {
   const { health, lastChecked, details } = status;
   const checks = Object.entries(fieldsOf(details));
   const checkedAt = Date.parse(String(lastChecked));
-  if (Number.isNaN(checkedAt)) return "Rook does not say how Ceph is";
-  // What Rook writes when it gets no answer (Rook: cephStatusOnError).
-  if (checks.some(([code]) => code === "error")) return "Ceph does not answer Rook";
+  if (Number.isNaN(checkedAt)) return "Rook reports no Ceph status";
+  // Rook writes this key when its query to Ceph fails (Rook: cephStatusOnError).
+  if (checks.some(([code]) => code === "error")) return "Rook cannot query the Ceph status";
   if (now - checkedAt > freshMs)
-    return `Rook has not asked Ceph how it is for ${describeDuration(now - checkedAt)}`;
-  if ([...disks, ...monitors].some((pod) => changedAt(pod) >= checkedAt))
-    return "Rook has not asked Ceph how it is since one of its pods came or went";
+    return `Rook has not refreshed the Ceph status for ${describeDuration(now - checkedAt)}`;
+  if ([...osds, ...monitors].some((pod) => changedAt(pod) >= checkedAt))
+    return "Rook has not refreshed the Ceph status since an OSD or monitor pod changed";
   const isError = health !== "HEALTH_OK" && health !== "HEALTH_WARN";
   const errors = checks.flatMap(([code, check]) =>
-    // Without a manager, what Ceph tells of its copies is out of date.
+    // Without a manager, Ceph's placement group status is stale.
     code === "MGR_DOWN" || (isError && isSerious(code, fieldsOf(check))) ? [code] : [],
   );
-  // An error, or a word that is not known, without its cause.
+  // An error or unknown health value that no check explains.
   const isExplained = checks.some(([, check]) => fieldsOf(check)["severity"] !== "HEALTH_WARN");
   if (isError && !(health === "HEALTH_ERR" && isExplained))
     errors.push(textIn(health) ?? "no health");
@@ -137,36 +136,38 @@ function isSerious(code: string, { severity }: Fields): boolean {
   return severity !== "HEALTH_WARN" && !harmlessErrors.includes(code) && !missingCopies.test(code);
 }
 
-/** When the pod was made, or was last Ready or no longer so. */
+/** When the pod was created or its readiness last changed. */
 function changedAt(pod: Fields): number {
   const { creationTimestamp } = fieldsOf(pod["metadata"]);
   const times = [creationTimestamp, readyCondition(pod)?.["lastTransitionTime"]];
   return Math.max(...times.map((time) => Date.parse(String(time)) || 0));
 }
 
-/** Monitors need a majority of all that there are, also of those that are away. */
+/** Quorum is a majority of all monitors, including those that are down. */
 function monitorRisks({ status, monitors }: Cluster, { node, away }: Leaving): readonly Reason[] {
   const all = [...groupBy(monitors, monitorOf).values()];
   const others = all.filter((pods) => !pods.some(isOn([node])));
   if (others.length === all.length) return [];
-  const well = others.filter((pods) => pods.some((pod) => isReady(pod) && !isOn(away)(pod))).length;
-  // One that runs does not vote before it has caught up.
+  const healthy = others.filter((pods) =>
+    pods.some((pod) => isReady(pod) && !isOn(away)(pod)),
+  ).length;
+  // A running monitor does not vote until it has synchronized.
   const isOneOut = "MON_DOWN" in fieldsOf(status["details"]);
-  const left = isOneOut ? Math.min(well, others.length - 1) : well;
+  const left = isOneOut ? Math.min(healthy, others.length - 1) : healthy;
   if (left * 2 > all.length) return [];
-  const reason = `Ceph would have ${left} of ${all.length} monitors left, which is no majority`;
+  const reason = `Ceph would have ${left} of ${all.length} monitors left, which is not a quorum`;
   return [{ kind: others.length * 2 > all.length ? "last-copy" : "only-copy", reason }];
 }
 
 function poolRisks(
-  { namespace, disks }: Cluster,
+  { namespace, osds }: Cluster,
   { pools, node }: { readonly pools: readonly Fields[]; readonly node: string },
 ): readonly Reason[] {
-  const here = disks.filter(isOn([node])).length;
+  const here = osds.filter(isOn([node])).length;
   if (here === 0) return [];
   return pools.flatMap((store) => {
-    const { name, namespace: place } = fieldsOf(store["metadata"]);
-    if (place !== namespace) return [];
+    const { name, namespace: poolNamespace } = fieldsOf(store["metadata"]);
+    if (poolNamespace !== namespace) return [];
     const spec = fieldsOf(store["spec"]);
     const parts = [spec, fieldsOf(spec["metadataPool"]), fieldsOf(spec["dataPool"])];
     const all = [...parts, ...listOf(spec["dataPools"])];
@@ -174,11 +175,13 @@ function poolRisks(
       return [
         {
           kind: "only-copy",
-          reason: `Ceph pool ${String(name)} keeps one copy, which may be there`,
+          reason: `Ceph pool ${String(name)} has a single replica, which may be on the node`,
         },
       ];
     if (here === 1 || !all.some(({ failureDomain }) => failureDomain === "osd")) return [];
-    return [{ kind: "only-copy", reason: `Ceph pool ${String(name)} may keep all copies there` }];
+    return [
+      { kind: "only-copy", reason: `Ceph pool ${String(name)} may store all replicas on the node` },
+    ];
   });
 }
 
@@ -190,7 +193,7 @@ function nodeOf(pod: Fields): string | undefined {
   return textIn(fieldsOf(pod["spec"])["nodeName"]);
 }
 
-/** Its letter: the pod that is made for an evicted one has it too. */
+/** The monitor's id, such as `a`. The replacement of an evicted pod has the same one. */
 function monitorOf(pod: Fields): string {
   return String(labelsOf(pod)["mon"] ?? fieldsOf(pod["metadata"])["name"]);
 }

@@ -10,19 +10,19 @@ import {
 
 const command = "kubectl get volumes.longhorn.io,replicas.longhorn.io -A";
 
-/** A copy of a volume, or a shard of one that is erasure-coded. */
+/** A replica of a volume, or a shard of an erasure-coded one. */
 interface Piece {
   readonly volume: string;
   readonly node: unknown;
-  readonly isGood: boolean;
+  readonly isHealthy: boolean;
 }
 
-interface Place extends Leaving {
-  /** Names of the nodes that are Ready: a copy of a detached volume counts as good long after its node has died. */
+interface Context extends Leaving {
+  /** Names of the Ready nodes. Longhorn lists a detached volume's replica as healthy long after its node has died. */
   readonly up: ReadonlySet<unknown>;
   /** Nodes that stay cordoned during the run. Longhorn does not count their replicas as protected. */
   readonly cordoned: ReadonlySet<unknown>;
-  /** Nodes on which Longhorn can schedule a replica, including those that are away. */
+  /** Nodes on which Longhorn can schedule a replica, including those that are down for an upgrade. */
   readonly hosts: readonly string[];
   readonly hasSoftAntiAffinity: boolean;
   /** The value of node-drain-policy. */
@@ -30,7 +30,7 @@ interface Place extends Leaving {
 }
 
 /**
- * The values of node-drain-policy to advise, from the most careful to the least. block-for-eviction is left out: it
+ * The values of node-drain-policy to suggest, most conservative first. block-for-eviction is left out: it
  * unblocks no drain that the first one does not, and rebuilds every replica of every node.
  */
 const policies = [
@@ -41,9 +41,8 @@ const policies = [
 ] as const;
 
 /**
- * The volumes of which no good copy, or too few shards, are left while the node and those that are away are
- * down. Undefined where Longhorn is not served. A volume's own word `healthy` does not tell where its copies
- * are.
+ * The volumes that have no healthy replica, or too few shards, while this node and the others in flight are down.
+ * Undefined if the Longhorn API is not served. A volume's `healthy` status does not show where its replicas are.
  */
 export async function longhornRisks(
   kubernetes: StorageReads,
@@ -63,7 +62,7 @@ export async function longhornRisks(
     list("Node", "v1"),
   ]);
   const setting = (name: string) => textIn(settings.find((one) => nameIn(one) === name)?.["value"]);
-  const place = {
+  const context = {
     ...leaving,
     up: new Set(nodes.filter(isReady).map(nameIn)),
     cordoned: new Set(nodes.filter(staysCordoned).map(nameIn)),
@@ -71,27 +70,31 @@ export async function longhornRisks(
     hasSoftAntiAffinity: setting("replica-soft-anti-affinity") === "true",
     policy: setting("node-drain-policy") ?? "block-if-contains-last-replica",
   };
-  const pieces = groupBy([...replicas.map(copyIn), ...shards.map(shardIn)], ({ volume }) => volume);
+  const pieces = groupBy(
+    [...replicas.map(replicaIn), ...shards.map(shardIn)],
+    ({ volume }) => volume,
+  );
   const piecesOf = (volume: Fields) => pieces.get(nameIn(volume)) ?? [];
-  const risksAt = (at: Place) =>
+  const risksAt = (at: Context) =>
     volumes.flatMap((volume) => volumeRisk(volume, piecesOf(volume), at));
-  const risks = risksAt(place);
+  const risks = risksAt(context);
   if (!risks.some(isBlocked)) return risks;
-  // The setting is global, so the advice must not leave another volume or node blocked for good.
+  // The setting is global, so the suggestion must not leave another volume or node permanently blocked.
   const usable = policies.filter((policy) =>
     volumes.every((volume) =>
       piecesOf(volume).every(({ node }) => {
-        const at = { ...place, policy, node: String(node), away: [] };
+        const at = { ...context, policy, node: String(node), away: [] };
         return (
-          !place.up.has(at.node) || !volumeRisk(volume, piecesOf(volume), at).some(isBlockedForGood)
+          !context.up.has(at.node) ||
+          !volumeRisk(volume, piecesOf(volume), at).some(isBlockedPermanently)
         );
       }),
     ),
   );
-  const forAll = usable.find((policy) => !risksAt({ ...place, policy }).some(isBlocked));
+  const forAll = usable.find((policy) => !risksAt({ ...context, policy }).some(isBlocked));
   return risks.map((risk) => {
     if (!isBlocked(risk)) return risk;
-    return { ...risk, policy: isBlockedForGood(risk) ? usable[0] : forAll };
+    return { ...risk, policy: isBlockedPermanently(risk) ? usable[0] : forAll };
   });
 }
 
@@ -99,11 +102,11 @@ function isBlocked({ drain }: StorageRisk): boolean {
   return drain === "blocked";
 }
 
-function isBlockedForGood(risk: StorageRisk): boolean {
+function isBlockedPermanently(risk: StorageRisk): boolean {
   return isBlocked(risk) && risk.kind === "only-copy";
 }
 
-/** Our own cordon is undone, unless its annotation says that the node was cordoned before. */
+/** The run undoes its own cordon, unless the annotation shows that the node was cordoned before. */
 function staysCordoned({ metadata, spec }: Fields): boolean {
   const wasCordoned = fieldsOf(fieldsOf(metadata)["annotations"])[cordonMark];
   return fieldsOf(spec)["unschedulable"] === true && wasCordoned !== "false";
@@ -128,73 +131,79 @@ function isSchedulingDisabled({ spec }: Fields): boolean {
   return !Object.values(fieldsOf(disks)).some((disk) => fieldsOf(disk)["allowScheduling"] === true);
 }
 
-/** Good once it was healthy and has not failed since (longhorn-manager: k8s/pkg/apis/longhorn/v1beta2/replica.go). */
-function copyIn(replica: Fields): Piece {
+/**
+ * Healthy if it was once healthy and has not failed since (longhorn-manager: k8s/pkg/apis/longhorn/v1beta2/replica.go).
+ */
+function replicaIn(replica: Fields): Piece {
   const { volumeName, nodeID, healthyAt, failedAt } = fieldsOf(replica["spec"]);
-  const isGood = textIn(healthyAt) !== undefined && textIn(failedAt) === undefined;
-  return { volume: String(volumeName), node: nodeID, isGood };
+  const isHealthy = textIn(healthyAt) !== undefined && textIn(failedAt) === undefined;
+  return { volume: String(volumeName), node: nodeID, isHealthy };
 }
 
-/** The group of a volume's shards has its name (longhorn-manager: k8s/pkg/apis/longhorn/v1beta2/shard.go). */
+/** A shard group is named after its volume (longhorn-manager: k8s/pkg/apis/longhorn/v1beta2/shard.go). */
 function shardIn(shard: Fields): Piece {
   const { shardGroupName, nodeID } = fieldsOf(shard["spec"]);
-  const isGood = fieldsOf(shard["status"])["state"] === "normal";
-  return { volume: String(shardGroupName), node: nodeID, isGood };
+  const isHealthy = fieldsOf(shard["status"])["state"] === "normal";
+  return { volume: String(shardGroupName), node: nodeID, isHealthy };
 }
 
 function volumeRisk(
   volume: Fields,
   pieces: readonly Piece[],
-  place: Place,
+  context: Context,
 ): readonly StorageRisk[] {
-  const { node, away, up } = place;
+  const { node, away, up } = context;
   const elsewhere = pieces.filter((piece) => piece.node !== node);
   const unclear = unclearVolume(volume, { pieces, isHere: elsewhere.length < pieces.length });
   if (unclear !== undefined) return [{ kind: "unclear", reason: unclear, command }];
   if (elsewhere.length === pieces.length) return [];
-  const here = pieces.filter((piece) => piece.node === node && piece.isGood).length;
-  const good = elsewhere.filter(({ isGood }) => isGood);
-  const staying = good.filter((piece) => up.has(piece.node) && !isAmong(away, piece));
+  const here = pieces.filter((piece) => piece.node === node && piece.isHealthy).length;
+  const healthy = elsewhere.filter(({ isHealthy }) => isHealthy);
+  const staying = healthy.filter((piece) => up.has(piece.node) && !isAmong(away, piece));
   const needed = shardsNeeded(volume);
   if (needed > 1)
     return here === 0 || staying.length >= needed
       ? []
       : [shardRisk(volume, elsewhere.length >= needed)];
-  const targets = targetsOf(volume, elsewhere, place);
+  const targets = targetsOf(volume, elsewhere, context);
   const canMove = targets.some((name) => !away.includes(name));
-  if (place.policy === "block-for-eviction" && (!canMove || here === 0 || staying.length > 0))
-    return [evictionRisk(volume, { canMove, isTargetAway: targets.length > 0 })];
-  if (here === 0 || staying.some((piece) => !place.cordoned.has(piece.node))) return [];
-  const drain = lastReplicaDrain(volume, { ...place, canMove });
-  const isOneAway = good.some((piece) => isAmong(away, piece));
+  if (context.policy === "block-for-eviction" && (!canMove || here === 0 || staying.length > 0))
+    return [evictionRisk(volume, { canMove, isTargetDown: targets.length > 0 })];
+  if (here === 0 || staying.some((piece) => !context.cordoned.has(piece.node))) return [];
+  const drain = lastReplicaDrain(volume, { ...context, canMove });
+  const isOneDown = healthy.some((piece) => isAmong(away, piece));
   if (staying.length > 0) {
-    const reason = `${describeVolume(volume)} has its other good copies on cordoned nodes only`;
-    const kind = isOneAway ? "last-copy" : "only-copy";
+    const reason = `${describeVolume(volume)} has its other healthy replicas only on cordoned nodes`;
+    const kind = isOneDown ? "last-copy" : "only-copy";
     return drain === undefined ? [] : [{ kind, reason, command, drain }];
   }
   // A replica that cannot be scheduled has no node.
   const canRebuild = targets.length > 0 || elsewhere.some(({ node }) => textIn(node) !== undefined);
-  return [{ ...copyRisk(volume, { here, isOneAway, canRebuild }), command, drain }];
+  return [{ ...replicaRisk(volume, { here, isOneDown, canRebuild }), command, drain }];
 }
 
 /** The other nodes that can take a new replica: by default only those that have none of this volume. */
-function targetsOf(volume: Fields, elsewhere: readonly Piece[], place: Place): readonly string[] {
+function targetsOf(
+  volume: Fields,
+  elsewhere: readonly Piece[],
+  context: Context,
+): readonly string[] {
   const { dataLocality, replicaSoftAntiAffinity: own } = fieldsOf(volume["spec"]);
   if (dataLocality === "strict-local") return [];
-  const isSoft = own === "enabled" || (own !== "disabled" && place.hasSoftAntiAffinity);
-  return place.hosts.filter(
-    (name) => name !== place.node && (isSoft || elsewhere.every(({ node }) => node !== name)),
+  const isSoft = own === "enabled" || (own !== "disabled" && context.hasSoftAntiAffinity);
+  return context.hosts.filter(
+    (name) => name !== context.node && (isSoft || elsewhere.every(({ node }) => node !== name)),
   );
 }
 
 /** Under block-for-eviction every replica must leave the node, however many others are healthy. */
 function evictionRisk(
   volume: Fields,
-  { canMove, isTargetAway }: { readonly canMove: boolean; readonly isTargetAway: boolean },
+  { canMove, isTargetDown }: { readonly canMove: boolean; readonly isTargetDown: boolean },
 ): StorageRisk {
-  const reason = `${describeVolume(volume)} has a replica there, which node-drain-policy block-for-eviction must move`;
+  const reason = `${describeVolume(volume)} has a replica on the node, which node-drain-policy block-for-eviction must move`;
   if (canMove) return { kind: "only-copy", reason, command, drain: "moves-copy" };
-  const kind = isTargetAway ? "last-copy" : "only-copy";
+  const kind = isTargetDown ? "last-copy" : "only-copy";
   return { kind, reason: `${reason}, and no other node can take it`, command, drain: "blocked" };
 }
 
@@ -202,54 +211,50 @@ function isAmong(nodes: readonly string[], { node }: Piece): boolean {
   return nodes.some((name) => name === node);
 }
 
-const resting = ["creating", "attaching", "detaching", "detached", "deleting"];
+const inactiveStates = ["creating", "attaching", "detaching", "detached", "deleting"];
 
-/**
- * Longhorn keeps the state of copies up to date only while it hears from the engine of a volume, which is
- * then not `unknown`.
- */
+/** Longhorn updates the state of replicas only while the volume's engine reports. Otherwise robustness is `unknown`. */
 function unclearVolume(
   volume: Fields,
   { pieces, isHere }: { readonly pieces: readonly Piece[]; readonly isHere: boolean },
 ): string | undefined {
   const { state, robustness } = fieldsOf(volume["status"]);
-  if (state === undefined || resting.some((word) => word === state)) return undefined;
-  if (pieces.length === 0) return `Longhorn does not say where ${describeVolume(volume)} is`;
-  const isKnown = ["healthy", "degraded", "faulted"].some((word) => word === robustness);
+  if (state === undefined || inactiveStates.some((value) => value === state)) return undefined;
+  if (pieces.length === 0) return `${describeVolume(volume)} has no known replicas or shards`;
+  const isKnown = ["healthy", "degraded", "faulted"].some((value) => value === robustness);
   if (isKnown || !isHere) return undefined;
-  return `Longhorn does not know how ${describeVolume(volume)} is, and a copy is there`;
+  return `${describeVolume(volume)} has a replica on the node, and its robustness is unknown`;
 }
 
-/** How many shards are needed to read an erasure-coded volume; of any other, one copy. */
+/** How many shards are needed to read an erasure-coded volume; 1 for a replicated one. */
 function shardsNeeded(volume: Fields): number {
   const { dataChunks } = fieldsOf(fieldsOf(volume["spec"])["dataLayout"]);
   return typeof dataChunks === "number" && dataChunks > 1 ? dataChunks : 1;
 }
 
 function shardRisk(volume: Fields, areOthersEnough: boolean): StorageRisk {
-  const reason = `${describeVolume(volume)} cannot be read without its shards there`;
+  const reason = `${describeVolume(volume)} cannot be read without its shards on the node`;
   return { kind: areOthersEnough ? "last-copy" : "only-copy", reason, command };
 }
 
-function copyRisk(
+function replicaRisk(
   volume: Fields,
   {
     here,
-    isOneAway,
+    isOneDown,
     canRebuild,
-  }: { readonly here: number; readonly isOneAway: boolean; readonly canRebuild: boolean },
+  }: { readonly here: number; readonly isOneDown: boolean; readonly canRebuild: boolean },
 ): Pick<StorageRisk, "kind" | "reason"> {
-  const called = describeVolume(volume);
-  // Longhorn rebuilds no copy of a detached volume (its setting offline-replica-rebuilding is off by
-  // default).
+  const description = describeVolume(volume);
+  // Longhorn does not rebuild replicas of a detached volume (offline-replica-rebuilding is off by default).
   const isDetached = fieldsOf(volume["status"])["state"] === "detached";
   const wanted = Number(fieldsOf(volume["spec"])["numberOfReplicas"]);
-  if (isOneAway || (wanted > here && !isDetached && canRebuild))
-    return { kind: "last-copy", reason: `${called} has its last good copy there` };
-  const only = `has its only ${here === 1 ? "copy" : "copies"} there`;
+  if (isOneDown || (wanted > here && !isDetached && canRebuild))
+    return { kind: "last-copy", reason: `${description} has its last healthy replica on the node` };
+  const only = `has its only ${here === 1 ? "replica" : "replicas"} on the node`;
   return {
     kind: "only-copy",
-    reason: `${called}${isDetached ? ", which is detached," : ""} ${only}`,
+    reason: `${description}${isDetached ? ", which is detached," : ""} ${only}`,
   };
 }
 
@@ -260,13 +265,12 @@ function describeVolume(volume: Fields): string {
 }
 
 /**
- * What Longhorn does with the drain of a node that has the last good copy: its budget for the node stays,
- * unless the policy says otherwise (longhorn-manager: controller/instance_manager_controller.go,
- * canDeleteInstanceManagerPDB).
+ * How Longhorn affects the drain of a node with the last healthy replica: it keeps the node's PDB, unless the policy
+ * says otherwise (longhorn-manager: controller/instance_manager_controller.go, canDeleteInstanceManagerPDB).
  */
 function lastReplicaDrain(
   volume: Fields,
-  { policy, node, canMove }: Place & { readonly canMove: boolean },
+  { policy, node, canMove }: Context & { readonly canMove: boolean },
 ): StorageRisk["drain"] {
   if (policy === "always-allow") return undefined;
   if (policy.startsWith("block-for-eviction")) return canMove ? "moves-copy" : "blocked";

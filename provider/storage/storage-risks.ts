@@ -20,8 +20,8 @@ const systems = [
 ];
 
 /**
- * What Longhorn and Rook Ceph would lack while the node and those that are `away` are down: good copies, or
- * monitors. What they do not tell is a risk as well. Throws PortError.
+ * The replicas and monitors that Longhorn and Rook Ceph would lose while this node and the others in flight are down.
+ * An unknown status is a risk too. Throws PortError.
  */
 export async function storageRisks(
   kubernetes: StorageReads,
@@ -32,7 +32,7 @@ export async function storageRisks(
     systems.map(async ({ definition, risksOf }) => {
       const found = await risksOf(kubernetes, leaving);
       if (found !== undefined || !(await isDefined(kubernetes, definition))) return found ?? [];
-      const reason = `the API server knows ${definition}, but does not list them`;
+      const reason = `the CRD ${definition} exists, but the API server does not serve it`;
       const command = `kubectl get ${definition} -A`;
       return [{ kind: "unclear", reason, command } satisfies StorageRisk];
     }),
@@ -43,17 +43,17 @@ export async function storageRisks(
   return nodes?.length === 1 ? all.map(onSingleNode) : all;
 }
 
-/** A single node is not drained, and no copy can be rebuilt on another one. */
+/** A single node is not drained, and there is no other node to rebuild a replica on. */
 function onSingleNode({ kind, reason, command }: StorageRisk): StorageRisk {
   return { kind: kind === "last-copy" ? "only-copy" : kind, reason, command };
 }
 
-/** Whether the storage holds the drain until it has rebuilt another copy. */
+/** Whether the storage system blocks the drain until it has rebuilt another replica. */
 export function isRebuilding({ kind, drain }: StorageRisk): boolean {
   return kind === "last-copy" && drain !== undefined;
 }
 
-/** An API server that has just started lists no custom resources yet, but has their definitions. */
+/** An API server that has just started does not serve custom resources yet, but already has their definitions. */
 async function isDefined(kubernetes: StorageReads, name: string): Promise<boolean> {
   const [apiVersion, kind] = ["apiextensions.k8s.io/v1", "CustomResourceDefinition"];
   const definitions = await kubernetes
@@ -62,34 +62,35 @@ async function isDefined(kubernetes: StorageReads, name: string): Promise<boolea
   return definitions !== undefined && definitions.length > 0;
 }
 
-/** What becomes of a node that is drained nevertheless, as one clause. */
+/** What happens if the node is drained anyway, as one clause. */
 export function outcomeOf({ kind, drain }: StorageRisk): string {
-  if (kind === "unclear") return "it is not known whether another copy is good";
-  if (drain === "blocked") return "Longhorn's node-drain-policy lets no such node be drained";
-  if (drain === "moves-copy") return "Longhorn moves it to another node before the drain can end";
-  return "what uses it pauses until the node is back";
+  if (kind === "unclear") return "it is unknown whether another replica is healthy";
+  if (drain === "blocked") return "Longhorn's node-drain-policy blocks the drain";
+  if (drain === "moves-copy")
+    return "Longhorn moves it to another node before the drain can finish";
+  return "the workloads that use it are unavailable until the node is back";
 }
 
-/** The first few of them, as one clause. */
+/** The first few reasons, as one clause. */
 export function describeRisks(risks: readonly StorageRisk[]): string {
   return listed(risks.map(({ reason }) => reason));
 }
 
-interface Previewed {
+interface PreviewInput {
   readonly plan: Pick<Plan, "changes">;
   readonly request: Pick<Request, "storage" | "allow" | "leftPods" | "hooks">;
-  /** The time of day. */
+  /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;
   readonly cluster: { readonly kubernetes: Pick<KubernetesApi, "objects"> };
 }
 
-/** The volumes that each pending reboot would pause or put at risk, or that cannot be read. */
+/** Findings for volumes that a pending reboot would make unavailable or put at risk, or that cannot be read. */
 export async function previewStorage({
   plan,
   request,
   now,
   cluster,
-}: Previewed): Promise<readonly Finding[]> {
+}: PreviewInput): Promise<readonly Finding[]> {
   if (request.storage === "off") return [];
   const kubernetes = listingOnce(cluster.kubernetes);
   const nodes = new Set(
@@ -109,15 +110,15 @@ export async function previewStorage({
         throw error;
       },
     );
-    if (risks instanceof PortError) return unread(risks, request.storage);
+    if (risks instanceof PortError) return unreadableFinding(risks, request.storage);
     const isHeld = risks.some(({ drain }) => drain === "blocked") && (await evictsManager(node));
     findings.push(...findingsOf(node, risks, { ...request, isHeld }));
   }
-  const alike = groupBy(findings, ({ code, message }) => `${code} ${message}`);
-  return [...alike.values()].flatMap(together);
+  const similar = groupBy(findings, ({ code, message }) => `${code} ${message}`);
+  return [...similar.values()].flatMap(mergeFindings);
 }
 
-/** Longhorn holds a drain through the PDB of its instance manager, unless `drain.leave` leaves that pod alone. */
+/** Longhorn blocks a drain through the PDB of its instance manager, unless `drain.leave` selects that pod. */
 async function evictsInstanceManager(
   kubernetes: StorageReads,
   node: string,
@@ -136,16 +137,19 @@ async function evictsInstanceManager(
   });
 }
 
-/** What is true of many nodes is told once. */
-function together(alike: readonly Finding[]): readonly Finding[] {
-  const [first] = alike;
-  if (first === undefined || alike.length === 1) return alike;
-  const nodes = listed(alike.map(({ node }) => String(node)));
+/** Merges a finding that applies to several nodes. */
+function mergeFindings(similar: readonly Finding[]): readonly Finding[] {
+  const [first] = similar;
+  if (first === undefined || similar.length === 1) return similar;
+  const nodes = listed(similar.map(({ node }) => String(node)));
   return [{ ...first, node: undefined, message: `${nodes}: ${first.message}` }];
 }
 
-/** Only a missing permission still holds when the run asks. */
-function unread({ kind, message }: PortError, storage: Request["storage"]): readonly Finding[] {
+/** Only a missing permission can be a blocker, since other errors may be gone by the time of the run. */
+function unreadableFinding(
+  { kind, message }: PortError,
+  storage: Request["storage"],
+): readonly Finding[] {
   const waits = storage === "wait";
   const isForbidden = kind === "not-permitted";
   return [
@@ -155,8 +159,8 @@ function unread({ kind, message }: PortError, storage: Request["storage"]): read
       node: undefined,
       message: `storage is ${storage}, but the volumes cannot be read: ${message}.`,
       remedy: isForbidden
-        ? `Give the kubeconfig's user a ClusterRole that lists them, leave kubeconfig out, or set storage: ${waits ? "warn" : "off"}.`
-        : "Repair that first. To see more: kubectl get volumes.longhorn.io,cephclusters.ceph.rook.io -A.",
+        ? `Bind the kubeconfig's user to a ClusterRole that can list them, omit kubeconfig, or set storage: ${waits ? "warn" : "off"}.`
+        : "Fix this first. For details: kubectl get volumes.longhorn.io,cephclusters.ceph.rook.io -A.",
     },
   ];
 }
@@ -164,22 +168,22 @@ function unread({ kind, message }: PortError, storage: Request["storage"]): read
 function findingsOf(
   node: string,
   risks: readonly StorageRisk[],
-  { storage, allow, hooks, isHeld }: Previewed["request"] & { readonly isHeld: boolean },
+  { storage, allow, hooks, isHeld }: PreviewInput["request"] & { readonly isHeld: boolean },
 ): readonly Finding[] {
-  // It deletes what Longhorn's budget guards.
+  // `force-drain` deletes the pods that Longhorn's PDB covers.
   const isForced = allow.includes("force-drain");
   const groups = groupBy(
     risks,
     ({ kind, drain = "", policy = "" }) => `${kind} ${drain} ${policy}`,
   );
-  return [...groups.values()].flatMap((alike) => {
-    const [risk] = alike;
+  return [...groups.values()].flatMap((similar) => {
+    const [risk] = similar;
     if (risk === undefined) return [];
     const waits = isRebuilding(risk) || (storage === "wait" && risk.kind !== "only-copy");
     const outcome = waits ? "" : `: ${outcomeOf(risk)}`;
     const isBlocked = !waits && !isForced && isHeld && risk.drain === "blocked";
     const remedy = waits
-      ? "pulumi up waits until that is over."
+      ? "pulumi up waits until this is resolved."
       : isBlocked
         ? policyRemedy(risk)
         : remedies[risk.kind];
@@ -188,8 +192,8 @@ function findingsOf(
         code: codes[risk.kind],
         severity: isBlocked && !hasPreparingHook({ hooks }) ? "blocker" : "warning",
         node,
-        message: `${describeRisks(alike)}${outcome}.`,
-        remedy: `${remedy} To see more: ${risk.command}.`,
+        message: `${describeRisks(similar)}${outcome}.`,
+        remedy: `${remedy} For details: ${risk.command}.`,
       },
     ];
   });
@@ -204,16 +208,16 @@ const codes = {
 const alwaysWait = configSetCommand("storage", "wait");
 
 const remedies = {
-  "only-copy": "Add a copy first if it must not pause.",
-  "last-copy": `To wait for another good copy: ${alwaysWait}.`,
-  unclear: `Repair it first, or wait for it: ${alwaysWait}.`,
+  "only-copy": "Add a replica first if it must stay available.",
+  "last-copy": `To wait for another healthy replica: ${alwaysWait}.`,
+  unclear: `Fix the storage first, or wait for it: ${alwaysWait}.`,
 } as const;
 
 function policyRemedy({ policy = "allow-if-replica-is-stopped" }: StorageRisk): string {
   return `Add a replica on another node, or accept that the volume is down during the reboot: kubectl patch settings.longhorn.io node-drain-policy -n longhorn-system --type merge -p '{"value":"${policy}"}'.`;
 }
 
-/** Each kind is listed once, however many nodes are looked at. */
+/** Caches list requests, so that each is sent once for any number of nodes. */
 export function listingOnce({
   objects,
 }: Pick<KubernetesApi, "objects">): Pick<KubernetesApi, "objects"> {

@@ -9,27 +9,27 @@ export type CheckResult =
   | { readonly kind: "failed"; readonly reason: string; readonly remedy?: string }
   | { readonly kind: "skipped"; readonly reason: string };
 
-/** What the cluster should look like at this point of the run. */
+/** The expected state of the cluster at this point of the run. */
 export interface Expectation {
   /** The cluster as it was when the run began. */
   readonly before: ClusterSnapshot;
-  /** Talos versions by node name, for the nodes that must run them by now. */
+  /** The Talos version of each node that must have been upgraded by now. */
   readonly talosVersions: ReadonlyMap<string, Version>;
-  /** Schematic ids by node name where a node was given another on purpose; undefined where its image does not tell. */
+  /** The schematic id of each node whose schematic was changed on purpose; undefined if its image does not name one. */
   readonly schematics: ReadonlyMap<string, string | undefined>;
-  /** By name of the nodes that were upgraded, the boot id that each had before. */
+  /** The previous boot id of each upgraded node. */
   readonly leftBoots: ReadonlyMap<string, string>;
   /** The request allows `generic-image`. */
   readonly extensionsMayGo: boolean;
   /** Extensions that the images of this run replace. */
   readonly replacedExtensions?: readonly ReplacedExtension[];
-  /** Undefined while no single Kubernetes version must run everywhere. */
+  /** Undefined while components may run different Kubernetes versions. */
   readonly kubernetesVersion: Version | undefined;
-  /** Names of nodes that are being upgraded right now: nothing is asked of them. */
+  /** Nodes that are being upgraded right now. They are not checked. */
   readonly inFlight: ReadonlySet<string>;
 }
 
-/** What a check looks at. */
+/** The input of a check. */
 export interface CheckSubject {
   readonly snapshot: ClusterSnapshot;
   readonly expected: Expectation;
@@ -46,27 +46,26 @@ export interface Check {
 
 export const passed: CheckResult = { kind: "passed" };
 
-/** Failed with all complaints in one reason; passed when there is none. */
-export function failedBy(complaints: readonly string[]): CheckResult {
-  return complaints.length === 0 ? passed : { kind: "failed", reason: complaints.join("; ") };
+/** Fails with all problems joined into one reason; passes if there are none. */
+export function failedBy(problems: readonly string[]): CheckResult {
+  return problems.length === 0 ? passed : { kind: "failed", reason: problems.join("; ") };
 }
 
 export function skipped(reason: string): CheckResult {
   return { kind: "skipped", reason };
 }
 
-/** The nodes of which something is asked: all but those that are being upgraded right now. */
+/** The nodes to check: all except those that are being upgraded right now. */
 export function nodesAtRest({ snapshot, expected }: CheckSubject): readonly Node[] {
   return snapshot.nodes.filter(({ name }) => !expected.inFlight.has(name));
 }
 
-/** One check's name with what came of it. */
 export interface NamedResult {
   readonly name: string;
   readonly result: CheckResult;
 }
 
-/** Runs the checks one after the other; none of them keeps the others from running. */
+/** Runs the checks in order. A failed check does not stop the others. */
 export async function runChecks(
   checks: readonly Check[],
   subject: CheckSubject,
@@ -83,7 +82,7 @@ export function failuresOf(results: readonly NamedResult[]): readonly string[] {
   );
 }
 
-/** What to do about the checks that failed, where they know it; empty where none does. */
+/** The remedies of the failed checks, without duplicates; empty if none has one. */
 export function remedyOf(results: readonly NamedResult[]): string {
   const remedies = results.flatMap(({ result }) =>
     result.kind === "failed" && result.remedy !== undefined ? [result.remedy] : [],

@@ -87,11 +87,11 @@ export const controlPlaneComponents: Check = {
     failedBy(
       nodesAtRest(subject)
         .filter(({ role }) => role === "controlplane")
-        .flatMap((node) => componentComplaints(node, subject.expected.kubernetesVersion)),
+        .flatMap((node) => componentProblems(node, subject.expected.kubernetesVersion)),
     ),
 };
 
-function componentComplaints(node: Node, wanted: Version | undefined): readonly string[] {
+function componentProblems(node: Node, wanted: Version | undefined): readonly string[] {
   return names.flatMap((name) => {
     if (disables(node, name)) return [];
     const pods = node.components.filter((component) => component.name === name);
@@ -137,7 +137,7 @@ export const coredns: Check = {
       return skipped("the machine configuration disables CoreDNS");
     }
     const workload = await kubernetes.workload("Deployment", "kube-system", "coredns");
-    if (workload === undefined) return skipped("the cluster has no deployment coredns");
+    if (workload === undefined) return skipped("the cluster has no coredns Deployment");
     const { desired, ready } = workload;
     return failedBy(ready < desired ? [`${ready} of ${desired} replicas are ready`] : []);
   },
@@ -146,16 +146,16 @@ export const coredns: Check = {
 export const cordonsRestored: Check = {
   name: "cordons-restored",
   title: "No node still has a cordon of this run or of Talos",
-  run: (subject) => failedBy(nodesAtRest(subject).flatMap(cordonComplaints)),
+  run: (subject) => failedBy(nodesAtRest(subject).flatMap(cordonProblems)),
 };
 
-// A node that was cordoned before may have been uncordoned by hand: that stands.
-function cordonComplaints(node: Node): readonly string[] {
-  if (node.cordonMark !== undefined) return [`${node.name} still carries our cordon`];
-  // Talos leaves its mark on a node that was uncordoned by hand, where it does no harm (v1.13.0
+// A previously cordoned node may have been uncordoned by hand, which is fine.
+function cordonProblems(node: Node): readonly string[] {
+  if (node.cordonMark !== undefined) return [`${node.name} still has the upgrade's cordon`];
+  // Talos leaves its annotation on a node that was uncordoned by hand, where it is harmless (v1.13.0
   // internal/app/machined/pkg/controllers/k8s/node_apply.go, ApplyCordoned).
   if (node.cordonedByTalos && node.unschedulable)
-    return [`${node.name} still carries Talos' cordon`];
+    return [`${node.name} is still cordoned by Talos`];
   return [];
 }
 
@@ -168,7 +168,9 @@ export const machinesRunning: Check = {
       nodes.flatMap((node) => {
         if (node.stage !== "running") return [describeStage(node)];
         if (node.machineReady) return [];
-        return [`${node.name} lacks ${node.unmetConditions.join(", ") || "readiness"}`];
+        return [
+          `${node.name} has unmet conditions: ${node.unmetConditions.join(", ") || "readiness"}`,
+        ];
       }),
     );
     const remedy = bootRemedy(nodes);
@@ -181,7 +183,7 @@ export const talosVersions: Check = {
   title: "Every node that should be upgraded by now runs its Talos version",
   run: (subject) => {
     const wanted = subject.expected.talosVersions;
-    if (wanted.size === 0) return skipped("no node had to be upgraded yet");
+    if (wanted.size === 0) return skipped("no node has been upgraded yet");
     return failedBy(
       nodesAtRest(subject).flatMap(({ name, talosVersion }) => {
         const version = wanted.get(name) ?? talosVersion;
@@ -195,10 +197,10 @@ export const schematicsKept: Check = {
   name: "schematics-kept",
   title: "No node has lost its image-factory schematic or a system extension",
   run: (subject) =>
-    failedBy(nodesAtRest(subject).flatMap((node) => schematicComplaints(node, subject.expected))),
+    failedBy(nodesAtRest(subject).flatMap((node) => schematicProblems(node, subject.expected))),
 };
 
-function schematicComplaints(node: Node, expected: Expectation): readonly string[] {
+function schematicProblems(node: Node, expected: Expectation): readonly string[] {
   const before = expected.before.nodes.find(({ name }) => name === node.name);
   const runs = node.schematic?.id ?? "none";
   const isOther = expected.schematics.has(node.name);
@@ -229,77 +231,88 @@ function namesOf({ extensions }: Node): readonly string[] {
   return extensions.map(({ name }) => name);
 }
 
-// What must run on a machine of a cluster; static pods are no services (v1.13.0
+// The services that a cluster node needs. Static pods are not services (v1.13.0
 // internal/app/machined/pkg/system/services).
-const needed = new Set(["apid", "containerd", "cri", "etcd", "kubelet", "machined", "trustd"]);
+const requiredServices = new Set([
+  "apid",
+  "containerd",
+  "cri",
+  "etcd",
+  "kubelet",
+  "machined",
+  "trustd",
+]);
 
 export const servicesHealthy: Check = {
   name: "services-healthy",
   title: "Every Talos service that a cluster needs runs and is healthy",
   run: async (subject) => {
-    const told = await askEach(nodesAtRest(subject), (address) => subject.talos.services(address));
-    if (told.kind === "untold") return skipped(`${told.node} does not report its services`);
+    const result = await askEach(nodesAtRest(subject), (address) =>
+      subject.talos.services(address),
+    );
+    if (result.kind === "unavailable")
+      return skipped(`${result.node} does not report its services`);
     return failedBy(
-      told.answers.flatMap(({ node, value }) =>
-        value.flatMap((service) => serviceComplaints(node.name, service)),
+      result.responses.flatMap(({ node, value }) =>
+        value.flatMap((service) => serviceProblems(node.name, service)),
       ),
     );
   },
 };
 
-function serviceComplaints(
-  node: string,
-  { id, running, healthy }: ServiceFacts,
-): readonly string[] {
-  if (!needed.has(id)) return [];
-  if (!running) return [`${id} on ${node} does not run`];
+function serviceProblems(node: string, { id, running, healthy }: ServiceFacts): readonly string[] {
+  if (!requiredServices.has(id)) return [];
+  if (!running) return [`${id} on ${node} is not running`];
   return healthy ? [] : [`${id} on ${node} is not healthy`];
 }
 
 export const diagnostics: Check = {
   name: "diagnostics",
-  title: "No machine reports a problem of its own",
+  title: "No machine reports a Talos diagnostic",
   run: async (subject) => {
-    const told = await askEach(nodesAtRest(subject), (address) =>
+    const result = await askEach(nodesAtRest(subject), (address) =>
       subject.talos.diagnostics(address),
     );
-    if (told.kind === "untold") return skipped(`${told.node} does not report its diagnostics`);
+    if (result.kind === "unavailable")
+      return skipped(`${result.node} does not report its diagnostics`);
     return failedBy(
-      told.answers.flatMap(({ node, value }) => value.map((problem) => `${node.name}: ${problem}`)),
+      result.responses.flatMap(({ node, value }) =>
+        value.map((problem) => `${node.name}: ${problem}`),
+      ),
     );
   },
 };
 
-/** What was asked of each node: an answer, or the name of the first node that does not tell it to us. */
-type Told<T> =
+/** The response of each node, or the name of the first node that does not provide one. */
+type QueryResult<T> =
   | {
-      readonly kind: "told";
-      readonly answers: readonly { readonly node: Node; readonly value: T }[];
+      readonly kind: "responded";
+      readonly responses: readonly { readonly node: Node; readonly value: T }[];
     }
-  | { readonly kind: "untold"; readonly node: string };
+  | { readonly kind: "unavailable"; readonly node: string };
 
 /**
- * Asks all nodes at once. Not permitted and not supported are no failure, as for `talosctl health` (v1.9 to
- * v1.14 pkg/cluster/check/default.go). Throws PortError of every other kind.
+ * Queries all nodes concurrently. As in `talosctl health`, "not permitted" and "unsupported" are not failures (v1.9 to
+ * v1.14 pkg/cluster/check/default.go). Throws any other PortError.
  */
 export async function askEach<T>(
   nodes: readonly Node[],
   read: (address: string) => Promise<T>,
-): Promise<Told<T>> {
+): Promise<QueryResult<T>> {
   const all = await Promise.all(
     nodes.map(async (node) => ({ node, value: await readOrUndefined(() => read(node.address)) })),
   );
-  const silent = all.find(({ value }) => value === undefined);
-  if (silent !== undefined) return { kind: "untold", node: silent.node.name };
-  const answers = all.flatMap(({ node, value }) =>
-    value === undefined ? [] : [{ node, value: value.answer }],
+  const unavailable = all.find(({ value }) => value === undefined);
+  if (unavailable !== undefined) return { kind: "unavailable", node: unavailable.node.name };
+  const responses = all.flatMap(({ node, value }) =>
+    value === undefined ? [] : [{ node, value: value.response }],
   );
-  return { kind: "told", answers };
+  return { kind: "responded", responses };
 }
 
-async function readOrUndefined<T>(read: () => Promise<T>): Promise<{ answer: T } | undefined> {
+async function readOrUndefined<T>(read: () => Promise<T>): Promise<{ response: T } | undefined> {
   try {
-    return { answer: await read() };
+    return { response: await read() };
   } catch (error) {
     if (error instanceof PortError && ["not-permitted", "unsupported"].includes(error.kind)) {
       return undefined;
@@ -310,7 +323,7 @@ async function readOrUndefined<T>(read: () => Promise<T>): Promise<{ answer: T }
 
 export const etcdMembers: Check = {
   name: "etcd-members",
-  title: "Every etcd member answers, is in sync, and all agree on members, leader and term",
+  title: "Every etcd member responds, is in sync, and all agree on members, leader and term",
   run: ({ snapshot, expected }) =>
     failedByEtcd(
       judgeEtcd(snapshot).filter(
@@ -332,7 +345,7 @@ function failedByEtcd(problems: readonly EtcdProblem[]): CheckResult {
   return { kind: "failed", reason: what, remedy };
 }
 
-/** Every check there is, in the order in which they are told. */
+/** All checks, in the order in which they are reported. */
 export const checks: readonly Check[] = [
   nodesReady,
   kubeletsReported,

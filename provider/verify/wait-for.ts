@@ -5,64 +5,64 @@ import { type Clock, PortError, type Ports, type Reporter } from "../ports";
 import { describeDuration } from "../model/text";
 
 const heartbeatMs = 30_000;
-const longestAnswer = 200;
+const maxReasonLength = 200;
 
-/** One thing to wait for. Times are in milliseconds. */
+/** A condition to wait for. Times are in milliseconds. */
 export interface Wait<T> {
-  /** The node it is about; its name begins each line. */
+  /** The node that the wait concerns. Its name prefixes each status line. */
   readonly node?: string;
   /** What is waited for, such as `the node to be Ready`. */
   readonly what: string;
-  /** Longest time from now, or from the last progress that a look told; the last look happens when it is over. */
+  /** Timeout, counted from the start or from the last progress. One final poll runs after it has passed. */
   readonly deadlineMs: number;
-  /** Longest pause between two looks; the first ones are shorter. */
+  /** Maximum delay between polls. The first delays are shorter. */
   readonly intervalMs: number;
-  /** So many looks in a row must pass; 1 by default. */
+  /** Required passes in a row. Default: 1. */
   readonly consecutivePasses?: number;
-  /** Pause between two of them; `intervalMs` by default. */
+  /** Delay between consecutive passes. Default: `intervalMs`. */
   readonly passIntervalMs?: number;
-  /** What must be the same in passes that count as in a row, such as who leads; by default nothing. */
+  /** Passes count as consecutive only while this key, such as the etcd leader, stays the same. */
   readonly sameIn?: (value: T) => string;
-  /** When it resolves, the pause before the next look ends. Must not reject. */
+  /** Cuts the current delay short when it resolves. Must not reject. */
   readonly wakeUp?: Promise<void>;
-  /** Asked before each look; an error that it gives ends the wait. By default nothing does. */
+  /** Called before each poll. Returns an error to cancel the wait. */
   readonly interruption?: () => UpgradeError | undefined;
   /**
-   * Looks once. An error of a port or of the observation counts as not yet, since a cluster that is being
-   * changed does not always answer; LEASE_LOST, NODE_LEFT_KUBERNETES and any other error end the wait.
+   * Checks the condition once. A PortError or UpgradeError counts as "not yet", since a cluster is not always reachable
+   * during an upgrade. LEASE_LOST, NODE_LEFT_KUBERNETES and errors of any other type end the wait.
    */
   readonly look: () => Promise<Look<T>>;
 }
 
-/** What one look at the cluster gave. */
+/** The result of one poll. */
 export type Look<T> =
   | { readonly kind: "passed"; readonly value: T }
-  /** Not yet; the reason is told to the user. */
+  /** Not yet. The reason is shown to the user. */
   | {
       readonly kind: "waiting";
       readonly reason: string;
-      /** What to do about it, in whole sentences. */
+      /** What to do about it, in full sentences. */
       readonly remedy?: string;
-      /** How many things are missing. When they are fewer than in all looks before, the wait's deadline begins anew. */
+      /** How many items are missing. A new minimum counts as progress and restarts the deadline. */
       readonly missing?: number;
     }
-  /** It will never be: waiting on is of no use. */
-  | { readonly kind: "hopeless"; readonly error: UpgradeError };
+  /** The condition can never be met, so the wait ends with this error. */
+  | { readonly kind: "failed"; readonly error: UpgradeError };
 
 export type WaitResult<T> =
   | { readonly kind: "passed"; readonly value: T }
   | {
       readonly kind: "timed-out";
-      readonly lastAnswer: string;
-      /** What to do about it; empty where the last look did not know. */
+      readonly lastReason: string;
+      /** What to do about it; empty if the last poll had no advice. */
       readonly remedy: string;
     };
 
 /**
- * The one way in which this package waits: looks until so many looks in a row pass or time is over, and tells
- * on each change, and every 30 s, what it waits for and what the last answer was.
+ * Polls until enough consecutive polls pass or the deadline is reached. Reports what it is waiting for and why,
+ * whenever the reason changes and every 30 s. All waits in this package use it.
  *
- * @throws UpgradeError of a hopeless look or an interruption, LEASE_LOST and NODE_LEFT_KUBERNETES.
+ * @throws UpgradeError from a failed poll or an interruption; LEASE_LOST, NODE_LEFT_KUBERNETES.
  */
 export async function waitFor<T>(
   ports: { readonly clock: Clock; readonly reporter: Reporter },
@@ -70,19 +70,19 @@ export async function waitFor<T>(
 ): Promise<WaitResult<T>> {
   const endWait = ports.reporter.waits?.(wait);
   try {
-    return await poll(ports, wait);
+    return await pollUntilDone(ports, wait);
   } finally {
     endWait?.();
   }
 }
 
-async function poll<T>(
+async function pollUntilDone<T>(
   ports: Pick<Ports, "clock" | "reporter">,
   wait: Wait<T>,
 ): Promise<WaitResult<T>> {
   const { clock } = ports;
   const started = clock.now();
-  const tell = createTeller(ports, wait, started);
+  const report = createStatusReporter(ports, wait, started);
   const count = passCounter(wait);
   const hasProgressed = progressWatch();
   let deadline = started + wait.deadlineMs;
@@ -90,18 +90,18 @@ async function poll<T>(
   for (;;) {
     const interruption = wait.interruption?.();
     if (interruption !== undefined) throw interruption;
-    const lookedAt = clock.now();
-    const answer = await lookOnce(wait.look);
-    if (answer.kind === "hopeless") throw answer.error;
-    const passes = count(answer);
-    if (answer.kind === "passed" && passes >= (wait.consecutivePasses ?? 1)) return answer;
-    const lastAnswer = answer.kind === "waiting" ? answer.reason : "passed once; confirming";
-    if (answer.kind === "waiting") tell(lastAnswer);
-    if (hasProgressed(answer)) deadline = clock.now() + wait.deadlineMs;
-    // One that took longer than the deadline, as when this machine slept, has not seen how things are now.
-    if (lookedAt >= deadline) {
-      const { remedy = "" } = answer.kind === "waiting" ? answer : {};
-      return { kind: "timed-out", lastAnswer, remedy };
+    const polledAt = clock.now();
+    const result = await pollOnce(wait.look);
+    if (result.kind === "failed") throw result.error;
+    const passes = count(result);
+    if (result.kind === "passed" && passes >= (wait.consecutivePasses ?? 1)) return result;
+    const lastReason = result.kind === "waiting" ? result.reason : "passed once; confirming";
+    if (result.kind === "waiting") report(lastReason);
+    if (hasProgressed(result)) deadline = clock.now() + wait.deadlineMs;
+    // Compare the poll's start: one that spanned the deadline, as when this machine was suspended, may be stale.
+    if (polledAt >= deadline) {
+      const { remedy = "" } = result.kind === "waiting" ? result : {};
+      return { kind: "timed-out", lastReason, remedy };
     }
     const elapsed = clock.now() - started;
     const left = Math.max(0, deadline - clock.now());
@@ -110,27 +110,27 @@ async function poll<T>(
   }
 }
 
-/** Counts the passes in a row; one that differs from the pass before it is the first of a new row. */
-function passCounter<T>({ sameIn }: Pick<Wait<T>, "sameIn">): (answer: Look<T>) => number {
+/** Counts consecutive passes. A pass with a different key restarts the count at 1. */
+function passCounter<T>({ sameIn }: Pick<Wait<T>, "sameIn">): (result: Look<T>) => number {
   let passes = 0;
   let seen: string | undefined;
-  return (answer) => {
-    if (answer.kind !== "passed") return (passes = 0);
-    const now = sameIn?.(answer.value);
+  return (result) => {
+    if (result.kind !== "passed") return (passes = 0);
+    const now = sameIn?.(result.value);
     passes = now === seen ? passes + 1 : 1;
     seen = now;
     return passes;
   };
 }
 
-/** Whether fewer things are missing than in all answers before; the first one is no progress. */
-function progressWatch(): (answer: Look<unknown>) => boolean {
+/** Detects a new minimum of missing items. The first result is not progress. */
+function progressWatch(): (result: Look<unknown>) => boolean {
   let fewest: number | undefined;
-  return (answer) => {
-    if (answer.kind !== "waiting" || answer.missing === undefined) return false;
-    const before = fewest ?? answer.missing;
-    fewest = Math.min(before, answer.missing);
-    return answer.missing < before;
+  return (result) => {
+    if (result.kind !== "waiting" || result.missing === undefined) return false;
+    const before = fewest ?? result.missing;
+    fewest = Math.min(before, result.missing);
+    return result.missing < before;
   };
 }
 
@@ -143,92 +143,98 @@ function pauser(clock: Clock, wakeUp: Promise<void> | undefined): (ms: number) =
     isAwake || woken === undefined ? clock.sleep(ms) : Promise.race([clock.sleep(ms), woken]);
 }
 
-async function lookOnce<T>(look: Wait<T>["look"]): Promise<Look<T>> {
+async function pollOnce<T>(poll: Wait<T>["look"]): Promise<Look<T>> {
   try {
-    return await look();
+    return await poll();
   } catch (error) {
     if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
-    if (isForGood(error)) throw error;
+    if (isFatal(error)) throw error;
     return { kind: "waiting", reason: reasonOf(error) };
   }
 }
 
-/** No look changes that. */
-const forGood: readonly ErrorCode[] = ["LEASE_LOST", "NODE_LEFT_KUBERNETES"];
+/** Errors that retrying cannot resolve. */
+const fatalCodes: readonly ErrorCode[] = ["LEASE_LOST", "NODE_LEFT_KUBERNETES"];
 
-function isForGood(error: Error): boolean {
-  return error instanceof UpgradeError && forGood.includes(error.code);
+function isFatal(error: Error): boolean {
+  return error instanceof UpgradeError && fatalCodes.includes(error.code);
 }
 
-/** Why it failed: the second line of our own errors says so, and ports have one line only. */
+/** The cause of an error: the "Why" line of an UpgradeError, or the single line of a PortError. */
 export function reasonOf(error: Error): string {
   const [title, why] = error.message.split("\n");
   return why?.replace(/^Why: /, "") ?? title ?? error.message;
 }
 
-function createTeller(
+function createStatusReporter(
   ports: { readonly clock: Clock; readonly reporter: Reporter },
   wait: { readonly node?: string; readonly what: string },
   started: number,
-): (answer: string) => void {
+): (reason: string) => void {
   const subject = wait.node === undefined ? "" : `${wait.node}: `;
-  let told: string | undefined;
-  let toldAt = started;
-  return (answer) => {
+  let lastReported: string | undefined;
+  let reportedAt = started;
+  return (reason) => {
     const now = ports.clock.now();
-    if (answer !== told) {
-      ports.reporter.status(`${subject}waiting for ${wait.what}: ${shorten(answer)}`);
-    } else if (now - toldAt >= heartbeatMs) {
+    if (reason !== lastReported) {
+      ports.reporter.status(`${subject}waiting for ${wait.what}: ${shorten(reason)}`);
+    } else if (now - reportedAt >= heartbeatMs) {
       const since = describeDuration(now - started);
       ports.reporter.status(
-        `${subject}still waiting for ${wait.what} (${since}): ${shorten(answer)}`,
+        `${subject}still waiting for ${wait.what} (${since}): ${shorten(reason)}`,
       );
     } else {
       return;
     }
-    told = answer;
-    toldAt = now;
+    lastReported = reason;
+    reportedAt = now;
   };
 }
 
-// A line must fit a row of the terminal; the error at the end says everything.
-function shorten(whole: string): string {
-  // Before it is cut: half a secret would not be known for one.
-  const answer = redact(whole);
-  return answer.length <= longestAnswer ? answer : `${answer.slice(0, longestAnswer)}…`;
+// A status line must fit a terminal row. The final error has the full text.
+function shorten(text: string): string {
+  // Redact first, because a truncated secret would not be recognized.
+  const reason = redact(text);
+  return reason.length <= maxReasonLength ? reason : `${reason.slice(0, maxReasonLength)}…`;
 }
 
-/** A look costs the cluster a call. */
-const shortestMs = 250;
+/** Each poll costs an API call. */
+const minPauseMs = 250;
 
 const share = 0.1;
 
-/** How long to wait until the next look: a tenth of what has been waited so far, in milliseconds. */
-export function adaptivePause(elapsedMs: number, longestMs: number): number {
-  return Math.min(longestMs, Math.max(shortestMs, Math.round(elapsedMs * share)));
+/** The delay before the next poll: a tenth of the elapsed time, within bounds. */
+export function adaptivePause(elapsedMs: number, maxMs: number): number {
+  return Math.min(maxMs, Math.max(minPauseMs, Math.round(elapsedMs * share)));
 }
 
-const answerMs = 120_000;
-const askAgainMs = 5_000;
+const retryTimeoutMs = 120_000;
+const retryIntervalMs = 5_000;
+
+interface RetriedRequest<T> {
+  readonly node: string;
+  readonly what: string;
+  readonly ask: () => Promise<T>;
+}
 
 /**
- * Asks until an answer comes, for two minutes: an API server that is just being replaced does not answer each call.
+ * Retries a request for up to two minutes, since an API server that is being replaced drops some calls.
  *
- * @throws UpgradeError CLUSTER_CALL_FAILED, and what no further call would change: LEASE_LOST and NODE_LEFT_KUBERNETES.
+ * @throws UpgradeError CLUSTER_CALL_FAILED; LEASE_LOST and NODE_LEFT_KUBERNETES, which are not retried.
  */
 export async function withRetry<T>(
   ports: Pick<Ports, "clock" | "reporter">,
-  { node, what, ask }: { node: string; what: string; ask: () => Promise<T> },
+  { node, what, ask }: RetriedRequest<T>,
 ): Promise<T> {
   const result = await waitFor(ports, {
     node,
     what,
-    deadlineMs: answerMs,
-    intervalMs: askAgainMs,
+    deadlineMs: retryTimeoutMs,
+    intervalMs: retryIntervalMs,
     look: async () => ({ kind: "passed", value: await ask() }),
   });
   if (result.kind === "passed") return result.value;
-  const reason = `${node}: waited for ${what}: ${result.lastAnswer}`;
+  const reason = `${node}: waited for ${what}: ${result.lastReason}`;
   throw new UpgradeError("CLUSTER_CALL_FAILED", {
     values: { reason },
     cause: new PortError({ kind: "unreachable", message: reason }),

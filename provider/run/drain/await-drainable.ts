@@ -20,7 +20,7 @@ import { evictablePods } from "./pods";
 const intervalMs = 10_000;
 
 /**
- * - `start`: before the run's first change, for all nodes. What does not resolve now is refused without harm.
+ * - `start`: before the run's first change, for all nodes. Stopping at this point is harmless.
  * - `node`: before one node is cordoned.
  * - `cordoned`: after the cordon, for pods that were scheduled during the previous wait and must finish too.
  */
@@ -37,7 +37,7 @@ interface Delay {
 
 /**
  * Waits until nothing that resolves itself would block the drain of the nodes: pods that are about to finish, and
- * PodDisruptionBudgets that reopen.
+ * PodDisruptionBudgets that will allow disruptions again.
  *
  * @throws UpgradeError DRAIN_BLOCKED or DRAIN_REFUSED at the deadline, RUN_STOPPED, CLUSTER_CALL_FAILED.
  */
@@ -72,14 +72,14 @@ export async function awaitDrainable(
       const all = await poll();
       const isOverdue = ({ limitMs }: Delay): boolean => ports.clock.now() - started >= limitMs;
       const error = all.find((delay) => isOverdue(delay) && delay.error !== undefined)?.error;
-      if (error !== undefined) return { kind: "hopeless", error };
+      if (error !== undefined) return { kind: "failed", error };
       delays = all.filter((delay) => !isOverdue(delay));
       if (delays.length === 0) return { kind: "passed", value: undefined };
       return { kind: "waiting", reason: describe(delays) };
     },
   });
   if (result.kind === "passed") return;
-  const reason = `${subject}: waited for ${what}: ${result.lastAnswer}`;
+  const reason = `${subject}: waited for ${what}: ${result.lastReason}`;
   throw new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason } });
 }
 
@@ -142,7 +142,7 @@ function delaysOn(run: RunState, state: NodeState): readonly Delay[] {
   return [...finishing, ...blocked];
 }
 
-/** How long to wait for the PDB to open; undefined if it does not delay the node in this phase. */
+/** How long to wait for the PDB to allow a disruption; undefined if it does not delay the node in this phase. */
 function limitOf(
   { request, record }: RunState,
   pdb: BlockingPdb,
@@ -151,7 +151,7 @@ function limitOf(
   const { waitMs } = request.drain;
   if (pdb.outlook === "finishing") return waitMs;
   if (phase === "cordoned" || pdb.outlook === "on-cordon") return undefined;
-  // A PDB that was closed during the run is likely to reopen.
+  // A PDB that only started blocking during the run is likely to recover.
   if (record.baseline?.closedPdbs.has(nameOf(pdb.budget)) === false) return waitMs;
   if (pdb.outlook === "operator") return undefined;
   const mayBeRemoved = isForced(request) || hasPreparingHook(request);

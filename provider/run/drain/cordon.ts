@@ -10,22 +10,22 @@ const restoreDeadlineMs = 300_000;
 const intervalMs = 2_000;
 
 interface AfterSuccess {
-  /** How long Kubernetes has to answer, if that is more than usual: it may have rebooted with the node. */
-  readonly patienceMs?: number;
+  /** Extends the timeout for the Kubernetes API, which may have restarted with the node. */
+  readonly apiTimeoutMs?: number;
   /** Whether the protection from autoscalers outlasts the cordon, until `releaseWorkers`. */
   readonly staysProtected?: () => boolean;
 }
 
 /**
- * Cordons the node for as long as the body runs. However the body ends, the node is left as unschedulable as a
- * human left it: a mark on the Node says how that was, so that a later run can restore it when this one is killed.
- * A worker is protected from autoscalers meanwhile.
+ * Cordons the node while `body` runs, and restores its original state however `body` ends. That state is saved in a
+ * Node annotation, so that a later run can restore it if this one is killed. A worker is also protected from
+ * autoscalers.
  */
 export async function withCordon<T>(
   ports: Ports,
   node: string,
   body: () => Promise<T>,
-  { patienceMs = 0, staysProtected }: AfterSuccess = {},
+  { apiTimeoutMs = 0, staysProtected }: AfterSuccess = {},
 ): Promise<T> {
   let result: T;
   try {
@@ -35,16 +35,15 @@ export async function withCordon<T>(
     await restoreAfterFailure(ports, node);
     throw error;
   }
-  await restoreCordon(ports, node, Math.max(restoreDeadlineMs, patienceMs), staysProtected?.());
+  await restoreCordon(ports, node, Math.max(restoreDeadlineMs, apiTimeoutMs), staysProtected?.());
   return result;
 }
 
 /**
- * Takes our mark off the node and makes it as schedulable as it was before. What was done by hand meanwhile
- * stands: an uncordoned node stays so, one without our mark is left alone, and a mark set to `true` keeps the
- * cordon.
+ * Removes the cordon annotation and restores the node's original state. Manual changes are respected: an uncordoned
+ * node stays uncordoned, a node without the annotation is left alone, and an annotation set to `true` keeps the cordon.
  *
- * @throws UpgradeError CORDON_NOT_RESTORED when the Kubernetes API does not take it in time.
+ * @throws UpgradeError CORDON_NOT_RESTORED if the Kubernetes API does not accept the change in time.
  */
 export async function restoreCordon(
   ports: Ports,
@@ -63,10 +62,10 @@ export async function restoreCordon(
     },
   });
   if (result.kind === "passed") return;
-  throw new UpgradeError("CORDON_NOT_RESTORED", { values: { node, reason: result.lastAnswer } });
+  throw new UpgradeError("CORDON_NOT_RESTORED", { values: { node, reason: result.lastReason } });
 }
 
-/** The same patch may be sent again: one lost answer does not end the run. */
+/** The patch is idempotent, so it is retried if a response is lost. */
 async function cordon(ports: Ports, node: string): Promise<void> {
   const isCordoned = await withRetry(ports, {
     node,
@@ -81,11 +80,12 @@ async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
   const nodes = await ports.kubernetes.nodes();
   const facts = await readNode({ nodes: () => Promise.resolve(nodes) }, node);
   const wasCordonedByTalos = facts.annotations[talosCordonMark] !== undefined;
-  const mark = facts.annotations[cordonMark] ?? String(facts.unschedulable && !wasCordonedByTalos);
+  const original =
+    facts.annotations[cordonMark] ?? String(facts.unschedulable && !wasCordonedByTalos);
   const unschedulable = facts.unschedulable || !isSingleNode(nodes);
   await ports.kubernetes.patchNode(node, {
     unschedulable,
-    annotations: { [cordonMark]: mark, ...scaleDownProtection(facts) },
+    annotations: { [cordonMark]: original, ...scaleDownProtection(facts) },
   });
   return unschedulable;
 }
@@ -93,16 +93,16 @@ async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
 async function restoreOnce(ports: Ports, node: string, staysProtected: boolean): Promise<void> {
   const facts = await findNode(ports.kubernetes, node);
   if (facts === undefined) return;
-  const mark = facts.annotations[cordonMark];
+  const original = facts.annotations[cordonMark];
   const restored = staysProtected ? {} : withoutScaleDownProtection(facts);
-  if (mark === undefined) {
+  if (original === undefined) {
     if (Object.keys(restored).length > 0) await ports.kubernetes.annotateNode(node, restored);
     return;
   }
   // A node that was uncordoned meanwhile stays schedulable.
-  const unschedulable = facts.unschedulable && mark === "true";
+  const unschedulable = facts.unschedulable && original === "true";
   const annotations = { [cordonMark]: null, ...restored };
-  // What stays the same is not written, so that no change between our read and our patch is lost.
+  // An unchanged `unschedulable` is not written, so that a concurrent change to it is not overwritten.
   if (unschedulable === facts.unschedulable) await ports.kubernetes.annotateNode(node, annotations);
   else await ports.kubernetes.patchNode(node, { unschedulable, annotations });
   const state = unschedulable ? "still cordoned, as it was before" : "schedulable again";
@@ -118,10 +118,7 @@ async function restoreAfterFailure(ports: Ports, node: string): Promise<void> {
   }
 }
 
-/**
- * What Kubernetes says of the Node. Throws UpgradeError NODE_LEFT_KUBERNETES when it was removed, PortError
- * without an answer.
- */
+/** Reads a Node. Throws UpgradeError NODE_LEFT_KUBERNETES if it was deleted, PortError if the request fails. */
 export async function readNode(
   kubernetes: Pick<KubernetesApi, "nodes">,
   name: string,
@@ -131,7 +128,7 @@ export async function readNode(
   throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: name } });
 }
 
-/** The same, and undefined for a Node that was removed. */
+/** Like `readNode`, but returns undefined for a deleted Node. */
 export async function findNode(
   kubernetes: Pick<KubernetesApi, "nodes">,
   name: string,
@@ -139,7 +136,7 @@ export async function findNode(
   return (await kubernetes.nodes()).find((node) => node.name === name);
 }
 
-/** Whether the Node is known to be gone: false if the Kubernetes API does not answer. */
+/** Whether the Node is known to be deleted. False if the Kubernetes API is unreachable. */
 export async function isDeleted(
   kubernetes: Pick<KubernetesApi, "nodes">,
   name: string,
@@ -153,7 +150,7 @@ export async function isDeleted(
 }
 
 /**
- * For a node that does not answer: a worker that has no Node either was removed, for example by an autoscaler.
+ * Call for an unreachable node. A worker whose Node is gone too was removed, for example by an autoscaler.
  *
  * @throws UpgradeError NODE_LEFT_KUBERNETES.
  */

@@ -14,16 +14,16 @@ import { nameOf } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
 import { type DrainTask, isForced, othersInFlight, overlapMs } from "./drain";
 
-type Asked = Pick<DrainTask, "node" | "settings" | "allow" | "inFlight">;
+type DrainCheck = Pick<DrainTask, "node" | "settings" | "allow" | "inFlight">;
 
 /**
- * Asks before anything is changed whether the node can be drained.
+ * Checks that the node can be drained, before anything is changed.
  *
- * @throws UpgradeError DRAIN_REFUSED by the drain settings; without `force-drain` DRAIN_HAS_MANY_BUDGETS for
- * a pod that can never be evicted, and DRAIN_HAS_NO_PLACE where a budget will never let all pods go;
- * CLUSTER_CALL_FAILED.
+ * @throws UpgradeError DRAIN_REFUSED because of the drain settings; CLUSTER_CALL_FAILED. Without `force-drain` also
+ * DRAIN_HAS_MANY_BUDGETS for a pod that can never be evicted, and DRAIN_HAS_NO_PLACE if a PDB will never allow all
+ * evictions.
  */
-export async function requireDrainAllowed(ports: Ports, drain: Asked): Promise<void> {
+export async function requireDrainAllowed(ports: Ports, drain: DrainCheck): Promise<void> {
   const started = ports.clock.now();
   for (;;) {
     const refusal = await withRetry(ports, {
@@ -32,10 +32,10 @@ export async function requireDrainAllowed(ports: Ports, drain: Asked): Promise<v
       ask: () => drainRefusal(ports.kubernetes, drain),
     });
     if (refusal === undefined) return;
-    const mayPass = refusal.code === "DRAIN_HAS_MANY_BUDGETS";
-    if (!mayPass || ports.clock.now() - started >= overlapMs) throw refusal;
+    const isTransient = refusal.code === "DRAIN_HAS_MANY_BUDGETS";
+    if (!isTransient || ports.clock.now() - started >= overlapMs) throw refusal;
     ports.reporter.status(
-      `${drain.node}: waiting for two disruption budgets of one pod to become one`,
+      `${drain.node}: waiting until only one PodDisruptionBudget covers each pod`,
     );
     await ports.clock.sleep(overlapMs / 10);
   }
@@ -43,13 +43,13 @@ export async function requireDrainAllowed(ports: Ports, drain: Asked): Promise<v
 
 async function drainRefusal(
   kubernetes: KubernetesApi,
-  drain: Asked,
+  drain: DrainCheck,
 ): Promise<UpgradeError | undefined> {
   const { node } = drain;
   const pods = await evictablePods(kubernetes, node);
   // Pods that run to completion are waited for instead.
-  const lasting = pods.filter(({ runsToCompletion }) => runsToCompletion !== true);
-  const policy = policyObstacle(lasting, drain.settings);
+  const longRunning = pods.filter(({ runsToCompletion }) => runsToCompletion !== true);
+  const policy = policyObstacle(longRunning, drain.settings);
   if (policy !== undefined)
     return new UpgradeError("DRAIN_REFUSED", { values: { node, ...policy } });
   if (isForced(drain) || pods.length === 0) return undefined;
@@ -61,22 +61,22 @@ async function drainRefusal(
     return new UpgradeError("DRAIN_HAS_MANY_BUDGETS", { values: { node, ...many } });
   if (othersInFlight(drain) > 0) return undefined;
   if (hasAnotherPlace(nodes, node)) return undefined;
-  const budget = lastingObstacle(lasting, budgets);
+  const budget = lastingObstacle(longRunning, budgets);
   if (budget === undefined) return undefined;
   return new UpgradeError("DRAIN_HAS_NO_PLACE", { values: { node, ...budget } });
 }
 
-/** A node whose drain is over, with what its drain has noted. */
+/** A drained node, with the controllers whose pods were evicted. */
 interface Drained {
   readonly node: string;
   readonly replaced: ReplacedPods;
 }
 
 /**
- * Asks after the drain whether a disruption budget still guards a pod there: on the legacy path Talos drains
- * once more and would ignore the budget. Replacements that tolerate the cordon may stay.
+ * Checks that no pod covered by a PDB is left after the drain: on the legacy path Talos drains again and would ignore
+ * the PDB. Replacement pods that tolerate the cordon may stay.
  *
- * @throws UpgradeError GUARDED_POD_LEFT; DRAIN_OVERRULED where the node was uncordoned or locked since;
+ * @throws UpgradeError GUARDED_POD_LEFT; DRAIN_OVERRULED if the node was uncordoned or locked since the drain;
  * CLUSTER_CALL_FAILED.
  */
 export async function requireNoGuardedPod(
@@ -97,7 +97,7 @@ async function refusalOf(
   { node, replaced }: Drained,
 ): Promise<UpgradeError | undefined> {
   const nodes = await kubernetes.nodes();
-  // A single node has no cordon that could be overruled, but it can be locked.
+  // A single node is never cordoned, but it can be locked.
   if (isSingleNode(nodes))
     return overruling(
       nodes.map((facts) => ({ ...facts, unschedulable: true })),

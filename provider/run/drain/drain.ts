@@ -30,87 +30,87 @@ import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks
 import { evictableNow } from "./webhook-pods";
 
 const intervalMs = 1_000;
-const longestPauseMs = 15_000;
-const longestAskedPauseMs = 60_000;
+const maxBackoffMs = 15_000;
+const maxRetryAfterMs = 60_000;
 // After the grace period, the kubelet still has to unmount volumes and delete the pod.
 const cleanUpMs = 30_000;
-// A replacement is ready in less.
-const longHeldMs = 30_000;
-// An operator that replaces one budget by another has both for a moment (Rook: clusterdisruption/osd.go).
+// A replacement pod normally becomes ready sooner.
+const reportBlockedAfterMs = 30_000;
+// An operator that replaces a PDB briefly has both the old and the new one (Rook: clusterdisruption/osd.go).
 export const overlapMs = 60_000;
 
-/** One node to be emptied; it is cordoned already. */
+/** A node to drain. It must already be cordoned. */
 export interface DrainTask {
   readonly node: string;
   readonly settings: DrainRequest;
-  /** With `force-drain`, pods that a budget still guards at the deadline are deleted. */
+  /** With `force-drain`, pods that a PDB still blocks at the deadline are deleted. */
   readonly allow: readonly Hazard[];
-  /** Names of all nodes that are being upgraded now, this one included; none by default. */
+  /** All nodes that are being upgraded now, including this one. */
   readonly inFlight?: ReadonlySet<string>;
-  /** Ends the drain with an error, asked before each look; by default nothing does. */
+  /** Called before each poll. Returns an error to cancel the drain. */
   readonly interruption?: () => UpgradeError | undefined;
-  /** Their pods are evicted with care; none by default. */
+  /** Fail-closed webhooks, whose pods are evicted in a safe order. */
   readonly webhooks?: readonly FailClosedWebhook[];
-  /** Gets the uid of every pod whose eviction was accepted, also when the drain fails later. */
+  /** Receives the UID of each evicted pod, even if the drain fails later. */
   readonly evicted: Set<string>;
-  /** Gets `namespace/name` of every pod that was deleted in spite of a budget. */
+  /** Receives `namespace/name` of each pod that was deleted despite a PDB. */
   readonly deleted: Set<string>;
-  /** Gets what tells the pods that come back to the node from those that were there. */
+  /** Receives the original pods of each controller, to distinguish them from replacements. */
   readonly replaced: ReplacedPods;
 }
 
-/** A pod that was not let go, why, until when it is left in peace and how long the pause after that is. */
-interface Pause {
+/** The backoff after a refused eviction: the reason, the time of the next attempt and the delay after that. */
+interface Backoff {
   readonly reason: string;
   readonly until: number;
   readonly nextMs: number;
 }
 
-/** By uid of the pod. */
-type Pauses = Map<string, Pause>;
+/** By pod UID. */
+type Backoffs = Map<string, Backoff>;
 
 /**
- * Evicts every pod that a reboot would hurt and waits until all are gone. A refused eviction is asked for
- * again, with growing pauses, until the deadline. Then `force-drain`, where it is allowed, deletes what a
- * budget still guards.
+ * Evicts the node's pods and waits until they are gone. A refused eviction is retried with exponential backoff until
+ * the deadline. After that, `force-drain` deletes the pods that a PDB still blocks.
  *
- * The timeout starts again for each other node of ours that is down, since pods may find no room until it is back, and
- * while all remaining pods are still on their way. With `force-drain`, a PDB that cannot open is not waited for.
+ * The timeout restarts once for each other node in flight, since pods may be unschedulable until it is back. It also
+ * restarts while all remaining pods are making progress. With `force-drain`, a PDB that can never allow the eviction is
+ * not waited for.
  *
  * @throws UpgradeError DRAIN_BLOCKED, DRAIN_HAS_MANY_BUDGETS, DRAIN_HAS_NO_PLACE, DRAIN_OVERRULED,
  * DRAIN_TIMED_OUT, NODE_LEFT_KUBERNETES, CLUSTER_CALL_FAILED.
  */
 export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
-  const pauses: Pauses = new Map();
+  const backoffs: Backoffs = new Map();
   const started = ports.clock.now();
   const terminatingSince = new Map<string, number>();
   const others = othersInFlight(drain);
   for (let round = 1; ; round += 1) {
     const hadOthers = othersInFlight(drain) > 0;
-    const outcome = await drainInTime(ports, drain, { pauses, terminatingSince });
+    const outcome = await drainInTime(ports, drain, { backoffs, terminatingSince });
     if (outcome === "drained") return;
     if (outcome === "futile") break;
     if (hadOthers && round <= others) continue;
     if (round >= drainRounds) break;
-    const isUnderWay = await withRetry(ports, {
+    const isProgressing = await withRetry(ports, {
       node: drain.node,
       what: "Kubernetes to list its remaining pods",
-      ask: () => areUnderWay(ports, drain, terminatingSince),
+      ask: () => areProgressing(ports, drain, terminatingSince),
     });
-    if (!isUnderWay) break;
+    if (!isProgressing) break;
   }
   const elapsedMs = ports.clock.now() - started;
   if (isForced(drain) && (await forceDrain(ports, drain))) return;
   const error = await withRetry(ports, {
     node: drain.node,
     what: "Kubernetes to list its remaining pods",
-    ask: () => timeoutError(ports.kubernetes, drain, { pauses, elapsedMs }),
+    ask: () => timeoutError(ports.kubernetes, drain, { backoffs, elapsedMs }),
   });
   if (error !== undefined) throw error;
 }
 
-/** Whether every remaining pod is within its grace period, or waits for a PDB that is expected to open. */
-async function areUnderWay(
+/** Whether every remaining pod is within its grace period, or waits for a PDB that is expected to recover. */
+async function areProgressing(
   { kubernetes, clock }: Ports,
   drain: DrainTask,
   terminatingSince: ReadonlyMap<string, number>,
@@ -125,14 +125,14 @@ async function areUnderWay(
   const opening = blocking.filter(
     ({ outlook }) => hasJustEvicted || (outlook !== "never" && outlook !== "degraded"),
   );
-  const underWay = pods.filter((pod) => {
+  const progressing = pods.filter((pod) => {
     if (!pod.terminating) return opening.some((pdb) => pdb.pods.includes(pod));
     const elapsedMs = clock.now() - (terminatingSince.get(pod.uid) ?? clock.now());
     return elapsedMs < (pod.deletionGraceSeconds ?? 0) * 1_000 + cleanUpMs;
   });
   const servesOthers = (pod: PodFacts): boolean =>
-    underWay.length > 0 && (drain.webhooks ?? []).some((webhook) => servesWebhook(pod, webhook));
-  return pods.every((pod) => underWay.includes(pod) || servesOthers(pod));
+    progressing.length > 0 && (drain.webhooks ?? []).some((webhook) => servesWebhook(pod, webhook));
+  return pods.every((pod) => progressing.includes(pod) || servesOthers(pod));
 }
 
 export function isForced({ allow }: Pick<DrainTask, "allow">): boolean {
@@ -143,17 +143,17 @@ export function othersInFlight({ inFlight, node }: Pick<DrainTask, "inFlight" | 
   return [...(inFlight ?? [])].filter((name) => name !== node).length;
 }
 
-/** `futile`: `force-drain` is allowed, and only PDBs that cannot open hold the remaining pods. */
+/** `futile`: `force-drain` is allowed, and the remaining pods are blocked only by PDBs that cannot recover. */
 type Outcome = "drained" | "futile" | "timed-out";
 
 async function drainInTime(
   ports: Ports,
   drain: DrainTask,
-  { pauses, terminatingSince }: { pauses: Pauses; terminatingSince: Map<string, number> },
+  { backoffs, terminatingSince }: { backoffs: Backoffs; terminatingSince: Map<string, number> },
 ): Promise<Outcome> {
   const { node, settings, evicted, replaced, webhooks = [] } = drain;
-  const judgeHeld = createJudge(ports, drain, pauses);
-  const tellHold = createHoldTeller(ports, node);
+  const evaluateBlocked = createBlockedEvaluator(ports, drain, backoffs);
+  const reportBlocked = createBlockedReporter(ports, node);
   const started = ports.clock.now();
   const result = await waitFor(ports, {
     node,
@@ -163,75 +163,77 @@ async function drainInTime(
     ...(drain.interruption === undefined ? {} : { interruption: drain.interruption }),
     look: async (): Promise<Look<Outcome>> => {
       const error = overruling(await ports.kubernetes.nodes(), node);
-      if (error !== undefined) return { kind: "hopeless", error };
+      if (error !== undefined) return { kind: "failed", error };
       const pods = await podsToGo(ports.kubernetes, drain);
       if (pods.length === 0) return { kind: "passed", value: "drained" };
       for (const { uid, terminating } of pods)
         if (terminating && !terminatingSince.has(uid)) terminatingSince.set(uid, ports.clock.now());
-      // The PDB may have opened during a pause, so the last poll tries every eviction again.
-      if (ports.clock.now() - started >= settings.timeoutMs) pauses.clear();
+      // The PDB may have recovered during a backoff, so the last poll retries every eviction.
+      if (ports.clock.now() - started >= settings.timeoutMs) backoffs.clear();
       const staying = pods.filter((pod) => !pod.terminating && !evicted.has(pod.uid));
       // A replica of a webhook that never becomes ready must not use up the whole timeout.
       const awaitsReplicas = ports.clock.now() - started < settings.timeoutMs / 2;
       for (const pod of await evictableNow(ports.kubernetes, staying, { webhooks, awaitsReplicas }))
-        await evictOnce(ports, pod, { evicted, pauses, replaced, pods });
-      const held = pods.filter(({ uid }) => pauses.has(uid));
-      const judged = held.length === 0 ? stillThere(pods) : await judgeHeld(held);
-      tellHold(held.length > 0 && judged.kind === "waiting" ? judged.reason : undefined);
-      return judged;
+        await evictOnce(ports, pod, { evicted, backoffs, replaced, pods });
+      const blocked = pods.filter(({ uid }) => backoffs.has(uid));
+      const status = blocked.length === 0 ? podsRemaining(pods) : await evaluateBlocked(blocked);
+      reportBlocked(blocked.length > 0 && status.kind === "waiting" ? status.reason : undefined);
+      return status;
     },
   });
   return result.kind === "passed" ? result.value : "timed-out";
 }
 
-/** Tells what holds a drain for long in a line of its own, once: the row of a terminal is too short for it. */
-function createHoldTeller(
+/** Logs the reason for a long-blocked drain once, since it does not fit in the node's status row. */
+function createBlockedReporter(
   { clock, reporter }: Ports,
   node: string,
 ): (reason: string | undefined) => void {
   let since: number | undefined;
-  let isTold = false;
+  let isReported = false;
   return (reason) => {
     if (reason === undefined) {
       since = undefined;
       return;
     }
     since ??= clock.now();
-    if (isTold || clock.now() - since < longHeldMs) return;
-    isTold = true;
-    reporter.info(`${node}: its drain waits: ${reason}`, "progress");
+    if (isReported || clock.now() - since < reportBlockedAfterMs) return;
+    isReported = true;
+    reporter.info(`${node}: the drain is blocked: ${reason}`, "progress");
   };
 }
 
 async function evictOnce(
   ports: Ports,
   pod: PodFacts,
-  memory: Pick<DrainTask, "evicted" | "replaced"> & { pauses: Pauses; pods: readonly PodFacts[] },
+  state: Pick<DrainTask, "evicted" | "replaced"> & {
+    backoffs: Backoffs;
+    pods: readonly PodFacts[];
+  },
 ): Promise<void> {
-  const pause = memory.pauses.get(pod.uid);
+  const backoff = state.backoffs.get(pod.uid);
   const now = ports.clock.now();
-  if (pause !== undefined && now < pause.until) return;
-  const answer = await askEviction(ports.kubernetes, pod);
-  if (answer.kind !== "refused") {
-    memory.pauses.delete(pod.uid);
-    memory.evicted.add(pod.uid);
-    noteReplaced(memory.replaced, pod, memory.pods);
+  if (backoff !== undefined && now < backoff.until) return;
+  const result = await requestEviction(ports.kubernetes, pod);
+  if (result.kind !== "refused") {
+    state.backoffs.delete(pod.uid);
+    state.evicted.add(pod.uid);
+    noteReplaced(state.replaced, pod, state.pods);
     return;
   }
-  const ownMs = pause?.nextMs ?? intervalMs;
-  const askedMs = Math.min(answer.retryAfterMs ?? 0, longestAskedPauseMs);
-  memory.pauses.set(pod.uid, {
-    reason: answer.reason,
-    until: now + Math.max(ownMs, askedMs),
-    nextMs: Math.min(ownMs * 2, longestPauseMs),
+  const ownMs = backoff?.nextMs ?? intervalMs;
+  const retryAfterMs = Math.min(result.retryAfterMs ?? 0, maxRetryAfterMs);
+  state.backoffs.set(pod.uid, {
+    reason: result.reason,
+    until: now + Math.max(ownMs, retryAfterMs),
+    nextMs: Math.min(ownMs * 2, maxBackoffMs),
   });
 }
 
 /**
- * Asks once for a pod's eviction. An API that fails, such as one whose webhook does not answer, counts as a
- * refusal: one such pod must not hold up the others.
+ * An API error, such as from an unreachable webhook, counts as a refusal, so that one pod does not delay the others.
  */
-async function askEviction(
+async function requestEviction(
   kubernetes: Pick<KubernetesApi, "evict">,
   pod: PodFacts,
 ): Promise<EvictionResult> {
@@ -243,64 +245,70 @@ async function askEviction(
   }
 }
 
-function stillThere(pods: readonly PodFacts[]): Look<Outcome> {
-  return { kind: "waiting", reason: `${pods.length} still there` };
+function podsRemaining(pods: readonly PodFacts[]): Look<Outcome> {
+  return { kind: "waiting", reason: `${pods.length} remaining` };
 }
 
-/** Judges the pods that are not let go. */
-function createJudge(
+/** Returns a function that decides whether to keep waiting for the pods whose eviction was refused. */
+function createBlockedEvaluator(
   ports: Ports,
   drain: DrainTask,
-  pauses: Pauses,
-): (held: readonly PodFacts[]) => Promise<Look<Outcome>> {
+  backoffs: Backoffs,
+): (blocked: readonly PodFacts[]) => Promise<Look<Outcome>> {
   let manySince: number | undefined;
   let futileSince: number | undefined;
-  return async (held) => {
+  return async (blocked) => {
     const budgets = await ports.kubernetes.budgets();
-    const many = isForced(drain) ? undefined : manyBudgetsObstacle(held, budgets);
+    const many = isForced(drain) ? undefined : manyBudgetsObstacle(blocked, budgets);
     if (many === undefined) {
       manySince = undefined;
-      const isHeldForGood =
-        isForced(drain) && (await isFutile(ports, drain, blockingPdbs(held, budgets)));
-      futileSince = isHeldForGood ? (futileSince ?? ports.clock.now()) : undefined;
+      const isPermanent =
+        isForced(drain) && (await isFutile(ports, drain, blockingPdbs(blocked, budgets)));
+      futileSince = isPermanent ? (futileSince ?? ports.clock.now()) : undefined;
       if (futileSince !== undefined && ports.clock.now() - futileSince >= statusLagMs)
         return { kind: "passed", value: "futile" };
-      return judgeGuarded(ports, drain, { held, budgets, pauses });
+      return evaluatePdbs(ports, drain, { blocked, budgets, backoffs });
     }
     const now = ports.clock.now();
     manySince ??= now;
     if (now - manySince < overlapMs)
-      return { kind: "waiting", reason: `${many.pod} is guarded by ${many.budgets}` };
+      return {
+        kind: "waiting",
+        reason: `${many.pod} is covered by multiple PodDisruptionBudgets: ${many.budgets}`,
+      };
     const values = { node: drain.node, ...many };
-    return { kind: "hopeless", error: new UpgradeError("DRAIN_HAS_MANY_BUDGETS", { values }) };
+    return { kind: "failed", error: new UpgradeError("DRAIN_HAS_MANY_BUDGETS", { values }) };
   };
 }
 
-async function judgeGuarded(
+async function evaluatePdbs(
   ports: Ports,
   drain: DrainTask,
   {
-    held,
+    blocked,
     budgets,
-    pauses,
-  }: { held: readonly PodFacts[]; budgets: readonly BudgetFacts[]; pauses: Pauses },
+    backoffs,
+  }: { blocked: readonly PodFacts[]; budgets: readonly BudgetFacts[]; backoffs: Backoffs },
 ): Promise<Look<Outcome>> {
   const { node } = drain;
-  const obstacle = budgetObstacle(held, budgets);
+  const obstacle = budgetObstacle(blocked, budgets);
   if (obstacle === undefined)
-    return { kind: "waiting", reason: listed(held.map((pod) => describePod(pod, drain, pauses))) };
-  // What tolerates the cordon always has a place: this node.
-  const bound = held.filter(({ toleratesCordon }) => !toleratesCordon);
+    return {
+      kind: "waiting",
+      reason: listed(blocked.map((pod) => describePod(pod, drain, backoffs))),
+    };
+  // A pod that tolerates the cordon can always be scheduled on this node.
+  const bound = blocked.filter(({ toleratesCordon }) => !toleratesCordon);
   const stranded = budgetObstacle(bound, budgets);
-  if (stranded !== undefined && (await isHopeless(ports, drain))) {
+  if (stranded !== undefined && (await hasNoSchedulableNode(ports, drain))) {
     const values = { node, ...stranded };
-    return { kind: "hopeless", error: new UpgradeError("DRAIN_HAS_NO_PLACE", { values }) };
+    return { kind: "failed", error: new UpgradeError("DRAIN_HAS_NO_PLACE", { values }) };
   }
-  const reason = `PodDisruptionBudget ${obstacle.budget} holds ${obstacle.pods}: ${obstacle.needs}`;
+  const reason = `PodDisruptionBudget ${obstacle.budget} blocks the eviction of ${obstacle.pods}: ${obstacle.needs}`;
   return { kind: "waiting", reason };
 }
 
-/** A replacement that is unschedulable may be waiting for another node of ours, or for an autoscaler's new node. */
+/** An unschedulable replacement may be waiting for another node in flight, or for an autoscaler's new node. */
 async function isFutile(
   { kubernetes }: Ports,
   drain: DrainTask,
@@ -315,17 +323,17 @@ async function isFutile(
   return !hasWorkers || !hasAnotherPlace(nodes, drain.node);
 }
 
-/** Nodes of ours that are away come back and take pods again. */
-async function isHopeless({ kubernetes }: Ports, drain: DrainTask): Promise<boolean> {
+/** Other nodes in flight will come back and accept pods again. */
+async function hasNoSchedulableNode({ kubernetes }: Ports, drain: DrainTask): Promise<boolean> {
   if (isForced(drain) || othersInFlight(drain) > 0) return false;
   return !hasAnotherPlace(await kubernetes.nodes(), drain.node);
 }
 
-/** Undefined where the last pod went just after the deadline. */
+/** Undefined if the last pod left just after the deadline. */
 async function timeoutError(
   kubernetes: KubernetesApi,
   drain: DrainTask,
-  { pauses, elapsedMs }: { readonly pauses: Pauses; readonly elapsedMs: number },
+  { backoffs, elapsedMs }: { readonly backoffs: Backoffs; readonly elapsedMs: number },
 ): Promise<UpgradeError | undefined> {
   const { node, settings, allow } = drain;
   const overruled = overruling(await kubernetes.nodes(), node);
@@ -338,23 +346,23 @@ async function timeoutError(
   const [pdb] = blockingPdbs(pods, await kubernetes.budgets());
   if (pdb !== undefined) {
     const remedy = `${pdbRemedy(pdb, allow)}${pdb.outlook === "never" ? "" : ` To wait longer: ${longer}.`}`;
-    const held = { budget: nameOf(pdb.budget), pods: listed(pdb.pods.map(nameOf)) };
-    const values = { node, after, ...held, reason: describeBlockingPdb(pdb), remedy };
+    const blocked = { budget: nameOf(pdb.budget), pods: listed(pdb.pods.map(nameOf)) };
+    const values = { node, after, ...blocked, reason: describeBlockingPdb(pdb), remedy };
     return new UpgradeError("DRAIN_BLOCKED", { values });
   }
-  const names = pods.map((pod) => describePod(pod, drain, pauses)).join(", ");
-  const cause = pods.some(({ uid }) => pauses.has(uid)) ? "refused" : "";
+  const names = pods.map((pod) => describePod(pod, drain, backoffs)).join(", ");
+  const cause = pods.some(({ uid }) => backoffs.has(uid)) ? "refused" : "";
   return new UpgradeError("DRAIN_TIMED_OUT", {
     values: { node, after, pods: names, cause, longer },
   });
 }
 
-/** With what keeps it, as far as that is known. */
-function describePod(pod: PodFacts, { replaced }: DrainTask, pauses: Pauses): string {
-  const refusal = pauses.get(pod.uid);
+/** The pod's name, with the known reasons why it is still on the node. */
+function describePod(pod: PodFacts, { replaced }: DrainTask, backoffs: Backoffs): string {
+  const refusal = backoffs.get(pod.uid);
   const facts = [
     ...(pod.terminating ? ["terminating"] : []),
-    ...(isReplacement(pod, replaced) ? ["came back because it tolerates the cordon"] : []),
+    ...(isReplacement(pod, replaced) ? ["rescheduled here because it tolerates the cordon"] : []),
     ...(pod.finalizers.length === 0 ? [] : [`finalizers: ${pod.finalizers.join(", ")}`]),
     ...(refusal === undefined ? [] : [`eviction: ${refusal.reason}`]),
   ];
@@ -362,11 +370,11 @@ function describePod(pod: PodFacts, { replaced }: DrainTask, pauses: Pauses): st
 }
 
 /**
- * Empties a node whose drain has run out of time: asks for each eviction a last time and deletes the pods whose
- * disruption budget refuses even then. Waits for as long as the drain itself.
+ * Finishes a drain that has timed out: retries each eviction, and deletes the pods that a PDB still blocks. Uses the
+ * same timeout as the drain.
  *
- * @returns Whether all of them are gone.
- * @throws UpgradeError DRAIN_OVERRULED, and that of the interruption.
+ * @returns Whether all pods are gone.
+ * @throws UpgradeError DRAIN_OVERRULED, or the interruption's error.
  */
 export async function forceDrain(ports: Ports, drain: DrainTask): Promise<boolean> {
   const { node, settings, replaced } = drain;
@@ -378,13 +386,13 @@ export async function forceDrain(ports: Ports, drain: DrainTask): Promise<boolea
     ...(drain.interruption === undefined ? {} : { interruption: drain.interruption }),
     look: async () => {
       const error = overruling(await ports.kubernetes.nodes(), node);
-      if (error !== undefined) return { kind: "hopeless", error };
+      if (error !== undefined) return { kind: "failed", error };
       const found = await evictablePods(ports.kubernetes, node);
       const pods = found.filter((pod) => !isReplacement(pod, replaced));
       if (pods.length === 0) return { kind: "passed", value: undefined };
       const staying = pods.filter(({ terminating }) => !terminating);
       for (const pod of staying) await evictOrDelete(ports, pod, { ...drain, pods });
-      return { kind: "waiting", reason: `${pods.length} still there` };
+      return { kind: "waiting", reason: `${pods.length} remaining` };
     },
   });
   return result.kind === "passed";
@@ -395,18 +403,18 @@ async function evictOrDelete(
   pod: PodFacts,
   { node, evicted, deleted, replaced, pods }: DrainTask & { readonly pods: readonly PodFacts[] },
 ): Promise<void> {
-  const answer = await askEviction(kubernetes, pod);
-  if (answer.kind !== "refused") {
+  const result = await requestEviction(kubernetes, pod);
+  if (result.kind !== "refused") {
     evicted.add(pod.uid);
     noteReplaced(replaced, pod, pods);
     return;
   }
-  // An API server with too much to do refuses in the same way.
+  // An overloaded API server refuses with the same status.
   const budget = guardOf(pod, await kubernetes.budgets());
   if (budget === undefined) return;
   const name = nameOf(pod);
   reporter.warn(
-    `${node}: deleting pod ${name} despite budget ${budget}, because allow has "force-drain"`,
+    `${node}: deleting pod ${name} despite PodDisruptionBudget ${budget}, because allow has "force-drain"`,
   );
   await kubernetes.deletePod(pod);
   deleted.add(name);

@@ -9,22 +9,22 @@ import { stopError } from "../stopping";
 
 const intervalMs = 5_000;
 
-/** What creates pods and keeps so many of them ready. */
+/** A controller that maintains a number of replicas. */
 export interface Workload {
   readonly kind: Exclude<WorkloadKind, "DaemonSet">;
   readonly namespace: string;
   readonly name: string;
 }
 
-/** A workload without a ready replica while a node is away. */
+/** A workload that has no ready replica while a node is down. */
 interface LastReplica extends Workload {
-  /** It wants more replicas than are on the node: one elsewhere may be ready soon. */
+  /** It wants more replicas than the node has, so one on another node may be ready soon. */
   readonly hasMore: boolean;
 }
 
 /**
- * The workloads that pause while the node alone is away. One with a replica that is starting elsewhere gets
- * time until that is ready. A replica that is unschedulable, failing, or was not ready before the run gets none.
+ * The workloads that are unavailable while only this node is down. Waits for a replica that is starting on another
+ * node, unless that replica is unschedulable, failing, or was already unready before the run.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
  */
@@ -74,35 +74,29 @@ function belongsTo(pod: PodFacts, { kind, namespace, name }: Workload): boolean 
   return pod.namespace === namespace && owner?.kind === kind && owner.name === name;
 }
 
-/**
- * The workloads that pause while the node and those that run beside it are away. Throws UpgradeError
- * CLUSTER_CALL_FAILED.
- */
+/** The workloads that are unavailable while this node and the `down` nodes are down. Throws CLUSTER_CALL_FAILED. */
 export function lastReplicas(
   run: RunState,
   node: string,
-  away: readonly string[],
+  down: readonly string[],
 ): Promise<readonly Workload[]> {
   return withRetry(run.ports, {
     node,
-    what: "an answer about its workloads",
-    ask: () => findLastReplicas(run.ports.kubernetes, node, away),
+    what: "its workloads to be listed",
+    ask: () => findLastReplicas(run.ports.kubernetes, node, down),
   });
 }
 
 type WorkloadReads = Pick<KubernetesApi, "podsOnNode" | "workload">;
 
-/**
- * The workloads whose ready replicas are all on this node, or on nodes that are `away` too. Jobs are left
- * out. Throws PortError.
- */
+/** The workloads whose ready replicas are all on this node or on the `down` nodes. Ignores Jobs. Throws PortError. */
 export async function findLastReplicas(
   kubernetes: WorkloadReads,
   node: string,
-  away: readonly string[],
+  down: readonly string[],
 ): Promise<readonly LastReplica[]> {
   const here = countByWorkload(await evictablePods(kubernetes, node));
-  const there = await Promise.all(away.map((name) => evictablePods(kubernetes, name)));
+  const there = await Promise.all(down.map((name) => evictablePods(kubernetes, name)));
   const leaving = countByWorkload(there.flat());
   const last: LastReplica[] = [];
   for (const [name, { workload, ready, all }] of here) {
@@ -125,14 +119,14 @@ interface Counted {
   readonly all: number;
 }
 
-/** By the name that `namesOf` gives a workload. */
+/** Keyed by `namesOf([workload])`. */
 function countByWorkload(pods: readonly PodFacts[]): ReadonlyMap<string, Counted> {
   const counts = new Map<string, Counted>();
   for (const pod of pods) {
     const { namespace, ready, terminating } = pod;
     const { kind, name = "" } = workloadOf(pod) ?? {};
     if (kind !== "Deployment" && kind !== "ReplicaSet" && kind !== "StatefulSet") continue;
-    // What is still Ready while it ends, a StatefulSet counts among its ready replicas; a ReplicaSet does not.
+    // A StatefulSet counts a terminating pod that is still Ready as a ready replica. A ReplicaSet does not.
     if (terminating && kind !== "StatefulSet") continue;
     const workload: Workload = { kind, namespace, name };
     const before = counts.get(namesOf([workload])) ?? { ready: 0, all: 0 };
@@ -148,8 +142,8 @@ export function namesOf(workloads: readonly Workload[]): string {
 }
 
 /**
- * Those that do pause: a budget that wants one ready replica has the drain move them one by one, unless
- * `force-drain` overrules it.
+ * Narrows `last` to the workloads that really become unavailable. A PDB that requires a ready replica makes the drain
+ * move the pods one at a time, unless `force-drain` overrides it.
  */
 export async function pausing(
   { ports, request }: RunState,
@@ -159,12 +153,12 @@ export async function pausing(
   if (last.length === 0 || request.allow.includes("force-drain")) return last;
   return withRetry(ports, {
     node,
-    what: "an answer about its disruption budgets",
+    what: "its PodDisruptionBudgets to be listed",
     ask: () => withoutBudget(ports.kubernetes, node, last),
   });
 }
 
-/** The workloads of which no budget keeps a ready replica while their pods leave the node. Throws PortError. */
+/** The workloads for which no PDB keeps a replica ready during the drain. Throws PortError. */
 async function withoutBudget(
   kubernetes: Pick<KubernetesApi, "nodes" | "podsOnNode" | "budgets">,
   node: string,
@@ -173,9 +167,9 @@ async function withoutBudget(
   if (isSingleNode(await kubernetes.nodes())) return workloads;
   const pods = await evictablePods(kubernetes, node);
   const budgets = await kubernetes.budgets();
-  const isKept = (pod: PodFacts): boolean =>
+  const isProtected = (pod: PodFacts): boolean =>
     budgetsOf(pod, budgets).some(
       ({ currentHealthy, disruptionsAllowed }) => currentHealthy > disruptionsAllowed,
     );
-  return workloads.filter((each) => !pods.some((pod) => belongsTo(pod, each) && isKept(pod)));
+  return workloads.filter((each) => !pods.some((pod) => belongsTo(pod, each) && isProtected(pod)));
 }

@@ -5,14 +5,14 @@ import { counted, listed, nameOf } from "../../model/text";
 import type { BudgetFacts, KubernetesNodeFacts, PodFacts } from "../../ports";
 import { isGuardedBy, isHeldBy, operatorOf } from "../../ports/inspection";
 
-/** A pod that the user wants left alone, with the setting that says so. */
+/** A pod that a drain setting protects from eviction. */
 interface PolicyObstacle {
   readonly pod: string;
   readonly reason: string;
   readonly setting: string;
 }
 
-/** The first pod which the drain settings forbid to evict. */
+/** The first pod whose eviction the drain settings forbid. */
 export function policyObstacle(
   pods: readonly PodFacts[],
   drain: DrainRequest,
@@ -30,77 +30,74 @@ export function policyObstacle(
   return undefined;
 }
 
-/** A budget with those of the pods that it holds. */
+/** A PDB and the pods that it blocks. */
 interface BudgetObstacle {
   readonly budget: string;
   readonly pods: string;
   /** `it needs 2 ready pods and has 2` */
   readonly needs: string;
-  /** The kind of its operator, or nothing. */
+  /** The kind of the operator that manages it, or empty. */
   readonly operator: string;
 }
 
-/** The first budget that does not let one of the pods go now. */
+/** The first PDB that blocks the eviction of one of the pods right now. */
 export function budgetObstacle(
   pods: readonly PodFacts[],
   budgets: readonly BudgetFacts[],
 ): BudgetObstacle | undefined {
-  const shut = budgets.filter(({ disruptionsAllowed }) => disruptionsAllowed < 1);
-  return obstacleIn(shut, (budget) => pods.filter((pod) => isHeldBy(pod, budget)));
+  const exhausted = budgets.filter(({ disruptionsAllowed }) => disruptionsAllowed < 1);
+  return obstacleIn(exhausted, (budget) => pods.filter((pod) => isHeldBy(pod, budget)));
 }
 
 function obstacleIn(
   budgets: readonly BudgetFacts[],
-  heldBy: (budget: BudgetFacts) => readonly PodFacts[],
+  blockedBy: (budget: BudgetFacts) => readonly PodFacts[],
 ): BudgetObstacle | undefined {
   for (const budget of budgets) {
-    const held = heldBy(budget);
-    if (held.length === 0) continue;
+    const blocked = blockedBy(budget);
+    if (blocked.length === 0) continue;
     const { desiredHealthy, currentHealthy } = budget;
     const needs = `it needs ${counted(desiredHealthy, "ready pod")} and has ${currentHealthy}`;
     return {
       budget: nameOf(budget),
-      pods: listed(held.map(nameOf)),
+      pods: listed(blocked.map(nameOf)),
       needs,
-      operator: operatorOf(budget, held) ?? "",
+      operator: operatorOf(budget, blocked) ?? "",
     };
   }
   return undefined;
 }
 
 /**
- * The first pod with more than one budget, and all of these. The eviction API answers status 500 for it until
- * the budgets are narrowed (Kubernetes: pkg/registry/core/pod/storage/eviction.go).
+ * The first pod covered by more than one PDB. The eviction API returns status 500 for such a pod (Kubernetes:
+ * pkg/registry/core/pod/storage/eviction.go).
  */
 export function manyBudgetsObstacle(
   pods: readonly PodFacts[],
   budgets: readonly BudgetFacts[],
 ): { readonly pod: string; readonly budgets: string } | undefined {
   for (const pod of pods) {
-    const guards = budgets
+    const covering = budgets
       .filter((budget) => isGuardedBy(pod, budget))
       .map(nameOf)
       .toSorted();
-    if (guards.length > 1) return { pod: nameOf(pod), budgets: guards.join(" and ") };
+    if (covering.length > 1) return { pod: nameOf(pod), budgets: covering.join(" and ") };
   }
   return undefined;
 }
 
-/**
- * The first budget that lets fewer pods go than are to go. Where no replacement can start elsewhere that
- * never changes.
- */
+/** The first PDB that allows fewer evictions than are needed. That is permanent if no replacement can be scheduled. */
 export function lastingObstacle(
   pods: readonly PodFacts[],
   budgets: readonly BudgetFacts[],
 ): BudgetObstacle | undefined {
   return obstacleIn(budgets, (budget) => {
-    const held = pods.filter((pod) => isHeldBy(pod, budget));
-    return held.length > budget.disruptionsAllowed ? held : [];
+    const blocked = pods.filter((pod) => isHeldBy(pod, budget));
+    return blocked.length > budget.disruptionsAllowed ? blocked : [];
   });
 }
 
-/** `namespace/name` of a budget that guards the pod, whatever it allows now. */
+/** `namespace/name` of a PDB that covers the pod, regardless of its status. */
 export function guardOf(pod: PodFacts, budgets: readonly BudgetFacts[]): string | undefined {
   const [budget] = budgetsOf(pod, budgets);
   return budget && nameOf(budget);
@@ -111,19 +108,19 @@ export function isSingleNode(nodes: readonly KubernetesNodeFacts[]): boolean {
   return nodes.length === 1;
 }
 
-/** Whether any other node could take a pod; taints are not looked at. */
+/** Whether another node is Ready and schedulable. Taints are ignored. */
 export function hasAnotherPlace(nodes: readonly KubernetesNodeFacts[], node: string): boolean {
   return nodes.some(({ name, ready, unschedulable }) => name !== node && ready && !unschedulable);
 }
 
-/** The budgets that can hold the pod, whatever they allow now. */
+/** The PDBs that can block the pod's eviction, regardless of their status. */
 export function budgetsOf(pod: PodFacts, budgets: readonly BudgetFacts[]): readonly BudgetFacts[] {
   return budgets.filter((budget) => isHeldBy(pod, budget));
 }
 
 /**
- * Why the drain must end: the Node was deleted, uncordoned or locked by hand, or another machine has taken its name. A
- * second cordon on top of ours cannot be seen; to keep a node cordoned, set our mark to `true` or remove it.
+ * The error that ends a drain if the Node was deleted, uncordoned, locked or replaced by another machine. A second
+ * cordon cannot be detected; to keep a node cordoned, set the cordon annotation to `true` or remove it.
  */
 export function overruling(
   nodes: readonly KubernetesNodeFacts[],
@@ -135,7 +132,10 @@ export function overruling(
   if (lock !== undefined) return overruled(node, `someone locked it: ${lock || "no reason given"}`);
   if (facts.unschedulable) return undefined;
   const isOurs = facts.annotations[cordonMark] !== undefined;
-  return overruled(node, isOurs ? "someone uncordoned it" : "its cordon and our mark are gone");
+  return overruled(
+    node,
+    isOurs ? "someone uncordoned it" : "its cordon and the cordon annotation were removed",
+  );
 }
 
 function overruled(node: string, reason: string): UpgradeError {

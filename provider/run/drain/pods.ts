@@ -4,7 +4,7 @@ import { budgetsOf } from "./obstacles";
 import type { Request } from "../../model/request";
 import { isSelected } from "../../model/kubernetes-objects";
 
-/** Kubernetes without the pods that are to go down with their nodes: no drain sees them or waits for them. */
+/** Hides the pods that `drain.leave` selects, so that no drain evicts them or waits for them. */
 export function withoutLeftPods(
   kubernetes: KubernetesApi,
   { leftPods: leave }: Pick<Request, "leftPods">,
@@ -17,10 +17,7 @@ export function withoutLeftPods(
   };
 }
 
-/**
- * The pods that must be gone before the node goes down: no mirror pods, no DaemonSet's pods, none that has
- * finished.
- */
+/** The pods that must be evicted before the node reboots: all but mirror pods, DaemonSet pods and finished pods. */
 export async function evictablePods(
   kubernetes: Pick<KubernetesApi, "podsOnNode">,
   node: string,
@@ -28,13 +25,10 @@ export async function evictablePods(
   return (await kubernetes.podsOnNode(node)).filter(mustLeave);
 }
 
-/**
- * By controller whose pod a drain has evicted: the uids of its pods that were on the node then. All others
- * came later.
- */
+/** For each controller, the UIDs of its pods on the node at its first eviction. Any other pod is a replacement. */
 export type ReplacedPods = Map<string, ReadonlySet<string>>;
 
-/** Remembers that a pod was sent away, and which pods were on its node. */
+/** Records an eviction. `onNode` is all pods on the node at that time. */
 export function noteReplaced(
   replaced: ReplacedPods,
   pod: PodFacts,
@@ -47,9 +41,8 @@ export function noteReplaced(
 }
 
 /**
- * Whether a pod came to the cordoned node for one that was evicted. After each eviction another could come,
- * so it goes down with the node, as with `kubectl drain` (Kubernetes:
- * staging/src/k8s.io/kubectl/pkg/drain/drain.go).
+ * Whether a pod was scheduled on the cordoned node to replace an evicted one. Evicting it could repeat forever, so it
+ * shuts down with the node, as with `kubectl drain` (Kubernetes: staging/src/k8s.io/kubectl/pkg/drain/drain.go).
  */
 export function isReplacement(pod: PodFacts, replaced: ReplacedPods): boolean {
   if (!pod.toleratesCordon) return false;
@@ -58,31 +51,31 @@ export function isReplacement(pod: PodFacts, replaced: ReplacedPods): boolean {
 }
 
 /**
- * The pods that must go before the node does: all but replacements that their budgets can lose together. The
- * others are evicted again until enough are ready elsewhere.
+ * The pods that the drain still has to evict. Replacements stay if their PDBs tolerate the loss of all of them.
+ * Otherwise they are evicted again until enough replicas are ready on other nodes.
  */
 export async function podsToGo(
   kubernetes: Pick<KubernetesApi, "podsOnNode" | "budgets">,
   { node, replaced }: { readonly node: string; readonly replaced: ReplacedPods },
 ): Promise<readonly PodFacts[]> {
   const pods = await evictablePods(kubernetes, node);
-  // A budget loses nothing with a pod that is not ready.
+  // An unready pod does not count towards a PDB.
   const serving = pods.filter(
     (pod) => pod.ready && !pod.terminating && isReplacement(pod, replaced),
   );
-  const budgets = serving.length === 0 ? [] : overdrawn(await kubernetes.budgets(), serving);
+  const budgets = serving.length === 0 ? [] : exceededPdbs(await kubernetes.budgets(), serving);
   const isNeeded = (pod: PodFacts) => serving.includes(pod) && budgetsOf(pod, budgets).length > 0;
   return pods.filter((pod) => !isReplacement(pod, replaced) || isNeeded(pod));
 }
 
-/** The budgets that cannot lose all these pods. */
-function overdrawn(
+/** The PDBs that cannot tolerate the loss of all these pods. */
+function exceededPdbs(
   budgets: readonly BudgetFacts[],
   pods: readonly PodFacts[],
 ): readonly BudgetFacts[] {
   return budgets.filter((budget) => {
-    const guarded = pods.filter((pod) => budgetsOf(pod, [budget]).length > 0);
-    return guarded.length > budget.disruptionsAllowed;
+    const covered = pods.filter((pod) => budgetsOf(pod, [budget]).length > 0);
+    return covered.length > budget.disruptionsAllowed;
   });
 }
 

@@ -20,11 +20,11 @@ export function watchPauses(
   for (const workload of workloads) void watchPause(ports, workload, watch);
   return () => {
     watch.isOver = true;
-    for (const workload of workloads) tell(ports, workload, undefined);
+    for (const workload of workloads) report(ports, workload, undefined);
   };
 }
 
-/** Never throws: nobody waits for it, and an upgrade goes on without it. */
+/** Never throws: it is not awaited, and the upgrade does not depend on it. */
 async function watchPause(
   ports: Pick<Ports, "kubernetes" | "clock" | "reporter">,
   workload: Workload,
@@ -39,24 +39,24 @@ async function watchPause(
     if (watch.isOnlyNodeUpgrading()) {
       const timeout = ports.clock.sleep(unreachableMs).then(() => "unreachable" as const);
       const isDown = (await Promise.race([read, timeout])) === "unreachable";
-      if (isDown && !watch.isOver) tell(ports, workload, "pauses");
+      if (isDown && !watch.isOver) report(ports, workload, "pauses");
     }
     const ready = await read;
     if (watch.isOver) return;
-    if (typeof ready === "number") tell(ports, workload, ready === 0 ? "pauses" : undefined);
+    if (typeof ready === "number") report(ports, workload, ready === 0 ? "pauses" : undefined);
     await ports.clock.sleep(intervalMs);
   }
 }
 
-function tell(
+function report(
   { reporter }: Pick<Ports, "reporter">,
   workload: Workload,
   does: string | undefined,
 ): void {
-  reporter.begins?.({ of: "workload", name: nameOf(namedByPeople(workload)), does });
+  reporter.begins?.({ of: "workload", name: nameOf(displayName(workload)), does });
 }
 
 /** Deployments name their ReplicaSets after themselves and the template's hash. */
-function namedByPeople({ kind, namespace, name }: Workload) {
+function displayName({ kind, namespace, name }: Workload) {
   return { namespace, name: kind === "ReplicaSet" ? name.replace(/-[a-z0-9]{5,10}$/, "") : name };
 }

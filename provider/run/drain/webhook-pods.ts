@@ -2,9 +2,9 @@ import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks
 import type { KubernetesApi, PodFacts } from "../../ports";
 
 /**
- * The pods of a node that may be evicted now without taking a fail-closed webhook down early. Its pods go one at
- * a time, and with `awaitsReplicas` the last ready one stays while a replacement is starting. If it admits evictions, they go after all other
- * pods. Throws PortError.
+ * The pods that can be evicted now without taking a fail-closed webhook down early. A webhook's pods are evicted one at
+ * a time, and with `awaitsReplicas` the last ready one stays while a replacement is starting. If the webhook intercepts
+ * evictions, its pods are evicted last. Throws PortError.
  */
 export async function evictableNow(
   kubernetes: Pick<KubernetesApi, "podsIn">,

@@ -8,20 +8,20 @@ import { type Look, waitFor } from "../../verify/wait-for";
 import { describeOutcome } from "../talosctl-command";
 
 const commandMs = 30_000;
-// etcd moves its leader within an election timeout, 1 s by default; the rest is for one that is under load.
-const patienceMs = 20_000;
+// etcd transfers leadership within an election timeout, 1 s by default. The rest is margin for heavy load.
+const transferTimeoutMs = 20_000;
 const intervalMs = 1_000;
 const attempts = 3;
 
-type AwayPorts = Pick<Ports, "talos" | "talosctl" | "clock" | "reporter">;
+type HandOffPorts = Pick<Ports, "talos" | "talosctl" | "clock" | "reporter">;
 
-/** A member that is to go, among all. */
+/** The member that is about to go down, and all control-plane nodes. */
 interface HandOff {
   readonly node: Pick<Node, "name" | "address">;
   readonly controlPlane: readonly Pick<Node, "name" | "address">[];
 }
 
-/** Whether the member on this node leads voters beside itself. */
+/** Whether this node's member is the leader of a cluster with other voting members. */
 export function leads(views: readonly EtcdView[], node: string): boolean {
   const own = views.find((view) => view.node === node);
   if (own === undefined) return false;
@@ -30,16 +30,16 @@ export function leads(views: readonly EtcdView[], node: string): boolean {
 }
 
 /**
- * Has the leader of etcd hand over, and waits until every member names one other leader: an election during a
- * reboot would stop writes for its whole timeout. What talosctl says decides nothing.
+ * Transfers etcd leadership and waits until all members agree on a new leader. An election during the reboot would
+ * block writes until it times out. The members' status decides the result, not talosctl's exit code.
  *
  * @throws UpgradeError LEADER_NOT_HANDED_OFF.
  */
-export async function handOffLeadership(ports: AwayPorts, handOff: HandOff): Promise<void> {
+export async function handOffLeadership(ports: HandOffPorts, handOff: HandOff): Promise<void> {
   const { name, address } = handOff.node;
   let reason = "";
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
-    ports.reporter.status(`${name}: leads etcd; handing leadership to another member`);
+    ports.reporter.status(`${name}: is the etcd leader; transferring leadership to another member`);
     const outcome = await ports.talosctl.forfeitLeadership(address, { deadlineMs: commandMs });
     const missing = await waitForNewLeader(ports, handOff);
     if (missing === undefined) return;
@@ -49,26 +49,26 @@ export async function handOffLeadership(ports: AwayPorts, handOff: HandOff): Pro
 }
 
 async function waitForNewLeader(
-  ports: AwayPorts,
+  ports: HandOffPorts,
   { node, controlPlane }: HandOff,
 ): Promise<string | undefined> {
   const result = await waitFor(ports, {
     node: node.name,
     what: "every member to follow a new leader",
-    deadlineMs: patienceMs,
+    deadlineMs: transferTimeoutMs,
     intervalMs,
-    look: async () => judgeLeader(await readEtcd(ports.talos, controlPlane), node.name),
+    look: async () => checkNewLeader(await readEtcd(ports.talos, controlPlane), node.name),
   });
-  return result.kind === "passed" ? undefined : result.lastAnswer;
+  return result.kind === "passed" ? undefined : result.lastReason;
 }
 
-function judgeLeader(views: readonly EtcdView[], node: string): Look<undefined> {
+function checkNewLeader(views: readonly EtcdView[], node: string): Look<undefined> {
   const leaders = new Set(views.map(({ leaderId }) => leaderId));
   if (leaders.size > 1) return { kind: "waiting", reason: "the members follow different leaders" };
   if (!views.every(hasLeader)) {
-    return { kind: "waiting", reason: "no member leads" };
+    return { kind: "waiting", reason: "etcd has no leader" };
   }
-  if (leads(views, node)) return { kind: "waiting", reason: "it still leads" };
+  if (leads(views, node)) return { kind: "waiting", reason: "it is still the leader" };
   return { kind: "passed", value: undefined };
 }
 
@@ -77,8 +77,8 @@ function describeFailure(outcome: CommandResult, missing: string): string {
 }
 
 /**
- * The control-plane node to go next: the first in the plan's order that does not lead etcd at this moment; the
- * leader when no other is pending. A member that does not answer counts as no leader; the quorum guard judges it.
+ * The next control-plane node to upgrade: the first in plan order that is not the etcd leader right now, or the leader
+ * if no other is pending. An unreachable member counts as a follower and is left to the quorum guard.
  */
 export async function chooseControlPlaneNode(
   talos: Pick<TalosApi, "etcdStatus">,
@@ -102,10 +102,7 @@ async function isLeader(talos: Pick<TalosApi, "etcdStatus">, address: string): P
 
 type EtcdReads = Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms">;
 
-/**
- * etcd as each of these members sees it now; of a learner only its status. Throws PortError when one does not
- * answer.
- */
+/** Reads each member's view of etcd, or only the status for a learner. Throws PortError if a member is unreachable. */
 export async function readEtcd(
   talos: EtcdReads,
   nodes: readonly Pick<Node, "name" | "address">[],
@@ -118,7 +115,7 @@ async function readView(
   { name, address }: Pick<Node, "name" | "address">,
 ): Promise<EtcdView> {
   const lists = Promise.all([talos.etcdMembers(address), talos.etcdAlarms(address)]);
-  // A learner refuses them, which its status explains.
+  // A learner rejects these requests.
   lists.catch(() => undefined);
   const status = await talos.etcdStatus(address);
   if (status.isLearner) return { node: name, ...status, members: [], alarms: [] };

@@ -10,18 +10,18 @@ import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { handOffLeadership, leads, readEtcd } from "./leadership";
 
-// An election after a member came back is over within seconds; a minute more is for a slow disk.
-const patienceMs = 120_000;
-/** Between two looks of the guard that are to pass in a row, in milliseconds. */
+// An election after a member rejoins takes seconds. The rest is margin for a slow disk.
+const guardTimeoutMs = 120_000;
+/** Time between two polls that must pass consecutively. */
 export const guardIntervalMs = 2_000;
 export const guardPasses = 2;
-// A leader that comes back again and again is a cluster in which the others are too slow to lead.
-const mostHandOffs = 3;
+// If the same member keeps being re-elected, the others are too slow to lead.
+const maxHandOffs = 3;
 
 /**
- * Lets a control-plane node go down only when nothing was wrong with etcd twice in a row, under the same
- * leader in the same term, and quorum holds without it. From Talos 1.13 on Talos does not check this itself
- * (internal/app/lifecycle/lifecycle.go). A node that leads hands over first, and the guard begins anew.
+ * Waits until a control-plane node can go down: etcd is healthy twice in a row, with the same leader and term, and has
+ * quorum without the node. Since 1.13, Talos no longer checks this itself (internal/app/lifecycle/lifecycle.go). If the
+ * node is the leader, leadership is transferred and the check starts again.
  *
  * @throws UpgradeError QUORUM_AT_RISK, RUN_STOPPED, LEADER_NOT_HANDED_OFF.
  */
@@ -34,20 +34,20 @@ export async function guardQuorum(run: RunState, node: Node): Promise<void> {
       obstacles: (seen) => obstaclesTo(run, seen),
     });
     if (!leads(etcd, node.name)) return;
-    if (handOffs === mostHandOffs) throw leaderStays(node);
+    if (handOffs === maxHandOffs) throw reelectedError(node);
     const leader = nodes.find(({ name }) => name === node.name) ?? node;
     await handOffLeadership(run.ports, { node: leader, controlPlane: nodes });
   }
 }
 
-function leaderStays({ name }: Node): UpgradeError {
-  const reason = `it was elected again after each of ${mostHandOffs} hand-offs`;
+function reelectedError({ name }: Node): UpgradeError {
+  const reason = `it was elected again after each of ${maxHandOffs} hand-offs`;
   return new UpgradeError("LEADER_NOT_HANDED_OFF", { values: { node: name, reason } });
 }
 
 /**
- * Lets the components of the control plane restart only when nothing was wrong with etcd twice in a row,
- * under the same leader in the same term. No member goes, so that one or two voters are as good as three.
+ * Waits until the control-plane components can restart: etcd is healthy twice in a row, with the same leader and term.
+ * No member goes down, so one or two voting members are enough.
  *
  * @throws UpgradeError QUORUM_AT_RISK, RUN_STOPPED.
  */
@@ -61,20 +61,20 @@ export async function guardEtcd(run: RunState): Promise<void> {
 }
 
 interface Guard {
-  /** Undefined where no node goes down. */
+  /** Undefined if no node goes down. */
   readonly node: Node | undefined;
   readonly what: string;
-  /** What the guard lets happen, such as `Kubernetes was touched`. */
+  /** The guarded change, such as `Kubernetes was changed`. */
   readonly change: string;
   readonly obstacles: (seen: SeenEtcd) => readonly Obstacle[];
 }
 
-async function waitUntilSafe(run: RunState, guard: Guard): Promise<SeenControlPlane> {
+async function waitUntilSafe(run: RunState, guard: Guard): Promise<ControlPlaneStatus> {
   const readEveryMember = memberReader(run);
-  const result = await waitFor<SeenControlPlane>(run.ports, {
+  const result = await waitFor<ControlPlaneStatus>(run.ports, {
     ...(guard.node === undefined ? {} : { node: guard.node.name }),
     what: guard.what,
-    deadlineMs: patienceMs,
+    deadlineMs: guardTimeoutMs,
     intervalMs: guardIntervalMs,
     consecutivePasses: guardPasses,
     sameIn: ({ etcd }) => steadinessOf(etcd),
@@ -89,77 +89,74 @@ async function waitUntilSafe(run: RunState, guard: Guard): Promise<SeenControlPl
   });
   if (result.kind === "passed") return result.value;
   const node = guard.node?.name ?? "the control plane";
-  throw quorumAtRisk(node, { what: result.lastAnswer, remedy: result.remedy });
+  throw quorumAtRisk(node, { what: result.lastReason, remedy: result.remedy });
 }
 
 export function quorumAtRisk(node: string, { what, remedy }: Obstacle): UpgradeError {
   return new UpgradeError("QUORUM_AT_RISK", { values: { node, obstacles: what, remedy } });
 }
 
-/**
- * Whether what `guardQuorum` has just found still holds, and another member leads. A silent member is not
- * safe.
- */
+/** Rechecks the conditions of `guardQuorum` once. False if the node is the leader or a member is unreachable. */
 export async function isSafeNow(run: RunState, node: Node): Promise<boolean> {
-  const seen = await lookOnce(run, memberReader(run));
+  const seen = await checkOnce(run, memberReader(run));
   return seen.obstacles.length === 0 && !leads(seen.etcd, node.name);
 }
 
 /**
- * Tells at each call why the node may not go down at that moment, whether it leads or not. Its own member may
- * be behind, since an installer writes to the same disk.
+ * Returns a function that lists why the node must not go down right now, ignoring leadership. The node's own member may
+ * lag, since the installer writes to the same disk.
  */
 export function obstacleReader(run: RunState, node: string): () => Promise<readonly Obstacle[]> {
   const readEveryMember = memberReader(run);
-  const readOthers = async (): Promise<SeenControlPlane> => {
+  const readOthers = async (): Promise<ControlPlaneStatus> => {
     const seen = await readEveryMember();
     const etcd = seen.etcd.map((view) =>
       view.node === node ? { ...view, raftAppliedIndex: Number.MAX_SAFE_INTEGER } : view,
     );
     return { ...seen, etcd };
   };
-  return async () => (await lookOnce(run, readOthers)).obstacles;
+  return async () => (await checkOnce(run, readOthers)).obstacles;
 }
 
-async function lookOnce(
+async function checkOnce(
   run: RunState,
-  readEveryMember: () => Promise<SeenControlPlane>,
+  readEveryMember: () => Promise<ControlPlaneStatus>,
 ): Promise<{ readonly etcd: readonly EtcdView[]; readonly obstacles: readonly Obstacle[] }> {
   try {
     const seen = await readEveryMember();
     return { etcd: seen.etcd, obstacles: obstaclesTo(run, seen) };
   } catch (error) {
-    // Without quorum the Kubernetes API is away, too, which would tell where the members are by now.
+    // Without quorum the Kubernetes API is down too, so the members' current addresses cannot be looked up.
     if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
     return { etcd: [], obstacles: [{ what: reasonOf(error), remedy: "" }] };
   }
 }
 
-/** Why no control-plane node may go down now; empty when one may. The request may allow a loss of quorum. */
+/** Why no control-plane node may go down now; empty if one may. `allow` can permit a loss of quorum. */
 function obstaclesTo({ request }: RunState, seen: SeenEtcd): readonly Obstacle[] {
   const allowsDowntime = request.allow.includes("control-plane-downtime");
   return [...judgeEtcd(seen), ...(allowsDowntime ? [] : judgeLoss(seen.etcd))];
 }
 
-/** What every member tells, and the control-plane nodes that were asked. */
-interface SeenControlPlane extends SeenEtcd {
+/** Every member's view, and the control-plane nodes that were queried. */
+interface ControlPlaneStatus extends SeenEtcd {
   readonly nodes: readonly Node[];
 }
 
 /**
- * Reads every member where it was seen last. Where one is silent or unknown, the cluster is observed and all
- * are read again.
+ * Reads every member at its last known address. If one is unreachable or unknown, observes the cluster and reads all of
+ * them again.
  */
-function memberReader(run: RunState): () => Promise<SeenControlPlane> {
+function memberReader(run: RunState): () => Promise<ControlPlaneStatus> {
   const { talos, clock } = run.ports;
   const { unreadable } = run.snapshot;
   let nodes: readonly Node[] = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
-  const read = async (): Promise<SeenControlPlane> => {
-    const asked = nodes;
-    const ask = ({ node }: EtcdView) =>
-      talos.etcdStatus(asked.find(({ name }) => name === node)?.address ?? node);
-    const etcd = await letCatchUp({ clock, ask }, await readEtcd(talos, asked));
-    return { etcd, nodes: asked, unreadable };
+  const read = async (): Promise<ControlPlaneStatus> => {
+    const queried = nodes;
+    const readStatus = ({ node }: EtcdView) =>
+      talos.etcdStatus(queried.find(({ name }) => name === node)?.address ?? node);
+    const etcd = await letCatchUp({ clock, ask: readStatus }, await readEtcd(talos, queried));
+    return { etcd, nodes: queried, unreadable };
   };
   return async () => {
     const seen = await read().catch(() => undefined);
@@ -170,14 +167,14 @@ function memberReader(run: RunState): () => Promise<SeenControlPlane> {
 }
 
 function listsUnknown(views: readonly EtcdView[]): boolean {
-  const asked = new Set(views.map(({ memberId }) => memberId));
-  return views.some(({ members }) => members.some(({ id }) => !asked.has(id)));
+  const queried = new Set(views.map(({ memberId }) => memberId));
+  return views.some(({ members }) => members.some(({ id }) => !queried.has(id)));
 }
 
 /**
- * The known control-plane nodes at their present addresses, and those that have joined: DHCP may have moved a
- * node. One that cannot be read, or whose name another machine has taken, stays as it was seen. Throws
- * PortError and UpgradeError of the observation.
+ * The known control-plane nodes at their current addresses, which DHCP may have changed, plus any that have joined. A
+ * node that is unreadable, or whose name another machine has taken, keeps its last known state. Throws the
+ * observation's PortError or UpgradeError.
  */
 export async function controlPlaneNow(
   run: Pick<RunState, "observe">,

@@ -15,14 +15,14 @@ import { expectedSystem, type ExpectedSystem, followNode, patientBootId } from "
 import { requireSafety } from "./require-safety";
 import { type AwaitedReboot, type Reboot, waitForReboot } from "./wait-for-reboot";
 
-// Each try waits a minute for the other upgrade, in which the mutex of Talos that a dead one left is free again.
-const mostTries = 5;
+// Each attempt waits a minute, which is long enough for the Talos upgrade mutex of a dead upgrade to expire.
+const maxAttempts = 5;
 
 /**
- * Has a drained node boot its image, and gives the change at the address where it came back. While another
- * upgrade is under way it waits until the other nodes are well again.
+ * Installs the image on a drained node and reboots it. Returns the change with the address at which the node came back.
+ * If another upgrade is in progress, waits until the other nodes are healthy and retries.
  *
- * @throws UpgradeError of `installAndReboot`, `requireSafety` and `requireNoGuardedPod`, NODE_BUSY,
+ * @throws UpgradeError from `installAndReboot`, `requireSafety` and `requireNoGuardedPod`; NODE_BUSY,
  * QUORUM_AT_RISK.
  */
 export async function bootImage(
@@ -36,17 +36,17 @@ export async function bootImage(
 ): Promise<UpgradeNode> {
   const installation = installationOf(run, { node, change, deadlineMs });
   for (let tries = 1; ; tries += 1) {
-    // DHCP may move a node at any time. Looking for it can take a while, so the guard comes after it.
+    // DHCP may change the address at any time. Finding the node can be slow, so the quorum check comes afterwards.
     const followed = { ...installation, change: await followNode(run.ports, change) };
     await requireStillSafe(run, node);
     const { reboot, leftBoot } = await installAndReboot(run.ports, followed);
     if (reboot.kind === "booted") {
       run.ports.reporter.begins?.({ of: "node", name: node.name, does: "settles" });
       run.record.leftBoots.set(node.name, leftBoot);
-      noteUpgraded(run, change);
+      recordUpgraded(run, change);
       return { ...change, address: reboot.address };
     }
-    if (tries === mostTries) throw notTaken(node, reboot);
+    if (tries === maxAttempts) throw notBootedError(node, reboot);
     run.ports.reporter.status(`${node.name}: ${reasonOf(reboot)}; retrying`);
     await requireSafety(run, node);
     // The node may have been uncordoned or locked in the meantime.
@@ -70,13 +70,15 @@ function installationOf(
   };
 }
 
-/** Between the guard and the reboot a leader can move; one look tells, and only then is the guard asked anew. */
+/**
+ * Leadership can move between the quorum guard and the reboot. The full guard is repeated only if one recheck fails.
+ */
 async function requireStillSafe(run: RunState, node: Node): Promise<void> {
   if (node.role !== "controlplane" || (await isSafeNow(run, node))) return;
   await guardQuorum(run, node);
 }
 
-function noteUpgraded({ record, before }: RunState, change: UpgradeNode): void {
+function recordUpgraded({ record, before }: RunState, change: UpgradeNode): void {
   record.hasUnverifiedTalos = true;
   record.upgraded.set(change.node, change.to);
   const earlier = before.nodes.find(({ name }) => name === change.node)?.schematic?.id;
@@ -84,44 +86,43 @@ function noteUpgraded({ record, before }: RunState, change: UpgradeNode): void {
   if (requested !== earlier) record.schematics.set(change.node, requested);
 }
 
-type NotTaken = Exclude<Reboot, { readonly kind: "booted" }>;
+type NotBooted = Exclude<Reboot, { readonly kind: "booted" }>;
 
-function reasonOf(reboot: NotTaken): string {
+function reasonOf(reboot: NotBooted): string {
   return reboot.kind === "busy" ? "refused the upgrade" : "was held back from rebooting";
 }
 
-function notTaken({ name }: Node, reboot: NotTaken): UpgradeError {
+function notBootedError({ name }: Node, reboot: NotBooted): UpgradeError {
   if (reboot.kind === "held-back") return quorumAtRisk(name, reboot.obstacle);
   const { outcome } = reboot;
-  return new UpgradeError("NODE_BUSY", { values: { node: name, outcome, tries: mostTries } });
+  return new UpgradeError("NODE_BUSY", { values: { node: name, outcome, tries: maxAttempts } });
 }
 
-// A talosctl that follows the boot ends about half a minute after the machine answers again.
+// talosctl follows the boot and exits about half a minute after the machine is reachable again.
 const lingerMs = 120_000;
 
-/** A node that is to boot its image. */
+/** A node that is about to boot its new image. */
 interface Installation extends Pick<AwaitedReboot, "systemUuid" | "names"> {
   readonly change: UpgradeNode;
   readonly expected: ExpectedSystem;
   readonly rebootMode: RebootMode;
-  /** Why the node may not go down now; asked until it does. */
+  /** Why the node must not go down now. Polled until it reboots. */
   readonly obstacles: () => Promise<readonly Obstacle[]>;
-  /** Of talosctl and of the wait beside it, in milliseconds. */
+  /** Applies to both talosctl and the concurrent wait for the reboot. */
   readonly deadlineMs: number;
 }
 
 interface Installed {
   readonly reboot: Reboot;
-  /** The boot in which the node was told. */
+  /** The boot id before the upgrade. */
   readonly leftBoot: string;
 }
 
 /**
- * Has talosctl upgrade a drained node, and waits until it has booted its image, has refused because of
- * another upgrade, or was kept from rebooting. Talosctl's own word decides nothing.
+ * Runs `talosctl upgrade` on a drained node. Waits until the node has booted the image, has refused because of another
+ * upgrade, or was kept from rebooting. The node's state decides the result, not talosctl's exit code.
  *
- * @throws UpgradeError of `waitForReboot`; PortError where another node answers at the address, before
- * anything is asked of it.
+ * @throws UpgradeError from `waitForReboot`; PortError if another node responds at the address, before talosctl is run.
  */
 export async function installAndReboot(
   ports: Ports,
@@ -158,7 +159,7 @@ async function upgrade(
   );
 }
 
-/** The first node of its role to boot a system reboots as a canary does; all others as the request says for them. */
+/** The first node of each role to boot a new system uses `canaryRebootMode`, and all others `rebootMode`. */
 export function rebootModeFor(
   change: UpgradeNode,
   {
@@ -171,13 +172,13 @@ export function rebootModeFor(
 ): RebootMode {
   const role = change.kind === "upgrade-worker" ? "worker" : "controlplane";
   const requested = schematicIn(change.image);
-  const isProven = snapshot.nodes.some(
+  const hasCanaryBooted = snapshot.nodes.some(
     (node) =>
       node.role === role &&
       node.name !== change.node &&
       node.talosVersion === change.to &&
-      // A change of the schematic alone boots a new system as well.
+      // Changing only the schematic also boots a new system.
       (change.from !== change.to || node.schematic?.id === requested),
   );
-  return isProven ? request.rebootMode : request.canaryRebootMode;
+  return hasCanaryBooted ? request.rebootMode : request.canaryRebootMode;
 }

@@ -16,13 +16,13 @@ import { stopError } from "../stopping";
 import { type ExpectedSystem, patientBootId } from "./follow-node";
 
 /**
- * Marks the Node with what it is about to be told to boot, then runs the body. Should we be killed meanwhile, a later
- * run sees by the mark how the node came back. The mark stays when the body ends well: it goes when the node is proven.
+ * Annotates the Node with the image that it is about to boot, then runs `body`. If this run is killed, a later one can
+ * determine the outcome from the annotation. After a success it stays until the node has been verified.
  *
- * The record on the lease says the same, and the mark is still needed: a killed run leaves no state, and its lease may
- * have been deleted by hand, or have another name by the next run.
+ * The record on the lease holds the same data, but is not enough: a killed run stores no state, and its lease may be
+ * deleted by hand or renamed before the next run.
  *
- * @throws UpgradeError CLUSTER_CALL_FAILED when the mark cannot be set: then the body is not begun.
+ * @throws UpgradeError CLUSTER_CALL_FAILED if the annotation cannot be set. `body` is then not run.
  */
 export async function withAttempt<T>(
   run: RunState,
@@ -39,11 +39,11 @@ export async function withAttempt<T>(
     ...(schematic === undefined ? {} : { schematic }),
     ...kept,
   };
-  const mark = JSON.stringify(attempt);
-  const belongings = JSON.stringify(run.record.belongings.get(node) ?? {});
+  const annotation = JSON.stringify(attempt);
+  const baseline = JSON.stringify(run.record.belongings.get(node) ?? {});
   const reason = await annotate(run.ports, node, {
-    [attemptMark]: mark,
-    [baselineAnnotation]: belongings,
+    [attemptMark]: annotation,
+    [baselineAnnotation]: baseline,
   });
   if (reason !== undefined) {
     const stop = stopError(run, `before ${node} went down`);
@@ -52,7 +52,7 @@ export async function withAttempt<T>(
   try {
     return await recordingFallback(run, body, { ...kept, from: change.from });
   } catch (error) {
-    if (isGivenUp(error)) {
+    if (hasNotRebooted(error)) {
       await annotate(run.ports, node, { [attemptMark]: null, [baselineAnnotation]: null });
     }
     throw error;
@@ -60,16 +60,16 @@ export async function withAttempt<T>(
 }
 
 /**
- * The node is known to have stayed in the boot in which it was told, and what it boots later is not of our doing:
- * whatever else became of it is a fallback. Any other error leaves that open.
+ * Whether the node is known not to have rebooted, so that a later boot is not caused by this run. That holds for every
+ * UpgradeError other than a fallback. Any other error leaves the outcome unknown.
  */
-function isGivenUp(error: unknown): boolean {
+function hasNotRebooted(error: unknown): boolean {
   return error instanceof UpgradeError && fallbackOf(error) === undefined;
 }
 
 /**
- * Runs the body. Where it fails since a node came back with another system than it was given, that is kept for later
- * runs: in the record of this one, which becomes state, and on the Node.
+ * Runs `body`. If it fails because the node did not come back with the requested system, records the fallback for later
+ * runs: in the run record, which becomes Pulumi state, and on the Node.
  *
  * @throws Whatever the body throws.
  */
@@ -88,17 +88,17 @@ export async function recordingFallback<T>(
 }
 
 /**
- * Where Kubernetes does not take the mark, that of the attempt stays and tells the next run the same: the API of a single
- * control plane may be away for longer than its node.
+ * If the annotation cannot be written, the attempt annotation stays and gives the next run the same information. With a
+ * single control-plane node, the API may be down for longer than the node.
  */
 export async function recordFallback(run: RunState, fallback: Fallback): Promise<void> {
-  const { node, ...told } = fallback;
+  const { node, ...details } = fallback;
   run.record.fallbacks.set(node, fallback);
   run.record.cleared.delete(node);
-  await annotate(run.ports, node, { [fallbackMark]: JSON.stringify(told), [attemptMark]: null });
+  await annotate(run.ports, node, { [fallbackMark]: JSON.stringify(details), [attemptMark]: null });
 }
 
-/** Takes the marks of upgrades off a Node. Gives why it could not be done; undefined when it is done. */
+/** Removes the upgrade annotations from a Node. Returns the reason if that fails. */
 export async function clearFallback(run: RunState, node: string): Promise<string | undefined> {
   run.record.cleared.add(node);
   run.record.fallbacks.delete(node);
@@ -109,12 +109,14 @@ export async function clearFallback(run: RunState, node: string): Promise<string
   });
 }
 
-/** The same after a good upgrade, which a mark that stays does not spoil: the next plan takes it off. */
+/**
+ * Like `clearFallback`, but only warns on failure: the upgrade succeeded, and the next plan removes the annotations.
+ */
 export async function clearAfterUpgrade(run: RunState, node: string): Promise<void> {
   const reason = await clearFallback(run, node);
   if (reason === undefined) return;
   run.ports.reporter.warn(
-    `${node}: cannot remove the mark of its upgrade from its Node (${reason}). The next pulumi up does it.`,
+    `${node}: cannot remove the upgrade annotations from its Node (${reason}). The next pulumi up removes them.`,
   );
 }
 
@@ -125,7 +127,7 @@ const codes: readonly ErrorCode[] = [
   "NODE_NOT_BACK",
 ];
 
-/** The fallback that an error tells of; undefined for every other error. */
+/** The fallback that an error describes; undefined for any other error. */
 export function fallbackOf(error: unknown): Fallback | undefined {
   if (!(error instanceof UpgradeError) || !codes.includes(error.code)) return undefined;
   const { node, image, bootId } = error.values;
@@ -134,14 +136,14 @@ export function fallbackOf(error: unknown): Fallback | undefined {
   return { node: String(node), kind, image: String(image), bootId: String(bootId ?? "") };
 }
 
-const patienceMs = 120_000;
+const annotateTimeoutMs = 120_000;
 const intervalMs = 2_000;
 
 /**
- * Sets annotations of a Node; null removes one. Tried for two minutes, since the Kubernetes API is away where a
- * control-plane node is.
+ * Sets annotations on a Node; null removes one. Retries for two minutes, since the Kubernetes API may be down with a
+ * control-plane node.
  *
- * @returns Why it could not be done; undefined when it is done.
+ * @returns The reason for a failure; undefined on success.
  */
 export async function annotate(
   ports: Pick<Ports, "clock" | "reporter" | "kubernetes">,
@@ -151,8 +153,8 @@ export async function annotate(
   try {
     const result = await waitFor(ports, {
       node,
-      what: "Kubernetes to accept a mark on it",
-      deadlineMs: patienceMs,
+      what: "its annotations to be updated",
+      deadlineMs: annotateTimeoutMs,
       intervalMs,
       look: async () => {
         await ports.kubernetes.annotateNode(node, annotations).catch((error: unknown) => {
@@ -166,10 +168,10 @@ export async function annotate(
         return { kind: "passed", value: undefined };
       },
     });
-    return result.kind === "passed" ? undefined : result.lastAnswer;
+    return result.kind === "passed" ? undefined : result.lastReason;
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
-    // The lease is lost: what the mark tells is told by the error that ends the run, and by state.
+    // The lease is lost. The run's final error and Pulumi's state carry the same information as the annotation.
     return String(error.values["reason"] ?? error.message);
   }
 }

@@ -10,16 +10,16 @@ import type { Version } from "../../model/version";
 import { type Look, withRetry } from "../../verify/wait-for";
 
 /**
- * The change at the address where its node answers by its own name: DHCP may have moved it with the reboot,
- * which Kubernetes tells once kubelet is back. Where it answers nowhere, the change stays as it is.
+ * Updates the change to the address at which its node responds with its own name. DHCP may assign a new one on reboot,
+ * which Kubernetes lists once the kubelet is back. If the node is not found, the change is returned as is.
  */
 export async function followNode(
   { kubernetes, talos }: Pick<Ports, "kubernetes" | "talos">,
   change: UpgradeNode,
 ): Promise<UpgradeNode> {
-  if (await answersAt(talos, change.address, change.node)) return change;
+  if (await respondsAt(talos, change.address, change.node)) return change;
   for (const address of await addressesOf(kubernetes, change.node)) {
-    if (await answersAt(talos, address, change.node)) return { ...change, address };
+    if (await respondsAt(talos, address, change.node)) return { ...change, address };
   }
   return change;
 }
@@ -28,57 +28,54 @@ async function addressesOf(
   kubernetes: Pick<Ports["kubernetes"], "nodes">,
   node: string,
 ): Promise<readonly string[]> {
-  const nodes = await unlessSilent(kubernetes.nodes());
+  const nodes = await unlessUnreachable(kubernetes.nodes());
   return nodes?.find(({ name }) => name === node)?.addresses ?? [];
 }
 
-async function answersAt(
+async function respondsAt(
   talos: Pick<TalosApi, "nodename">,
   address: string,
   node: string,
 ): Promise<boolean> {
-  return (await unlessSilent(talos.nodename(address))) === node;
+  return (await unlessUnreachable(talos.nodename(address))) === node;
 }
 
-async function unlessSilent<T>(answer: Promise<T>): Promise<T | undefined> {
+async function unlessUnreachable<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof PortError) return undefined;
     throw error;
   }
 }
 
-type Place = Pick<UpgradeNode, "node" | "address">;
+type NodeAddress = Pick<UpgradeNode, "node" | "address">;
 
-/** A machine, and the names of all nodes that the cluster had with it: some machines share a UUID. */
+/** A machine's UUID, and the names of all nodes that the cluster had, because some machines share a UUID. */
 interface Machine {
   readonly systemUuid: string;
   readonly names: readonly string[];
 }
 
-/** The machine's new name, where it got one with its reboot; else undefined. */
+/** The machine's new node name, if it changed with the reboot. */
 export async function newNameAt(
   talos: Pick<TalosApi, "nodename" | "systemUuid">,
-  place: Place,
+  target: NodeAddress,
   { systemUuid, names }: Machine,
 ): Promise<string | undefined> {
-  const stranger = await strangerAt(talos, place);
-  if (stranger === undefined || names.includes(stranger)) return undefined;
-  const seen = await unlessSilent(talos.systemUuid(place.address));
-  return isSameUuid(systemUuid, seen ?? "") ? stranger : undefined;
+  const otherNode = await strangerAt(talos, target);
+  if (otherNode === undefined || names.includes(otherNode)) return undefined;
+  const seen = await unlessUnreachable(talos.systemUuid(target.address));
+  return isSameUuid(systemUuid, seen ?? "") ? otherNode : undefined;
 }
 
-/**
- * The change at the address that a Node of another name tells for its machine. Where there is none, the
- * change stays as it is.
- */
+/** Updates the change to the address of a newly named Node with the same machine UUID, if there is one. */
 export async function followMachine(
   { kubernetes }: Pick<Ports, "kubernetes">,
   change: UpgradeNode,
   { systemUuid, names }: Machine,
 ): Promise<UpgradeNode> {
-  const nodes = (await unlessSilent(kubernetes.nodes())) ?? [];
+  const nodes = (await unlessUnreachable(kubernetes.nodes())) ?? [];
   const found = nodes.find(
     (node) => !names.includes(node.name) && isSameUuid(systemUuid, node.systemUuid),
   );
@@ -86,12 +83,12 @@ export async function followMachine(
 }
 
 /**
- * The name of another node that answers at this one's address: two machines have one address, or it is a load
- * balancer's. Undefined where the node itself answers, or none tells its name.
+ * The name of a different node that responds at this address, because two machines share it or it belongs to a load
+ * balancer. Undefined if the node itself responds, or no name can be read.
  */
 export async function strangerAt(
   talos: Pick<TalosApi, "nodename">,
-  { node, address }: Place,
+  { node, address }: NodeAddress,
 ): Promise<string | undefined> {
   try {
     const name = await talos.nodename(address);
@@ -102,33 +99,30 @@ export async function strangerAt(
   }
 }
 
-/** The boot in which the node is. Throws PortError where it does not answer, or another one does. */
+/** The node's boot id. Throws PortError if it is unreachable or a different node responds. */
 export async function ownBootId(
   talos: Pick<TalosApi, "nodename" | "bootId">,
-  place: Place,
+  target: NodeAddress,
 ): Promise<string> {
-  const [bootId, stranger] = await Promise.all([
-    talos.bootId(place.address),
-    strangerAt(talos, place),
+  const [bootId, otherNode] = await Promise.all([
+    talos.bootId(target.address),
+    strangerAt(talos, target),
   ]);
-  if (stranger === undefined) return bootId;
-  const message = `${stranger} answers at ${place.address}, the address of ${place.node}`;
+  if (otherNode === undefined) return bootId;
+  const message = `${otherNode} responds at ${target.address}, the address of ${target.node}`;
   throw new PortError({ kind: "other", message });
 }
 
-/**
- * The same for a drained node: one failed call must not waste the drain. Throws UpgradeError
- * CLUSTER_CALL_FAILED.
- */
+/** `ownBootId` with retries, so that one failed call does not waste a drain. Throws CLUSTER_CALL_FAILED. */
 export function patientBootId(
   ports: Pick<Ports, "talos" | "clock" | "reporter">,
-  place: Place,
+  target: NodeAddress,
 ): Promise<string> {
-  const ask = () => ownBootId(ports.talos, place);
-  return withRetry(ports, { node: place.node, what: "it to tell its boot", ask });
+  const request = () => ownBootId(ports.talos, target);
+  return withRetry(ports, { node: target.node, what: "its boot id to be read", ask: request });
 }
 
-/** What a node must not lose by its upgrade. */
+/** What a node must keep through its upgrade. */
 export interface ExpectedSystem {
   /** Names of the system extensions that it ran before. */
   readonly extensions: readonly string[];
@@ -138,7 +132,7 @@ export interface ExpectedSystem {
   readonly extensionsMayGo: boolean;
 }
 
-/** A node in a boot that is not the one in which it was told to upgrade. */
+/** A node that has rebooted since its upgrade was requested. */
 interface NewBoot {
   readonly change: UpgradeNode;
   readonly expected: ExpectedSystem;
@@ -152,8 +146,8 @@ interface System {
 }
 
 /**
- * Whether a node that has booted again runs what it was given: hopeless with the kind of fallback when it
- * does not. Throws PortError while it does not answer yet.
+ * Checks that a rebooted node runs the requested system, and fails with the kind of fallback if not. Throws PortError
+ * while the node is unreachable.
  */
 export async function judgeBoot(
   talos: Pick<TalosApi, "machineStatus" | "version" | "extensions">,
@@ -161,15 +155,15 @@ export async function judgeBoot(
 ): Promise<Look<undefined>> {
   const { address } = boot.change;
   const { stage } = await talos.machineStatus(address);
-  if (stage === "maintenance") return { kind: "hopeless", error: inMaintenance(boot) };
+  if (stage === "maintenance") return { kind: "failed", error: inMaintenance(boot) };
   const runs = await readSystem(talos, address);
-  if (hasOldSystem(runs, boot)) return { kind: "hopeless", error: fellBack(runs, boot) };
+  if (hasOldSystem(runs, boot)) return { kind: "failed", error: fellBack(runs, boot) };
   const difference = differenceOf(runs, boot);
   if (difference === undefined) return { kind: "passed", value: undefined };
-  // What it tells of its extensions is complete when it has booted.
+  // The list of extensions is incomplete until the boot has finished.
   if (stage === "booting")
     return { kind: "waiting", reason: `it is booting, and ${difference.found}` };
-  return { kind: "hopeless", error: different(difference, boot) };
+  return { kind: "failed", error: different(difference, boot) };
 }
 
 async function readSystem(
@@ -185,7 +179,7 @@ async function readSystem(
   return { version: talosVersion, schematic, extensions };
 }
 
-/** The old slot differs from the new one in what was to be changed: the version, or in its absence the schematic. */
+/** The old slot is recognized by its version, or by its schematic if the version does not change. */
 function hasOldSystem(runs: System, { change, expected }: NewBoot): boolean {
   if (change.from !== change.to) return runs.version === change.from;
   const requested = schematicIn(change.image);
@@ -229,10 +223,7 @@ function different({ kind, found }: Difference, boot: NewBoot): UpgradeError {
   return new UpgradeError("NODE_CAME_BACK_DIFFERENT", { values });
 }
 
-/**
- * What a node must still have after its upgrade: what it runs, and what an earlier upgrade lost and this one
- * brings back.
- */
+/** What a node must have after its upgrade: its current extensions, and those that an earlier upgrade lost. */
 export function expectedSystem(
   { extensions, schematic }: Pick<Node, "extensions" | "schematic">,
   {

@@ -15,37 +15,37 @@ import { configSetCommand } from "../../errors/config-command";
 import { describeDuration, groupBy } from "../../model/text";
 
 const storageIntervalMs = 10_000;
-// Kubernetes itself detaches by force after 6 min (kube-controller-manager: maxWaitForUnmountDuration).
+// Kubernetes force-detaches after 6 min (kube-controller-manager: maxWaitForUnmountDuration).
 const detachMs = 120_000;
 
 /**
- * Checks whether a volume would lose its last good copy with the node, or Ceph a monitor that it needs. The node waits
- * for a rebuild that would block its drain anyway, and with `storage: wait` for every risk that may pass. All other
+ * Checks whether the node holds a volume's last healthy replica, or a Ceph monitor needed for quorum. The node waits
+ * for a rebuild that would block its drain anyway, and with `storage: wait` for every temporary risk. All other
  * risks are reported.
  *
- * @throws UpgradeError STORAGE_NOT_READY, RUN_STOPPED, CLUSTER_CALL_FAILED where nobody may read what is to
- * be waited for.
+ * @throws UpgradeError STORAGE_NOT_READY, RUN_STOPPED; CLUSTER_CALL_FAILED if `storage: wait` is set and the volumes
+ * cannot be read.
  */
 export async function spareLastCopies(run: RunState, node: string): Promise<void> {
   if (run.request.storage === "off") return;
-  // A rebuild gets a long wait, a request that is refused does not.
-  const found = await askForRisks(run, node, [...run.record.inFlight]);
+  // Read first: a rebuild gets a long wait, but a forbidden request does not.
+  const found = await readRisksWithRetry(run, node, [...run.record.inFlight]);
   const risks = await awaitStorage(run, { node, found, where: `before ${node} went down` });
-  for (const [outcome, alike] of groupBy(risks, outcomeOf))
-    run.ports.reporter.warn(`${node}: ${describeRisks(alike)}: ${outcome}`);
+  for (const [outcome, group] of groupBy(risks, outcomeOf))
+    run.ports.reporter.warn(`${node}: ${describeRisks(group)}: ${outcome}`);
 }
 
 /**
  * Before the run's first change: waits for the rebuilds that would block the drain of any of the nodes.
  *
- * @throws UpgradeError as `spareLastCopies`.
+ * @throws The errors of `protectStorage`.
  */
 export async function awaitRebuilds(run: RunState, nodes: readonly string[]): Promise<void> {
   if (run.request.storage === "off") return;
   const once = listingOnce(run.ports.kubernetes);
   const now = timeOfDay(run.ports.clock);
   for (const node of nodes) {
-    // What cannot be read is reported, or waited for, when it is the node's turn.
+    // A read error is reported, or waited for, when it is the node's turn.
     const found = await storageRisks(once, { node, away: [], now }).catch((error: unknown) => {
       if (error instanceof PortError) return [];
       throw error;
@@ -62,7 +62,7 @@ async function awaitStorage(
 ): Promise<readonly StorageRisk[]> {
   const { ports, request, record } = run;
   const { waitMs } = request.drain;
-  const isAwaited = request.storage === "wait" ? isPassing : isRebuilding;
+  const isAwaited = request.storage === "wait" ? isTemporary : isRebuilding;
   let risks = found;
   if (!risks.some(isAwaited)) return risks;
   const reason = describeRisks(risks.filter(isAwaited));
@@ -77,39 +77,39 @@ async function awaitStorage(
     intervalMs: storageIntervalMs,
     interruption: () => stopError(run, where),
     look: async () => {
-      risks = await lookForRisks(run, node, [...record.inFlight]);
+      risks = await readRisks(run, node, [...record.inFlight]);
       // A rebuild is not over just because its status has become unclear.
-      const passing = risks.filter((risk) => isAwaited(risk) || risk.kind === "unclear");
-      return passing.length === 0
+      const remaining = risks.filter((risk) => isAwaited(risk) || risk.kind === "unclear");
+      return remaining.length === 0
         ? { kind: "passed", value: undefined }
-        : { kind: "waiting", reason: describeRisks(passing) };
+        : { kind: "waiting", reason: describeRisks(remaining) };
     },
   });
   if (result.kind === "passed") return risks;
-  const command = risks.find(isPassing)?.command ?? "kubectl get pods -A";
+  const command = risks.find(isTemporary)?.command ?? "kubectl get pods -A";
   const longer = configSetCommand("drain.waitSeconds", waitMs / 500);
-  const values = { node, reason: result.lastAnswer, command, longer };
+  const values = { node, reason: result.lastReason, command, longer };
   throw new UpgradeError("STORAGE_NOT_READY", { values });
 }
 
-/** What the storage would lack, or does not tell, while these nodes are away; undefined for nothing. */
+/** The temporary or unclear storage risks of taking the node down while `running` are down; undefined if none. */
 export async function lastCopiesBeside(
   run: RunState,
   node: string,
   running: readonly string[],
 ): Promise<string | undefined> {
   if (run.request.storage === "off") return undefined;
-  const risks = (await askForRisks(run, node, running)).filter(isPassing);
+  const risks = (await readRisksWithRetry(run, node, running)).filter(isTemporary);
   return risks.length === 0 ? undefined : describeRisks(risks);
 }
 
-/** What cannot be read is a risk of its own, unless the nodes wait for the storage. */
-async function askForRisks(
+/** A read error becomes an `unclear` risk, except with `storage: wait`, where it is thrown. */
+async function readRisksWithRetry(
   run: RunState,
   node: string,
   away: readonly string[],
 ): Promise<readonly StorageRisk[]> {
-  const unread = (error: unknown): readonly StorageRisk[] => {
+  const asRisk = (error: unknown): readonly StorageRisk[] => {
     const isCall =
       (error instanceof PortError && error.kind === "not-permitted") ||
       (error instanceof UpgradeError && error.code === "CLUSTER_CALL_FAILED");
@@ -119,23 +119,23 @@ async function askForRisks(
   };
   return withRetry(run.ports, {
     node,
-    what: "an answer about its volumes",
-    ask: () => lookForRisks(run, node, away).catch(unread),
-  }).catch(unread);
+    what: "its volumes to be listed",
+    ask: () => readRisks(run, node, away).catch(asRisk),
+  }).catch(asRisk);
 }
 
-function lookForRisks({ ports }: RunState, node: string, away: readonly string[]) {
+function readRisks({ ports }: RunState, node: string, away: readonly string[]) {
   return storageRisks(ports.kubernetes, { node, away, now: timeOfDay(ports.clock) });
 }
 
-/** It may be over if one waits. */
-function isPassing({ kind }: StorageRisk): boolean {
+/** Whether waiting may resolve the risk. */
+function isTemporary({ kind }: StorageRisk): boolean {
   return kind !== "only-copy";
 }
 
 /**
- * Waits a while for the volumes of a drained node to be detached: one that is still attached goes down with
- * it, and no other node can use it.
+ * Waits for the volumes of a drained node to be detached. No other node can use a volume that is still attached when
+ * the node goes down.
  */
 export async function awaitDetached({ ports, request }: RunState, node: string): Promise<void> {
   if (request.storage === "off") return;
@@ -152,5 +152,5 @@ export async function awaitDetached({ ports, request }: RunState, node: string):
     },
   });
   if (result.kind === "passed") return;
-  ports.reporter.warn(`${node}: goes down with volumes still attached: ${result.lastAnswer}`);
+  ports.reporter.warn(`${node}: going down with volumes still attached: ${result.lastReason}`);
 }

@@ -9,14 +9,14 @@ import { throwIfStopped } from "../stopping";
 import { withRetry } from "../../verify/wait-for";
 import { readNode } from "../drain/cordon";
 
-/** An installer has some hundred megabytes and comes in minutes; after so long a silence the pull is dead. */
+/** An installer is a few hundred megabytes and takes minutes. A pull without output for this long has stalled. */
 const stalledMs = 600_000;
 
 /**
- * Has the node fetch its image unless it has it: one that joined or was unlocked late would else fail only
- * after its drain.
+ * Pulls the image unless the node has it. Otherwise a node that joined or was unlocked late would fail only after its
+ * drain.
  *
- * @throws UpgradeError IMAGE_NOT_PULLED, NODE_LEFT_KUBERNETES, RUN_STOPPED, and of `patiently`.
+ * @throws UpgradeError IMAGE_NOT_PULLED, NODE_LEFT_KUBERNETES, RUN_STOPPED, CLUSTER_CALL_FAILED.
  */
 export async function requireImage(
   run: RunState,
@@ -24,22 +24,22 @@ export async function requireImage(
   deadlineMs: number,
 ): Promise<void> {
   const { node, address, image } = change;
-  if ((await lookFor(image, run.ports.talos, address)) === "there") return;
+  if ((await imageStatus(image, run.ports.talos, address)) === "present") return;
   throwIfStopped(run, `before ${node} got its image`);
   const outcome = await pullImage(run, change, deadlineMs);
   if (outcome === undefined) return;
-  // A pull that was ended by a request to stop has not failed.
+  // A pull that a stop request cancelled is not a failure.
   throwIfStopped(run, `before ${node} had its image`);
-  // Nor has a node that left in the meantime.
+  // Neither is a pull on a node that has been deleted.
   await withRetry(run.ports, {
     node,
-    what: "Kubernetes to say whether it still exists",
+    what: "its Node to be read",
     ask: () => readNode(run.ports.kubernetes, node),
   });
   throw notPulled([[change, outcome]]);
 }
 
-/** Gives why the node did not get its image; undefined when it has it, whatever talosctl says. */
+/** Returns why the pull failed; undefined if the node has the image, whatever talosctl's exit code. */
 export async function pullImage(
   { ports, stopping }: Pick<RunState, "ports" | "stopping">,
   { node, address, image }: UpgradeNode,
@@ -53,42 +53,42 @@ export async function pullImage(
   if (result.kind === "stalled") {
     return `talosctl made no progress for ${describeDuration(stalledMs)} and was stopped`;
   }
-  const found = await lookFor(image, ports.talos, address);
-  if (found === "there") return undefined;
+  const found = await imageStatus(image, ports.talos, address);
+  if (found === "present") return undefined;
   if (result.result.exitCode !== 0) return describeOutcome(result.result);
-  if (found === "untold") return undefined;
+  if (found === "unknown") return undefined;
   return "talosctl reported success, but the node does not have the image";
 }
 
-async function lookFor(
+async function imageStatus(
   image: string,
   talos: Pick<TalosApi, "systemImages">,
   address: string,
-): Promise<"there" | "missing" | "untold"> {
+): Promise<"present" | "missing" | "unknown"> {
   try {
-    return namesImage(await talos.systemImages(address), image) ? "there" : "missing";
+    return namesImage(await talos.systemImages(address), image) ? "present" : "missing";
   } catch (error) {
-    if (error instanceof PortError) return "untold";
+    if (error instanceof PortError) return "unknown";
     throw error;
   }
 }
 
 /**
- * Whether one of these names is the image's. Talos keeps its full name with the tag, or with the digest where
- * that was asked for (v1.13.0 internal/pkg/containers/image/image.go, manageAliases).
+ * Whether one of the names refers to the image. Talos stores the full name with the tag, or with the digest if one was
+ * requested (v1.13.0 internal/pkg/containers/image/image.go, manageAliases).
  */
 export function namesImage(names: readonly string[], image: string): boolean {
   const reference = parseImageReference(image);
   if (reference === undefined) return names.includes(image);
   const byTag = formatImageReference({ ...reference, digest: undefined });
   const byDigest = formatImageReference({ ...reference, tag: undefined });
-  // A short name stands there with the registry that it means.
+  // A short name is stored with its default registry.
   return names.some((name) =>
     [byTag, byDigest].some((wanted) => name === wanted || name.endsWith(`/${wanted}`)),
   );
 }
 
-/** IMAGE_NOT_PULLED with each node and its reason; the command to try is for the first. */
+/** Builds IMAGE_NOT_PULLED with each node's reason. The suggested command is for the first node. */
 export function notPulled(failures: readonly (readonly [UpgradeNode, string])[]): UpgradeError {
   const node = failures.map(([change]) => change.node).join(", ");
   const image = [...new Set(failures.map(([change]) => change.image))].join(", ");

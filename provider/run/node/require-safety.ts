@@ -11,20 +11,20 @@ import { guardQuorum } from "../etcd/quorum";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 
-// One list for all who ask, so that they share their looks.
+// One array for all callers, because `checkNow` shares polls by array identity.
 const safetyChecks = [nodesReady, machinesRunning, etcdMembers, etcdAlarms];
 
 /**
- * Every other node is healthy, and etcd is safe without this one where it is a member.
+ * Waits until every other node is healthy and, for a control-plane node, etcd is safe without it.
  *
- * @throws UpgradeError CHECKS_FAILED, RUN_STOPPED, and of `guardQuorum`.
+ * @throws UpgradeError CHECKS_FAILED, RUN_STOPPED, and the errors of `guardQuorum`.
  */
 export async function requireSafety(run: RunState, node: Node): Promise<void> {
   await waitForChecks(run, {
     node: node.name,
     what: "every other node to be healthy",
     checks: safetyChecks,
-    // Another upgrade takes minutes, which is no reason to give up.
+    // Another upgrade may be in progress, and that takes minutes.
     deadlineMs: run.request.timeouts.verifyMs,
     consecutivePasses: 1,
     interruption: () => stopError(run, `before ${node.name} went down`),
@@ -35,8 +35,7 @@ export async function requireSafety(run: RunState, node: Node): Promise<void> {
 const intervalMs = 2_000;
 
 /**
- * Waits until an upgraded node is ready, and then until every check passes on the whole cluster, which costs
- * more to ask.
+ * Waits until an upgraded node is ready, and then for the more expensive cluster-wide checks.
  *
  * @throws UpgradeError CHECKS_FAILED.
  */
@@ -44,16 +43,16 @@ export async function requireWhole(run: RunState, change: UpgradeNode): Promise<
   const { clock, reporter } = run.ports;
   const started = clock.now();
   const { verifyMs } = run.request.timeouts;
-  const what = "the cluster to be healthy with it";
+  const what = "the cluster to be healthy after its upgrade";
   const result = await waitFor(run.ports, {
     node: change.node,
     what: "it to be ready",
     deadlineMs: verifyMs,
     intervalMs,
-    look: () => judgeReady(run.ports, change, run.record.leftBoots.get(change.node)),
+    look: () => checkReady(run.ports, change, run.record.leftBoots.get(change.node)),
   });
   if (result.kind === "timed-out") {
-    const values = { what, node: change.node, reasons: result.lastAnswer, remedy: result.remedy };
+    const values = { what, node: change.node, reasons: result.lastReason, remedy: result.remedy };
     throw new UpgradeError("CHECKS_FAILED", { values });
   }
   const deadlineMs = Math.max(0, verifyMs - (clock.now() - started));
@@ -61,7 +60,7 @@ export async function requireWhole(run: RunState, change: UpgradeNode): Promise<
   reporter.info(`${change.node}: runs Talos ${change.to}`, "progress");
 }
 
-async function judgeReady(
+async function checkReady(
   { talos, kubernetes }: Ports,
   change: UpgradeNode,
   leftBoot: string | undefined,
@@ -81,7 +80,7 @@ async function judgeReady(
   if (!ready) {
     return {
       kind: "waiting",
-      reason: `${node} lacks ${unmetConditions.join(", ") || "readiness"}`,
+      reason: `${node} has unmet conditions: ${unmetConditions.join(", ") || "readiness"}`,
     };
   }
   const facts = (await kubernetes.nodes()).find(({ name }) => name === node);

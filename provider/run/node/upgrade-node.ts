@@ -28,9 +28,9 @@ import { awaitDetached, spareLastCopies } from "./protect-storage";
 import { requireSafety, requireWhole } from "./require-safety";
 
 /**
- * Upgrades one node whose turn it is, and says first which workloads have their last ready replica there.
+ * Upgrades one node, after warning about workloads whose last ready replica runs on it.
  *
- * @throws UpgradeError of `lastReplicasAlone` and `upgradeNode`.
+ * @throws UpgradeError from `lastReplicasAlone` and `upgradeNode`.
  */
 export async function upgradeInTurn(
   run: RunState,
@@ -41,7 +41,7 @@ export async function upgradeInTurn(
   await upgradeWithLast(run, change, { last, deadlineMs });
 }
 
-/** The same, where the last replicas are known already. */
+/** Like `upgradeInTurn`, for a caller that already knows the last replicas. */
 export async function upgradeWithLast(
   run: RunState,
   change: UpgradeNode,
@@ -52,7 +52,7 @@ export async function upgradeWithLast(
   const workloads = await pausing(run, node, last);
   if (workloads.length > 0) {
     reporter.warn(
-      `${node}: runs the last ready replica of ${namesOf(workloads)}, which pauses until another is ready`,
+      `${node}: runs the last ready replica of ${namesOf(workloads)}, which will be unavailable until a replacement is ready`,
     );
   }
   const endWatch = watchPauses(
@@ -69,10 +69,10 @@ export async function upgradeWithLast(
 }
 
 /**
- * Brings one node to its image, from the first guard until the cluster is whole again.
+ * Upgrades one node, from the first safety check until the cluster is healthy again.
  *
- * @throws UpgradeError of whatever did not hold, RUN_STOPPED until the node is told to go down; the cordon is
- * restored then as well.
+ * @throws UpgradeError from any failed check, or RUN_STOPPED until the upgrade is requested. The cordon is restored in
+ * either case.
  */
 export async function upgradeNode(
   run: RunState,
@@ -98,9 +98,9 @@ export async function upgradeNode(
     run.record.inFlight.add(node.name);
     let booted: UpgradeNode;
     try {
-      const bringOver = () => bringDownAndUp(run, change, deadlineMs);
-      booted = await withCordon(run.ports, node.name, bringOver, {
-        patienceMs: run.request.timeouts.verifyMs,
+      const upgrade = () => drainAndBoot(run, change, deadlineMs);
+      booted = await withCordon(run.ports, node.name, upgrade, {
+        apiTimeoutMs: run.request.timeouts.verifyMs,
         // Only while another worker is pending, so that after a kill the next run has a reason to release it.
         staysProtected: () =>
           pendingNodes(run, "upgrade-worker").some(
@@ -118,7 +118,7 @@ export async function upgradeNode(
   run.record.timings.push({ kind, ms: run.ports.clock.now() - started });
 }
 
-/** The hooks before the node, the work, and the hooks after it, however it ended. */
+/** Runs `work` between the beforeNode and afterNode hooks. The afterNode hooks also run after a failure. */
 async function withNodeHooks(
   run: RunState,
   change: UpgradeNode,
@@ -137,7 +137,7 @@ async function withNodeHooks(
   }
 }
 
-async function bringDownAndUp(
+async function drainAndBoot(
   run: RunState,
   change: UpgradeNode,
   deadlineMs: number,
@@ -145,7 +145,7 @@ async function bringDownAndUp(
   const { ports } = run;
   const node = findNode(run, change.node);
   const replaced = await drainUnlessSingle(run, node.name);
-  // Draining took its time: the other nodes must still be healthy, and no new pods may have come.
+  // The drain took time: the other nodes must still be healthy, and no new pods may have arrived.
   await requireSafety(run, node);
   await requireNoGuardedPod(ports, { node: change.node, replaced });
   throwIfStopped(run, beforeDown(change.node));
@@ -159,8 +159,10 @@ async function bringDownAndUp(
 
 async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedPods> {
   const { ports } = run;
-  const ask = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
-  if (isSingleNode(await withRetry(ports, { node, what: "the nodes to be listed", ask }))) {
+  const request = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
+  if (
+    isSingleNode(await withRetry(ports, { node, what: "the nodes to be listed", ask: request }))
+  ) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
     return new Map();
   }
@@ -179,7 +181,7 @@ async function drainNode(run: RunState, node: string): Promise<ReplacedPods> {
   const deleted = new Set<string>();
   const replaced: ReplacedPods = new Map();
   const { drain: settings, allow } = request;
-  // The preview warns if they cannot be read. The drain then goes without their order.
+  // The preview warns if webhooks cannot be read. The drain then evicts without ordering their pods.
   const webhooks = await withRetry(ports, {
     node,
     what: "the admission webhooks to be listed",

@@ -17,56 +17,55 @@ import {
 } from "./follow-node";
 
 const intervalMs = 5_000;
-const unasked: readonly ErrorCode[] = ["LEASE_LOST", "LEASE_UNPROVEN", "FILE_UNUSABLE"];
-// Between the end of a talosctl and the reboot that it asked for lie seconds; only then is a node that has not
-// moved a node that will not move. The upgrade mutex of Talos is free again after the same time
+const notStartedCodes: readonly ErrorCode[] = ["LEASE_LOST", "LEASE_UNPROVEN", "FILE_UNUSABLE"];
+// A reboot starts within seconds of talosctl's exit, so a node that is unchanged after this time will not reboot. The
+// Talos upgrade mutex expires after the same time
 // (v1.12.0 internal/app/machined/internal/server/v1alpha1/v1alpha1_server.go: its lease lasts 60 s).
 const graceMs = 60_000;
-// Most nodes are back by then, where they were: one that is not is looked for elsewhere.
-const silenceMs = 120_000;
-// An election of etcd is over by then.
+// Most nodes are back at their address by then. After that, other addresses are tried too.
+const searchAfterMs = 120_000;
+// Long enough for an etcd election.
 const electionMs = 3_000;
-// A machine in maintenance mode shows a certificate of another authority (v1.13.0
+// A machine in maintenance mode presents a certificate from a different CA (v1.13.0
 // internal/app/machined/pkg/controllers/secrets/api.go, reconcileMaintenance).
-const strangeCertificate = /certificate|handshake|x509|\btls\b/i;
+const certificateError = /certificate|handshake|x509|\btls\b/i;
 
-/** A node that was told to upgrade. */
+/** A node whose upgrade has been requested. */
 export interface AwaitedReboot {
   readonly change: UpgradeNode;
   readonly expected: ExpectedSystem;
-  /** Boot id before the upgrade was asked for. */
+  /** Boot id before the upgrade. */
   readonly bootId: string;
-  /** Tells the machine also where it comes back under another name; empty where the platform tells none. */
+  /** Identifies the machine if it comes back under another name. Empty if the platform provides none. */
   readonly systemUuid: string;
-  /** Names of all nodes that the cluster had before: some machines share a UUID. */
+  /** Names of all nodes before the upgrade, because some machines share a UUID. */
   readonly names: readonly string[];
   readonly command: StartedCommand;
-  /** Ends the command, so that it asks for nothing more. */
+  /** Terminates talosctl, so that it sends no further requests. */
   readonly endCommand: () => void;
-  /** Why the node may not go down now; asked for as long as it can still be kept from it. */
+  /** Why the node must not go down now. Polled as long as the reboot can still be prevented. */
   readonly obstacles: () => Promise<readonly Obstacle[]>;
   readonly deadlineMs: number;
 }
 
 export type Reboot =
-  /** It runs what it was given, and answers at this address. */
+  /** It runs the requested image and responds at this address. */
   | { readonly kind: "booted"; readonly address: string }
-  /** It has refused because of another upgrade, and has not moved. */
+  /** It refused because another upgrade is in progress, and has not rebooted. */
   | { readonly kind: "busy"; readonly outcome: string }
-  /** We have kept it from rebooting, and it has not moved. */
+  /** The run prevented the reboot. */
   | { readonly kind: "held-back"; readonly obstacle: Obstacle };
 
 /**
- * Waits until the node has booted again and runs what it was given. Only the node itself is believed; when
- * talosctl ends, the node is asked at once.
+ * Waits until the node has rebooted and runs the requested image. Only the node's own state counts. It is polled
+ * immediately when talosctl exits.
  *
- * From Talos 1.13 on talosctl has the node reboot when the installer is done, without a look at the other
- * nodes (v1.13.0 cmd/talosctl/cmd/talos/upgrade.go): where there are obstacles by then, talosctl is ended
- * first.
+ * Since Talos 1.13, talosctl reboots the node as soon as the installer finishes, without checking the other nodes
+ * (v1.13.0 cmd/talosctl/cmd/talos/upgrade.go). If the reboot has become unsafe, talosctl is terminated first.
  *
- * @throws UpgradeError LEASE_LOST, LEASE_UNPROVEN and FILE_UNUSABLE where the node was not asked for that;
- * NODE_LEFT_KUBERNETES; NODE_NOT_UPGRADED; NODE_RENAMED; NODE_FELL_BACK, NODE_CAME_BACK_DIFFERENT, NODE_IN_MAINTENANCE and
- * NODE_NOT_BACK, which `fallbackOf` reads.
+ * @throws UpgradeError LEASE_LOST, LEASE_UNPROVEN or FILE_UNUSABLE if talosctl was never started;
+ * NODE_LEFT_KUBERNETES; NODE_NOT_UPGRADED; NODE_RENAMED; NODE_FELL_BACK, NODE_CAME_BACK_DIFFERENT, NODE_IN_MAINTENANCE
+ * and NODE_NOT_BACK, which `fallbackOf` reads.
  */
 export async function waitForReboot(ports: Ports, awaited: AwaitedReboot): Promise<Reboot> {
   const { change, command } = awaited;
@@ -75,76 +74,78 @@ export async function waitForReboot(ports: Ports, awaited: AwaitedReboot): Promi
     what: `it to boot Talos ${change.to}`,
     intervalMs,
     wakeUp: command.ended,
-    look: createLook(ports, awaited),
+    look: createPoll(ports, awaited),
   };
   const result = await waitFor(ports, { ...wait, deadlineMs: awaited.deadlineMs });
   if (result.kind === "passed") return result.value;
-  if (!(await hasStayed(ports, awaited))) throw notBack(awaited, result.lastAnswer);
-  // A talosctl that hangs may never have told the node: end it, and see what the node does. After a minute it
-  // counts as ended.
+  if (!(await hasSameBootId(ports, awaited))) throw notBack(awaited, result.lastReason);
+  // A hanging talosctl may never have sent the request. Terminate it and watch the node; after a minute it counts as
+  // exited.
   awaited.endCommand();
   const last = await waitFor(ports, { ...wait, deadlineMs: 2 * graceMs + 2 * intervalMs });
   if (last.kind === "passed") return last.value;
-  throw notBack(awaited, last.lastAnswer);
+  throw notBack(awaited, last.lastReason);
 }
 
-async function hasStayed(ports: Ports, { change, bootId }: AwaitedReboot): Promise<boolean> {
+async function hasSameBootId(ports: Ports, { change, bootId }: AwaitedReboot): Promise<boolean> {
   const current = await readBootId(ports, await followNode(ports, change));
   return current.kind === "read" && current.bootId === bootId;
 }
 
-/** Without a proven lease or its files talosctl was never started, so the node does not know of anything. */
-function notAsked(command: StartedCommand): UpgradeError | undefined {
+/** The error that kept talosctl from starting: an unverified lease or an unusable file. The node is then untouched. */
+function notStartedError(command: StartedCommand): UpgradeError | undefined {
   const failure = command.failure();
-  return failure instanceof UpgradeError && unasked.includes(failure.code) ? failure : undefined;
+  return failure instanceof UpgradeError && notStartedCodes.includes(failure.code)
+    ? failure
+    : undefined;
 }
 
-function createLook(ports: Ports, awaited: AwaitedReboot): () => Promise<Look<Reboot>> {
+function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<Look<Reboot>> {
   const { bootId, expected, command } = awaited;
-  const judgeUnmoved = createUnmovedLook(ports, awaited);
+  const pollPreReboot = createPreRebootPoll(ports, awaited);
   let { change } = awaited;
-  let awaySince: number | undefined;
-  const tell = (does: string): void =>
+  let downSince: number | undefined;
+  const reportPhase = (does: string): void =>
     ports.reporter.begins?.({ of: "node", name: change.node, does });
   return async () => {
-    const error = notAsked(command);
-    if (error !== undefined) return { kind: "hopeless", error };
+    const error = notStartedError(command);
+    if (error !== undefined) return { kind: "failed", error };
     const now = ports.clock.now();
-    if (awaySince !== undefined && now - awaySince >= silenceMs)
+    if (downSince !== undefined && now - downSince >= searchAfterMs)
       change = await followMachine(ports, await followNode(ports, change), awaited);
     const current = await readBootId(ports, change);
     if (current.kind === "waiting") {
-      awaySince ??= now;
-      tell("reboots");
+      downSince ??= now;
+      reportPhase("reboots");
       await throwIfDeleted(ports.kubernetes, change);
       return current;
     }
     if (current.bootId === bootId) {
-      awaySince = undefined;
-      tell("installs");
-      return unlessStranger(ports, change, await judgeUnmoved(change, now));
+      downSince = undefined;
+      reportPhase("installs");
+      return unlessOtherNode(ports, change, await pollPreReboot(change, now));
     }
-    const judged = await judgeBoot(ports.talos, { change, expected, bootId: current.bootId });
+    const result = await judgeBoot(ports.talos, { change, expected, bootId: current.bootId });
     const name = await newNameAt(ports.talos, change, awaited);
-    if (name !== undefined && judged.kind === "passed")
-      return { kind: "hopeless", error: renamed(change, name) };
-    if (judged.kind !== "passed")
-      return name === undefined ? unlessStranger(ports, change, judged) : judged;
+    if (name !== undefined && result.kind === "passed")
+      return { kind: "failed", error: renamed(change, name) };
+    if (result.kind !== "passed")
+      return name === undefined ? unlessOtherNode(ports, change, result) : result;
     const value: Reboot = { kind: "booted", address: change.address };
-    return unlessStranger(ports, change, { kind: "passed", value });
+    return unlessOtherNode(ports, change, { kind: "passed", value });
   };
 }
 
-/** What another node tells is no verdict on this one, whether good or bad. */
-async function unlessStranger<T>(
+/** Discards a result, passed or failed, that came from a different node. */
+async function unlessOtherNode<T>(
   { talos }: Ports,
   change: UpgradeNode,
-  answer: Look<T>,
+  result: Look<T>,
 ): Promise<Look<T>> {
-  if (answer.kind === "waiting") return answer;
-  const stranger = await strangerAt(talos, change);
-  if (stranger === undefined) return answer;
-  return { kind: "waiting", reason: `${stranger} answers at its address` };
+  if (result.kind === "waiting") return result;
+  const otherNode = await strangerAt(talos, change);
+  if (otherNode === undefined) return result;
+  return { kind: "waiting", reason: `${otherNode} responds at its address` };
 }
 
 type BootRead =
@@ -156,51 +157,51 @@ async function readBootId({ talos }: Ports, { address }: UpgradeNode): Promise<B
     return { kind: "read", bootId: await talos.bootId(address) };
   } catch (error) {
     if (!(error instanceof PortError)) throw error;
-    const isStrange = strangeCertificate.test(error.message);
+    const isCertificateError = certificateError.test(error.message);
     return {
       kind: "waiting",
-      reason: isStrange
-        ? `another machine answers at its address: ${error.message}`
-        : "it does not answer",
+      reason: isCertificateError
+        ? `another machine responds at its address: ${error.message}`
+        : "it is unreachable",
     };
   }
 }
 
-/** Judges a node that is still in its old boot. */
-function createUnmovedLook(
+/** Returns the poll for a node that has not rebooted yet. */
+function createPreRebootPoll(
   { talos }: Ports,
   awaited: AwaitedReboot,
 ): (change: UpgradeNode, now: number) => Promise<Look<Reboot>> {
   const { command } = awaited;
-  let unmovedSince: number | undefined;
+  let idleSince: number | undefined;
   const holdBack = createHoldBack(awaited);
   let heldBackBy: Obstacle | undefined;
   return async (change, now) => {
     const { stage } = await talos.machineStatus(change.address);
-    if (isMoving(stage)) {
-      unmovedSince = undefined;
+    if (isTransitioning(stage)) {
+      idleSince = undefined;
       return { kind: "waiting", reason: `it is ${stage}` };
     }
     if (!command.hasEnded()) {
       heldBackBy ??= await holdBack(now);
       return { kind: "waiting", reason: "it has not rebooted yet" };
     }
-    unmovedSince ??= now;
-    if (now - unmovedSince < graceMs) {
+    idleSince ??= now;
+    if (now - idleSince < graceMs) {
       const cause =
         heldBackBy === undefined ? "" : `, because it must not go down now: ${heldBackBy.what}`;
-      return { kind: "waiting", reason: `talosctl has ended and it has not rebooted${cause}` };
+      return { kind: "waiting", reason: `talosctl has exited and it has not rebooted${cause}` };
     }
     if (heldBackBy !== undefined) {
       return { kind: "passed", value: { kind: "held-back", obstacle: heldBackBy } };
     }
     const outcome = outcomeOf(command);
     if (isBusy(command.result())) return { kind: "passed", value: { kind: "busy", outcome } };
-    return { kind: "hopeless", error: notUpgraded(awaited, outcome) };
+    return { kind: "failed", error: notUpgraded(awaited, outcome) };
   };
 }
 
-/** Ends talosctl where the node may no longer go down, and gives why. */
+/** Terminates talosctl if the node must no longer go down, and returns the reason. */
 function createHoldBack(awaited: AwaitedReboot): (now: number) => Promise<Obstacle | undefined> {
   let unsafeSince: number | undefined;
   return async (now) => {
@@ -216,7 +217,7 @@ function createHoldBack(awaited: AwaitedReboot): (now: number) => Promise<Obstac
   };
 }
 
-function isMoving(stage: MachineStage): boolean {
+function isTransitioning(stage: MachineStage): boolean {
   return stage !== "running" && stage !== "maintenance" && stage !== "unknown";
 }
 
@@ -239,7 +240,7 @@ function renamed({ node, to }: UpgradeNode, name: string): UpgradeError {
 function notBack({ change, bootId }: AwaitedReboot, lastAnswer: string): UpgradeError {
   const { node, image, to } = change;
   const values = { node, image, to };
-  if (strangeCertificate.test(lastAnswer)) {
+  if (certificateError.test(lastAnswer)) {
     const maintenance = { ...values, bootId: "", kind: "maintenance", reason: lastAnswer };
     return new UpgradeError("NODE_IN_MAINTENANCE", { values: maintenance });
   }

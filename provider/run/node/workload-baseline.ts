@@ -29,7 +29,7 @@ const steadyMs = 10_000;
 
 /**
  * Records the baseline of the nodes: their ready pods and resources, and on request the replicas of their workloads.
- * What an earlier upgrade did not bring back stays in it.
+ * Anything that did not recover from an earlier upgrade stays in the baseline.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
@@ -38,7 +38,7 @@ export async function recordBaseline(
   nodes: readonly string[],
   { withReplicas = false, isRetry = false } = {},
 ): Promise<void> {
-  const noted = await withRetry(run.ports, {
+  const baselines = await withRetry(run.ports, {
     node: nodes.length === 1 ? listed(nodes) : "cluster",
     what: "Kubernetes to report what is ready",
     ask: async () => {
@@ -49,10 +49,11 @@ export async function recordBaseline(
       );
     },
   });
-  const fallen = run.snapshot.nodes.filter(({ fallback }) => fallback !== undefined);
-  for (const { name, ready, resources, earlier: stored } of noted) {
-    // What a fallback took away comes back with the next upgrade of that node, and not before.
-    const earlier = isRetry || fallen.every((node) => node.name !== name) ? stored : nothing;
+  const withFallback = run.snapshot.nodes.filter(({ fallback }) => fallback !== undefined);
+  for (const { name, ready, resources, earlier: stored } of baselines) {
+    // What a fallback removed only comes back with the node's next upgrade.
+    const earlier =
+      isRetry || withFallback.every((node) => node.name !== name) ? stored : emptyBaseline;
     run.record.belongings.set(name, {
       ready: { ...ready, ...earlier.ready },
       resources: { ...resources, ...earlier.resources },
@@ -84,7 +85,7 @@ async function readyOn(poll: Poll, { pods }: LiveNode, withReplicas: boolean): P
 /**
  * Waits until the nodes are back at their baseline, twice in a row.
  *
- * @throws UpgradeError of that code, or LAST_REPLICA_NOT_BACK, with all that is missing at the deadline.
+ * @throws UpgradeError `code` or LAST_REPLICA_NOT_BACK, with everything that is missing at the deadline.
  */
 export async function requireRecovery(
   run: RunState,
@@ -116,14 +117,14 @@ export async function requireRecovery(
     values: {
       node: (losses.length === 0 ? nodes : affected).join(" "),
       after: describeDuration(deadlineMs),
-      missing: result.lastAnswer,
+      missing: result.lastReason,
       ...(cordoned.length === 0 ? {} : { cordoned: cordoned.map(({ name }) => name).join(" ") }),
       ...ignoreAdvice(run.request, losses),
     },
   });
 }
 
-/** What a node lacks of its baseline. */
+/** What a node is missing compared with its baseline. */
 interface Loss {
   readonly node: string;
   readonly isDeleted: boolean;
@@ -141,15 +142,15 @@ async function findLosses(run: RunState, names: readonly string[]): Promise<read
   const losses = await Promise.all(
     names.map(async (name): Promise<Loss> => {
       const node = found.find((each) => each.name === name);
-      const { ready, resources } = run.record.belongings.get(name) ?? nothing;
+      const { ready, resources } = run.record.belongings.get(name) ?? emptyBaseline;
       // Nodes that are down right now have taken replicas along, which are checked when those nodes are back.
       // The replicas of a deleted node may not all fit elsewhere. In both cases one ready replica is enough.
-      const most = node === undefined || run.record.inFlight.size > 0 ? 1 : Infinity;
+      const maxRequired = node === undefined || run.record.inFlight.size > 0 ? 1 : Infinity;
       const toleratesRollout = names.length > 1;
       return {
         node: name,
         isDeleted: node === undefined,
-        workloads: await lostWorkloads(poll, ready, { node, most, toleratesRollout }),
+        workloads: await lostWorkloads(poll, ready, { node, maxRequired, toleratesRollout }),
         resources: node === undefined ? [] : lostResources(run.request, resources, node),
       };
     }),
@@ -161,14 +162,14 @@ interface Expectation {
   /** Undefined if it was deleted. */
   readonly node: LiveNode | undefined;
   /** No workload needs more ready replicas than this. */
-  readonly most: number;
+  readonly maxRequired: number;
   readonly toleratesRollout: boolean;
 }
 
 async function lostWorkloads(
   poll: Poll,
   baseline: Amounts,
-  { node, most, toleratesRollout }: Expectation,
+  { node, maxRequired, toleratesRollout }: Expectation,
 ): Promise<readonly Shortfall[]> {
   const serving = node?.pods.filter(isServing).flatMap((pod) => directOwnerOf(pod) ?? []);
   const here = new Set(serving?.map(ownerKey));
@@ -176,7 +177,7 @@ async function lostWorkloads(
     Object.entries(baseline).map(async ([key, count]) => {
       // An earlier release stored ReplicaSets, which a rollout may have replaced since.
       const owner = await poll.owners.topOwner(parseOwnerKey(key));
-      if (!isNodeBound(owner)) return replicaShortfall(poll, owner, Math.min(count, most));
+      if (!isNodeBound(owner)) return replicaShortfall(poll, owner, Math.min(count, maxRequired));
       if (node === undefined || here.has(key)) return undefined;
       return owner.kind === "Pod"
         ? podShortfall(poll, owner)
@@ -186,7 +187,7 @@ async function lostWorkloads(
   return shortfalls.filter((shortfall) => shortfall !== undefined);
 }
 
-/** Another kernel reserves a little more of these. */
+/** A different kernel may reserve slightly more of these. */
 const reservedBySystem = new Set(["cpu", "memory", "ephemeral-storage"]);
 
 function lostResources(request: Request, baseline: Amounts, node: LiveNode): Loss["resources"] {
@@ -261,7 +262,7 @@ async function readNodes(kubernetes: KubernetesApi, names: readonly string[]): P
   });
 }
 
-const nothing: WorkloadBaseline = { ready: {}, resources: {} };
+const emptyBaseline: WorkloadBaseline = { ready: {}, resources: {} };
 
 function parseBaseline(annotation: unknown): WorkloadBaseline {
   const { ready, resources } = fieldsOf(parseJson(textIn(annotation) ?? ""));

@@ -32,7 +32,7 @@ export function isKind(owner: Owner, ...kinds: readonly string[]): boolean {
 }
 
 /**
- * Their pods have `restartPolicy: Never` and yet run for good (kubevirt/kubevirt
+ * Their pods have `restartPolicy: Never` but are long-running (kubevirt/kubevirt
  * pkg/virt-controller/services/template.go; longhorn/longhorn-manager controller/instance_manager_controller.go,
  * share_manager_controller.go and backing_image_manager_controller.go).
  */

@@ -154,7 +154,7 @@ export async function daemonSetShortfall(
   if (pods.length > 0) return unreadyOnNode(poll, owner, pods);
   const { currentNumberScheduled, desiredNumberScheduled } = fieldsOf(set["status"]);
   const isMissing = Number(currentNumberScheduled) < Number(desiredNumberScheduled);
-  const text = `${describeOwner(owner)}: it has no pod there`;
+  const text = `${describeOwner(owner)}: it has no pod on the node`;
   return isMissing ? { text, unreadyPods: [], isDown: false } : undefined;
 }
 

@@ -39,12 +39,12 @@ async function checkAll(run: RunState): Promise<void> {
     what: "its pods to be listed",
     ask: async () => {
       const { kubernetes } = run.ports;
-      const closed = (await kubernetes.budgets()).filter((pdb) => pdb.disruptionsAllowed < 1);
+      const blocking = (await kubernetes.budgets()).filter((pdb) => pdb.disruptionsAllowed < 1);
       const all = { apiVersion: "v1", kind: "Pod", namespace: undefined };
       const pods = isCordonLeft ? [] : ((await kubernetes.objects(all)) ?? []);
       const unready = pods.filter((pod) => !isReady(pod));
       return {
-        closedPdbs: new Set(closed.map(nameOf)),
+        closedPdbs: new Set(blocking.map(nameOf)),
         unreadyPods: new Set(unready.map(({ metadata }) => String(fieldsOf(metadata)["uid"]))),
       };
     },

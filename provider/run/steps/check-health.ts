@@ -25,16 +25,22 @@ import {
 import { throwIfStopped, stopError } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 
-// With a cordoned node talosctl's health ends only by its time-out; everything before the cordons is told by then.
+// With a cordoned node, `talosctl health` always runs into its timeout. The earlier checks have finished by this time.
 const cordonedMs = 60_000;
 
 const beforeAnything = "before it changed anything";
 
-const ours = [nodesReady, machinesRunning, controlPlaneComponents, etcdMembers, etcdAlarms];
+const builtInChecks = [
+  nodesReady,
+  machinesRunning,
+  controlPlaneComponents,
+  etcdMembers,
+  etcdAlarms,
+];
 
 /**
- * What talosctl asks beside them, where it cannot judge the cluster. CoreDNS may have no place yet because of
- * cordons that an earlier run left.
+ * Additional checks for a cluster on which `talosctl health` cannot be used. CoreDNS is left out, because cordons from
+ * an earlier run may keep it from being scheduled.
  */
 const insteadOfTalosctl = [servicesHealthy, diagnostics, kubeProxy];
 
@@ -47,14 +53,14 @@ export const checkHealth: Step = {
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.healthMs,
   action: async (run, deadlineMs) => {
-    const unable = await askTalosctl(run, deadlineMs);
-    if (unable === undefined) return;
+    const unsupported = await runTalosctlHealth(run, deadlineMs);
+    if (unsupported === undefined) return;
     run.ports.reporter.info(
-      `talosctl health cannot judge this cluster: ${unable}. Our own checks decide.`,
+      `talosctl health cannot be used on this cluster: ${unsupported}. Using the built-in checks instead.`,
     );
     await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
   },
-  proof: (run, deadlineMs) => waitUntilHealthy(run, deadlineMs, ours),
+  proof: (run, deadlineMs) => waitUntilHealthy(run, deadlineMs, builtInChecks),
 };
 
 function waitUntilHealthy(
@@ -71,11 +77,11 @@ function waitUntilHealthy(
   });
 }
 
-/** Undefined for a healthy cluster, else why it cannot say. Throws HEALTH_CHECK_FAILED for a sick one. */
-async function askTalosctl(run: RunState, deadlineMs: number): Promise<string | undefined> {
+/** Returns why `talosctl health` cannot be used, or undefined if it passed. Throws HEALTH_CHECK_FAILED if it failed. */
+async function runTalosctlHealth(run: RunState, deadlineMs: number): Promise<string | undefined> {
   const nodes = await atListedAddresses(run);
-  const unable = whyUnable({ ...run.snapshot, nodes }) ?? (await describeUnmanaged(run));
-  if (unable !== undefined) return unable;
+  const unsupported = whyUnsupported({ ...run.snapshot, nodes }) ?? (await describeUnmanaged(run));
+  if (unsupported !== undefined) return unsupported;
   const cordoned = run.snapshot.nodes.filter(({ unschedulable }) => unschedulable);
   const { address } = requireControlPlaneNode(run);
   const result = await run.ports.talosctl.health(address, {
@@ -84,10 +90,10 @@ async function askTalosctl(run: RunState, deadlineMs: number): Promise<string | 
     onLine: (line) => {
       run.ports.reporter.detail?.(line.trim());
       const waiting = failingHealthCheck(line);
-      if (waiting !== undefined && waiting.answer !== "...")
-        run.ports.reporter.status(`waiting for ${waiting.name}: ${waiting.answer}`);
+      if (waiting !== undefined && waiting.status !== "...")
+        run.ports.reporter.status(`waiting for ${waiting.name}: ${waiting.status}`);
     },
-    nodes: countingNodes(run, nodes),
+    nodes: healthNodes(run, nodes),
   });
   if (result.exitCode === 0) return undefined;
   throwIfStopped(run, beforeAnything);
@@ -141,7 +147,7 @@ async function describeUnmanaged({ snapshot, ports }: RunState): Promise<string 
  */
 async function atListedAddresses({ ports, snapshot }: RunState): Promise<ClusterSnapshot["nodes"]> {
   const listed = await ports.kubernetes.nodes().catch((error: unknown) => {
-    // Whether Kubernetes answers is talosctl's to judge.
+    // talosctl reports an unreachable Kubernetes API itself.
     if (error instanceof PortError) return [];
     throw error;
   });
@@ -153,16 +159,16 @@ async function atListedAddresses({ ports, snapshot }: RunState): Promise<Cluster
 }
 
 /**
- * Some healthy clusters fail it for ever: it knows one address of each node, and etcd may have its own
- * network (v1.13.0 pkg/cluster/check/etcd.go). Our own checks know whose member each is.
+ * Some healthy clusters always fail `talosctl health`: it knows one address per node, and etcd may use a separate
+ * network (v1.13.0 pkg/cluster/check/etcd.go). The built-in checks match members to nodes correctly.
  */
-function whyUnable({ strays = [], nodes, etcd }: ClusterSnapshot): string | undefined {
+function whyUnsupported({ strays = [], nodes, etcd }: ClusterSnapshot): string | undefined {
   if (strays.length > 0) {
     return `it expects Talos on every node, also on ${strays.map(({ name }) => name).join(", ")}`;
   }
   const addresses = new Set(nodes.map(({ address }) => address));
-  const places = etcd.flatMap(({ members }) => members).flatMap(({ peerUrls }) => peerUrls);
-  const other = places.find((url) => !addresses.has(hostOf(url)));
+  const urls = etcd.flatMap(({ members }) => members).flatMap(({ peerUrls }) => peerUrls);
+  const other = urls.find((url) => !addresses.has(hostOf(url)));
   return other === undefined
     ? undefined
     : `etcd listens at ${other}, where talosctl expects no member`;
@@ -173,54 +179,54 @@ function hostOf(url: string): string {
 }
 
 /**
- * Without a list Talos goes by its discovery: it waits for machines that are gone, misses others, and asks
- * each at its lowest address, which a firewall may close (v1.13.0 pkg/cluster/check/discovery.go).
+ * Without an explicit list, Talos uses discovery: it waits for machines that are gone, misses others, and contacts each
+ * at its lowest address, which a firewall may block (v1.13.0 pkg/cluster/check/discovery.go).
  */
-function countingNodes(
+function healthNodes(
   { snapshot, ports }: RunState,
   nodes: ClusterSnapshot["nodes"],
 ): HealthOptions["nodes"] {
   const { leftOut = [] } = snapshot;
   if (leftOut.length > 0) {
-    ports.reporter.info(`Skipped, because only Talos discovery knows them: ${leftOut.join(", ")}.`);
+    ports.reporter.info(`Skipped, because only Talos discovery lists them: ${leftOut.join(", ")}.`);
   }
   const addressesOf = (wanted: Role): string[] =>
     nodes.filter(({ role }) => role === wanted).map(({ address }) => address);
   return { controlPlane: addressesOf("controlplane"), workers: addressesOf("worker") };
 }
 
-/** A check that was only begun has said nothing: then what ended talosctl is the reason. */
+/** A check that had only started has no status, so the reason is how talosctl exited. */
 function reasonOf(result: CommandResult, failing: HealthCheck | undefined): string {
   if (failing === undefined) return describeOutcome(result);
-  const isAnswered = failing.answer !== "...";
-  return `${failing.name}: ${isAnswered ? failing.answer : describeOutcome(result)}`;
+  const hasStatus = failing.status !== "...";
+  return `${failing.name}: ${hasStatus ? failing.status : describeOutcome(result)}`;
 }
 
-/** One of the checks of `talosctl health` with the last that it said. */
+/** One check of `talosctl health`, with its last status. */
 interface HealthCheck {
   readonly name: string;
-  readonly answer: string;
+  readonly status: string;
 }
 
 /**
- * The check at which `talosctl health` ended. Each line reads `waiting for <name>: <answer>`, and one that
- * has passed or does not apply ends with OK or SKIP (pkg/cluster/check/check.go, v1.9 to v1.14).
+ * The check at which `talosctl health` stopped. Each line reads `waiting for <name>: <status>`. The status of a check
+ * that passed or does not apply is OK or SKIP (pkg/cluster/check/check.go, v1.9 to v1.14).
  */
 export function failingHealthCheck(output: string): HealthCheck | undefined {
   const lines = output.split("\n").flatMap((line) => {
     const match = /waiting for ([^:]+): (.*)$/.exec(line.trim());
     return match?.[1] === undefined || match[2] === undefined
       ? []
-      : [{ name: match[1], answer: match[2] }];
+      : [{ name: match[1], status: match[2] }];
   });
   const last = lines.at(-1);
-  return last === undefined || last.answer === "OK" || last.answer === "SKIP" ? undefined : last;
+  return last === undefined || last.status === "OK" || last.status === "SKIP" ? undefined : last;
 }
 
 /**
- * Whether a check fails because of cordons alone: that of schedulable nodes, which comes last, or that of
- * CoreDNS before it, which has no place on cordoned nodes (pkg/cluster/check/default.go). What an earlier run
- * cordoned is restored next.
+ * Whether a check fails only because of cordons: the last check, for schedulable nodes, or the CoreDNS check before it,
+ * since CoreDNS cannot be scheduled on cordoned nodes (pkg/cluster/check/default.go). A later step undoes the cordons
+ * of an earlier run.
  */
 export function isAboutCordons(
   check: string,

@@ -22,7 +22,7 @@ export const verifyCluster: Step = {
   title: "Verify the whole cluster",
   repeats: "once",
   changesCluster: false,
-  // A run that took its backup is a run that had something to change.
+  // A run takes a backup only if it has something to change.
   isDue: ({ record, isUnverified }) => record.backup !== undefined || isUnverified,
   precondition: requireNothingPending,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
@@ -46,8 +46,8 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
 function requireNothingPending(run: RunState): void {
   const { plan } = run.planned;
   if (!hasClusterChanges(plan)) return;
-  // Without the lease a mark of its own stays as well.
-  throwIfStopped(run, "before what is still pending");
+  // A run that lost its lease cannot remove its own annotations, so they are still pending. Report the lost lease.
+  throwIfStopped(run, "before the remaining changes");
   const lines = plan.lines.join("; ");
   throw new UpgradeError("STILL_PENDING", { values: { lines } });
 }
@@ -76,7 +76,7 @@ export const verifyKubernetes: Step = {
       ],
       deadlineMs,
     });
-    // Kubelets have restarted, to which every device plugin has to register again.
+    // The kubelets have restarted, so every device plugin has to register again.
     await requireRecovery(run, [...run.record.belongings.keys()]);
     run.record.hasUnverifiedKubernetes = false;
   },
@@ -93,10 +93,10 @@ export const verifyTalos: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
-  proof: requireWhole,
+  proof: requireHealthyCluster,
 };
 
-async function requireWhole(run: RunState, deadlineMs: number): Promise<void> {
+async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check before the next hop";
   await waitForChecks(run, { what, checks, deadlineMs });
   run.record.hasUnverifiedTalos = false;
@@ -118,7 +118,7 @@ function pendingProfile(plan: Plan): UpdateProfile | undefined {
   return plan.changes.find((change) => change.kind === "update-profile");
 }
 
-// The profile must never name what the cluster does not run.
+// The profile must never list a version that the cluster does not run.
 function requireReachedRequest({ planned }: RunState): void {
   if (!hasClusterChanges(planned.plan)) return;
   throw new UpgradeError("STILL_PENDING", { values: { lines: planned.plan.lines.join("; ") } });

@@ -7,7 +7,7 @@ import { listed } from "../../model/text";
 import { schematicIn } from "../../model/images";
 import { UpgradeError } from "../../errors/upgrade-error";
 
-/** Not every node asks a registry or an image factory at the same moment. */
+/** Limits the load on the registry or image factory. */
 export const pullsAtOnce = 16;
 
 export const prepareInstallerImages: Step = {
@@ -18,25 +18,22 @@ export const prepareInstallerImages: Step = {
   isDue: (run) => pendingImages(run).length > 0,
   precondition: requireBackup,
   deadlineMs: () => 0,
-  action: tellImages,
+  action: reportImages,
   proof: requireKeptSchematics,
 };
 
-const mostNames = 10;
+const maxNames = 10;
 
-function tellImages(run: RunState): Promise<void> {
+function reportImages(run: RunState): Promise<void> {
   const nodesOf = new Map<string, string[]>();
   for (const { node, image } of pendingImages(run))
     nodesOf.set(image, [...(nodesOf.get(image) ?? []), node]);
   for (const [image, nodes] of nodesOf)
-    run.ports.reporter.info(`${listed(nodes, mostNames)}: will install ${image}`, "progress");
+    run.ports.reporter.info(`${listed(nodes, maxNames)}: will install ${image}`, "progress");
   return Promise.resolve();
 }
 
-/**
- * Each image holds the schematic that its node runs or was given, unless the user named another or allowed
- * any.
- */
+/** Each image must have its node's schematic, unless the user chose an image or schematic, or allowed a generic one. */
 function requireKeptSchematics(run: RunState): Promise<void> {
   const { installerImage, schematicId, allow } = run.request;
   const isChosen = installerImage !== undefined || schematicId !== undefined;
@@ -51,9 +48,9 @@ function requireKeptSchematics(run: RunState): Promise<void> {
 }
 
 /**
- * Every node fetches its image before the first is drained, so that a missing one stops the hop while all
- * nodes run. Up to Talos 1.12 the upgrade fetches it once more, and the node removes this copy by itself
- * (v1.12.0 controllers/cri/image_gc.go).
+ * Every node pulls its image before the first drain, so that a missing image stops the hop while all nodes are up. Up
+ * to Talos 1.12 the upgrade pulls it again, and the node garbage-collects this copy (v1.12.0
+ * controllers/cri/image_gc.go).
  */
 export const pullInstallerImages: Step = {
   name: "pull-installer-images",
@@ -64,7 +61,7 @@ export const pullInstallerImages: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: pullAll,
-  // Each pull has been looked into.
+  // `pullImage` verifies each pull.
   proof: () => Promise.resolve(),
 };
 
@@ -77,21 +74,21 @@ function pendingImages(run: RunState): readonly UpgradeNode[] {
 
 async function pullAll(run: RunState, deadlineMs: number): Promise<void> {
   const failures = new Map<UpgradeNode, string>();
-  const broken = await runPool({
+  const errors = await runPool({
     items: pendingImages(run),
     limit: pullsAtOnce,
     work: async (change) => {
       throwIfStopped(run, `before ${change.node} got its image`);
-      // What fails on one node fails on others; those that are under way come to their end.
+      // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
       if (failures.size > 0) return;
       const outcome = await pullImage(run, change, deadlineMs);
       if (outcome !== undefined) failures.set(change, outcome);
     },
   });
-  const [first] = broken;
+  const [first] = errors;
   if (first !== undefined) throw first.error;
   if (failures.size === 0) return;
-  // A pull that was ended by a request to stop has not failed.
+  // A pull that a stop request cancelled is not a failure.
   throwIfStopped(run, "before every node had its image");
   throw notPulled([...failures]);
 }
@@ -102,8 +99,8 @@ interface PoolFailure<T> {
 }
 
 /**
- * Works on at most `limit` items at once. The first failure stops new starts; what is running is brought to its
- * end. Gives every failure, and never throws.
+ * Processes at most `limit` items concurrently. After the first failure no new item is started, and running ones are
+ * allowed to finish. Returns every failure, and never throws.
  */
 export async function runPool<T>(pool: {
   readonly items: readonly T[];
@@ -112,7 +109,7 @@ export async function runPool<T>(pool: {
 }): Promise<readonly PoolFailure<T>[]> {
   const waiting = [...pool.items];
   const failures: PoolFailure<T>[] = [];
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     for (let item = waiting.shift(); item !== undefined; item = waiting.shift()) {
       try {
         await pool.work(item);
@@ -122,6 +119,6 @@ export async function runPool<T>(pool: {
       if (failures.length > 0) return;
     }
   };
-  await Promise.all(Array.from({ length: Math.max(1, pool.limit) }, lane));
+  await Promise.all(Array.from({ length: Math.max(1, pool.limit) }, worker));
   return failures;
 }

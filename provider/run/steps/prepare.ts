@@ -31,7 +31,7 @@ export const checkTalosctl: Step = {
   proof: () => Promise.resolve(),
 };
 
-// A client that is missing or does not start is no failure of an upgrade that is done.
+// A missing or broken talosctl must not fail an upgrade that has already finished.
 async function compare(run: RunState): Promise<void> {
   const { talosctl, reporter } = run.ports;
   try {
@@ -46,8 +46,8 @@ async function compare(run: RunState): Promise<void> {
 }
 
 /**
- * A talosctl fits the nodes of its own minor; older ones do not know newer nodes (reference: `upgrade-k8s` of
- * v1.11).
+ * talosctl should match the minor version of the nodes. An older one does not support newer nodes (v1.11
+ * `upgrade-k8s`).
  */
 function adviceFor(client: Version, snapshot: ClusterSnapshot): string {
   const newest = highestVersion(snapshot.nodes.map(({ talosVersion }) => talosVersion));
@@ -85,7 +85,7 @@ async function recordAll(run: RunState): Promise<void> {
   );
 }
 
-/** The user's own health checks, asked before anything else is done. */
+/** Runs the user's health checks before any change. */
 export const askOwnChecks: Step = {
   name: "ask-own-checks",
   title: "Ask your health checks",
@@ -110,7 +110,7 @@ export const beginHooks: Step = {
   precondition: requireBackup,
   deadlineMs: () => 0,
   action: async (run) => {
-    // What a killed run has set is taken back first: a hook that notes how things are would note that.
+    // Undo a killed run's hooks first. Otherwise a hook that saves the current state would save their changes.
     if (run.record.areHooksOpen)
       await runHooks(run, { moment: "afterRun", ...factsOfRun(run), outcome: "interrupted" });
     run.record.areHooksOpen = true;
@@ -120,7 +120,7 @@ export const beginHooks: Step = {
   proof: () => Promise.resolve(),
 };
 
-/** The gate before the first change: a snapshot of this run, read back and proven by `ensureBackup`. */
+/** Required before the first change: an etcd snapshot for this run, read back and verified by `ensureBackup`. */
 export const backUpEtcd: Step = {
   name: "back-up-etcd",
   title: "Back up etcd",
@@ -156,7 +156,7 @@ async function backUp(run: RunState, deadlineMs: number): Promise<void> {
       signal: run.stopping.signal,
     });
   } catch (error) {
-    // What was being written is taken back: whatever it failed with comes of that.
+    // A stop request aborts the backup, so the error is only a consequence of it.
     if (run.stopping.signal.aborted) {
       throwIfStopped(run, "during the etcd backup, before it changed anything");
     }
@@ -178,9 +178,9 @@ function isAllowed({ request }: RunState, { code }: UpgradeError): boolean {
 }
 
 /**
- * Goes on with the etcd snapshot that the error names, loudly: it is there, but its proof failed.
+ * Continues with a warning, using the etcd snapshot that was written but failed verification.
  *
- * @throws The error itself where there is no file, or an empty one.
+ * @throws The original error if the file is missing or empty.
  */
 export async function goOnUnproven(run: RunState, error: UpgradeError): Promise<BackupState> {
   const { files, reporter } = run.ports;
@@ -189,8 +189,8 @@ export async function goOnUnproven(run: RunState, error: UpgradeError): Promise<
   const size = await files.size(path);
   if (size === undefined || size === 0) throw error;
   reporter.warn(
-    `The etcd snapshot ${path} is NOT proven: ${problem}. Continuing, because allow has "unproven-backup".`,
+    `The etcd snapshot ${path} is NOT verified: ${problem}. Continuing, because allow has "unproven-backup".`,
   );
-  run.record.notes.push(`the etcd snapshot ${path} was not proven: ${problem}`);
+  run.record.notes.push(`the etcd snapshot ${path} was not verified: ${problem}`);
   return { path, size, sha256: await files.sha256(path, size), etcdRevision: 0, problem };
 }

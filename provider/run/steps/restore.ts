@@ -7,7 +7,7 @@ import { requireBackup, type RunState, type Step } from "../run-state";
 import { waitForChecks } from "../checks";
 import { clearFallback } from "../node/fallback";
 
-/** After the backup, since it is a change, and before all else, since every drain misses a cordoned node. */
+/** After the backup, because it is a change, and before any drain, which needs these nodes to be schedulable. */
 export const restoreCordons: Step = {
   name: "restore-cordons",
   title: "Undo the cordons of an interrupted run",
@@ -29,7 +29,7 @@ function leftCordons({ planned }: RunState): readonly RestoreCordon[] {
   return planned.plan.changes.filter((change) => change.kind === "restore-cordon");
 }
 
-/** The hooks after such a node are undone as well. */
+/** Also runs the afterNode hooks that the interrupted run missed. */
 async function restoreAll(run: RunState): Promise<void> {
   for (const { node } of leftCordons(run)) {
     await restoreCordon(run.ports, node);
@@ -37,30 +37,30 @@ async function restoreAll(run: RunState): Promise<void> {
   }
 }
 
-/** Marks of upgrades whose end a killed run did not see, and fallbacks that are overcome or lifted by name. */
+/** Removes the annotations of a killed run's attempts, and of fallbacks that are resolved or cleared by name. */
 export const clearFallbacks: Step = {
   name: "lift-fallbacks",
   title: "Remove the marks of earlier upgrades",
   repeats: "once",
   changesCluster: true,
-  isDue: (run) => pendingLifts(run).length > 0,
+  isDue: (run) => pendingClears(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: clearAll,
-  // Kubernetes has taken each patch; the loop observes and plans again.
+  // Kubernetes has accepted each patch, and the loop plans again afterwards.
   proof: () => Promise.resolve(),
 };
 
-function pendingLifts({ planned }: RunState): readonly ClearFallback[] {
+function pendingClears({ planned }: RunState): readonly ClearFallback[] {
   return planned.plan.changes.filter((change) => change.kind === "lift-fallback");
 }
 
 async function clearAll(run: RunState): Promise<void> {
-  for (const { node } of pendingLifts(run)) {
+  for (const { node } of pendingClears(run)) {
     const reason = await clearFallback(run, node);
     if (reason !== undefined) {
       throw new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason } });
     }
-    run.record.notes.push(`removed the mark of an earlier upgrade from ${node}`);
+    run.record.notes.push(`removed the annotations of an earlier upgrade from ${node}`);
   }
 }

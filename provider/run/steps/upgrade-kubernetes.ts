@@ -20,20 +20,24 @@ import { requireBackup, requireControlPlaneNode, type RunState, type Step } from
 import { throwIfStopped } from "../stopping";
 import { describeOutcome, letEnd, startCommand, type StartedCommand } from "../talosctl-command";
 
-// talosctl upgrades one kubelet after the other and waits for each (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
-const leastMs = 3_600_000;
+// talosctl upgrades the kubelets one at a time and waits for each (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
+const minTimeoutMs = 3_600_000;
 const nodeMs = 120_000;
-// What talosctl began comes to its end by itself, if it does, within the time that a static pod may take
-// (5 min in pkg/cluster/kubernetes/talos_managed.go is its own patience).
+// After talosctl fails, a change that it started may still complete within the time a static pod needs to start
+// (talosctl itself waits 5 min: pkg/cluster/kubernetes/talos_managed.go).
 const afterFailureMs = 60_000;
-const lookEveryMs = 60_000;
+const pollIntervalMs = 60_000;
 // As long as talosctl waits for a static pod.
-const standstillMs = 300_000;
-// After the last version moves, talosctl waits up to 5 min for each DaemonSet and Deployment that it wrote.
+const stalledMs = 300_000;
+// After the last version change, talosctl waits up to 5 min for each DaemonSet and Deployment that it applied.
 const lingerMs = 600_000;
 
-/** While talosctl tells its own progress, ours is silent. */
-const nobody: Reporter = { status: () => undefined, info: () => undefined, warn: () => undefined };
+/** Used while talosctl reports its own progress. */
+const silentReporter: Reporter = {
+  status: () => undefined,
+  info: () => undefined,
+  warn: () => undefined,
+};
 
 export const upgradeKubernetes: Step = {
   name: "upgrade-kubernetes",
@@ -42,34 +46,35 @@ export const upgradeKubernetes: Step = {
   changesCluster: true,
   isDue: (run) => pendingKubernetes(run) !== undefined,
   precondition: requireBackup,
-  deadlineMs: ({ timeouts }, nodes) => timeouts.kubernetesMs ?? Math.max(leastMs, nodes * nodeMs),
-  action: runTalosctlAndLook,
+  deadlineMs: ({ timeouts }, nodes) =>
+    timeouts.kubernetesMs ?? Math.max(minTimeoutMs, nodes * nodeMs),
+  action: runUpgradeK8s,
   proof: requireReached,
 };
 
-async function runTalosctlAndLook(run: RunState, deadlineMs: number): Promise<void> {
+async function runUpgradeK8s(run: RunState, deadlineMs: number): Promise<void> {
   const change = pendingKubernetes(run);
   if (change === undefined) return;
   await requireOwnChecks(run, `before Kubernetes went to ${change.to}`);
   // Every kube-apiserver restarts in turn, and with it the only clients of etcd.
   await guardEtcd(run);
   const started = run.ports.clock.now();
-  // talosctl skips what is done, and the rest tells nothing of how long the next upgrade takes.
+  // talosctl skips finished components, so a partial upgrade is not used for duration estimates.
   const components = run.snapshot.nodes.flatMap((node) => node.components);
-  const isWhole = components.every(({ version }) => version !== change.to);
+  const isFullUpgrade = components.every(({ version }) => version !== change.to);
   run.record.kubernetesVersion = undefined;
   run.record.begun.push(change);
-  const mayComplete = await runWhileItMoves(run, change, deadlineMs);
+  const mayComplete = await retryWhileProgressing(run, change, deadlineMs);
   if (mayComplete) await completeManifests(run, change, deadlineMs);
-  if (isWhole)
+  if (isFullUpgrade)
     run.record.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
 }
 
 /**
- * Runs talosctl again as long as each time more runs the version: its connection breaks when the API servers
- * restart. Gives whether it ended before it wrote the manifests.
+ * Reruns talosctl as long as each attempt makes progress, because its connection breaks when the API servers restart.
+ * Returns whether it exited before applying the manifests.
  */
-async function runWhileItMoves(
+async function retryWhileProgressing(
   run: RunState,
   change: UpgradeKubernetes,
   deadlineMs: number,
@@ -80,23 +85,25 @@ async function runWhileItMoves(
   for (;;) {
     const result = await runTalosctl({ ...run, snapshot }, change, until - clock.now());
     if (result?.exitCode === 0) return false;
-    const mayGoOn = hasFailed(run, result);
+    const mayRetry = hasFailed(run, result);
     try {
-      await requireVersions(run, result, { hasManifests: !mayGoOn });
-      return mayGoOn;
+      await requireVersions(run, result, { hasManifests: !mayRetry });
+      return mayRetry;
     } catch (error) {
-      const seen = mayGoOn ? await run.observe().catch(() => undefined) : undefined;
-      const hasMoved =
+      const seen = mayRetry ? await run.observe().catch(() => undefined) : undefined;
+      const hasProgressed =
         seen !== undefined && countLagging(seen, change.to) < countLagging(snapshot, change.to);
-      if (result === undefined || !hasMoved || clock.now() >= until) throw error;
+      if (result === undefined || !hasProgressed || clock.now() >= until) throw error;
       snapshot = seen;
-      reporter.info(`Kubernetes is half-way, so talosctl is run again: ${describeOutcome(result)}`);
+      reporter.info(
+        `Kubernetes is partly upgraded; running talosctl again: ${describeOutcome(result)}`,
+      );
       await guardEtcd(run);
     }
   }
 }
 
-/** Gives how talosctl ended; undefined for one that hangs although all is done. */
+/** Returns talosctl's result; undefined if it hangs although the upgrade is complete. */
 async function runTalosctl(
   run: RunState,
   { from, to, prune }: UpgradeKubernetes,
@@ -110,7 +117,7 @@ async function runTalosctl(
       { node: address, from: lowestOfPods(run) ?? from, to, prune, images },
       {
         deadlineMs,
-        // An interrupt of talosctl ends it between two of its own changes, as it would for a person.
+        // An interrupt stops talosctl between two of its changes, as Ctrl-C would.
         signal: AbortSignal.any([ending.signal, run.stopping.signal]),
         onLine: tellKubernetesProgress(run.ports.reporter),
       },
@@ -124,24 +131,21 @@ async function runTalosctl(
   return command.result();
 }
 
-/**
- * Kubelets do not count, as for talosctl: a run that was broken off among them goes on from the others'
- * version.
- */
+/** Ignores kubelets, as talosctl does: an upgrade interrupted at the kubelets resumes from the components' version. */
 function lowestOfPods({ snapshot }: RunState): Version | undefined {
   const components = snapshot.nodes.flatMap((node) => node.components);
   return lowestVersion([...components, ...snapshot.kubeProxy].map(({ version }) => version));
 }
 
-/** By itself: one that we or others ended tells nothing. */
+/** Whether talosctl failed by itself, rather than being stopped or killed. */
 function hasFailed({ stopping }: RunState, result: CommandResult | undefined): boolean {
   return !stopping.signal.aborted && result?.exitCode !== undefined && result.exitCode !== 0;
 }
 
 /**
- * The manifests come last, and one that cannot be written, such as a changed Job, keeps the others from it
- * (siderolabs/talos#11603, go-kubernetes v0.2.36 kubernetes/ssa/apply.go). One more try skips all that is
- * done (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
+ * The manifests are applied last, and one that is rejected, such as a changed Job, blocks the rest
+ * (siderolabs/talos#11603, go-kubernetes v0.2.36 kubernetes/ssa/apply.go). A second attempt skips everything that is
+ * already done (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
  */
 async function completeManifests(
   run: RunState,
@@ -151,12 +155,12 @@ async function completeManifests(
   const result = await runTalosctl(run, change, deadlineMs);
   if (result?.exitCode !== 0) await requireVersions(run, result);
   if (result === undefined || !hasFailed(run, result)) return;
-  warnOfManifests(run, change.to, `${describeOutcome(result)}. Repair the cause, then run`);
+  warnOfManifests(run, change.to, `${describeOutcome(result)}. Fix the cause, then run`);
 }
 
 /**
- * Only kube-proxy tells by its version that talosctl got as far as the manifests, and many clusters have none. A
- * later hop of Kubernetes writes them anyway.
+ * Only kube-proxy's version shows whether talosctl got as far as the manifests, and many clusters have no kube-proxy. A
+ * later Kubernetes hop applies the manifests anyway.
  */
 export function warnOfLeftManifests(run: RunState): void {
   if (run.leftStep !== upgradeKubernetes.name) return;
@@ -187,13 +191,14 @@ async function requireReached(run: RunState): Promise<void> {
   await requireVersions(run, undefined);
   run.record.kubernetesVersion = pendingKubernetes(run)?.to;
   run.record.hasUnverifiedKubernetes = true;
-  // talosctl moves all kubelets in one go, past any gate.
+  // talosctl upgrades all kubelets in one command, so the health checks cannot run in between.
   await requireOwnChecks(run, "after the upgrade of Kubernetes, before the next change");
 }
 
 /**
- * A talosctl that hangs although everything runs its version must not hold the run until its deadline. One that waits
- * does not say what for: a kubelet that does not start lets it wait for ever (v1.13.0 pkg/cluster/kubernetes/kubelet.go).
+ * Polls the cluster while talosctl runs, so that one that hangs after a complete upgrade does not block the run. Also
+ * reports what it waits for, which talosctl does not: it waits forever for a kubelet that does not start (v1.13.0
+ * pkg/cluster/kubernetes/kubelet.go).
  */
 async function waitUntilDoneOrEnded(
   run: RunState,
@@ -202,29 +207,29 @@ async function waitUntilDoneOrEnded(
 ): Promise<void> {
   let seen = run.snapshot;
   const observe = async () => (seen = await run.observe());
-  const unheard = { ...run, observe, ports: { ...run.ports, reporter: nobody } };
+  const silentRun = { ...run, observe, ports: { ...run.ports, reporter: silentReporter } };
   const { clock, reporter } = run.ports;
-  let told: string | undefined;
-  let still = { missing: "", since: clock.now() };
+  let lastWarning: string | undefined;
+  let unchanged = { missing: "", since: clock.now() };
   while (!command.hasEnded()) {
-    await letEnd(clock, command, lookEveryMs);
+    await letEnd(clock, command, pollIntervalMs);
     if (command.hasEnded()) return;
     const before = seen;
-    const missing = await waitForKubernetes(unheard, { version, deadlineMs: 0 });
+    const missing = await waitForKubernetes(silentRun, { version, deadlineMs: 0 });
     if (missing === undefined) return;
-    if (missing !== still.missing) still = { missing, since: clock.now() };
-    const stillMs = clock.now() - still.since;
-    const away = seen === before ? undefined : describeKubeletAway(before, seen);
-    if (away !== undefined && away !== told) reporter.warn(away);
-    told = away ?? told;
-    if (away !== undefined) reporter.status(away);
-    else if (stillMs >= standstillMs)
-      reporter.status(`Kubernetes: no progress for ${describeDuration(stillMs)}: ${missing}`);
+    if (missing !== unchanged.missing) unchanged = { missing, since: clock.now() };
+    const unchangedMs = clock.now() - unchanged.since;
+    const warning = seen === before ? undefined : describeKubeletDown(before, seen);
+    if (warning !== undefined && warning !== lastWarning) reporter.warn(warning);
+    lastWarning = warning ?? lastWarning;
+    if (warning !== undefined) reporter.status(warning);
+    else if (unchangedMs >= stalledMs)
+      reporter.status(`Kubernetes: no progress for ${describeDuration(unchangedMs)}: ${missing}`);
   }
 }
 
-/** One that only restarts is back by the next look. */
-function describeKubeletAway(before: ClusterSnapshot, now: ClusterSnapshot): string | undefined {
+/** Requires two observations, because a kubelet that is only restarting is back by the next poll. */
+function describeKubeletDown(before: ClusterSnapshot, now: ClusterSnapshot): string | undefined {
   const notReady = ({ nodes }: ClusterSnapshot) => nodes.filter((node) => !node.kubernetesReady);
   const names = new Set(notReady(before).map(({ name }) => name));
   const node = notReady(now).find(({ name }) => names.has(name));
@@ -232,7 +237,7 @@ function describeKubeletAway(before: ClusterSnapshot, now: ClusterSnapshot): str
   return `${node.name} is not Ready, and Kubernetes will evict its pods within minutes. See why: talosctl logs kubelet -n ${node.address}`;
 }
 
-/** The exit code decides nothing but how long it is worth to wait, and what the error says. */
+/** talosctl's result only affects the timeout and the error message. */
 async function requireVersions(
   run: RunState,
   failed: CommandResult | undefined,
@@ -261,13 +266,13 @@ const intervalMs = 5_000;
 interface WantedKubernetes {
   readonly version: Version;
   readonly deadlineMs: number;
-  /** False where the manifests may not be written yet, which alone bring kube-proxy to its version; true by default. */
+  /** Set to false if the manifests may not have been applied, since only they upgrade kube-proxy. Default: true. */
   readonly hasManifests?: boolean;
 }
 
 /**
- * Waits until every component, kube-proxy and kubelet runs the version. Gives what is missing when nothing
- * has moved for the time of the deadline: a big cluster takes as long as it has nodes.
+ * Waits until every component, kube-proxy and kubelet runs the version. The deadline restarts on progress, since the
+ * duration grows with the number of nodes. Returns what is missing if it times out.
  */
 export async function waitForKubernetes(
   run: RunState,
@@ -291,7 +296,7 @@ export async function waitForKubernetes(
       return { kind: "waiting", reason: failures.join("; "), missing };
     },
   });
-  return result.kind === "passed" ? undefined : result.lastAnswer;
+  return result.kind === "passed" ? undefined : result.lastReason;
 }
 
 function countLagging({ nodes, kubeProxy }: ClusterSnapshot, version: Version): number {
@@ -301,12 +306,12 @@ function countLagging({ nodes, kubeProxy }: ClusterSnapshot, version: Version): 
   return [...kubelets, ...components, ...proxies].filter((runs) => runs !== version).length;
 }
 
-// Whitelisted, because between these lines `upgrade-k8s` prints differences of manifests, which may be Secrets
+// An allowlist, because `upgrade-k8s` also prints manifest diffs, which may contain Secrets
 // (pkg/cluster/kubernetes/upgrade.go, v1.9 to v1.14).
 const steps = /^(automatically detected|discovered|checking|updating|waiting for)/i;
 const nodeSteps = /^[<>] "[0-9a-f.:]+": (?:pre-pulling|successfully updated|skipped)/;
 
-/** Tells how far `upgrade-k8s` is, and logs the lines that say so; the rest of its output is dropped. */
+/** Reports and logs the progress lines of `upgrade-k8s`, and drops the rest of its output. */
 export function tellKubernetesProgress(reporter: Reporter): (line: string) => void {
   let component = "";
   let nodes = 0;

@@ -9,7 +9,7 @@ import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
 import { requireRecovery } from "../node/workload-baseline";
 
-/** One node a time; the loop observes and plans again before the next. */
+/** One node at a time. The loop plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {
   name: "upgrade-control-plane-nodes",
   title: "Upgrade the next control-plane node, the etcd leader last",
@@ -19,7 +19,7 @@ export const upgradeControlPlaneNodes: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: upgradeNext,
-  // `upgradeNode` ends only when the named checks have passed on a cluster observed after it.
+  // `upgradeNode` verifies the cluster itself.
   proof: () => Promise.resolve(),
 };
 
@@ -32,7 +32,7 @@ async function upgradeNext(run: RunState, deadlineMs: number): Promise<void> {
   if (isFirst && others.length > 0 && soaks(run)) await soak(run, change.node);
 }
 
-/** Where there are workers, the first of them is watched. */
+/** In a cluster with workers, the soak follows the first worker instead. */
 function soaks({ request, snapshot }: RunState): boolean {
   return request.soakMs > 0 && snapshot.nodes.every(({ role }) => role === "controlplane");
 }
@@ -45,7 +45,7 @@ export const upgradeWorkers: Step = {
   name: "upgrade-workers",
   title: "Upgrade the workers",
   repeats: "until-done",
-  // The roll looks and plans again whenever a worker has ended, the last one too.
+  // `rollWorkers` plans again after each worker, including the last.
   changesCluster: false,
   isDue: (run) =>
     pendingNodes(run, "upgrade-worker").length > 0 &&
@@ -53,7 +53,7 @@ export const upgradeWorkers: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: upgradeAll,
-  // `upgradeNode` ends only when the named checks have passed on a cluster observed after it.
+  // `upgradeNode` verifies the cluster itself.
   proof: () => Promise.resolve(),
 };
 
@@ -63,7 +63,7 @@ async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
   if (anything === undefined) return;
   const failures = all.filter(({ error }) => !isStop(error));
   const [first] = failures;
-  // Each worker that had not gone down yet tells of the same stop.
+  // Every worker that had not gone down yet reports the same stop.
   if (first === undefined) throw anything.error;
   if (failures.length === 1) throw first.error;
   throw new UpgradeError("WORKERS_FAILED", {
@@ -84,21 +84,21 @@ function describeFailure({ node, error }: RollFailure): string {
   return node === undefined ? text : `${node}: ${text}`;
 }
 
-/** Before another node goes, those of an interrupted run have again what they had. */
+/** The nodes of an interrupted run must be back at their baseline before another node goes down. */
 export const awaitRecovery: Step = {
   name: "await-belongings",
   title: "Wait until upgraded nodes have what they had before",
   repeats: "once",
   changesCluster: false,
-  isDue: (run) => unproven(run).length > 0,
+  isDue: (run) => unverifiedNodes(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
-  action: (run) => requireRecovery(run, unproven(run)),
+  action: (run) => requireRecovery(run, unverifiedNodes(run)),
   proof: () => Promise.resolve(),
 };
 
-/** One that fell back is to be upgraded again, which may bring it what it lacks. */
-function unproven({ snapshot }: RunState): readonly string[] {
+/** Excludes nodes that fell back: they are upgraded again, which may restore what they are missing. */
+function unverifiedNodes({ snapshot }: RunState): readonly string[] {
   return snapshot.nodes
     .filter(({ attempt, fallback }) => attempt !== undefined && fallback === undefined)
     .map(({ name }) => name);

@@ -11,40 +11,37 @@ import { isStop, throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
 import { askForTurn, nextWorker, soak, workerLimit } from "./worker-turns";
 
-/**
- * Between two questions whether a node may start beside others; twice as long each time, until something
- * happens.
- */
-const shortestPauseMs = 1_000;
+/** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
+const minPauseMs = 1_000;
 
-const longestPauseMs = 10_000;
+const maxPauseMs = 10_000;
 
-/** A roll between two starts. */
+/** The state of a rolling upgrade of the workers. */
 interface Roll {
   readonly run: RunState;
-  /** For each node from its upgrade until it is back, in milliseconds. */
+  /** Per node, from the start of its upgrade until it is back. */
   readonly deadlineMs: number;
   lanes: readonly Lane[];
   readonly failures: RollFailure[];
   /** Images that a worker has booted. */
   readonly booted: Set<string>;
-  /** System UUIDs by name of the machines that are done. */
+  /** The system UUID of each finished worker, by name. */
   readonly done: Map<string, string>;
   /** Names of workers whose Node was deleted before or during their upgrade. */
   readonly gone: Set<string>;
   /** Images with which a worker was deleted before it came back. */
   readonly lost: Set<string>;
-  /** Why a worker waits for its turn, by name, as it was told. */
-  readonly told: Map<string, string>;
+  /** The last reported reason why each blocked worker waits, by name. */
+  readonly waitReasons: Map<string, string>;
   pauseMs: number;
-  /** Groups of which a worker has soaked. */
+  /** Groups in which a worker has completed its soak. */
   readonly soaked: Set<number>;
 }
 
 /**
- * Upgrades the workers of the hop, never more at once than allowed. Whenever one has ended, the plan is made
- * anew, and only nodes of the newest plan are started. The first failure or a request to stop ends new
- * starts; what runs is brought to its end. Gives every failure.
+ * Upgrades the hop's workers, up to the allowed number in parallel. It plans again whenever one finishes, and starts
+ * only nodes of the latest plan. After a failure or a stop request no new worker is started, and running ones are
+ * allowed to finish. Returns every failure.
  */
 export async function rollWorkers(
   run: RunState,
@@ -59,14 +56,14 @@ export async function rollWorkers(
     done: new Map(),
     gone: new Set(),
     lost: new Set(),
-    told: new Map(),
-    pauseMs: shortestPauseMs,
+    waitReasons: new Map(),
+    pauseMs: minPauseMs,
     soaked: new Set(),
   };
   for (;;) {
     const isBlocked = await unlessFailed(roll, () => startAll(roll));
     if (roll.lanes.length === 0) return finish(roll);
-    await somethingHappens(roll, isBlocked === true);
+    await waitForChange(roll, isBlocked === true);
     if (takeEnded(roll))
       await unlessFailed(roll, async () => {
         await replan(run);
@@ -76,7 +73,7 @@ export async function rollWorkers(
   }
 }
 
-/** However the roll has ended, no worker stays protected from autoscalers. */
+/** Removes the autoscaler protection from all workers, however the roll ended. */
 async function finish({ run, failures }: Roll): Promise<readonly RollFailure[]> {
   try {
     await releaseWorkers(run.ports);
@@ -89,7 +86,7 @@ async function finish({ run, failures }: Roll): Promise<readonly RollFailure[]> 
   return failures;
 }
 
-/** A failure of what is done between the lanes counts like that of a lane, so that none is left alone. */
+/** Records an error instead of throwing it, so that running upgrades are still awaited. */
 async function unlessFailed<T>(roll: Roll, action: () => Promise<T>): Promise<T | undefined> {
   if (roll.failures.length > 0) return undefined;
   try {
@@ -100,7 +97,7 @@ async function unlessFailed<T>(roll: Roll, action: () => Promise<T>): Promise<T 
   }
 }
 
-/** Starts every worker whose turn it is, and gives whether one waits for others to get out of its way. */
+/** Starts every worker that may start. Returns whether any worker is blocked by running ones. */
 async function startAll(roll: Roll): Promise<boolean> {
   const waiting: UpgradeNode[] = [];
   for (let next = chooseNext(roll, waiting); next !== undefined; next = chooseNext(roll, waiting)) {
@@ -110,7 +107,7 @@ async function startAll(roll: Roll): Promise<boolean> {
     const turn = await askForTurn(roll.run, next.node, running);
     if (turn.kind === "wait") {
       waiting.push(next);
-      tellWaiting(roll, next.node, turn.reason);
+      reportWaiting(roll, next.node, turn.reason);
       continue;
     }
     start(roll, next, turn.last);
@@ -118,13 +115,13 @@ async function startAll(roll: Roll): Promise<boolean> {
   return waiting.length > 0;
 }
 
-function tellWaiting({ run, told }: Roll, node: string, reason: string): void {
-  if (told.get(node) === reason) return;
-  told.set(node, reason);
+function reportWaiting({ run, waitReasons }: Roll, node: string, reason: string): void {
+  if (waitReasons.get(node) === reason) return;
+  waitReasons.set(node, reason);
   run.ports.reporter.status(`${node}: waiting for its turn: ${reason}`);
 }
 
-/** After the first worker of each group, and after each group, where others wait. */
+/** Soaks after the first worker of each group and after each group, if more workers are pending. */
 async function soakWhereDue(roll: Roll): Promise<void> {
   const { run, lanes, done, soaked } = roll;
   const [next] = pendingNodes(run, "upgrade-worker");
@@ -150,11 +147,11 @@ function chooseNext(
   if (lanes.some(({ isLast }) => isLast)) return undefined;
   const { request, snapshot } = run;
   const [first] = pendingNodes(run, "upgrade-worker");
-  // The first of a group that is to soak goes alone.
+  // With a soak, the first worker of a group is upgraded alone.
   const isAlone =
     request.soakMs > 0 && first !== undefined && !soaked.has(groupOfNode(run)(first.node));
   const limit = isAlone ? 1 : workerLimit(request.workersParallel, snapshot.nodes);
-  // No more workers ask than may run.
+  // Do not evaluate more candidates than may run in parallel.
   if (waiting.length >= limit) return undefined;
   return nextWorker({
     pending: pendingNodes(run, "upgrade-worker"),
@@ -167,7 +164,7 @@ function chooseNext(
   });
 }
 
-/** A node that is done and pending again is another machine by the same name, or its upgrade had no effect. */
+/** A finished node that is pending again is either a new machine with the same name, or its upgrade had no effect. */
 function refuseRepeat({ run, done, gone }: Roll, next: UpgradeNode): void {
   if (gone.delete(next.node)) noteAdded(run, [next]);
   const systemUuid = done.get(next.node);
@@ -201,24 +198,24 @@ function start(
       }),
   });
   roll.lanes = [...roll.lanes, lane];
-  roll.pauseMs = shortestPauseMs;
+  roll.pauseMs = minPauseMs;
 }
 
-async function somethingHappens(roll: Roll, isBlocked: boolean): Promise<void> {
+async function waitForChange(roll: Roll, isBlocked: boolean): Promise<void> {
   const { run, lanes, pauseMs } = roll;
-  const news = lanes.map(({ over }) => over);
-  await Promise.race(isBlocked ? [...news, run.ports.clock.sleep(pauseMs)] : news);
-  roll.pauseMs = Math.min(longestPauseMs, 2 * pauseMs);
+  const endings = lanes.map(({ over }) => over);
+  await Promise.race(isBlocked ? [...endings, run.ports.clock.sleep(pauseMs)] : endings);
+  roll.pauseMs = Math.min(maxPauseMs, 2 * pauseMs);
 }
 
 /**
- * Takes out the lanes that are over and gives whether there was one. One that ends during the next
- * observation stays until after it: that plan may be older than its end.
+ * Removes the finished upgrades and returns whether there were any. One that finishes during the next observation stays
+ * until after it, because that plan may predate its end.
  */
 function takeEnded(roll: Roll): boolean {
   const ended = roll.lanes.filter(({ isOver }) => isOver());
   roll.lanes = roll.lanes.filter((lane) => !ended.includes(lane));
-  if (ended.length > 0) roll.pauseMs = shortestPauseMs;
+  if (ended.length > 0) roll.pauseMs = minPauseMs;
   for (const { change, failure } of ended) {
     const found = failure();
     if (isGone(found) && !isImageSuspect(roll, change)) {
@@ -258,19 +255,19 @@ function uuidOf({ snapshot }: RunState, name: string): string {
   return snapshot.nodes.find((node) => node.name === name)?.systemUuid ?? "";
 }
 
-/** One worker's upgrade while it runs beside others. */
+/** One running worker upgrade. */
 interface Lane {
   readonly change: UpgradeNode;
-  /** It runs the last ready replica of a workload: no other node is started until that serves again. */
+  /** The node runs a workload's last ready replica, so no other node starts until the workload has recovered. */
   readonly isLast: boolean;
   readonly isOver: () => boolean;
-  /** Of an upgrade that is over; undefined where it ended well. */
+  /** Undefined unless the upgrade has failed. */
   readonly failure: () => RollFailure | undefined;
-  /** Resolves, and never rejects, when it is over. */
+  /** Resolves when the upgrade has ended. Never rejects. */
   readonly over: Promise<void>;
 }
 
-/** What went wrong; about a node, where it is about one. */
+/** An error, and the node that it concerns, if any. */
 export interface RollFailure {
   readonly node: string | undefined;
   readonly error: unknown;

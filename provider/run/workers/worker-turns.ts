@@ -17,25 +17,25 @@ import type { RunState } from "../run-state";
 import { recordBaseline, requireRecovery } from "../node/workload-baseline";
 import { throwIfStopped } from "../stopping";
 
-/** What decides whose turn it is. */
+/** The inputs for choosing the next worker. */
 export interface Turns {
-  /** The workers that wait, in the plan's order; those that are running may be among them. */
+  /** The pending workers, in plan order. May include running ones. */
   readonly pending: readonly UpgradeNode[];
   readonly running: readonly UpgradeNode[];
-  /** Those that must wait for others to get out of their way; none by default. */
+  /** Workers that are blocked by running ones. */
   readonly waiting?: readonly UpgradeNode[];
-  /** At most so many at once; from 1 on. */
+  /** Maximum number of parallel upgrades; at least 1. */
   readonly limit: number;
   readonly nodes: ClusterSnapshot["nodes"];
-  /** Images that a worker has booted in this run: what a node runs does not always tell its image. */
+  /** Images that a worker has booted in this run. A node's image cannot always be derived from what it runs. */
   readonly booted: ReadonlySet<string>;
   /** Label selectors in order. */
   readonly groups: readonly string[];
 }
 
 /**
- * The worker to be started now; undefined while none may. A group is finished before the next begins, and a
- * new image is tried by one worker alone.
+ * The worker to start now; undefined if none may. Each group finishes before the next starts, and a new image is first
+ * tried on a single worker.
  */
 export function nextWorker(turns: Turns): UpgradeNode | undefined {
   const { pending, running, waiting = [], limit, nodes } = turns;
@@ -43,32 +43,31 @@ export function nextWorker(turns: Turns): UpgradeNode | undefined {
   const next = pending.find(({ node }) => !names.has(node));
   if (next === undefined || running.length >= limit) return undefined;
   if (running.length === 0) return next;
-  if (![next, ...running].every((change) => isProven(change, turns))) return undefined;
+  if (![next, ...running].every((change) => isImageTested(change, turns))) return undefined;
   const groupOf = groupReader(turns.groups);
-  const placeOf = ({ node }: UpgradeNode): number => groupOf(nodeCalled(node, nodes));
+  const groupIndexOf = ({ node }: UpgradeNode): number => groupOf(nodeNamed(node, nodes));
   const before = [...running, ...waiting];
-  return before.every((change) => placeOf(change) >= placeOf(next)) ? next : undefined;
+  return before.every((change) => groupIndexOf(change) >= groupIndexOf(next)) ? next : undefined;
 }
 
 /**
- * Whether a worker runs the image already, so that more than one may get it at once. One that is to get it
- * again proves nothing.
+ * Whether a worker already runs the image, which allows parallel upgrades. Workers that are still pending do not count.
  */
-function isProven({ image }: UpgradeNode, { nodes, booted, pending }: Turns): boolean {
+function isImageTested({ image }: UpgradeNode, { nodes, booted, pending }: Turns): boolean {
   if (booted.has(image)) return true;
-  const unproven = new Set(pending.map(({ node }) => node));
+  const pendingNames = new Set(pending.map(({ node }) => node));
   return nodes.some(
-    (node) => node.role === "worker" && !unproven.has(node.name) && runsImage(node, image),
+    (node) => node.role === "worker" && !pendingNames.has(node.name) && runsImage(node, image),
   );
 }
 
-function nodeCalled(name: string, nodes: ClusterSnapshot["nodes"]): Pick<Node, "labels"> {
+function nodeNamed(name: string, nodes: ClusterSnapshot["nodes"]): Pick<Node, "labels"> {
   return nodes.find((node) => node.name === name) ?? { labels: {} };
 }
 
 /**
- * How many workers may be down at once: at least one, and one schedulable worker stays to take the pods of
- * the others. A worker that only we have cordoned counts as schedulable.
+ * How many workers may be down at once: at least one, but one schedulable worker must remain for the evicted pods. A
+ * worker that only the run has cordoned counts as schedulable.
  */
 export function workerLimit(
   parallelism: Parallelism,
@@ -91,15 +90,16 @@ function staysCordoned({
 }
 
 type WorkerTurn =
-  /** With the workloads that pause while the node is away. */
+  /** `last` lists the workloads that are unavailable while the node is down. */
   | { readonly kind: "go"; readonly last: readonly Workload[] }
   | { readonly kind: "wait"; readonly reason: string };
 
 /**
- * Whether a node may go now beside those that run. It waits where it has the last ready replica of a workload
- * or the last good copy of a volume, or where both drains need one budget. Alone, each may go.
+ * Decides whether a node may start in parallel with the running ones. It waits if it has a workload's last ready
+ * replica or a volume's last healthy replica, or if both drains need the same PDB. With none running, it may always
+ * start.
  *
- * @throws UpgradeError CLUSTER_CALL_FAILED; alone, of `lastReplicasAlone`.
+ * @throws UpgradeError CLUSTER_CALL_FAILED; with none running, the errors of `lastReplicasAlone`.
  */
 export async function askForTurn(
   run: RunState,
@@ -109,23 +109,23 @@ export async function askForTurn(
   if (running.length === 0) return { kind: "go", last: await lastReplicasAlone(run, node) };
   const last = await lastReplicas(run, node, running);
   if (last.length > 0) {
-    const reason = `it has the last ready replica of ${namesOf(last)} while ${running.join(", ")} is away`;
+    const reason = `it has the last ready replica of ${namesOf(last)} while ${running.join(", ")} is down`;
     return { kind: "wait", reason };
   }
   const copies = await lastCopiesBeside(run, node, running);
   if (copies !== undefined)
-    return { kind: "wait", reason: `${copies} while ${running.join(", ")} is away` };
+    return { kind: "wait", reason: `${copies} while ${running.join(", ")} is down` };
   const reason = await withRetry(run.ports, {
     node,
-    what: "an answer about its disruption budgets",
+    what: "its PodDisruptionBudgets to be listed",
     ask: () => budgetObstacleBeside(run.ports.kubernetes, node, running),
   });
   return reason === undefined ? { kind: "go", last } : { kind: "wait", reason };
 }
 
 /**
- * Why a node must wait while others run; undefined where its drain can begin. Two drains that need one budget
- * would starve each other. Throws PortError.
+ * Why a PDB makes the node wait for the running ones; undefined if its drain can start. Two drains that need the same
+ * PDB would starve each other. Throws PortError.
  */
 export async function budgetObstacleBeside(
   kubernetes: Pick<KubernetesApi, "podsOnNode" | "budgets">,
@@ -134,18 +134,20 @@ export async function budgetObstacleBeside(
 ): Promise<string | undefined> {
   const pods = await evictablePods(kubernetes, node);
   if (pods.length === 0) return undefined;
-  const budgets = guarding(pods, await kubernetes.budgets());
+  const budgets = pdbsCovering(pods, await kubernetes.budgets());
   if (budgets.length === 0) return undefined;
-  const spent = budgets.find(({ disruptionsAllowed }) => disruptionsAllowed < 1);
-  if (spent !== undefined) return `budget ${nameOf(spent)} allows no disruption now`;
+  const exhausted = budgets.find(({ disruptionsAllowed }) => disruptionsAllowed < 1);
+  if (exhausted !== undefined)
+    return `PodDisruptionBudget ${nameOf(exhausted)} allows no disruption now`;
   for (const other of running) {
-    const [shared] = guarding(await evictablePods(kubernetes, other), budgets);
-    if (shared !== undefined) return `pods of budget ${nameOf(shared)} are still leaving ${other}`;
+    const [shared] = pdbsCovering(await evictablePods(kubernetes, other), budgets);
+    if (shared !== undefined)
+      return `pods of PodDisruptionBudget ${nameOf(shared)} are still leaving ${other}`;
   }
   return undefined;
 }
 
-function guarding(
+function pdbsCovering(
   pods: readonly PodFacts[],
   budgets: readonly BudgetFacts[],
 ): readonly BudgetFacts[] {
@@ -153,11 +155,11 @@ function guarding(
   return budgets.filter((budget) => names.has(nameOf(budget)));
 }
 
-const lookMs = 30_000;
+const soakIntervalMs = 30_000;
 
 /**
- * Watches the pods of upgraded nodes for the requested time, with the user's health checks. What was ready at
- * its beginning must be ready at its end.
+ * Watches the pods of upgraded nodes for the soak period, and runs the user's health checks. Everything that was ready
+ * at its start must be ready at its end.
  *
  * @throws UpgradeError SOAK_FAILED, HEALTH_CHECK_CLOSED, RUN_STOPPED.
  */
@@ -172,10 +174,10 @@ export async function soak(run: RunState, after: string): Promise<void> {
   const endWait = reporter.waits?.({ node: after, what });
   try {
     for (let left = request.soakMs; left > 0; left = until - clock.now()) {
-      throwIfStopped(run, `while the pods of ${after} were watched`);
+      throwIfStopped(run, `during the soak period after ${after}`);
       reporter.status(`${after}: waiting for ${what}: ${describeDuration(left)} left`);
-      await clock.sleep(Math.min(lookMs, left));
-      await requireOwnChecks(run, `while the pods of ${after} were watched`);
+      await clock.sleep(Math.min(soakIntervalMs, left));
+      await requireOwnChecks(run, `during the soak period after ${after}`);
     }
   } finally {
     endWait?.();
@@ -186,11 +188,11 @@ export async function soak(run: RunState, after: string): Promise<void> {
   );
   if (restarted.length > 0)
     reporter.warn(
-      `${after}: containers restarted while its pods were watched, in ${listed(restarted.map(([pod]) => pod))}`,
+      `${after}: containers restarted during the soak period in ${listed(restarted.map(([pod]) => pod))}`,
     );
 }
 
-/** How often the containers of each pod have restarted. */
+/** The container restart count of each pod. */
 function readRestarts({ ports }: RunState): Promise<ReadonlyMap<string, number>> {
   return withRetry(ports, {
     node: "cluster",

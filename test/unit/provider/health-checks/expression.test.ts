@@ -15,8 +15,8 @@ const problemOf = (expression: string, object: Fields): string | undefined => {
 
 const condition = (type: string, status: string) => ({ type, status });
 
-/** Each with an object that passes and one that does not, with the fields of the operators' own CRDs. */
-const written: readonly (readonly [string, string, Fields, Fields])[] = [
+/** Each expression with a passing and a failing object, using the fields of the operators' CRDs. */
+const validCases: readonly (readonly [string, string, Fields, Fields])[] = [
   [
     "Rook CephCluster (ceph.rook.io/v1, status.ceph)",
     'status.ceph.health == "HEALTH_OK"',
@@ -78,7 +78,7 @@ const written: readonly (readonly [string, string, Fields, Fields])[] = [
     { status: { state: "attached", robustness: "degraded" } },
   ],
   [
-    "VolSync ReplicationSource (volsync.backube/v1alpha1) that is not at work",
+    "VolSync ReplicationSource (volsync.backube/v1alpha1) that is not synchronizing",
     '!status.conditions.exists(c, c.type == "Synchronizing" && c.status == "True")',
     { status: { conditions: [condition("Synchronizing", "False")] } },
     { status: { conditions: [condition("Synchronizing", "True")] } },
@@ -114,7 +114,7 @@ const written: readonly (readonly [string, string, Fields, Fields])[] = [
     },
   ],
   [
-    "Job (batch/v1) that is over",
+    "Job (batch/v1) that has finished",
     "has(status.completionTime) || (has(status.failed) && status.failed > 0)",
     { status: { completionTime: "2026-11-23T10:00:00Z" } },
     { status: { active: 1 } },
@@ -127,56 +127,59 @@ const written: readonly (readonly [string, string, Fields, Fields])[] = [
   ],
 ];
 
-describe("expressions of health checks", () => {
-  for (const [title, expression, good, bad] of written) {
-    it(`judge a ${title}`, () => {
+describe("health check expressions", () => {
+  for (const [title, expression, good, bad] of validCases) {
+    it(`evaluate a ${title}`, () => {
       assert.equal(problemOf(expression, good), undefined);
-      assert.match(problemOf(expression, bad) ?? "", /^(?:does not hold|cannot be told)/);
+      assert.match(problemOf(expression, bad) ?? "", /^(?:is false|cannot be evaluated)/);
     });
   }
 
-  it("say what stands where they look", () => {
+  it("report the values of the fields that they read", () => {
     assert.equal(
       problemOf('status.ceph.health == "HEALTH_OK"', {
         status: { ceph: { health: "HEALTH_WARN" } },
       }),
-      'does not hold: status.ceph.health is "HEALTH_WARN"',
+      'is false: status.ceph.health is "HEALTH_WARN"',
     );
     assert.equal(
       problemOf("status.readyInstnces == 3", { status: { readyInstances: 3 } }),
-      "cannot be told: field not found: readyInstnces: status.readyInstnces is missing",
+      "cannot be evaluated: field not found: readyInstnces: status.readyInstnces is missing",
     );
   });
 
-  /** What people get wrong, and what they read then. */
-  const wrong: readonly (readonly [string, RegExp])[] = [
-    ["status.phase = 'Ready'", /^is not CEL: line 1, column 14: /],
-    ["status.phase ==", /^is not CEL: line 1, column \d+/],
-    ["(status.phase == 'a'", /^is not CEL: line 1, column \d+/],
-    ["status.phase == 'a' and true", /^is not CEL: line 1, column \d+/],
-    ["stats.phase == 'Ready'", /^knows object, spec, status, metadata, but not "stats"$/],
-    ["self.status.phase == 'Ready'", /but not "self"$/],
-    ["ready", /but not "ready"$/],
-    ["status.conditions.exists(c, d.type == 'Ready')", /but not "d"$/],
+  /** Invalid expressions, and the reason that the user sees. */
+  const invalidCases: readonly (readonly [string, RegExp])[] = [
+    ["status.phase = 'Ready'", /^is not valid CEL: line 1, column 14: /],
+    ["status.phase ==", /^is not valid CEL: line 1, column \d+/],
+    ["(status.phase == 'a'", /^is not valid CEL: line 1, column \d+/],
+    ["status.phase == 'a' and true", /^is not valid CEL: line 1, column \d+/],
+    [
+      "stats.phase == 'Ready'",
+      /unknown variable "stats" \(available: object, spec, status, metadata\)$/,
+    ],
+    ["self.status.phase == 'Ready'", /unknown variable "self"/],
+    ["ready", /unknown variable "ready"/],
+    ["status.conditions.exists(c, d.type == 'Ready')", /unknown variable "d"/],
   ];
-  for (const [expression, reason] of wrong) {
+  for (const [expression, reason] of invalidCases) {
     it(`refuse \`${expression}\``, () => {
       const compiled = compileExpression(expression);
       assert.match(compiled.kind === "mistake" ? compiled.reason : "", reason);
     });
   }
 
-  it("are no pass where they give no answer of yes or no, or ask for a function that there is not", () => {
+  it("fail if the result is not a boolean, or a function is unknown", () => {
     const object = { status: { phase: "Ready" } };
     assert.equal(
       problemOf("status.phase", object),
-      'gives neither true nor false: status.phase is "Ready"',
+      'does not return a boolean: status.phase is "Ready"',
     );
     assert.match(
       problemOf("isReady(status)", object) ?? "",
-      /^cannot be told: unbound function: isReady/,
+      /^cannot be evaluated: unbound function: isReady/,
     );
-    assert.match(problemOf("status.phase > 3", object) ?? "", /^cannot be told: /);
+    assert.match(problemOf("status.phase > 3", object) ?? "", /^cannot be evaluated: /);
   });
 });
 
@@ -187,7 +190,7 @@ const examples = [...page.matchAll(/```yaml\n([^]*?)```/g)].map(
 
 const synchronizing = (status: string) => ({ conditions: [{ type: "Synchronizing", status }] });
 
-/** For each kind on the page an object that passes and one that does not. */
+/** A passing and a failing object for each kind in the docs. */
 const objects: Readonly<Record<string, readonly [Fields, Fields]>> = {
   CephCluster: [
     { status: { ceph: { health: "HEALTH_OK" } } },
@@ -212,8 +215,8 @@ const objects: Readonly<Record<string, readonly [Fields, Fields]>> = {
   ],
 };
 
-describe("the page of health checks", () => {
-  it("holds only examples that are accepted as they stand", () => {
+describe("docs/health-checks.md", () => {
+  it("has only valid examples", () => {
     assert.equal(examples.length, 3);
     for (const example of examples) {
       const parsed = argumentsSchema.safeParse(example);
@@ -221,7 +224,7 @@ describe("the page of health checks", () => {
     }
   });
 
-  it("holds expressions that tell good objects from bad ones", () => {
+  it("has expressions that pass for healthy objects and fail for unhealthy ones", () => {
     const { healthChecks = [] } = argumentsSchema.parse(examples[0]);
     const kinds = healthChecks.flatMap((check) => {
       if (check.kind !== "object") return [];

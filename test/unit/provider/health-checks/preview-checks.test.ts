@@ -7,7 +7,7 @@ import {
 } from "../../../../provider/inputs/health-checks";
 import { buildRequest } from "../../../support/request-builder";
 
-it("previewPrograms names each program that is missing once", async () => {
+it("previewExecutables reports each missing executable once", async () => {
   const request = buildRequest({
     hooks: withoutGaps(
       hooksArguments.parse({

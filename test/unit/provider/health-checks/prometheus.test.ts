@@ -77,15 +77,15 @@ async function upgradeWithRestart(scenario: Scenario) {
     const startedAt = restartedAt === undefined ? -600 * minute : restartedAt + downMs;
     if (upgraded() === 1) heldMs = now - (restartedAt ?? now);
     if (now < startedAt) throw new PortError({ kind: "unreachable", message: "no endpoints" });
-    const asked = new URL(url).searchParams.get("query");
-    if (asked === null)
+    const promql = new URL(url).searchParams.get("query");
+    if (promql === null)
       return hasRuntimeInfo ? json({ data: { startTime: new Date(startedAt) } }) : json({}, 404);
-    if (asked === "time()")
+    if (promql === "time()")
       return json({ data: { resultType: "scalar", result: [0, `${now / 1000}`] } });
     const uptime = now - startedAt;
     const isActive = restartedAt !== undefined && uptime >= minute && uptime < brokenUntilMs;
     const state = uptime < 16 * minute ? "pending" : "firing";
-    const isSelected = !asked.includes("alertstate") || asked.includes(state);
+    const isSelected = !promql.includes("alertstate") || promql.includes(state);
     return json({
       data: { ...empty, result: isActive && isSelected ? [{ value: [0, "1"] }] : [] },
     });

@@ -19,31 +19,31 @@ const deployments = [
 ];
 const deployment = { apiVersion: "apps/v1", kind: "Deployment", expr: "status.ready == 1" };
 
-const nobody: Pick<External, "run" | "send"> = {
+const offline: Pick<External, "run" | "send"> = {
   run: () => Promise.resolve({ exitCode: 0, outcome: "" }),
   send: () =>
     Promise.reject(new PortError({ kind: "unreachable", message: "prom cannot be reached" })),
 };
 
-describe("askHealthChecks", () => {
+describe("runHealthChecks", () => {
   let lists: ObjectSelection[];
 
   beforeEach(() => {
     lists = [];
   });
 
-  const ask = async (checks: readonly unknown[], outside: Partial<External> = {}) => {
+  const failuresOf = async (checks: readonly unknown[], outside: Partial<External> = {}) => {
     const objects = (selection: ObjectSelection): Promise<readonly Fields[] | undefined> => {
       lists.push(selection);
       return Promise.resolve(selection.kind === "Deployment" ? deployments : undefined);
     };
-    const asked = { kubernetes: { objects }, outside: { ...nobody, ...outside } };
-    const closed = await runHealthChecks(healthChecks.parse(checks), asked);
-    return closed.map(({ reason }) => reason);
+    const clients = { kubernetes: { objects }, outside: { ...offline, ...outside } };
+    const failed = await runHealthChecks(healthChecks.parse(checks), clients);
+    return failed.map(({ reason }) => reason);
   };
 
-  it("judges the objects that are chosen, by name, namespace or labels", async () => {
-    const of = (chosen: object) => ask([{ ...deployment, ...chosen }]);
+  it("evaluates the objects selected by name, namespace or labels", async () => {
+    const of = (selection: object) => failuresOf([{ ...deployment, ...selection }]);
     assert.deepEqual(await of({ namespace: "shop", name: "web" }), []);
     assert.deepEqual(await of({ namespace: "shop", labelSelector: "tier=critical" }), []);
     assert.deepEqual(
@@ -51,27 +51,29 @@ describe("askHealthChecks", () => {
       [],
     );
     assert.deepEqual(await of({ labelSelector: "tier=critical" }), [
-      "Deployment other/web: `status.ready == 1` does not hold: status.ready is 0",
+      "Deployment other/web: `status.ready == 1` is false: status.ready is 0",
     ]);
   });
 
-  it("gives items of a list what they are, as kubectl does", async () => {
+  it("adds apiVersion and kind to list items, as kubectl does", async () => {
     const expr = 'object.kind == "Deployment" && object.apiVersion == "apps/v1"';
-    assert.deepEqual(await ask([{ ...deployment, expr }]), []);
+    assert.deepEqual(await failuresOf([{ ...deployment, expr }]), []);
   });
 
-  it("takes nothing for a pass that cannot be answered", async () => {
-    assert.deepEqual(await ask([{ ...deployment, name: "gone" }]), ["there is no such Deployment"]);
+  it("fails a check that cannot be evaluated", async () => {
+    assert.deepEqual(await failuresOf([{ ...deployment, name: "gone" }]), [
+      "no matching Deployment exists",
+    ]);
     assert.deepEqual(
-      await ask([{ apiVersion: "ceph.rook.io/v1", kind: "CephCluster", expr: "true" }]),
-      ["the cluster has no CephCluster of ceph.rook.io/v1"],
+      await failuresOf([{ apiVersion: "ceph.rook.io/v1", kind: "CephCluster", expr: "true" }]),
+      ["the API server does not serve CephCluster in ceph.rook.io/v1"],
     );
     const prometheus = { url: "http://prom.invalid", query: "up", expect: "empty" };
-    assert.deepEqual(await ask([{ prometheus }]), ["prom cannot be reached"]);
+    assert.deepEqual(await failuresOf([{ prometheus }]), ["prom cannot be reached"]);
   });
 
-  it("asks for one list of a kind, however many checks there are", async () => {
-    await ask(
+  it("sends one list request per kind for any number of checks", async () => {
+    await failuresOf(
       Array.from({ length: 50 }, (_, at) => ({
         ...deployment,
         name: `web-${at}`,
@@ -79,61 +81,67 @@ describe("askHealthChecks", () => {
       })),
     );
     assert.deepEqual(lists, [{ apiVersion: "apps/v1", kind: "Deployment", namespace: "shop" }]);
-    await ask([deployment, { ...deployment, namespace: "shop" }]);
+    await failuresOf([deployment, { ...deployment, namespace: "shop" }]);
     assert.equal(lists[1]?.namespace, undefined);
     assert.equal(lists.length, 2);
   });
 
-  it("judges what Prometheus answers", async () => {
+  it("compares the Prometheus result with the expectation", async () => {
     const vector = (...values: readonly number[]) =>
       JSON.stringify({
         data: { resultType: "vector", result: values.map((value) => ({ value: [0, `${value}`] })) },
       });
-    const judge = async (expect: unknown, text: string): Promise<readonly string[]> =>
-      ask([{ prometheus: { url: "http://prom/", query: "q", expect } }], {
+    const evaluate = async (expect: unknown, text: string): Promise<readonly string[]> =>
+      failuresOf([{ prometheus: { url: "http://prom/", query: "q", expect } }], {
         send: ({ url }) => {
           assert.equal(url, "http://prom/api/v1/query?query=q");
           return Promise.resolve({ status: 200, text });
         },
       });
-    assert.deepEqual(await judge("empty", vector()), []);
-    assert.deepEqual(await judge("empty", vector(1)), ["`q` has 1 result, where none is expected"]);
-    assert.deepEqual(await judge({ below: 5 }, vector(1, 4)), []);
-    assert.deepEqual(await judge({ below: 5 }, vector(1, 5)), ["`q` is 5, not below 5"]);
-    assert.deepEqual(await judge({ above: 0 }, vector()), ["`q` has no result"]);
+    assert.deepEqual(await evaluate("empty", vector()), []);
+    assert.deepEqual(await evaluate("empty", vector(1)), [
+      "`q` has 1 result, but none is expected",
+    ]);
+    assert.deepEqual(await evaluate({ below: 5 }, vector(1, 4)), []);
+    assert.deepEqual(await evaluate({ below: 5 }, vector(1, 5)), ["`q` is 5, not below 5"]);
+    assert.deepEqual(await evaluate({ above: 0 }, vector()), ["`q` has no result"]);
     const infinite = JSON.stringify({ data: { resultType: "scalar", result: [0, "+Inf"] } });
-    assert.deepEqual(await judge({ above: 0 }, infinite), []);
-    assert.deepEqual(await judge({ above: 0 }, "<html>"), ["Prometheus answers 200 to `q`"]);
+    assert.deepEqual(await evaluate({ above: 0 }, infinite), []);
+    assert.deepEqual(await evaluate({ above: 0 }, "<html>"), [
+      "Prometheus returned status 200 for `q`",
+    ]);
   });
 
-  it("asks a Prometheus inside the cluster through Kubernetes, and says why that is refused", async () => {
+  it("queries an in-cluster Prometheus through the API server, and reports a refusal", async () => {
     const prometheus = { url: "http://prom.monitoring.svc:9090", query: "up", expect: "empty" };
-    const judge = async (callService: ServiceProxy["callService"]) => {
+    const evaluate = async (callService: ServiceProxy["callService"]) => {
       const kubernetes = { objects: () => Promise.resolve([]), callService };
       const checks = healthChecks.parse([{ prometheus }]);
-      return (await runHealthChecks(checks, { kubernetes, outside: nobody }))[0]?.reason;
+      return (await runHealthChecks(checks, { kubernetes, outside: offline }))[0]?.reason;
     };
-    const answer = '{"data":{"resultType":"vector","result":[]}}';
-    assert.equal(await judge(() => Promise.resolve({ status: 200, text: answer })), undefined);
+    const body = '{"data":{"resultType":"vector","result":[]}}';
+    assert.equal(await evaluate(() => Promise.resolve({ status: 200, text: body })), undefined);
     const forbidden = new PortError({ kind: "not-permitted", message: "ask service: forbidden" });
-    assert.equal(await judge(() => Promise.reject(forbidden)), "ask service: forbidden");
-    assert.equal(await judge(() => Promise.resolve(undefined)), "prom cannot be reached");
+    assert.equal(await evaluate(() => Promise.reject(forbidden)), "ask service: forbidden");
+    assert.equal(await evaluate(() => Promise.resolve(undefined)), "prom cannot be reached");
   });
 
-  it("runs a command, and says how it failed", async () => {
+  it("runs a command and reports its failure", async () => {
     const check = { command: ["./healthy", "--all"], timeout: "5s" };
     const run: External["run"] = ({ command, deadlineMs }) => {
       assert.deepEqual([command, deadlineMs], [check.command, 5_000]);
       return Promise.resolve({ exitCode: 1, outcome: "./healthy exited with code 1: no quorum" });
     };
-    assert.deepEqual(await ask([check], { run }), ["./healthy exited with code 1: no quorum"]);
+    assert.deepEqual(await failuresOf([check], { run }), [
+      "./healthy exited with code 1: no quorum",
+    ]);
   });
 
-  it("tells nothing that stands in a Secret", async () => {
+  it("never prints the content of a Secret", async () => {
     const objects = () => Promise.resolve([{ metadata: { name: "s" }, data: { key: "hunter2" } }]);
     const secret = { apiVersion: "v1", kind: "Secret", expr: 'object.data.key == ""' };
-    const asked = { kubernetes: { objects }, outside: nobody };
-    const [closed] = await runHealthChecks(healthChecks.parse([secret]), asked);
-    assert.equal(closed?.reason, "Secret s: its expr does not hold");
+    const clients = { kubernetes: { objects }, outside: offline };
+    const [failed] = await runHealthChecks(healthChecks.parse([secret]), clients);
+    assert.equal(failed?.reason, "Secret s: its expr is not true");
   });
 });

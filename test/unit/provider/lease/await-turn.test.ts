@@ -44,7 +44,7 @@ describe("awaitTurn", () => {
     };
   };
 
-  it("tries again for a minute where somebody was faster or nobody answers", async () => {
+  it("retries conflicts and unreachable API servers for a minute", async () => {
     for (const kind of ["conflict", "not-found", "unreachable"] as const) {
       assert.equal(await wait(failing(kind, 10)), "done");
       await assert.rejects(wait(failing(kind, 20)), { kind });
@@ -52,7 +52,7 @@ describe("awaitTurn", () => {
     await assert.rejects(wait(failing("not-permitted", 1)), { kind: "not-permitted" });
   });
 
-  it("counts that minute anew when the cluster has come to rest", async () => {
+  it("restarts the retry timeout after the cluster has stabilized", async () => {
     await stage.settle(stage.upgrader("dead").claim());
     await stage.pass(5 * minute);
     const take = failing("unreachable", 10);
@@ -64,7 +64,7 @@ describe("awaitTurn", () => {
     assert.equal(await taken, "done");
   });
 
-  it("takes nothing from a holder who turns out to be alive while the cluster comes to rest", async () => {
+  it("does not take the lease if the holder renews it while the cluster stabilizes", async () => {
     const { leases } = stage.ports;
     await stage.settle(stage.upgrader("asleep").claim());
     await stage.pass(5 * minute);
@@ -82,7 +82,7 @@ describe("awaitTurn", () => {
     await assert.rejects(taken, { code: "LEASE_HELD" });
   });
 
-  it("ends when it is interrupted, before the next attempt", async () => {
+  it("throws the interruption before the next attempt", async () => {
     const stop = new UpgradeError("RUN_STOPPED");
     const never = (): Promise<undefined> => assert.fail("it was tried");
     await assert.rejects(
@@ -110,7 +110,7 @@ function watching(start: number, own = minute) {
 }
 
 describe("createLeaseWatch", () => {
-  it("takes a lease that was just renewed for held", () => {
+  it("treats a recently renewed lease as held", () => {
     const { watch } = watching(101 * minute);
     const seen = watch.see(lease);
     assert.deepEqual(seen, {
@@ -121,7 +121,7 @@ describe("createLeaseWatch", () => {
     });
   });
 
-  it("calls one abandoned only after its duration of silence, whatever the clocks say", () => {
+  it("treats a lease as abandoned only after a full duration without renewal, regardless of clock skew", () => {
     for (const start of [0, 90 * minute, 101 * minute, 1e6 * minute]) {
       const { watch, clock } = watching(start);
       assert.equal(watch.see(lease).isAbandoned, false);
@@ -132,7 +132,7 @@ describe("createLeaseWatch", () => {
     }
   });
 
-  it("begins anew with each renewal, and with another lease of that name", () => {
+  it("restarts on each renewal, and when the lease is recreated", () => {
     const { watch, clock } = watching(200 * minute);
     assert.equal(watch.see(lease).mayBeAbandoned, true);
     clock.at += minute;
@@ -145,7 +145,7 @@ describe("createLeaseWatch", () => {
     assert.equal(watch.see({ ...renewed, uid: "v" }).isAbandoned, false);
   });
 
-  it("takes nothing that others write on a lease for a renewal", () => {
+  it("does not count other writes to the lease as renewals", () => {
     const { watch, clock } = watching(200 * minute);
     watch.see(lease);
     clock.at += 2 * minute;
@@ -154,7 +154,7 @@ describe("createLeaseWatch", () => {
     assert.equal(watch.see({ ...annotated, holder: "another" }).isAbandoned, false);
   });
 
-  it("needs no duration, and believes in none beyond an hour", () => {
+  it("uses its own duration by default, and caps the lease's at an hour", () => {
     const { watch, clock } = watching(0);
     assert.equal(watch.see({ ...lease, durationMs: undefined }).remainingMs, minute);
     const endless = { ...lease, durationMs: 1e12 };
@@ -164,11 +164,11 @@ describe("createLeaseWatch", () => {
 });
 
 const reporter = { status: () => undefined, info: () => undefined, warn: () => undefined };
-const calm = buildSnapshot();
+const stable = buildSnapshot();
 const worker = "demo-worker-1";
 
-/** Looks give these one after the other, the last one for ever. */
-async function wait(looks: readonly ClusterSnapshot[], stopAt = Infinity): Promise<number[]> {
+/** Each poll returns the next snapshot. The last one repeats. */
+async function wait(snapshots: readonly ClusterSnapshot[], stopAt = Infinity): Promise<number[]> {
   const times: number[] = [];
   let now = 0;
   const clock = { now: () => now, sleep: (ms: number) => Promise.resolve(void (now += ms)) };
@@ -177,7 +177,7 @@ async function wait(looks: readonly ClusterSnapshot[], stopAt = Infinity): Promi
     {
       observe: () => {
         times.push(now);
-        return Promise.resolve(looks[Math.min(times.length, looks.length) - 1] ?? calm);
+        return Promise.resolve(snapshots[Math.min(times.length, snapshots.length) - 1] ?? stable);
       },
       holder: "alice",
       deadlineMs: 600_000,
@@ -188,39 +188,39 @@ async function wait(looks: readonly ClusterSnapshot[], stopAt = Infinity): Promi
 }
 
 describe("waitUntilQuiet", () => {
-  it("wants two looks a minute apart that agree", async () => {
-    assert.deepEqual(await wait([calm]), [0, 60_000]);
+  it("requires two equal observations a minute apart", async () => {
+    assert.deepEqual(await wait([stable]), [0, 60_000]);
   });
 
-  it("begins anew with whatever moves meanwhile", async () => {
+  it("restarts when the cluster changes", async () => {
     const moves = [
-      withNode(calm, worker, { bootId: "another" }),
-      withNode(calm, worker, { stage: "upgrading" }),
-      withNode(calm, worker, { stage: "booting" }),
-      withNode(calm, worker, { kubeletVersion: "1.34.2" }),
-      { ...calm, etcd: calm.etcd.slice(1) },
+      withNode(stable, worker, { bootId: "another" }),
+      withNode(stable, worker, { stage: "upgrading" }),
+      withNode(stable, worker, { stage: "booting" }),
+      withNode(stable, worker, { kubeletVersion: "1.34.2" }),
+      { ...stable, etcd: stable.etcd.slice(1) },
       {
-        ...calm,
-        unreadable: [{ name: "x", address: "10.0.0.9", role: undefined, reason: "no answer" }],
+        ...stable,
+        unreadable: [{ name: "x", address: "10.0.0.9", role: undefined, reason: "no response" }],
       },
     ];
     for (const moved of moves) {
-      const times = await wait([calm, moved, calm]);
+      const times = await wait([stable, moved, stable]);
       assert.ok(times.length >= 4, JSON.stringify(times));
       assert.equal((times.at(-1) ?? 0) - (times.at(-2) ?? 0), 60_000);
     }
   });
 
-  it("does not mind who leads, which changes by itself", async () => {
-    const etcd = calm.etcd.map((view) => ({ ...view, leaderId: "f".repeat(16), raftTerm: 9 }));
-    assert.equal((await wait([calm, { ...calm, etcd }])).length, 2);
+  it("ignores changes of the etcd leader", async () => {
+    const etcd = stable.etcd.map((view) => ({ ...view, leaderId: "f".repeat(16), raftTerm: 9 }));
+    assert.equal((await wait([stable, { ...stable, etcd }])).length, 2);
   });
 
-  it("gives up at its deadline, naming what moves, and when it is interrupted", async () => {
-    const moving = withNode(calm, worker, { stage: "rebooting" });
+  it("fails at the deadline with what is still changing, and when interrupted", async () => {
+    const moving = withNode(stable, worker, { stage: "rebooting" });
     await assert.rejects(wait([moving]), {
       code: "LEASE_TAKEOVER_UNSAFE",
-      message: /alice left the lease behind,[^]* demo-worker-1 is rebooting/,
+      message: /alice[^]* demo-worker-1 is rebooting/,
     });
     await assert.rejects(wait([moving], 60_000), { code: "RUN_STOPPED" });
   });

@@ -7,7 +7,7 @@ import {
   recordText,
 } from "../../../../provider/lease/lease-record";
 
-/** The record of a run with what matters to a test, and the rest of it. */
+/** A run record with defaults for everything that a test does not set. */
 export function buildRecord(facts: Partial<LeaseRecord> = {}): LeaseRecord {
   return {
     clusterUid: "cluster-uid",

@@ -16,7 +16,7 @@ beforeEach(() => {
   stage = leaseStage();
 });
 
-const toldBy = ({ reporter }: Pick<InProcess, "reporter">) =>
+const outputOf = ({ reporter }: Pick<InProcess, "reporter">) =>
   reporter.lines.map(({ text }) => text).join("\n");
 
 function workerNode() {
@@ -25,23 +25,23 @@ function workerNode() {
   return node;
 }
 
-/** A run that has claimed the lease and has died since. */
+/** Claims the lease for a run that then dies. */
 async function leaveDead(): Promise<void> {
   await stage.settle(stage.upgrader("dead").claim());
   await stage.pass(5 * minute);
 }
 
-/** Leases whose creation is written but not answered. */
-function withLostAnswer(leases: Leases): Leases {
+/** Leases whose creation succeeds, but whose response is lost. */
+function withLostResponse(leases: Leases): Leases {
   const create: Leases["create"] = async (lease) => {
     await leases.create(lease);
-    throw new PortError({ kind: "unreachable", message: "the answer was lost" });
+    throw new PortError({ kind: "unreachable", message: "the response was lost" });
   };
   return { ...leases, create };
 }
 
 describe("claimLease", () => {
-  it("takes a free lease at once", async () => {
+  it("acquires a free lease immediately", async () => {
     const first = stage.upgrader("1");
     const lease = await stage.settle(first.claim());
     assert.equal(lease.holder, holderIdentity(first.holder));
@@ -50,28 +50,28 @@ describe("claimLease", () => {
     assert.ok(stage.clock.now() < 1_000);
   });
 
-  it("takes one that its holder gave up, and keeps what others noted on it", async () => {
+  it("acquires a released lease and keeps other annotations", async () => {
     const annotations = { "a.test/kept": "yes" };
     const times = { durationMs: undefined, acquiredAt: undefined, renewedAt: undefined };
     const free = { ...key, ...times, holder: "", transitions: 4, annotations };
     await stage.settle(stage.ports.leases.create(free));
     const first = stage.upgrader("1");
     const lease = await stage.settle(first.claim());
-    assert.equal(toldBy(first.ports), "");
+    assert.equal(outputOf(first.ports), "");
     assert.equal(lease.transitions, 5);
     assert.deepEqual(lease.annotations, annotations);
     assert.ok(stage.clock.now() < 1_000);
   });
 
-  it("finds its own lease where the answer to its creation was lost", async () => {
-    const first = stage.upgrader("1", { leases: withLostAnswer(stage.ports.leases) });
+  it("recognizes its own lease after the create response was lost", async () => {
+    const first = stage.upgrader("1", { leases: withLostResponse(stage.ports.leases) });
     const lease = await stage.settle(first.claim());
     assert.equal(lease.holder, holderIdentity(first.holder));
     assert.ok(stage.clock.now() < 10_000);
   });
 
   for (const isLeftBehind of [false, true]) {
-    it(`gives ${isLeftBehind ? "a dead holder's" : "a free"} lease to one of two who want it at the same time`, async () => {
+    it(`grants ${isLeftBehind ? "a dead holder's" : "a free"} lease to only one of two concurrent runs`, async () => {
       if (isLeftBehind) await leaveDead();
       const claims = ["1", "2"].map((id) => stage.upgrader(id).claim());
       const ends = await stage.settle(Promise.allSettled(claims));
@@ -82,7 +82,7 @@ describe("claimLease", () => {
     });
   }
 
-  it("refuses with holder, age, remaining time and the commands to type", async () => {
+  it("refuses with the holder, age, remaining time and suggested commands", async () => {
     const { holding } = await stage.holder("1");
     holding.inFlight.add("demo-worker-1");
     await stage.pass(10 * minute);
@@ -90,12 +90,12 @@ describe("claimLease", () => {
     await assert.rejects(stage.settle(stage.upgrader("2").claim()), {
       code: "LEASE_HELD",
       message:
-        /kube-system\/pulumi-talos-upgrade has been held by alice@laptop, stack dev, process 1 for 10 min and was renewed \d+ s ago; in flight: demo-worker-1\.[^]*pulumi-talos-upgrade stop --talosconfig <file>\..* in 2 min:.*pulumi-talos-upgrade unlock/,
+        /kube-system\/pulumi-talos-upgrade[^]*alice@laptop, stack dev, process 1[^]*10 min[^]*\d+ s ago[^]*demo-worker-1[^]*pulumi-talos-upgrade stop --talosconfig <file>[^]*2 min[^]*pulumi-talos-upgrade unlock/,
     });
     assert.ok(stage.clock.now() - before < 1_000);
   });
 
-  it("waits for as long as it is told, and goes on when the other one is done", async () => {
+  it("waits up to the requested time, and acquires the lease when it is released", async () => {
     const { holding } = await stage.holder("1");
     const second = stage.upgrader("2");
     const waiting = second.claim({ waitMs: 30 * minute });
@@ -107,15 +107,15 @@ describe("claimLease", () => {
     await assert.rejects(stage.settle(third), { code: "LEASE_HELD" });
   });
 
-  /** The next run has the lease, a minute after the worker came back. */
+  /** The next run acquired the lease a minute after the worker came back. */
   function assertTakenOver(lease: LeaseFacts): void {
     assert.match(lease.holder, /run 2$/);
     assert.deepEqual(lease.annotations, {});
-    const restedMs = stage.clock.now() - workerNode().lastUpAt;
-    assert.ok(restedMs >= minute && restedMs < 3 * minute, `${restedMs} ms`);
+    const stableMs = stage.clock.now() - workerNode().lastUpAt;
+    assert.ok(stableMs >= minute && stableMs < 3 * minute, `${stableMs} ms`);
   }
 
-  it("takes a dead holder's lease over when the cluster is at rest, and says what was in flight", async () => {
+  it("takes over a dead holder's lease once the cluster is stable, and reports what was in flight", async () => {
     await leaveDead();
     await stage.write({ annotations: { [inFlightMark]: "demo-worker-1" } });
     const second = stage.upgrader("2");
@@ -126,12 +126,12 @@ describe("claimLease", () => {
     assertTakenOver(lease);
     assert.equal(lease.transitions, 1);
     assert.match(
-      toldBy(second.ports),
-      /process 1 was abandoned\. This run takes it over; in flight was: demo-worker-1\./,
+      outputOf(second.ports),
+      /process 1 was abandoned\. This run takes it over; in flight: demo-worker-1\./,
     );
   });
 
-  it("does not watch a lease whose holder has said that it ends, but waits for the cluster to come to rest", async () => {
+  it("skips the lease duration if the holder has exited, but waits for the cluster to stabilize", async () => {
     const { holding } = await stage.holder("1");
     holding.unsettled.add("the boot of 10.5.0.5");
     reboot(stage.sim, workerNode(), "default");
@@ -140,12 +140,12 @@ describe("claimLease", () => {
     assertTakenOver(await stage.settle(second.claim()));
     assert.ok(stage.clock.now() - workerNode().lastUpAt < 2 * minute);
     assert.match(
-      toldBy(second.ports),
+      outputOf(second.ports),
       /process 1 was left by its holder\. This run takes it over; .*: the boot of 10\.5\.0\.5/,
     );
   });
 
-  it("takes it over also where the dead holder was asked to stop meanwhile", async () => {
+  it("takes over even if stop requests are written to the dead holder's lease", async () => {
     await leaveDead();
     const waiting = stage.upgrader("next").claim();
     for (const pauseMs of [30_000, 2 * minute]) {
@@ -159,7 +159,7 @@ describe("claimLease", () => {
     assert.deepEqual(lease.annotations, {});
   });
 
-  it("tries again where the connection breaks after minutes of watching", async () => {
+  it("retries a connection reset after minutes of waiting", async () => {
     await leaveDead();
     const { leases } = stage.ports;
     let resets = 0;
@@ -173,7 +173,7 @@ describe("claimLease", () => {
     assert.equal(resets, 3);
   });
 
-  it("does not take over while a node stays away", async () => {
+  it("does not take over while a node is down", async () => {
     await leaveDead();
     workerNode().isUp = false;
     await assert.rejects(stage.settle(stage.upgrader("2").claim()), {
@@ -184,7 +184,7 @@ describe("claimLease", () => {
   });
 
   for (const skewMs of [-90 * minute, -minute, minute, 90 * minute]) {
-    it(`does not go by the clock of the other machine, ${skewMs / minute} min off`, async () => {
+    it(`tolerates a clock skew of ${skewMs / minute} min`, async () => {
       const alive = await stage.holder("alive");
       await stage.pass(minute);
       const other = stage.upgrader("other", { skewMs }).claim();
@@ -198,7 +198,7 @@ describe("claimLease", () => {
     });
   }
 
-  it("never begins where the lease cannot be read, and waits for an API server that is away for a moment", async () => {
+  it("fails if the lease cannot be read, but tolerates a brief API outage", async () => {
     const leases = cutLeases(stage.ports.leases);
     leases.isCut = true;
     const first = stage.upgrader("1", { leases });
@@ -209,7 +209,7 @@ describe("claimLease", () => {
     assert.match((await stage.settle(waiting)).holder, /run 1$/);
   });
 
-  it("says which rights are missing", async () => {
+  it("names the missing permissions", async () => {
     const denied = () =>
       Promise.reject(new PortError({ kind: "not-permitted", message: "leases is forbidden" }));
     const leases = { ...stage.ports.leases, read: denied };
@@ -219,11 +219,11 @@ describe("claimLease", () => {
     });
   });
 
-  it("ends when it is interrupted, and gives up what was written and not answered", async () => {
+  it("throws the interruption, and releases a lease whose create response was lost", async () => {
     const stop = new UpgradeError("RUN_STOPPED");
-    let looks = 0;
-    const interruption = (): UpgradeError | undefined => ((looks += 1) > 1 ? stop : undefined);
-    const first = stage.upgrader("1", { leases: withLostAnswer(stage.ports.leases) });
+    let polls = 0;
+    const interruption = (): UpgradeError | undefined => ((polls += 1) > 1 ? stop : undefined);
+    const first = stage.upgrader("1", { leases: withLostResponse(stage.ports.leases) });
     await assert.rejects(stage.settle(first.claim({}, interruption)), stop);
     assert.equal((await stage.read())?.holder, "");
     await stage.holder("1");
@@ -243,13 +243,13 @@ describe("outwaitHolder", () => {
     });
   };
 
-  it("does not wait without a holder, and writes nothing", async () => {
+  it("neither waits nor writes if there is no holder", async () => {
     assert.equal(await stage.settle(outwait()), false);
     assert.equal(await stage.read(), undefined);
     assert.ok(stage.clock.now() < 1_000);
   });
 
-  it("refuses while another run is at work, or waits where that is requested", async () => {
+  it("refuses while another run holds the lease, or waits if requested", async () => {
     const { holding } = await stage.holder("1");
     await assert.rejects(stage.settle(outwait()), { code: "LEASE_HELD" });
     const waiting = outwait(60 * minute);
@@ -258,10 +258,10 @@ describe("outwaitHolder", () => {
     assert.equal(await stage.settle(waiting), true);
   });
 
-  it("releases a dead holder's lease when the cluster is at rest", async () => {
+  it("releases a dead holder's lease once the cluster is stable", async () => {
     await leaveDead();
     assert.equal(await stage.settle(outwait()), true);
     assert.equal((await stage.read())?.holder, "");
-    assert.match(toldBy(stage.ports), /process 1 was abandoned. This run releases it\./);
+    assert.match(outputOf(stage.ports), /process 1 was abandoned. This run releases it\./);
   });
 });

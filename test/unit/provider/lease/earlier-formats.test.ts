@@ -21,7 +21,7 @@ import { buildMarkedNode, buildRecord } from "./build-record";
 
 const clusterUid = "uid-1";
 
-/** As an earlier release wrote it: with `isShared` where the cluster had it, too. */
+/** A record in the format of an earlier release. `isShared` means that it was also stored in the cluster. */
 const journalOf = (runId: string, facts: Partial<LeaseRecord> = {}, isShared = false): string => {
   const run = { ...buildRecord().run, runId };
   const record = JSON.parse(recordText(buildRecord({ clusterUid, run, ...facts }))) as object;
@@ -29,18 +29,18 @@ const journalOf = (runId: string, facts: Partial<LeaseRecord> = {}, isShared = f
 };
 
 describe("readEarlierFormats", () => {
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "journal-test-"));
+    directory = mkdtempSync(join(tmpdir(), "journal-test-"));
   });
   afterEach(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  const file = () => join(folder, `journal-${clusterUid}.json`);
+  const file = () => join(directory, `journal-${clusterUid}.json`);
 
   async function read(texts: { readonly map?: string; readonly file?: string }, failure?: Error) {
-    const request = buildRequest({ backupDirectory: folder });
+    const request = buildRequest({ backupDirectory: directory });
     const journals = memoryJournals();
     const key = journalKey(request.lease);
     if (texts.map !== undefined) journals.all.set(`${key.namespace}/${key.name}`, texts.map);
@@ -53,27 +53,31 @@ describe("readEarlierFormats", () => {
   const nodes = [buildMarkedNode({ attempt: "attempt", fallback: "fallback" })];
   const one = journalOf("one", { nodes }, true);
   for (const [name, texts, unfinished] of [
-    ["none where nothing is", {}, []],
-    ["one that lies in both places once", { map: one, file: one }, ["one"]],
-    ["one that the cluster never had", { map: one, file: journalOf("two") }, ["one", "two"]],
-    ["none that was made up for since", { file: one }, []],
+    ["none without a record", {}, []],
+    ["one that is stored in both locations, once", { map: one, file: one }, ["one"]],
     [
-      "none in whose place the cluster has a later one",
+      "one that was never stored in the cluster",
+      { map: one, file: journalOf("two") },
+      ["one", "two"],
+    ],
+    ["none that has been finished since", { file: one }, []],
+    [
+      "none that a later record in the cluster supersedes",
       { map: journalOf("two"), file: one },
       ["two"],
     ],
-    ["that of a file where the ConfigMap says nothing", { map: "{", file: one }, ["one"]],
+    ["the file's if the ConfigMap is malformed", { map: "{", file: one }, ["one"]],
   ] as const) {
-    it(`tells of unfinished runs: ${name}`, async () => {
+    it(`finds unfinished runs: ${name}`, async () => {
       const { found } = await read(texts);
-      const told = found.flatMap(({ record }) =>
+      const runIds = found.flatMap(({ record }) =>
         record === undefined || record.hasEndedWell ? [] : record.run.runId,
       );
-      assert.deepEqual(told, unfinished);
+      assert.deepEqual(runIds, unfinished);
     });
   }
 
-  it("knows the nodes of a file for ever, but no attempt whose end others may have seen", async () => {
+  it("keeps a file's fallbacks, but not its open attempts", async () => {
     const { found } = await read({ file: one });
     assert.deepEqual(
       found.flatMap(({ record }) => record?.nodes ?? []),
@@ -81,7 +85,7 @@ describe("readEarlierFormats", () => {
     );
   });
 
-  it("tells of what it cannot read, and takes a ConfigMap that it may not read for none", async () => {
+  it("reports unreadable records, and treats a forbidden ConfigMap as absent", async () => {
     const unread = async (...given: Parameters<typeof read>) =>
       (await read(...given)).found.flatMap((each) => each.unread);
     assert.deepEqual(await unread({ map: "{}", file: "cut {" }), [
@@ -90,32 +94,32 @@ describe("readEarlierFormats", () => {
     ]);
     const refused = new PortError({ kind: "not-permitted", message: "forbidden" });
     assert.deepEqual(await unread({ file: one }, refused), []);
-    const [silent] = await unread({ file: one }, new Error("503"));
-    assert.match(silent ?? "", /^the ConfigMap \S+ could not be read: 503$/);
+    const [unavailable] = await unread({ file: one }, new Error("503"));
+    assert.match(unavailable ?? "", /^the ConfigMap \S+ could not be read: 503$/);
   });
 
-  it("takes away what is there, and nothing else", async () => {
+  it("removes only the records that exist", async () => {
     assert.ok((await read({})).found.every(({ remove }) => remove === undefined));
     const { journals, found } = await read({ map: one, file: "cut {" });
     for (const { remove } of found) await remove?.();
     assert.deepEqual([journals.all.size, existsSync(file())], [0, false]);
   });
 
-  it("reads no file that is too large or endless", async () => {
+  it("does not read an oversized file or a device", async () => {
     const found = async () => (await read({})).found.filter(({ remove }) => remove !== undefined);
     writeFileSync(file(), "x".repeat(300_000));
     assert.deepEqual(await found(), []);
-    symlinkSync("/dev/zero", `${folder}/endless`);
-    renameSync(`${folder}/endless`, file());
+    symlinkSync("/dev/zero", `${directory}/endless`);
+    renameSync(`${directory}/endless`, file());
     assert.deepEqual(await found(), []);
   });
 
-  it("is led to no other folder by the UID of a cluster", async () => {
-    const request = buildRequest({ backupDirectory: join(folder, "backups") });
-    writeFileSync(join(folder, "passwd.json"), one);
-    const places = { request, journals: memoryJournals(), files: systemFiles };
-    const found = await readEarlierFormats({ ...places, clusterUid: "/../../passwd" });
+  it("does not let the cluster UID escape the backup directory", async () => {
+    const request = buildRequest({ backupDirectory: join(directory, "backups") });
+    writeFileSync(join(directory, "passwd.json"), one);
+    const sources = { request, journals: memoryJournals(), files: systemFiles };
+    const found = await readEarlierFormats({ ...sources, clusterUid: "/../../passwd" });
     assert.ok(found.every(({ record }) => record === undefined));
-    assert.deepEqual(readdirSync(folder), ["passwd.json"]);
+    assert.deepEqual(readdirSync(directory), ["passwd.json"]);
   });
 });

@@ -20,7 +20,7 @@ const { clusterUid } = snapshot;
 const journalKey = "kube-system/pulumi-talos-upgrade-journal";
 
 /** A lease with this record, and a ConfigMap of an earlier release. */
-function places({ lease, journal }: { lease?: LeaseRecord | string; journal?: LeaseRecord }) {
+function sources({ lease, journal }: { lease?: LeaseRecord | string; journal?: LeaseRecord }) {
   const found = lease && { ...freeLease(lease), uid: "u", resourceVersion: "1" };
   const journals = memoryJournals();
   if (journal !== undefined) journals.all.set(journalKey, recordText(journal));
@@ -28,11 +28,11 @@ function places({ lease, journal }: { lease?: LeaseRecord | string; journal?: Le
   return { leases: { read }, journals, files: memoryFiles() };
 }
 
-const silent = { read: () => Promise.reject(new Error("503")) };
+const unavailable = { read: () => Promise.reject(new Error("503")) };
 
 describe("readEarlierRuns", () => {
-  const read = async (given: Parameters<typeof places>[0]) => {
-    const { removals, ...earlier } = await readEarlierRuns(request, clusterUid, places(given));
+  const read = async (given: Parameters<typeof sources>[0]) => {
+    const { removals, ...earlier } = await readEarlierRuns(request, clusterUid, sources(given));
     return { ...earlier, removals: removals.length };
   };
   const nothing = { records: [], nodes: [], unread: [], removals: 0 };
@@ -40,64 +40,68 @@ describe("readEarlierRuns", () => {
   const left = buildRecord({ clusterUid, nodes, unread: ["another could not be read"] });
 
   for (const [name, given, expected] of [
-    ["nothing where there is no lease", {}, nothing],
+    ["nothing without a lease", {}, nothing],
     [
-      "a run that did not finish, and what it could not read",
+      "an unfinished run and the records that it could not read",
       { lease: left },
       { ...nothing, records: [left], nodes, unread: left.unread },
     ],
     [
-      "only the nodes of a run that ended well",
+      "only the nodes of a successful run",
       { lease: { ...left, hasEndedWell: true } },
       { ...nothing, nodes },
     ],
-    ["nothing of another cluster", { lease: { ...left, clusterUid: "another" } }, nothing],
+    ["nothing for another cluster", { lease: { ...left, clusterUid: "another" } }, nothing],
     [
-      "that a record cannot be read",
+      "the reason for an unreadable record",
       { lease: "{" },
       { ...nothing, unread: ["the lease kube-system/pulumi-talos-upgrade had no readable record"] },
     ],
     [
-      "a run of an earlier release as well, to be taken away",
+      "a run in the format of an earlier release, with its removal",
       { journal: left },
       { records: [left], nodes, unread: left.unread, removals: 1 },
     ],
   ] as const) {
-    it(`tells ${name}`, async () => {
+    it(`returns ${name}`, async () => {
       assert.deepEqual(await read(given), expected);
     });
   }
 
-  it("joins what both places tell of a node, the word of the lease first", async () => {
+  it("merges a node's annotations from both locations, preferring the lease", async () => {
     const [lease, journal] = [
       { attempt: "attempt" },
       { attempt: "older", fallback: "fallback" },
-    ].map((marks) => buildRecord({ clusterUid, nodes: [buildMarkedNode(marks)] }));
+    ].map((annotations) => buildRecord({ clusterUid, nodes: [buildMarkedNode(annotations)] }));
     assert.ok(lease && journal);
     const both = buildMarkedNode({ attempt: "attempt", fallback: "fallback" });
     assert.deepEqual((await read({ lease, journal })).nodes, [both]);
   });
 
-  it("says that a lease could not be read", async () => {
+  it("reports an unreadable lease", async () => {
     const { unread } = await readEarlierRuns(request, clusterUid, {
-      ...places({}),
-      leases: silent,
+      ...sources({}),
+      leases: unavailable,
     });
     assert.deepEqual(unread, ["the lease kube-system/pulumi-talos-upgrade could not be read: 503"]);
   });
 });
 
 describe("observeAfterRuns", () => {
-  it("gives the cluster, and what runs have left on it", async () => {
+  it("returns the snapshot and the earlier runs", async () => {
     const record = buildRecord({ clusterUid });
     const observe = () => Promise.resolve(snapshot);
-    const read = await observeAfterRuns(request, places({ lease: record }), observe);
+    const read = await observeAfterRuns(request, sources({ lease: record }), observe);
     assert.equal(read.snapshot, snapshot);
     assert.deepEqual(read.earlier.records, [record]);
   });
 
-  it("fails with the observation only", async () => {
-    const failing = { ...places({}), leases: silent, journals: { ...memoryJournals(), ...silent } };
+  it("fails only if the observation fails", async () => {
+    const failing = {
+      ...sources({}),
+      leases: unavailable,
+      journals: { ...memoryJournals(), ...unavailable },
+    };
     const observing = observeAfterRuns(request, failing, () => Promise.reject(new Error("away")));
     await assert.rejects(observing, /away/);
     const seen = await observeAfterRuns(request, failing, () => Promise.resolve(snapshot));
@@ -113,11 +117,11 @@ describe("neededBackups", () => {
   ];
   const earlier: EarlierRuns = { records, nodes: [], unread: [], removals: [] };
 
-  it("tells those of all unfinished runs, each once", async () => {
+  it("lists the backups of all unfinished runs without duplicates", async () => {
     assert.deepEqual(await neededBackups(earlier), ["demo-2", "demo-1", "demo-0"]);
   });
 
-  it("tells nothing where a record was not read, and says why; what is known is told by toldBackups", async () => {
+  it("rejects if a record was unreadable, while knownBackups still lists the rest", async () => {
     const unread = ["the lease a/b could not be read: 503", "/srv/j.json had no readable record"];
     await assert.rejects(neededBackups({ ...earlier, unread }), {
       message: `an unfinished run may need them: ${unread.join("; ")}`,

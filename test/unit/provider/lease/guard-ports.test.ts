@@ -15,15 +15,15 @@ const address = "10.5.0.5";
 const options = { deadlineMs: 1_800_000 };
 const image = "ghcr.io/siderolabs/installer:v1.13.0";
 
-/** A run whose lease answers as it is told. */
+/** Guarded ports whose lease verification is the given function. */
 function guarded(prove: () => Promise<void> = () => Promise.resolve()) {
   const started = startCluster({ workloads: [] });
-  const asked: number[] = [];
+  const verifications: number[] = [];
   const holding: Holding = {
     inFlight: new Set(),
     unsettled: new Set(),
     prove: (freshMs) => {
-      asked.push(freshMs);
+      verifications.push(freshMs);
       return prove();
     },
     keep: () => undefined,
@@ -31,18 +31,19 @@ function guarded(prove: () => Promise<void> = () => Promise.resolve()) {
     release: () => Promise.resolve(),
     leave: () => Promise.resolve(undefined),
   };
-  const noted: [string, Marks][] = [];
-  const note = (name: string, marks: Marks): void => void noted.push([name, marks]);
-  const guard = guardPorts(started.ports, holding, note);
-  return { ...started, holding, asked, noted, guard };
+  const recorded: [string, Marks][] = [];
+  const record = (name: string, annotations: Marks): void =>
+    void recorded.push([name, annotations]);
+  const guard = guardPorts(started.ports, holding, record);
+  return { ...started, holding, verifications, recorded, guard };
 }
 
 const lost = (): Promise<never> =>
   Promise.reject(new UpgradeError("LEASE_LOST", { values: { reason: "it was taken by bob" } }));
 
 describe("guardPorts", () => {
-  it("asks before every change", async () => {
-    const { guard, asked, settle, ports } = guarded();
+  it("verifies the lease before every mutation", async () => {
+    const { guard, verifications, settle, ports } = guarded();
     const [pod] = await settle(ports.kubernetes.systemPods());
     assert.ok(pod !== undefined);
     const { kubernetes, talosctl } = guard;
@@ -62,20 +63,20 @@ describe("guardPorts", () => {
     ];
     for (const [index, change] of changes.entries()) {
       await settle(change());
-      assert.equal(asked.length, index + 1);
+      assert.equal(verifications.length, index + 1);
     }
   });
 
-  it("lets reads pass", async () => {
-    const { guard, asked, settle } = guarded(lost);
+  it("does not verify the lease for reads", async () => {
+    const { guard, verifications, settle } = guarded(lost);
     await settle(guard.kubernetes.nodes());
     await settle(guard.kubernetes.budgets());
     await settle(guard.talosctl.version());
     await settle(guard.talos.bootId(address));
-    assert.deepEqual(asked, []);
+    assert.deepEqual(verifications, []);
   });
 
-  it("changes nothing any more when the lease is lost, and waits for nothing", async () => {
+  it("rejects mutations immediately once the lease is lost", async () => {
     const { guard, sim, clock, settle } = guarded(lost);
     const patch = { unschedulable: true, annotations: {} };
     await assert.rejects(settle(guard.kubernetes.patchNode(node, patch)), { code: "LEASE_LOST" });
@@ -106,59 +107,60 @@ describe("guardPorts", () => {
     assert.ok(clock.now() < 1_000);
   });
 
-  it("notes what is in flight from the cordon to its end, and each command", async () => {
+  it("tracks a node as in flight while it is cordoned, and a command while it runs", async () => {
     const { guard, holding, settle } = guarded();
     const seen: string[][] = [];
-    const look = (): void => void seen.push([...holding.inFlight]);
+    const sample = (): void => void seen.push([...holding.inFlight]);
     const task = { node: "10.5.0.2", to: "1.35.1", prune: false };
     await settle(
       withCordon(guard, node, async () => {
-        look();
-        await guard.talosctl.upgradeKubernetes(task, { ...options, onLine: look });
+        sample();
+        await guard.talosctl.upgradeKubernetes(task, { ...options, onLine: sample });
       }),
     );
-    look();
+    sample();
     assert.deepEqual(seen[0], [node]);
     assert.deepEqual(seen[1], [node, "Kubernetes to 1.35.1"]);
     assert.deepEqual(seen.at(-1), []);
   });
 
-  it("knows what goes on without us: what is sent until it is answered, a boot until its node is through", async () => {
+  it("tracks a request as unsettled until its response, and a boot until the node is uncordoned", async () => {
     const { guard, holding, settle, ports } = guarded();
     const seen: string[][] = [];
-    const look = (): void => void seen.push([...holding.unsettled]);
+    const sample = (): void => void seen.push([...holding.unsettled]);
     const pod = { namespace: "shop", name: "web", uid: "1" };
     const target = { node: address, image, legacy: true, rebootMode: "default", endpoints: [] };
     const kubernetes: KubernetesApi = {
       ...ports.kubernetes,
-      evict: (given) => (look(), ports.kubernetes.evict(given)),
+      evict: (given) => (sample(), ports.kubernetes.evict(given)),
     };
-    const looking = guardPorts({ ...ports, kubernetes }, holding, () => undefined);
+    const sampling = guardPorts({ ...ports, kubernetes }, holding, () => undefined);
     await settle(
       withCordon(guard, node, async () => {
-        look();
-        await looking.kubernetes.evict(pod);
+        sample();
+        await sampling.kubernetes.evict(pod);
         await guard.talosctl.upgrade({ ...target, rebootMode: "default" }, options);
-        look();
+        sample();
       }),
     );
-    look();
+    sample();
     assert.deepEqual(seen, [[], ["the eviction of shop/web"], [`the boot of ${address}`], []]);
   });
 
-  it("tells of each mark of ours before it is set, and when it is off", async () => {
-    const { guard, noted, settle, sim } = guarded();
+  it("records an annotation before it is set and after it is removed", async () => {
+    const { guard, recorded, settle, sim } = guarded();
     const annotate = (annotations: Record<string, string | null>) =>
       settle(guard.kubernetes.annotateNode(node, annotations));
-    const told = () => noted.splice(0).filter(([, marks]) => Object.keys(marks).length > 0);
+    const takeRecorded = () =>
+      recorded.splice(0).filter(([, annotations]) => Object.keys(annotations).length > 0);
     await settle(withCordon(guard, node, () => Promise.resolve()));
-    assert.deepEqual(told(), [
+    assert.deepEqual(takeRecorded(), [
       [node, { cordon: "false" }],
       [node, { cordon: undefined }],
     ]);
     await annotate({ "theirs.test/mark": "x", [attemptMark]: "attempt" });
     await annotate({ [fallbackMark]: "fallback", [attemptMark]: null });
-    assert.deepEqual(told(), [
+    assert.deepEqual(takeRecorded(), [
       [node, { attempt: "attempt" }],
       [node, { fallback: "fallback" }],
       [node, { attempt: undefined }],
@@ -166,19 +168,19 @@ describe("guardPorts", () => {
     for (const member of sim.etcd.members) member.isStarted = false;
     await assert.rejects(annotate({ [attemptMark]: "attempt" }), { kind: "unreachable" });
     await assert.rejects(annotate({ [fallbackMark]: null }), { kind: "unreachable" });
-    assert.deepEqual(told(), [[node, { attempt: "attempt" }]]);
+    assert.deepEqual(takeRecorded(), [[node, { attempt: "attempt" }]]);
   });
 
-  it("waits with a command until the lease is proven, and gives up where it never is", async () => {
+  it("delays a command until the lease is verified, and fails if it never is", async () => {
     let failures = 3;
-    const away = new PortError({ kind: "unreachable", message: "the API server is away" });
-    const prove = () => (failures-- > 0 ? Promise.reject(away) : Promise.resolve());
+    const unreachable = new PortError({ kind: "unreachable", message: "the API server is down" });
+    const prove = () => (failures-- > 0 ? Promise.reject(unreachable) : Promise.resolve());
     const { guard, settle } = guarded(prove);
     await settle(guard.talosctl.forfeitLeadership("10.5.0.2", options));
     failures = Infinity;
     await assert.rejects(settle(guard.talosctl.forfeitLeadership("10.5.0.2", options)), {
       code: "LEASE_UNPROVEN",
-      message: /the API server is away/,
+      message: /the API server is down/,
     });
   });
 });

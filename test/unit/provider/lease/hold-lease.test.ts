@@ -35,9 +35,9 @@ describe("holdLease", () => {
     assert.equal(renewals.length, 14);
   });
 
-  it("gives the lease back, writes no more and waits for no further renewal", async () => {
+  it("stops renewing and writing after the release", async () => {
     const pauses: number[] = [];
-    const { holding, heard } = await stage.holder("1", { pauses });
+    const { holding, events } = await stage.holder("1", { pauses });
     await stage.pass(5 * minute);
     await stage.settle(holding.release());
     const [left, before] = [await stage.read(), pauses.length];
@@ -46,11 +46,11 @@ describe("holdLease", () => {
     await stage.pass(10 * minute);
     assert.deepEqual(await stage.read(), left);
     assert.equal(pauses.length, before);
-    assert.deepEqual(heard, []);
+    assert.deepEqual(events, []);
     await assert.rejects(stage.settle(holding.prove(0)), { code: "LEASE_LOST" });
   });
 
-  it("has what later runs must know on the lease before the next change, however fresh that is", async () => {
+  it("writes a new record before the next mutation, even if the lease is fresh", async () => {
     const { holding } = await stage.holder("1", { leases });
     holding.keep("one");
     assert.equal(await recordOn(), undefined);
@@ -64,19 +64,19 @@ describe("holdLease", () => {
     assert.equal(await recordOn(), "two");
   });
 
-  it("is patient with a server that is busy for a moment, as long as the lease is ours", async () => {
+  it("retries writing the record while the lease has not expired", async () => {
     const { holding } = await stage.holder("1", { leases });
     holding.keep("one");
     leases.isCut = true;
-    const proof = holding.prove(5_000);
+    const verification = holding.prove(5_000);
     await stage.pass(5_000);
     assert.equal(await recordOn(), undefined);
     leases.isCut = false;
-    await stage.settle(proof);
+    await stage.settle(verification);
     assert.equal(await recordOn(), "one");
   });
 
-  it("leaves that to the next run, which has it until it keeps its own", async () => {
+  it("leaves the record for the next run, until that run sets its own", async () => {
     const { holding } = await stage.holder("1");
     holding.keep("left");
     await stage.settle(holding.release());
@@ -88,7 +88,7 @@ describe("holdLease", () => {
     assert.equal(await recordOn(), undefined);
   });
 
-  it("proves a fresh lease without a call, any other by a renewal", async () => {
+  it("verifies a fresh lease without a request, and any other by renewing it", async () => {
     const { holding } = await stage.holder("1", { leases });
     const { calls } = leases;
     await stage.settle(holding.prove(5_000));
@@ -99,25 +99,25 @@ describe("holdLease", () => {
 
   for (const [title, change, reason] of [
     ["deleted", undefined, "was deleted"],
-    ["given up", { holder: "" }, "was released by someone else"],
+    ["released", { holder: "" }, "was released by someone else"],
     ["taken", { holder: "thief" }, 'was taken by "thief"'],
   ] as const) {
-    it(`tells once that the lease was ${title}, and never holds it again`, async () => {
-      const { claimed, holding, heard } = await stage.holder("1");
+    it(`reports once that the lease was ${title}, and never holds it again`, async () => {
+      const { claimed, holding, events } = await stage.holder("1");
       if (change === undefined) stage.remove();
       else await stage.write(change);
       await stage.pass(minute);
-      assert.deepEqual(heard, [`${lease} ${reason}`]);
+      assert.deepEqual(events, [`${lease} ${reason}`]);
       if (change !== undefined) await stage.write({ holder: claimed.holder });
       const left = await stage.read();
       await assert.rejects(stage.settle(holding.prove(0)), { code: "LEASE_LOST" });
       await stage.settle(holding.release());
       assert.deepEqual(await stage.read(), left);
-      assert.equal(heard.length, 1);
+      assert.equal(events.length, 1);
     });
   }
 
-  it("is not told of a thief who came while it was given back", async () => {
+  it("does not report a takeover that happens during the release", async () => {
     const ending = { release: () => Promise.resolve() };
     const { replace } = stage.ports.leases;
     const thief: typeof replace = async (given) => {
@@ -126,20 +126,20 @@ describe("holdLease", () => {
       throw new PortError({ kind: "conflict", message: "the lease was changed" });
     };
     const stolen = { ...stage.ports.leases, replace: thief };
-    const { holding, heard } = await stage.holder("1", { leases: stolen });
+    const { holding, events } = await stage.holder("1", { leases: stolen });
     ending.release = () => holding.release();
     await assert.rejects(stage.settle(holding.prove(0)), { code: "LEASE_LOST" });
     await stage.pass(10 * minute);
-    assert.deepEqual(heard, []);
+    assert.deepEqual(events, []);
     assert.equal((await stage.read())?.holder, "thief");
   });
 
   for (const refusal of [
-    new PortError({ kind: "unreachable", message: "the API server is away" }),
+    new PortError({ kind: "unreachable", message: "the API server is down" }),
     new UpgradeError("KUBECONFIG_UNREADABLE", { values: { reason: "there is no file" } }),
   ]) {
-    it(`holds it for its duration, and afterwards only when it can prove it, where ${refusal.message.split("\n")[0]}`, async () => {
-      const { holding, heard } = await stage.holder("1", { leases });
+    it(`holds the lease for its duration, then only after a renewal: ${refusal.message.split("\n")[0]}`, async () => {
+      const { holding, events } = await stage.holder("1", { leases });
       leases.refusal = refusal;
       await stage.pass(minute);
       await stage.settle(holding.prove(0));
@@ -149,20 +149,20 @@ describe("holdLease", () => {
       await stage.settle(holding.prove(0));
       await stage.settle(holding.release());
       assert.equal((await stage.read())?.holder, "");
-      assert.deepEqual(heard, []);
+      assert.deepEqual(events, []);
     });
   }
 
-  it("has lost it when the kubeconfig that was read again leads to another cluster", async () => {
-    const { holding, heard } = await stage.holder("1", { leases });
+  it("loses the lease if the reloaded kubeconfig is for another cluster", async () => {
+    const { holding, events } = await stage.holder("1", { leases });
     const values = { difference: "kube-system has another UID" };
     leases.refusal = new UpgradeError("CLUSTER_MISMATCH", { values });
     const lost = { code: "LEASE_LOST", message: /another UID/ };
     await assert.rejects(stage.settle(holding.prove(0)), lost);
-    assert.equal(heard.length, 1);
+    assert.equal(events.length, 1);
   });
 
-  it("has lost it when another run took it over while the API server was away", async () => {
+  it("loses the lease if another run took it over during an API outage", async () => {
     const { holding } = await stage.holder("1", { leases });
     leases.isCut = true;
     await stage.settle(stage.upgrader("2").claim({ waitMs: 10 * minute }));
@@ -171,19 +171,19 @@ describe("holdLease", () => {
     await assert.rejects(stage.settle(holding.prove(0)), lost);
   });
 
-  it("goes on after a renewal whose answer was lost", async () => {
-    const { claimed, holding, heard } = await stage.holder("1");
+  it("continues after a renewal whose response was lost", async () => {
+    const { claimed, holding, events } = await stage.holder("1");
     await stage.write({ renewedAt: (claimed.renewedAt ?? 0) + 1_000 });
     await stage.settle(holding.prove(0));
-    assert.deepEqual(heard, []);
+    assert.deepEqual(events, []);
   });
 
-  it("hears a stop request once, and stays the holder", async () => {
-    const { claimed, holding, heard } = await stage.holder("1");
+  it("reports a stop request once, and keeps the lease", async () => {
+    const { claimed, holding, events } = await stage.holder("1");
     const request = { by: "bob@desk", at: 5 };
     await stage.write(withStopRequest(claimed, request));
     await stage.pass(5 * minute);
-    assert.deepEqual(heard, [request]);
+    assert.deepEqual(events, [request]);
     await stage.settle(holding.prove(0));
     await stage.settle(holding.release());
     assert.equal((await stage.read())?.holder, "");
@@ -194,23 +194,23 @@ describe("holdLease", () => {
     ["unreachable", 1],
   ] as const) {
     it(`tries each write ${times} times after ${kind}`, async () => {
-      const { holding, heard } = await stage.holder("1", { leases });
-      let asked = 0;
+      const { holding, events } = await stage.holder("1", { leases });
+      let writes = 0;
       leases.replace = () => {
-        asked += 1;
+        writes += 1;
         return Promise.reject(new PortError({ kind, message: "not now" }));
       };
       await stage.settle(holding.prove(0));
-      assert.equal(asked, times);
-      const told = await stage.settle(holding.leave("SIGTERM"));
-      assert.match(told ?? "", /expires 2 min after its last renewal \(not now\)\.$/);
-      assert.equal(asked, 2 * times);
-      assert.deepEqual(heard, []);
+      assert.equal(writes, times);
+      const message = await stage.settle(holding.leave("SIGTERM"));
+      assert.match(message ?? "", /expires 2 min after its last renewal \(not now\)\.$/);
+      assert.equal(writes, 2 * times);
+      assert.deepEqual(events, []);
     });
   }
 });
 
-describe("a lease that is held by a process that is being ended", () => {
+describe("the lease of a terminating process", () => {
   const open = async () => {
     const holder = await stage.holder("1");
     holder.holding.inFlight.add("demo-worker-1");
@@ -218,30 +218,30 @@ describe("a lease that is held by a process that is being ended", () => {
     return holder;
   };
 
-  it("is given back where nothing goes on, also where others noted on it meanwhile", async () => {
+  it("is released if nothing is in progress, keeping other annotations", async () => {
     const { holding } = await open();
     const annotations = { "a.test/x": "y" };
     await stage.write({ annotations });
-    const told = await stage.settle(holding.leave("SIGTERM"));
-    assert.equal(told, `In flight: demo-worker-1. T${lease.slice(1)} is released.`);
+    const message = await stage.settle(holding.leave("SIGTERM"));
+    assert.equal(message, `In flight: demo-worker-1. T${lease.slice(1)} is released.`);
     const left = await stage.read();
     assert.equal(left?.holder, "");
     assert.deepEqual(left.annotations, { ...annotations, [recordMark]: "{}" });
   });
 
-  it("stays with a note where something goes on", async () => {
+  it("is annotated as exited if an operation is still in progress", async () => {
     const { holding } = await open();
     holding.unsettled.add("the boot of w");
-    const told = await stage.settle(holding.leave("SIGTERM"));
-    assert.match(told ?? "", /^In flight: demo-worker-1, the boot of w\. The lease \S+ stays for/);
+    const message = await stage.settle(holding.leave("SIGTERM"));
+    assert.match(message ?? "", /^In flight: demo-worker-1, the boot of w\. The lease \S+ is kept/);
     const found = await stage.read();
     assert.ok(found !== undefined && hasHolderEnded(found));
     assert.equal(inFlightOn(found), "demo-worker-1, the boot of w");
     assert.equal(found.annotations[recordMark], "{}");
   });
 
-  it("proves no change any more, and is written no more", async () => {
-    const { holding, heard } = await open();
+  it("allows no further mutations or writes", async () => {
+    const { holding, events } = await open();
     await stage.settle(holding.leave("SIGTERM"));
     const lost = { code: "LEASE_LOST", message: /SIGTERM/ };
     await assert.rejects(stage.settle(holding.prove(5_000)), lost);
@@ -250,11 +250,11 @@ describe("a lease that is held by a process that is being ended", () => {
     await stage.settle(holding.release());
     assert.equal(await stage.settle(holding.leave("SIGTERM")), undefined);
     assert.equal((await stage.read())?.holder, next.holder);
-    assert.deepEqual(heard, []);
+    assert.deepEqual(events, []);
   });
 
   for (const unsettled of [[], ["the boot of w"]]) {
-    it(`stays as it is where another run has it, with ${unsettled.length} things going on`, async () => {
+    it(`is left alone if another run holds it, with ${unsettled.length} operations in progress`, async () => {
       const { holding } = await open();
       for (const each of unsettled) holding.unsettled.add(each);
       const thief = await stage.write({ holder: "thief" });
@@ -264,19 +264,19 @@ describe("a lease that is held by a process that is being ended", () => {
   }
 });
 
-describe("inTurn", () => {
-  it("begins nothing before what came first is over, failed or not", async () => {
+describe("createQueue", () => {
+  it("starts each task after the previous one has settled", async () => {
     const next = inTurn();
-    const told: string[] = [];
+    const started: string[] = [];
     let endFirst = (): void => undefined;
     const first = next(() => new Promise<void>((resolve) => (endFirst = resolve)));
     const second = next(() => {
-      told.push("second");
+      started.push("second");
       return Promise.reject(new Error("it failed"));
     });
     const third = next(() => Promise.resolve("third"));
     await Promise.resolve();
-    assert.deepEqual(told, []);
+    assert.deepEqual(started, []);
     endFirst();
     await first;
     await assert.rejects(second, /it failed/);
@@ -287,7 +287,7 @@ describe("inTurn", () => {
 describe("releaseLease", () => {
   const claim = () => stage.settle(stage.upgrader("1").claim());
 
-  it("takes us off the lease, also one that was renewed or noted on meanwhile", async () => {
+  it("removes the holder, even after a concurrent write", async () => {
     const claimed = await claim();
     const annotations = { "a.test/x": "y" };
     await stage.write({ annotations });
@@ -297,7 +297,7 @@ describe("releaseLease", () => {
     assert.deepEqual(left?.annotations, { ...annotations, [recordMark]: "{}" });
   });
 
-  it("leaves another holder's lease alone, and does not wait where there is none", async () => {
+  it("leaves another holder's lease alone, and returns immediately if it was deleted", async () => {
     const claimed = await claim();
     stage.remove();
     const before = stage.clock.now();
@@ -309,7 +309,7 @@ describe("releaseLease", () => {
     assert.match((await stage.read())?.holder ?? "", /run 2$/);
   });
 
-  it("asks six times, the first at once, and tells the last reason", async () => {
+  it("tries six times, starting immediately, and reports the last error", async () => {
     const claimed = await claim();
     leases.refusal = new PortError({ kind: "unreachable", message: "not now" });
     const [before, { calls }] = [stage.clock.now(), leases];
@@ -317,7 +317,7 @@ describe("releaseLease", () => {
     const tookMs = stage.clock.now() - before;
     assert.ok(tookMs >= 10_000 && tookMs < 12_000, String(tookMs));
     assert.equal(leases.calls - calls, 6);
-    const told = stage.ports.reporter.lines.map(({ text }) => text).join("\n");
-    assert.match(told, /could not be released \(not now\); it expires 2 min after/);
+    const output = stage.ports.reporter.lines.map(({ text }) => text).join("\n");
+    assert.match(output, /could not be released \(not now\); it expires 2 min after/);
   });
 });

@@ -13,10 +13,10 @@ import { buildMarkedNode, buildRecord } from "./build-record";
 
 const moment = fc.integer({ min: 0, max: 4_102_444_800_000 });
 const word = fc.string({ minLength: 1, maxLength: 60, unit: "grapheme" });
-const mark = fc.option(fc.string({ minLength: 1, maxLength: 300 }), { nil: undefined });
+const annotation = fc.option(fc.string({ minLength: 1, maxLength: 300 }), { nil: undefined });
 const plain = { noNullPrototype: true };
 const node: fc.Arbitrary<MarkedNode> = fc.record(
-  { node: word, since: moment, cordon: mark, attempt: mark, fallback: mark },
+  { node: word, since: moment, cordon: annotation, attempt: annotation, fallback: annotation },
   plain,
 );
 const run = fc.record(
@@ -45,7 +45,7 @@ const sorted = (given: LeaseRecord | undefined) =>
   given === undefined ? undefined : { ...given, nodes: given.nodes.toSorted(byName) };
 
 describe("recordText", () => {
-  it("is read as it was written", () => {
+  it("round-trips through parseRecord", () => {
     fc.assert(
       fc.property(record, (given) => {
         assert.deepEqual(sorted(parseRecord(recordText(given))), sorted(given));
@@ -53,7 +53,7 @@ describe("recordText", () => {
     );
   });
 
-  it("keeps its bound, and the nodes that fell back longest", () => {
+  it("stays within the size limit, dropping nodes that fell back last", () => {
     const long = "x".repeat(8_000);
     const many = Array.from({ length: 500 }, (_, index) =>
       buildMarkedNode({
@@ -64,35 +64,35 @@ describe("recordText", () => {
     );
     const text = recordText(buildRecord({ nodes: many, backup: "p".repeat(100_000) }));
     assert.ok(text.length <= longestRecord, String(text.length));
-    const told = parseRecord(text);
-    assert.equal(told?.nodes[0]?.node, "n-499");
-    assert.equal(told.backup, undefined);
-    assert.ok(told.nodes.length > 1);
+    const parsed = parseRecord(text);
+    assert.equal(parsed?.nodes[0]?.node, "n-499");
+    assert.equal(parsed.backup, undefined);
+    assert.ok(parsed.nodes.length > 1);
   });
 
-  it("keeps the newest sixteen of the backups that earlier runs may need", () => {
+  it("keeps the newest 16 needed backups", () => {
     const neededBackups = Array.from({ length: 40 }, (_, index) => `demo-${index}`);
-    const told = parseRecord(recordText(buildRecord({ neededBackups })));
-    assert.deepEqual(told?.neededBackups, neededBackups.slice(0, 16));
+    const parsed = parseRecord(recordText(buildRecord({ neededBackups })));
+    assert.deepEqual(parsed?.neededBackups, neededBackups.slice(0, 16));
   });
 
-  it("keeps the first four clauses about records that were not read", () => {
+  it("keeps the first four reasons for unreadable records", () => {
     const unread = Array.from({ length: 6 }, (_, index) => `record ${index} could not be read`);
-    const told = parseRecord(recordText(buildRecord({ unread })));
-    assert.deepEqual(told?.unread, unread.slice(0, 4));
+    const parsed = parseRecord(recordText(buildRecord({ unread })));
+    assert.deepEqual(parsed?.unread, unread.slice(0, 4));
   });
 
-  it("leaves out a mark that is too long, and keeps its node", () => {
+  it("drops an oversized annotation, but keeps its node", () => {
     const nodes = [buildMarkedNode({ attempt: "x".repeat(9_000), cordon: "false" })];
-    const [told] = parseRecord(recordText(buildRecord({ nodes })))?.nodes ?? [];
-    assert.deepEqual([told?.attempt, told?.cordon], [undefined, "false"]);
+    const [parsed] = parseRecord(recordText(buildRecord({ nodes })))?.nodes ?? [];
+    assert.deepEqual([parsed?.attempt, parsed?.cordon], [undefined, "false"]);
   });
 });
 
 describe("parseRecord", () => {
   const text = recordText(buildRecord({ nodes: [buildMarkedNode({ fallback: "{}" })] }));
 
-  it("takes what is too long, cut off, of another version or of no cluster for none", () => {
+  it("rejects a record that is oversized, truncated, of another version or without a cluster", () => {
     assert.ok(parseRecord(text) !== undefined);
     const other = (change: object) =>
       JSON.stringify({ ...(JSON.parse(text) as object), ...change });
@@ -112,8 +112,8 @@ describe("parseRecord", () => {
     }
   });
 
-  it("leaves out the parts that it cannot read, and reads a node once", () => {
-    const told = parseRecord(
+  it("skips malformed parts and duplicate nodes", () => {
+    const parsed = parseRecord(
       JSON.stringify({
         version: 1,
         clusterUid: "uid",
@@ -128,14 +128,14 @@ describe("parseRecord", () => {
         ],
       }),
     );
-    assert.equal(told?.run.who, "unknown");
-    assert.equal(told.step, undefined);
+    assert.equal(parsed?.run.who, "unknown");
+    assert.equal(parsed.step, undefined);
     const at = Date.parse("2026-11-23T10:00:00.000Z");
-    const unmarked = { cordon: undefined, attempt: undefined };
-    assert.deepEqual(told.nodes, [{ node: "w-2", since: at, fallback: "first", ...unmarked }]);
+    const unset = { cordon: undefined, attempt: undefined };
+    assert.deepEqual(parsed.nodes, [{ node: "w-2", since: at, fallback: "first", ...unset }]);
   });
 
-  it("gives a bounded record or none for whatever stands there", () => {
+  it("returns a bounded record or undefined for any input", () => {
     const anything = fc.oneof(
       fc.string(),
       fc.json(),
@@ -158,10 +158,10 @@ describe("parseRecord", () => {
     );
     fc.assert(
       fc.property(anything, (given) => {
-        const told = parseRecord(given);
-        if (told === undefined) return;
-        assert.equal(typeof told.clusterUid, "string");
-        assert.ok(recordText(told).length <= longestRecord);
+        const parsed = parseRecord(given);
+        if (parsed === undefined) return;
+        assert.equal(typeof parsed.clusterUid, "string");
+        assert.ok(recordText(parsed).length <= longestRecord);
         assert.equal(Object.getPrototypeOf({}), Object.prototype);
       }),
       { numRuns: 2_000 },
@@ -171,22 +171,22 @@ describe("parseRecord", () => {
 });
 
 describe("describeLeftRun", () => {
-  it("tells who it was, where it was, and where its backup lies", () => {
+  it("names the holder, the step and the backup", () => {
     const nodes = [buildMarkedNode({ cordon: "false" })];
     assert.equal(
       describeLeftRun(buildRecord({ nodes })),
-      "The previous run did not finish: alice@laptop, stack dev, process 7, started 2026-11-23T10:00:00.000Z. It was at step upgrade-workers since 2026-11-23T10:20:00.000Z. It had marked demo-worker-1. Its etcd backup is /srv/backups/demo.snapshot on laptop. This run plans from the live cluster alone.",
+      "The previous run did not finish: alice@laptop, stack dev, process 7, started 2026-11-23T10:00:00.000Z. It was at step upgrade-workers since 2026-11-23T10:20:00.000Z. It left annotations on demo-worker-1. Its etcd backup is /srv/backups/demo.snapshot on laptop. This run plans from the current state of the cluster.",
     );
   });
 
-  it("leaves out what is not told", () => {
+  it("omits what is unknown", () => {
     const kept = describeLeftRun(buildRecord({ backup: "s3://backups/demo.snapshot" }));
     assert.match(kept, / Its etcd backup is s3:\/\/backups\/demo\.snapshot\. This run plans /);
     const line = describeLeftRun(buildRecord({ step: undefined, backup: undefined }));
-    assert.doesNotMatch(line, /step|marks|backup|undefined/);
+    assert.doesNotMatch(line, /step|annotations|backup|undefined/);
   });
 
-  it("is one short line, whoever wrote the record", () => {
+  it("is one short line for any record", () => {
     const text = fc.string({
       unit: fc.nat(0xffff).map((code) => String.fromCharCode(code)),
       maxLength: 400,
@@ -202,9 +202,9 @@ describe("describeLeftRun", () => {
   });
 });
 
-describe("noteMarks", () => {
+describe("recordAnnotations", () => {
   const empty = buildRecord();
-  const marksOf = ({ nodes }: LeaseRecord) =>
+  const annotationsOf = ({ nodes }: LeaseRecord) =>
     nodes.map(({ node, since, cordon, attempt, fallback }) => [
       node,
       since,
@@ -213,7 +213,7 @@ describe("noteMarks", () => {
       fallback,
     ]);
 
-  it("knows each node from its first mark to its last, and since when", () => {
+  it("tracks a node from its first annotation until the last is removed", () => {
     const steps = [
       { cordon: "false" },
       { attempt: "attempt" },
@@ -221,16 +221,16 @@ describe("noteMarks", () => {
       { fallback: "fallback" },
       { attempt: undefined },
     ];
-    const marked = steps.reduce(
+    const annotated = steps.reduce(
       (record, marks, at) => noteMarks(record, "w-1", { marks, since: at }),
       empty,
     );
-    assert.deepEqual(marksOf(marked), [["w-1", 0, undefined, undefined, "fallback"]]);
-    const off = noteMarks(marked, "w-1", { marks: { fallback: undefined }, since: 9 });
+    assert.deepEqual(annotationsOf(annotated), [["w-1", 0, undefined, undefined, "fallback"]]);
+    const off = noteMarks(annotated, "w-1", { marks: { fallback: undefined }, since: 9 });
     assert.deepEqual(off.nodes, []);
   });
 
-  it("leaves the record as it is where nothing is marked", () => {
+  it("returns the same record if nothing changes", () => {
     assert.equal(noteMarks(empty, "w-1", { marks: {}, since: 0 }), empty);
   });
 });

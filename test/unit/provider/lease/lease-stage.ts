@@ -12,7 +12,7 @@ import { type StartedSimulated, startCluster } from "../../simulator/in-process/
 export const request = buildRequest();
 export const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-/** One who wants the lease of a world, in a process of its own. */
+/** A simulated process that wants the lease. */
 export interface Upgrader {
   readonly holder: Holder;
   readonly ports: InProcess;
@@ -21,15 +21,15 @@ export interface Upgrader {
     interruption?: Claim["interruption"],
   ): Promise<LeaseFacts>;
   hold(claimed: LeaseFacts): Holding;
-  /** What it was told of its lease. */
-  readonly heard: (string | StopRequest)[];
+  /** The events that its lease listener received. */
+  readonly events: (string | StopRequest)[];
 }
 
 export interface UpgraderOptions {
-  /** Far from the world's time as this machine's clock is, in milliseconds. */
+  /** The offset of its clock from the simulator's. */
   readonly skewMs?: number;
   readonly leases?: Leases;
-  /** Filled with each pause that it makes, in milliseconds. */
+  /** Receives the duration of each of its sleeps. */
   readonly pauses?: number[];
 }
 
@@ -40,18 +40,18 @@ export interface HoldingUpgrader extends Upgrader {
 }
 
 export interface LeaseStage extends StartedSimulated {
-  upgrader(runId: string, how?: UpgraderOptions): Upgrader;
-  /** One that has claimed the lease and holds it. */
-  holder(runId: string, how?: UpgraderOptions): Promise<HoldingUpgrader>;
+  upgrader(runId: string, options?: UpgraderOptions): Upgrader;
+  /** An upgrader that has claimed the lease and renews it. */
+  holder(runId: string, options?: UpgraderOptions): Promise<HoldingUpgrader>;
   pass(ms: number): Promise<void>;
   read(): Promise<LeaseFacts | undefined>;
-  /** Changes the lease as others do. */
+  /** Updates the lease as another client would. */
   write(facts: Partial<LeaseFacts>): Promise<LeaseFacts>;
-  /** As it is done by hand. */
+  /** Deletes the lease, as `kubectl delete` would. */
   remove(): void;
 }
 
-/** A small world, and those who upgrade it. */
+/** A small simulated cluster, with helpers to create upgraders. */
 export function leaseStage(): LeaseStage {
   const started = startCluster({ controlPlanes: 1, workers: 1, workloads: [] });
   const { sim, ports, settle } = started;
@@ -64,8 +64,8 @@ export function leaseStage(): LeaseStage {
       if (found === undefined) throw new Error("There is no lease.");
       return settle(ports.leases.replace({ ...found, ...facts }));
     },
-    holder: async (runId, how) => {
-      const upgrader = stage.upgrader(runId, how);
+    holder: async (runId, options) => {
+      const upgrader = stage.upgrader(runId, options);
       const claimed = await settle(upgrader.claim());
       return { ...upgrader, claimed, holding: upgrader.hold(claimed) };
     },
@@ -86,11 +86,11 @@ export function leaseStage(): LeaseStage {
         reporter: own.reporter,
       };
       const holder = { who: "alice", host: "laptop", stack: "dev", processId: 1, runId };
-      const heard: (string | StopRequest)[] = [];
+      const events: (string | StopRequest)[] = [];
       return {
         holder,
         ports: own,
-        heard,
+        events,
         claim: (change = {}, interruption = () => undefined) =>
           claimLease(leasePorts, {
             holder,
@@ -101,8 +101,8 @@ export function leaseStage(): LeaseStage {
           }),
         hold: (claimed) =>
           holdLease(leasePorts, claimed, {
-            onLost: (reason) => void heard.push(reason),
-            onStopRequested: (request) => void heard.push(request),
+            onLost: (reason) => void events.push(reason),
+            onStopRequested: (request) => void events.push(request),
           }),
       };
     },
@@ -112,32 +112,32 @@ export function leaseStage(): LeaseStage {
 
 export interface CutLeases extends Leases {
   isCut: boolean;
-  /** What every attempt to change the lease meets. */
+  /** The error with which every update fails. */
   refusal: Error | undefined;
-  /** How often it was written or read. */
+  /** Number of reads and writes. */
   calls: number;
 }
 
-/** Leases whose API server can be away. */
+/** Leases whose API server can be made unreachable. */
 export function cutLeases(leases: Leases): CutLeases {
-  const away = (): never => {
-    throw new PortError({ kind: "unreachable", message: "the API server is away" });
+  const throwUnreachable = (): never => {
+    throw new PortError({ kind: "unreachable", message: "the API server is down" });
   };
   const cut: CutLeases = {
     isCut: false,
     refusal: undefined,
     calls: 0,
-    read: async (lease) => (ask(), leases.read(lease)),
-    create: async (lease) => (ask(), leases.create(lease)),
+    read: async (lease) => (countCall(), leases.read(lease)),
+    create: async (lease) => (countCall(), leases.create(lease)),
     replace: async (lease) => {
-      ask();
+      countCall();
       if (cut.refusal !== undefined) throw cut.refusal;
       return leases.replace(lease);
     },
   };
-  const ask = (): void => {
+  const countCall = (): void => {
     cut.calls += 1;
-    if (cut.isCut) away();
+    if (cut.isCut) throwUnreachable();
   };
   return cut;
 }

@@ -39,13 +39,13 @@ const lease: LeaseFacts = {
 };
 
 describe("a lease", () => {
-  it("names its holder for people and for us", () => {
+  it("has a readable holder identity that round-trips", () => {
     const text = "alice@laptop, stack dev, process 4711, run 8f2a";
     assert.equal(holderIdentity(holder), text);
     assert.deepEqual(parseHolder(text), holder);
   });
 
-  it("keeps every holder readable, and two runs apart", () => {
+  it("has a parseable identity that keeps the run id, for any holder", () => {
     const word = fc.stringMatching(/^[A-Za-z0-9._-]{1,63}$/);
     fc.assert(
       fc.property(fc.string(), fc.string(), fc.string(), fc.nat(), word, (...parts) => {
@@ -57,7 +57,7 @@ describe("a lease", () => {
     );
   });
 
-  it("takes whatever others write for text on one line", () => {
+  it("sanitizes untrusted text to one line", () => {
     const wild = fc.oneof(
       fc.string({ unit: "binary", maxLength: 400 }),
       fc.json(),
@@ -80,44 +80,46 @@ describe("a lease", () => {
     );
   });
 
-  it("carries its holder's last word, which says nothing of the next holder", () => {
+  it("applies the exit annotation only to the holder that wrote it", () => {
     const ended = withHolderEnded(lease);
     assert.deepEqual([hasHolderEnded(lease), hasHolderEnded(ended)], [false, true]);
     assert.equal(hasHolderEnded({ ...ended, holder: "bob" }), false);
     assert.equal(hasHolderEnded({ ...ended, holder: "", annotations: { [endedMark]: "" } }), false);
   });
 
-  it("carries a stop request from one who asks to the holder", () => {
+  it("carries a stop request", () => {
     assert.equal(stopRequestedOn(lease), undefined);
-    const asked = withStopRequest(lease, { by: "bob@desk", at: 5 });
-    assert.deepEqual(stopRequestedOn(asked), { by: "bob@desk", at: 5 });
-    assert.equal(asked.annotations["a.test/kept"], "yes");
+    const stopped = withStopRequest(lease, { by: "bob@desk", at: 5 });
+    assert.deepEqual(stopRequestedOn(stopped), { by: "bob@desk", at: 5 });
+    assert.equal(stopped.annotations["a.test/kept"], "yes");
   });
 
-  it("loses with its holder what is about him, and keeps the record of his run and what others noted", () => {
-    const marks = { [inFlightMark]: "worker-1", [recordMark]: "{}" };
-    const noted = withHolderEnded(withMarks(withStopRequest(lease, { by: "bob", at: 5 }), marks));
-    assert.deepEqual([inFlightOn(noted), stopRequestedOn(noted)?.by], ["worker-1", "bob"]);
-    const free = withoutHolder(noted);
+  it("loses the holder's annotations on release, and keeps the run record and other annotations", () => {
+    const annotations = { [inFlightMark]: "worker-1", [recordMark]: "{}" };
+    const annotated = withHolderEnded(
+      withMarks(withStopRequest(lease, { by: "bob", at: 5 }), annotations),
+    );
+    assert.deepEqual([inFlightOn(annotated), stopRequestedOn(annotated)?.by], ["worker-1", "bob"]);
+    const free = withoutHolder(annotated);
     assert.deepEqual([free.holder, free.durationMs, free.renewedAt], ["", undefined, undefined]);
     assert.deepEqual(free.annotations, { "a.test/kept": "yes", [recordMark]: "{}" });
     assert.deepEqual(withMarks(free, { [recordMark]: "" }).annotations, { "a.test/kept": "yes" });
   });
 
-  it("tells those who watch how far its holder is, on one line each, until it is free", () => {
-    const rows = new Map([["w-1", "drains, 5 s:\u001b[2J 2 still there"]]);
+  it("publishes sanitized progress until it is released", () => {
+    const rows = new Map([["w-1", "drains, 5 s:\u001b[2J 2 remaining"]]);
     const text = progressText({ overview: "1/5 done", doing: "token: abcdefghijklmnop12", rows });
     const held = withMarks(lease, { [progressMark]: text });
     assert.deepEqual(progressOn(held), {
       overview: "1/5 done",
       doing: "token: [redacted]",
-      rows: new Map([["w-1", "drains, 5 s: [2J 2 still there"]]),
+      rows: new Map([["w-1", "drains, 5 s: [2J 2 remaining"]]),
     });
     for (const free of [withoutHolder(held), withMarks(lease, { [progressMark]: "7" })])
       assert.deepEqual(progressOn(free), { overview: "", doing: "", rows: new Map() });
   });
 
-  it("tells no moment of a stop request that no date can tell", () => {
+  it("ignores a stop request's time if it is not a valid date", () => {
     for (const at of [Number.MAX_SAFE_INTEGER, -8_640_000_000_000_001, 1.5]) {
       assert.equal(stopRequestedOn(withStopRequest(lease, { by: "bob", at }))?.at, undefined);
     }
@@ -139,14 +141,14 @@ describe("heldError", () => {
     annotations: {},
   };
 
-  it("tells what a lease says", () => {
+  it("reports the holder, age and remaining time", () => {
     const { message } = heldError(lease, { now: 1_130_000, remainingMs: 90_000 });
     assert.match(message, /held by "kubectl of bob" for 2 min 10 s and was renewed 30 s ago\.\n/);
     assert.match(message, /in 1 min 30 s:/);
     assert.equal(leaseName(lease), "kube-system/pulumi-talos-upgrade");
   });
 
-  it("tells what a lease leaves out, and no time below nothing", () => {
+  it("handles missing timestamps, and never reports a negative age", () => {
     const bare = { ...lease, acquiredAt: undefined, renewedAt: undefined };
     const { message } = heldError(bare, { now: 0, remainingMs: 0 });
     assert.match(message, /for an unknown time and was renewed at an unknown time/);

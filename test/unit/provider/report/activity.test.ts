@@ -32,7 +32,7 @@ describe("trackActivity", () => {
       "Draining, 55 s: waiting for its pods to leave: 1 left",
     ],
     ["installs", "upgrading to Talos 1.13.0", "Installing, 55 s"],
-    ["reboots", "waiting for it to boot: no answer", "Rebooting, 55 s"],
+    ["reboots", "waiting for it to boot: unreachable", "Rebooting, 55 s"],
     ["reboots", "waiting for the afterNode hook x", "Waiting for the afterNode hook x, 50 s"],
     ["settles", "uncordoned", "Verifying, 55 s: uncordoned"],
   ] as const)
@@ -108,7 +108,7 @@ describe("trackActivity", () => {
     assert.equal(current().headline, "Kubernetes: upgrading kubelet, 0 s");
   });
 
-  it("keeps no secret", () => {
+  it("redacts secrets", () => {
     const { reporter, begin, row } = start();
     begin("w-1", "drains");
     reporter.status("w-1: waiting for its pods to leave: token: abcdefghijklmnop1234");

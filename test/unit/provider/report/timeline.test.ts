@@ -2,25 +2,25 @@ import assert from "node:assert/strict";
 import type { Beginning } from "../../../../provider/model/timeline";
 import { followRun } from "../../../../provider/report/timeline";
 
-describe("followRun", () => {
+describe("recordTimeline", () => {
   const node = (name: string, does: string | undefined): Beginning => ({ of: "node", name, does });
 
-  function stage(earlier?: Parameters<typeof followRun>[2]) {
+  function setUp(earlier?: Parameters<typeof followRun>[2]) {
     let now = Date.parse("2026-01-01T00:00:00.400Z");
     const passed: string[] = [];
     const pass = (line: string) => void passed.push(line);
     const reporter = { status: pass, info: pass, warn: pass };
     const timeline = followRun(reporter, { now: () => now }, earlier);
-    const { reporter: told } = timeline;
-    const after = (seconds: number, tell: (reporter: typeof told) => void) => {
+    const { reporter: recording } = timeline;
+    const after = (seconds: number, report: (reporter: typeof recording) => void) => {
       now += seconds * 1000;
-      tell(told);
+      report(recording);
     };
     return { timeline, passed, after };
   }
 
-  it("notes what each did, and what it waited for longest", () => {
-    const { timeline, passed, after } = stage();
+  it("records each phase with its longest wait reason", () => {
+    const { timeline, passed, after } = setUp();
     after(0, ({ begins }) => begins?.(node("w-1", "drains")));
     after(1, ({ status }) => {
       status("w-1: waiting for its pods to leave: budget shop/web holds web-1");
@@ -29,7 +29,7 @@ describe("followRun", () => {
       status("w-1: still waiting for its pods to leave (31 s): budget shop/web holds web-1");
     });
     after(9, ({ status }) => {
-      status("w-1: waiting for its pods to leave: 1 still there");
+      status("w-1: waiting for its pods to leave: 1 remaining");
     });
     after(2, ({ begins }) => begins?.(node("w-1", "reboots")));
     after(0, ({ begins }) => begins?.(node("w-1", "reboots")));
@@ -52,8 +52,8 @@ describe("followRun", () => {
     assert.equal(passed.length, 3);
   });
 
-  it("notes a hook as what a node waited for", () => {
-    const { timeline, after } = stage();
+  it("records a hook as a wait reason", () => {
+    const { timeline, after } = setUp();
     after(0, ({ begins }) => begins?.(node("w-1", "waits")));
     after(1, ({ status }) => {
       status("w-1: waiting for the beforeNode hook ./gate");
@@ -62,8 +62,8 @@ describe("followRun", () => {
     assert.equal(timeline.tracks[0]?.stretches[0]?.why, "waiting for the beforeNode hook ./gate");
   });
 
-  it("keeps no secret that it is told", () => {
-    const { timeline, after } = stage();
+  it("redacts secrets", () => {
+    const { timeline, after } = setUp();
     const secret = "token: abcdefghijklmnop1234";
     after(0, ({ begins }) => begins?.(node("w-1", "drains")));
     after(0, ({ status }) => {
@@ -73,14 +73,14 @@ describe("followRun", () => {
       begins?.(node("w-1", undefined));
       warn(secret);
     });
-    const kept = JSON.stringify([timeline.tracks, timeline.warnings]);
-    assert.equal(kept.match(/token: \[redacted\]/g)?.length, 2);
-    assert.doesNotMatch(kept, /abcdef/);
+    const recorded = JSON.stringify([timeline.tracks, timeline.warnings]);
+    assert.equal(recorded.match(/token: \[redacted\]/g)?.length, 2);
+    assert.doesNotMatch(recorded, /abcdef/);
   });
 
-  it("goes on with what an interrupted run has told", () => {
+  it("continues the tracks of an interrupted run", () => {
     const killed = [{ does: "reboots", from: "2025-12-31T23:00:00Z" }];
-    const { timeline, after } = stage([{ of: "node", name: "w-1", stretches: killed }]);
+    const { timeline, after } = setUp([{ of: "node", name: "w-1", stretches: killed }]);
     after(0, ({ begins }) => begins?.(node("w-1", "drains")));
     const [track] = timeline.tracks;
     assert.deepEqual(track?.stretches, [

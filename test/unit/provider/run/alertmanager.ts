@@ -16,12 +16,12 @@ export interface Alertmanager {
 }
 
 /**
- * The silences of an Alertmanager on loopback, by its own rules (silence/silence.go: Set, canUpdate): a silence with the
+ * A fake Alertmanager on loopback that follows the real rules (silence/silence.go: Set, canUpdate): a silence with the
  * same start is extended, with another start it is replaced, and an unknown one is refused.
  */
 export async function startAlertmanager(): Promise<Alertmanager> {
   const silences = new Map<string, Silence>();
-  const answer = async (request: IncomingMessage): Promise<readonly [number, unknown]> => {
+  const respond = async (request: IncomingMessage): Promise<readonly [number, unknown]> => {
     const [, id = ""] = /^\/api\/v2\/silence\/(.+)$/.exec(request.url ?? "") ?? [];
     const known = silences.get(id);
     const now = new Date().toISOString();
@@ -31,20 +31,20 @@ export async function startAlertmanager(): Promise<Alertmanager> {
       silences.set(id, { ...known, endsAt: now });
       return [200, ""];
     }
-    const asked = JSON.parse(await textOf(request)) as Silence;
-    const former = silences.get(asked.id);
-    if (asked.id && former === undefined) return [404, "silence not found"];
-    if (former !== undefined && former.startsAt === asked.startsAt && former.endsAt > now) {
-      silences.set(former.id, asked);
+    const posted = JSON.parse(await textOf(request)) as Silence;
+    const former = silences.get(posted.id);
+    if (posted.id && former === undefined) return [404, "silence not found"];
+    if (former !== undefined && former.startsAt === posted.startsAt && former.endsAt > now) {
+      silences.set(former.id, posted);
       return [200, { silenceID: former.id }];
     }
     if (former !== undefined) silences.set(former.id, { ...former, endsAt: now });
-    const silence = { ...asked, id: randomUUID(), startsAt: now };
+    const silence = { ...posted, id: randomUUID(), startsAt: now };
     silences.set(silence.id, silence);
     return [200, { silenceID: silence.id }];
   };
   const server = createServer((request, response) => {
-    void answer(request).then(([status, body]) => {
+    void respond(request).then(([status, body]) => {
       response.writeHead(status, { "content-type": "application/json" });
       response.end(JSON.stringify(body));
     });

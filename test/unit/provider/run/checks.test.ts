@@ -22,7 +22,7 @@ const awaited = {
 };
 
 describe("waitForChecks", () => {
-  it("observes anew until the checks pass twice in a row", async () => {
+  it("polls until the checks pass twice in a row", async () => {
     const { sim, clock, settle, start } = simulate();
     const run = await start().begin();
     const clear = armFault(sim, { kind: "kubelet-not-ready", node: "demo-worker-1" });
@@ -31,7 +31,7 @@ describe("waitForChecks", () => {
     assert.ok(clock.now() >= 65_000, `passed at ${clock.now()}`);
   });
 
-  it("gives every reason when time is over", async () => {
+  it("reports every reason at the deadline", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     armFault(sim, { kind: "kubelet-not-ready", node: "demo-worker-1" });
@@ -56,17 +56,17 @@ async function begin(
   return { run: { ...run, observe }, observed: () => observed, settle: simulation.settle };
 }
 
-describe("checkedLook", () => {
-  it("is shared by all who ask while another one goes on", async () => {
+describe("checkNow", () => {
+  it("shares one observation among callers that arrive during another", async () => {
     const { run, observed, settle } = await begin();
-    const looks = [1, 2, 3].map(() => checkNow(run, checks));
-    const [first, second, third] = await settle(Promise.all(looks));
+    const calls = [1, 2, 3].map(() => checkNow(run, checks));
+    const [first, second, third] = await settle(Promise.all(calls));
     assert.equal(observed(), 2);
-    assert.notEqual(first, second, "what was begun before the question is not given");
+    assert.notEqual(first, second, "a result that predates the call is not reused");
     assert.equal(second, third);
   });
 
-  it("is another one for another list of checks, and for another run", async () => {
+  it("does not share observations between check lists or runs", async () => {
     const simulation = simulate();
     const { settle } = simulation;
     const one = await begin(simulation);
@@ -81,7 +81,7 @@ describe("checkedLook", () => {
     assert.deepEqual([one.observed(), other.observed()], [2, 1]);
   });
 
-  it("asks nothing of a node whose upgrade ends during the look", async () => {
+  it("skips a node whose upgrade finishes during the observation", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const [node] = run.snapshot.nodes;
@@ -95,29 +95,29 @@ describe("checkedLook", () => {
       run.record.inFlight.delete(node.name);
       return seen;
     };
-    const looking = { ...run, observe };
-    const during = await simulation.settle(checkNow(looking, [cordonsRestored]));
+    const finishing = { ...run, observe };
+    const during = await simulation.settle(checkNow(finishing, [cordonsRestored]));
     assert.deepEqual(failuresOf(during.results), []);
-    const after = await simulation.settle(checkNow(looking, [cordonsRestored]));
+    const after = await simulation.settle(checkNow(finishing, [cordonsRestored]));
     assert.match(failuresOf(after.results).join(), new RegExp(node.name));
   });
 });
 
-/** A look whose answers, numbered from 1, are given by hand. */
-function byHand() {
+/** Wraps a call whose results the test resolves manually. */
+function manualCall() {
   const pending: { resolve: (n: number) => void; reject: (error: Error) => void }[] = [];
-  const look = oneAtATime(
+  const call = oneAtATime(
     () => new Promise<number>((resolve, reject) => pending.push({ resolve, reject })),
   );
   const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
-  return { pending, look, turn };
+  return { pending, call, turn };
 }
 
-describe("sharedLook", () => {
-  it("gives those who ask while one runs the next one, and one for all of them", async () => {
-    const { pending, look, turn } = byHand();
-    const first = look();
-    const others = [look(), look(), look()];
+describe("oneAtATime", () => {
+  it("shares the next call among callers that arrive while one runs", async () => {
+    const { pending, call, turn } = manualCall();
+    const first = call();
+    const others = [call(), call(), call()];
     assert.equal(pending.length, 1);
     pending[0]?.resolve(1);
     assert.equal(await first, 1);
@@ -127,22 +127,22 @@ describe("sharedLook", () => {
     assert.deepEqual(await Promise.all(others), [2, 2, 2]);
   });
 
-  it("never gives an answer that was begun before the question", async () => {
-    const { pending, look, turn } = byHand();
-    const first = look();
+  it("never returns a result that predates the call", async () => {
+    const { pending, call, turn } = manualCall();
+    const first = call();
     pending[0]?.resolve(1);
     await first;
     await turn();
-    const second = look();
+    const second = call();
     assert.equal(pending.length, 2);
     pending[1]?.resolve(2);
     assert.equal(await second, 2);
   });
 
-  it("goes on after a look that failed", async () => {
-    const { pending, look, turn } = byHand();
-    const first = look();
-    const second = look();
+  it("continues after a failed call", async () => {
+    const { pending, call, turn } = manualCall();
+    const first = call();
+    const second = call();
     pending[0]?.reject(new Error("away"));
     await assert.rejects(first, /away/);
     await turn();
@@ -154,14 +154,14 @@ describe("sharedLook", () => {
 const done = { kind: "plan", plan: { changes: [], hops: [], hazards: [], lines: [] } } as const;
 
 describe("expectationOf", () => {
-  it("wants no Kubernetes version before Kubernetes was upgraded", async () => {
+  it("expects no Kubernetes version before Kubernetes was upgraded", async () => {
     const run = await simulate().start().begin();
     assert.equal(expectationOf(run).kubernetesVersion, undefined);
     run.planned = done;
     assert.equal(expectationOf(run).kubernetesVersion, "1.35.1");
   });
 
-  it("wants the Kubernetes version of the last hop, not that of the request", async () => {
+  it("expects the Kubernetes version of the last hop, not the requested one", async () => {
     const run = await simulate().start().begin();
     run.record.kubernetesVersion = "1.34.11";
     assert.equal(expectationOf(run).kubernetesVersion, "1.34.11");
@@ -169,7 +169,7 @@ describe("expectationOf", () => {
     assert.equal(expectationOf(run).kubernetesVersion, "1.34.11");
   });
 
-  it("does not miss a worker that was taken out, and misses a control-plane node", async () => {
+  it("tolerates a removed worker, but not a removed control-plane node", async () => {
     const run = await simulate().start().begin();
     const now = {
       ...run.snapshot,
@@ -177,12 +177,17 @@ describe("expectationOf", () => {
     };
     const names = expectationOf(run, now).before.nodes.map(({ name }) => name);
     assert.ok(names.includes("demo-control-plane-1") && !names.includes("demo-worker-1"));
-    const silent = { name: "demo-worker-1", address: "", role: undefined, reason: "no answer" };
-    const down = expectationOf(run, { ...now, unreadable: [silent] });
+    const unreachable = {
+      name: "demo-worker-1",
+      address: "",
+      role: undefined,
+      reason: "no response",
+    };
+    const down = expectationOf(run, { ...now, unreadable: [unreachable] });
     assert.ok(down.before.nodes.some(({ name }) => name === "demo-worker-1"));
   });
 
-  it("asks nothing of machines that have come since the last plan, until there is one with them", async () => {
+  it("skips machines that joined since the last plan, until the next plan", async () => {
     const run = await simulate().start().begin();
     const replaced = withNode(run.snapshot, "demo-worker-2", { systemUuid: "another" });
     const joined = buildNode({ role: "worker", number: 9 });
@@ -194,16 +199,16 @@ describe("expectationOf", () => {
     assert.equal(expectationOf(run, { ...now }).inFlight.size, 0);
   });
 
-  it("asks nothing of a machine that has come and does not answer, beside those that are away", async () => {
+  it("skips an unreachable new machine, as well as nodes in flight", async () => {
     const run = await simulate().start().begin();
     run.record.inFlight.add("demo-worker-1");
-    const joined = { name: "demo-worker-9", address: "", role: undefined, reason: "no answer" };
-    const known = { name: "demo-worker-2", address: "", role: undefined, reason: "no answer" };
+    const joined = { name: "demo-worker-9", address: "", role: undefined, reason: "no response" };
+    const known = { name: "demo-worker-2", address: "", role: undefined, reason: "no response" };
     const { inFlight } = expectationOf(run, { ...run.snapshot, unreadable: [joined, known] });
     assert.deepEqual([...inFlight], ["demo-worker-1", "demo-worker-9"]);
   });
 
-  it("follows what the run has done", async () => {
+  it("reflects what the run has done", async () => {
     const run = await simulate({ request: { allow: ["generic-image"] } })
       .start()
       .begin();
@@ -220,18 +225,18 @@ describe("expectationOf", () => {
 
 const minute = 60_000;
 
-describe("the user's own health checks in a run", () => {
-  it("hold back every change until they pass, twice in a row", async () => {
+describe("the user's health checks in a run", () => {
+  it("block every change until they pass twice in a row", async () => {
     const { sim: live, start } = simulate({ sim, request: { healthChecks: [check] } });
-    const opensAt = live.clock.now() + 7 * minute;
-    const run = () => (live.clock.now() < opensAt ? failed : undefined);
+    const passesAt = live.clock.now() + 7 * minute;
+    const run = () => (live.clock.now() < passesAt ? failed : undefined);
     const result = await start({ outside: { run } }).run();
     assert.equal(result.kind, "done");
     const first = live.log.find(({ isMutation }) => isMutation);
-    assert.ok((first?.at ?? 0) >= opensAt + 10_000, `changed at ${String(first?.at)}`);
+    assert.ok((first?.at ?? 0) >= passesAt + 10_000, `changed at ${String(first?.at)}`);
   });
 
-  it("stop the run between two nodes when one stays closed, and say why", async () => {
+  it("stop the run between two nodes if one keeps failing, and report why", async () => {
     const { sim: live, start } = simulate({ sim, request: { healthChecks: [check] } });
     const isUpgraded = () =>
       [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
@@ -249,8 +254,8 @@ describe("the user's own health checks in a run", () => {
     assert.equal(upgraded.length, 1);
   });
 
-  it("have their time each, from when they began to fail", async () => {
-    // The first takes nine minutes; the second only begins to fail then.
+  it("each time out from their own first failure", async () => {
+    // The first fails for nine minutes. The second only starts failing then.
     const { sim: live, start } = simulate({
       sim,
       request: { healthChecks: [check, { ...check, command: ["other"], timeoutMs: 5 * minute }] },
@@ -258,21 +263,21 @@ describe("the user's own health checks in a run", () => {
     const began = live.clock.now();
     const run = ({ command: [name] }: OutsideProgram) => {
       const minutes = (live.clock.now() - began) / minute;
-      const isClosed = name === "other" ? minutes >= 9 && minutes < 12 : minutes < 9;
-      return isClosed ? failed : undefined;
+      const isFailing = name === "other" ? minutes >= 9 && minutes < 12 : minutes < 9;
+      return isFailing ? failed : undefined;
     };
     assert.equal((await start({ outside: { run } }).run()).kind, "done");
   });
 
-  it("stop the run where one passes only now and then", async () => {
+  it("stop the run if one is flapping", async () => {
     const { start } = simulate({ sim, request: { healthChecks: [check] } });
-    let asked = 0;
-    const run = () => ((asked += 1) % 2 === 0 ? undefined : failed);
+    let calls = 0;
+    const run = () => ((calls += 1) % 2 === 0 ? undefined : failed);
     const result = await start({ outside: { run } }).run();
     assert.ok(result.kind === "failed" && result.error.code === "HEALTH_CHECK_CLOSED");
   });
 
-  it("are interrupted when the run is asked to stop", async () => {
+  it("are interrupted by a stop request", async () => {
     const healthChecks = [{ ...check, timeoutMs: 0 }];
     const { start } = simulate({ sim, request: { healthChecks } });
     let isInterrupted = false;
@@ -292,7 +297,7 @@ describe("the user's own health checks in a run", () => {
     [false, ["noout"], "failed"],
     [true, [], "failed"],
   ] as const)
-    it(`${kind === "done" ? "are left out" : "are asked"} after ${hooks.length} hooks where they say ${skipAfterHooks}`, async () => {
+    it(`${kind === "done" ? "are skipped" : "run"} after ${hooks.length} hooks with skipAfterHooks: ${skipAfterHooks}`, async () => {
       const { sim: live, start } = simulate({
         sim,
         request: {

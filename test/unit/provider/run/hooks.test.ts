@@ -16,10 +16,10 @@ import { mutations } from "../../../simulation/assertions";
 
 const matchers = [{ name: "node", value: "w.*", isRegex: true, isEqual: true }];
 
-/** A run that keeps its silence; `extend` lets the time until the next poll pass. */
+/** A run that maintains a silence. `extend` advances the time to the next poll. */
 function startRun({ url }: Pick<Alertmanager, "url">, kubernetes?: ServiceProxy) {
   let elapsedMs = 0;
-  const told: string[] = [];
+  const logged: string[] = [];
   let pass: () => void = () => undefined;
   let onSleep: () => void = () => undefined;
   const asleep = (): Promise<void> => new Promise((resolve) => (onSleep = resolve));
@@ -38,7 +38,7 @@ function startRun({ url }: Pick<Alertmanager, "url">, kubernetes?: ServiceProxy)
       clock,
       kubernetes,
       outside: outside({ clock: systemClock, variables: {}, searchPath: [] }),
-      reporter: { info: (line: string) => told.push(line) },
+      reporter: { info: (line: string) => logged.push(line) },
     },
     request: { silences: { alertmanager: `${url}/`, matchers } },
     clusterName: "prod",
@@ -48,10 +48,10 @@ function startRun({ url }: Pick<Alertmanager, "url">, kubernetes?: ServiceProxy)
     pass();
     await next;
   };
-  return { told, first, extend, end, elapsedMs: () => elapsedMs };
+  return { logged, first, extend, end, elapsedMs: () => elapsedMs };
 }
 
-describe("keepSilence, with the rules of Alertmanager", () => {
+describe("maintainSilence against a fake Alertmanager", () => {
   let alertmanager: Alertmanager;
   const active = () =>
     [...alertmanager.silences.values()].filter(({ endsAt }) => Date.parse(endsAt) > Date.now());
@@ -72,7 +72,7 @@ describe("keepSilence, with the rules of Alertmanager", () => {
     assert.ok(Date.parse(active()[0]?.endsAt ?? "") - Date.parse(first.endsAt) >= 170_000);
     await run.end();
     assert.deepEqual(active(), []);
-    assert.deepEqual(run.told, []);
+    assert.deepEqual(run.logged, []);
   });
 
   it("recreates a lost silence within seconds", async () => {
@@ -105,17 +105,17 @@ describe("keepSilence, with the rules of Alertmanager", () => {
     assert.equal(active().length, 1);
     assert.ok(run.elapsedMs() <= 20_000);
     await run.end();
-    assert.deepEqual([active(), run.told], [[], []]);
+    assert.deepEqual([active(), run.logged], [[], []]);
   });
 
-  it("says once that nobody answers, without the password", async () => {
+  it("reports an unreachable Alertmanager once, without the password", async () => {
     const { port } = new URL(alertmanager.url);
     await alertmanager.stop();
     const run = startRun({ url: `http://user:hidden@127.0.0.1:${port}` });
     await run.first;
     await run.extend();
     await run.end();
-    assert.deepEqual(run.told, [`Cannot silence alerts: 127.0.0.1:${port} does not answer.`]);
+    assert.deepEqual(run.logged, [`Cannot silence alerts: 127.0.0.1:${port} is unreachable.`]);
     alertmanager = await startAlertmanager();
   });
 });
@@ -128,7 +128,7 @@ describe("hooks in a run", () => {
     afterRun: [hook("afterRun")],
   };
 
-  const play = async (fails: (moment: HookMoment, node: string) => boolean) => {
+  const runWith = async (fails: (moment: HookMoment, node: string) => boolean) => {
     const { sim: live, start } = simulate({ sim, request: { hooks } });
     const calls: string[] = [];
     const run = ({ command: [line = ""], environment }: OutsideProgram) => {
@@ -141,8 +141,8 @@ describe("hooks in a run", () => {
     return { calls, live, result };
   };
 
-  it("begin after the backup, go with each node, and end with the run", async () => {
-    const { calls, result } = await play(() => false);
+  it("run after the backup, around each node, and at the end", async () => {
+    const { calls, result } = await runWith(() => false);
     assert.equal(result.kind, "done");
     assert.equal(calls[0], "beforeRun");
     assert.equal(calls.at(-1), "afterRun done");
@@ -157,8 +157,8 @@ describe("hooks in a run", () => {
     }
   });
 
-  it("stop the run before the node for which one fails, and still run those after it", async () => {
-    const { calls, live, result } = await play(
+  it("stop the run if a beforeNode hook fails, and still run the after hooks", async () => {
+    const { calls, live, result } = await runWith(
       (moment, node) => moment === "beforeNode" && node === "demo-worker-1",
     );
     assert.ok(result.kind === "failed");
@@ -173,14 +173,14 @@ describe("hooks in a run", () => {
     assert.equal(live.nodes.get("demo-worker-1")?.running.talosVersion, "1.12.0");
   });
 
-  it("change nothing where the first fails, and only tell of those that fail afterwards", async () => {
-    const { live, result } = await play((moment) => moment === "beforeRun");
+  it("change nothing if a beforeRun hook fails, and only report a failed after hook", async () => {
+    const { live, result } = await runWith((moment) => moment === "beforeRun");
     assert.ok(result.kind === "failed");
     assert.deepEqual(mutations(live), []);
-    assert.equal((await play((moment) => moment.startsWith("after"))).result.kind, "done");
+    assert.equal((await runWith((moment) => moment.startsWith("after"))).result.kind, "done");
   });
 
-  it("tell webhooks what happens, and wait for none", async () => {
+  it("notify webhooks without waiting for them", async () => {
     const webhook: Hook = { kind: "webhook", url: "https://chat.example/secret" };
     const all: Hooks = { beforeRun: [webhook], beforeNode: [], afterNode: [], afterRun: [webhook] };
     const versions = "Talos 1.12.0, Kubernetes 1.34.1 → Talos 1.13.0, Kubernetes 1.35.1";
@@ -193,12 +193,12 @@ describe("hooks in a run", () => {
     const engine = start({ outside: { send } });
     assert.equal((await engine.run()).kind, "done");
     assert.deepEqual(texts, [
-      `demo: upgrade begins: ${versions}`,
+      `demo: upgrade started: ${versions}`,
       `demo: upgrade done: ${versions}`,
     ]);
-    const told = engine.ports.reporter.lines.map(({ text }) => text).join("\n");
-    assert.match(told, /The webhook at chat\.example answers 500/);
-    assert.doesNotMatch(told, /secret/);
+    const logged = engine.ports.reporter.lines.map(({ text }) => text).join("\n");
+    assert.match(logged, /The webhook at chat\.example returned status 500/);
+    assert.doesNotMatch(logged, /secret/);
   });
 
   it("escape the text of a webhook for Slack, and reach a Service through the API server", async () => {
@@ -216,9 +216,9 @@ describe("hooks in a run", () => {
     assert.match(bodies[0]?.["reason"] ?? "", /<node> & co/);
   });
 
-  it("tell webhooks in words why a run ended early, and what to do next", async () => {
+  it("send webhooks a readable reason and next step for a failed run", async () => {
     const webhook: Hook = { kind: "webhook", url: "https://chat.example/secret" };
-    const noted: Hooks = {
+    const notifying: Hooks = {
       ...{ beforeRun: [], beforeNode: [hook("beforeNode")] },
       ...{ afterNode: [webhook], afterRun: [webhook] },
     };
@@ -227,7 +227,7 @@ describe("hooks in a run", () => {
       [[{ ...check, timeoutMs: 0 }], "HEALTH_CHECK_CLOSED"],
       [[], "HOOK_FAILED"],
     ] as const) {
-      const { start } = simulate({ sim, request: { hooks: noted, healthChecks } });
+      const { start } = simulate({ sim, request: { hooks: notifying, healthChecks } });
       const bodies: Record<string, string>[] = [];
       const send = ({ body }: { readonly body?: unknown }) => {
         bodies.push(body as Record<string, string>);
@@ -242,7 +242,7 @@ describe("hooks in a run", () => {
         [facts["from"], facts["outcome"]],
         ["Talos 1.12.0, Kubernetes 1.34.1", code],
       );
-      // It is a variable of commands as well.
+      // The reason is also passed to commands as an environment variable.
       assert.equal(facts["reason"]?.length, 2_000);
       assert.match(
         text,

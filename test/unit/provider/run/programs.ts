@@ -14,7 +14,7 @@ export const check = {
 export const sim = { workers: 2, workloads: [] };
 export const failed: ProgramEnd = { exitCode: 1, outcome: "it exited with code 1: rebalancing" };
 
-/** As people write one who take it for a line of a shell: only its program may be told. */
+/** A whole command line as the first element, a common user error. Only the executable's name may be printed. */
 export const hook = (name: string): Hook => ({
   kind: "command",
   command: [`${name} --pin hunter2`],

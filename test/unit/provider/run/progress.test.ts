@@ -21,7 +21,7 @@ describe("pending", () => {
     hop,
   });
 
-  it("looks at nothing but the first hop of the plan", () => {
+  it("considers only the first hop of the plan", () => {
     assert.ok(kubernetes !== undefined && talos !== undefined);
     assert.equal(pendingHop(plan), kubernetes);
     assert.equal(pendingKubernetes(runOf([kubernetes, talos]))?.to, "1.35.1");
@@ -40,17 +40,17 @@ describe("pending", () => {
     assert.equal(pendingNodes(run, "upgrade-control-plane-node").length, 3);
   });
 
-  it("finds nothing once the plan begins with another hop than the one being run", () => {
+  it("finds nothing once the plan starts with a different hop", () => {
     assert.ok(kubernetes !== undefined && talos !== undefined);
     const next = { ...talos, to: "1.14.1" };
     assert.deepEqual(pendingNodes(runOf([next], talos), "upgrade-worker"), []);
     assert.deepEqual(pendingNodes(runOf([talos], kubernetes), "upgrade-worker"), []);
-    // What is left of a hop starts where its slowest node is.
+    // The rest of a hop starts at the version of its oldest node.
     const rest = { ...talos, from: "1.12.11", changes: talos.changes.slice(-1) };
     assert.equal(pendingNodes(runOf([rest], talos), "upgrade-worker").length, 1);
   });
 
-  it("does not count the profile file as the cluster", () => {
+  it("does not count the profile file as a cluster change", () => {
     const profile = { kind: "update-profile", path: "/srv/cluster.yaml", moves: [] } as const;
     assert.equal(hasClusterChanges(plan), true);
     assert.equal(hasClusterChanges({ ...plan, changes: [profile] }), false);
@@ -61,18 +61,18 @@ describe("requireProgress", () => {
   const { plan } = makePlan(buildSnapshot(), buildRequest());
   const shorter = { ...plan, changes: plan.changes.slice(1) };
 
-  it("is content when less is pending", () => {
+  it("passes if fewer changes are pending", () => {
     requireProgress("upgrade-workers", plan, shorter);
   });
 
-  it("is content when what was done went and something else came", () => {
+  it("passes if one change was completed and another added", () => {
     const [first, ...others] = plan.changes;
     assert.ok(first !== undefined);
     const joined = { kind: "restore-cordon", node: "demo-worker-9", staysCordoned: false } as const;
     requireProgress("upgrade-workers", plan, { ...plan, changes: [...others, joined] });
   });
 
-  it("stops a step that would be repeated for ever", () => {
+  it("stops a step that would repeat forever", () => {
     for (const after of [shorter, plan]) {
       assert.throws(() => {
         requireProgress("upgrade-workers", shorter, after);
@@ -82,11 +82,11 @@ describe("requireProgress", () => {
 });
 
 describe("requireAllowed", () => {
-  it("lets an allowed plan pass", () => {
+  it("accepts an allowed plan", () => {
     requireAllowed(makePlan(buildSnapshot(), buildRequest()));
   });
 
-  it("throws every reason of a refused one", () => {
+  it("throws every reason for a refused plan", () => {
     const planned = makePlan(buildSnapshot({ controlPlaneNodes: 1 }), buildRequest());
     assert.throws(() => {
       requireAllowed(planned);
@@ -101,13 +101,13 @@ function keysOf(snapshot: ReturnType<typeof buildSnapshot>): readonly string[] {
 }
 
 describe("changeKey", () => {
-  it("tells all changes of a plan apart", () => {
+  it("is unique for each change of a plan", () => {
     const left = { unschedulable: true, cordonMark: "false" };
     const keys = keysOf(withNode(buildSnapshot(), "demo-worker-1", left));
     assert.equal(new Set(keys).size, keys.length);
   });
 
-  it("stays the same when what a change starts from moves", () => {
+  it("does not depend on the source version", () => {
     const patched = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.12.3" });
     assert.deepEqual(keysOf(patched), keysOf(buildSnapshot()));
   });

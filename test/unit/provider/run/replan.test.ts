@@ -6,8 +6,8 @@ import { buildSnapshot } from "../../../support/snapshot-builder";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { buildRequest } from "../../../support/request-builder";
 
-describe("lookAgain", () => {
-  it("replaces the snapshot and the plan by what is live", async () => {
+describe("replan", () => {
+  it("replaces the snapshot and the plan with the live state", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     const node = sim.nodes.get("demo-worker-1");
@@ -20,7 +20,7 @@ describe("lookAgain", () => {
     assert.equal(run.before.nodes.find(({ name }) => name === seen.name)?.talosVersion, "1.12.0");
   });
 
-  it("does not wait for a node that is away because of us", async () => {
+  it("does not wait for a node in flight", async () => {
     const { sim, settle, start, clock } = simulate();
     const run = await start().begin();
     const node = sim.nodes.get("demo-worker-1");
@@ -33,7 +33,7 @@ describe("lookAgain", () => {
     assert.deepEqual(run.planned.plan.lines, lines);
   });
 
-  it("counts a plan that has grown, and only that", async () => {
+  it("counts only a plan that has grown", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     await settle(replan(run));
@@ -43,7 +43,7 @@ describe("lookAgain", () => {
     assert.equal(run.record.additions, 1);
   });
 
-  it("forgets what it did to a machine in whose place another one stands", async () => {
+  it("drops the record of a replaced machine", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     run.record.upgraded.set("demo-worker-1", "1.13.0").set("demo-worker-2", "1.13.0");
@@ -52,7 +52,7 @@ describe("lookAgain", () => {
     assert.deepEqual([...run.record.upgraded.keys()], ["demo-worker-2"]);
   });
 
-  it("waits for a node that does not answer, and gives up in the end", async () => {
+  it("waits for an unreachable node, then gives up", async () => {
     const { sim, clock, settle, start } = simulate();
     const run = await start().begin();
     const node = sim.nodes.get("demo-worker-1");
@@ -65,26 +65,26 @@ describe("lookAgain", () => {
   });
 });
 
-const whole = buildSnapshot();
+const healthy = buildSnapshot();
 
 const down = {
-  ...whole,
-  nodes: whole.nodes.filter(({ name }) => name !== "demo-worker-1"),
+  ...healthy,
+  nodes: healthy.nodes.filter(({ name }) => name !== "demo-worker-1"),
   unreadable: [{ name: "demo-worker-1", address: "10.5.1.2", role: undefined, reason: "down" }],
 };
 
 describe("withInFlight", () => {
-  it("takes a node that is away because of us as it was seen last, in its place", () => {
-    assert.deepEqual(withInFlight(down, whole, new Set(["demo-worker-1"])), whole);
+  it("substitutes the last known state of an unreachable node in flight", () => {
+    assert.deepEqual(withInFlight(down, healthy, new Set(["demo-worker-1"])), healthy);
   });
 
-  it("hides no other node that does not answer", () => {
-    assert.equal(withInFlight(down, whole, new Set(["demo-worker-2"])), down);
+  it("does not hide other unreachable nodes", () => {
+    assert.equal(withInFlight(down, healthy, new Set(["demo-worker-2"])), down);
   });
 
-  it("does not invent a node that nobody knows any more", () => {
+  it("does not restore a node that has left the cluster", () => {
     const gone = { ...down, unreadable: [] };
-    assert.equal(withInFlight(gone, whole, new Set(["demo-worker-1"])), gone);
+    assert.equal(withInFlight(gone, healthy, new Set(["demo-worker-1"])), gone);
   });
 });
 
@@ -94,15 +94,15 @@ function planFor(workers: number) {
   return makePlan(buildSnapshot({ workers, ...onlyTalos }), buildRequest()).plan;
 }
 
-describe("requireSettling", () => {
-  it("does not count what was done, or what is the rest of the plan before", async () => {
+describe("limitPlanGrowth", () => {
+  it("does not count a plan that shrinks or stays the same", async () => {
     const run = await simulate({ sim: onlyTalos }).start().begin();
     requireSettling(run, planFor(3), planFor(2));
     requireSettling(run, planFor(3), planFor(3));
     assert.equal(run.record.additions, 0);
   });
 
-  it("takes nodes that join as often as the cluster has nodes, ten times at least, and then stops", async () => {
+  it("allows as many additions as the cluster has nodes, and at least ten", async () => {
     const run = await simulate({ sim: onlyTalos }).start().begin();
     for (let round = 0; round < 10; round += 1) requireSettling(run, planFor(2), planFor(3));
     assert.equal(run.record.additions, 10);
@@ -118,7 +118,7 @@ describe("requireSettling", () => {
     }, /CLUSTER_KEEPS_CHANGING/);
   });
 
-  it("forgets that Kubernetes was done where a node with another kubelet has come", async () => {
+  it("resets the reached Kubernetes version if a node with another kubelet joins", async () => {
     const run = await simulate({ sim: onlyTalos }).start().begin();
     run.record.kubernetesVersion = "1.35.1";
     requireSettling(run, planFor(2), planFor(3));

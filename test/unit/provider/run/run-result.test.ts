@@ -12,11 +12,11 @@ import { buildComponents, buildSnapshot, withNode } from "../../../support/snaps
 const before = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
 
 describe("describeChanges", () => {
-  it("says nothing of a cluster that has not moved", () => {
+  it("is empty for an unchanged cluster", () => {
     assert.deepEqual(describeChanges(before, before), []);
   });
 
-  it("says once what nodes have in common", () => {
+  it("groups nodes with the same change", () => {
     const many = buildSnapshot({ controlPlaneNodes: 3, workers: 20 });
     const now = {
       ...many,
@@ -32,7 +32,7 @@ describe("describeChanges", () => {
     assert.equal(kubernetes, "Kubernetes 1.34.1 → 1.35.1 on all 23 nodes");
   });
 
-  it("says every fact that is different", () => {
+  it("lists every difference", () => {
     const now = withNode(
       withNode(before, "demo-control-plane-1", {
         components: buildComponents("1.35.1").map((component) =>
@@ -50,14 +50,14 @@ describe("describeChanges", () => {
     ]);
   });
 
-  it("says when a node is new and when one is schedulable again", () => {
+  it("reports new and uncordoned nodes", () => {
     const cordoned = withNode(before, "demo-worker-1", { unschedulable: true });
     assert.deepEqual(describeChanges(cordoned, before), ["demo-worker-1 is schedulable again"]);
     const smaller = { ...before, nodes: before.nodes.slice(0, 1) };
     assert.deepEqual(describeChanges(smaller, before), ["demo-worker-1 is new"]);
   });
 
-  it("says who has left, who has another name and whose name another machine has", () => {
+  it("reports removed, renamed and replaced nodes", () => {
     const smaller = { ...before, nodes: before.nodes.slice(0, 1) };
     assert.deepEqual(describeChanges(before, smaller), ["demo-worker-1 has left the cluster"]);
     const renamed = withNode(before, "demo-worker-1", { name: "demo-worker-7" });
@@ -67,28 +67,28 @@ describe("describeChanges", () => {
       talosVersion: "1.9.5",
     });
     assert.deepEqual(describeChanges(before, replaced), [
-      "another machine has taken the name demo-worker-1",
+      "demo-worker-1 was replaced by another machine",
     ]);
   });
 
-  it("does not call a node gone that only does not answer", () => {
+  it("does not report an unreachable node as removed", () => {
     const [worker] = before.nodes.slice(1);
     assert.ok(worker !== undefined);
-    const silent = {
+    const unreachable = {
       ...before,
       nodes: before.nodes.slice(0, 1),
       unreadable: [{ name: worker.name, address: worker.address, role: undefined, reason: "" }],
     };
-    assert.deepEqual(describeChanges(before, silent), []);
+    assert.deepEqual(describeChanges(before, unreachable), []);
   });
 });
 
 describe("meanDurations", () => {
-  it("is empty where nothing was timed", () => {
+  it("is empty without timings", () => {
     assert.deepEqual(meanDurations([]), {});
   });
 
-  it("gives the mean of each kind, in whole milliseconds", () => {
+  it("returns the mean of each kind, rounded to milliseconds", () => {
     const timings = [
       { kind: "workerMs", ms: 100 },
       { kind: "kubernetesMs", ms: 7 },
@@ -99,12 +99,12 @@ describe("meanDurations", () => {
 });
 
 describe("toUpgradeError", () => {
-  it("keeps what is one already", () => {
+  it("returns an UpgradeError unchanged", () => {
     const error = new UpgradeError("BACKUP_MISSING");
     assert.equal(toUpgradeError(error), error);
   });
 
-  it("tells a failing call from a mistake of ours, and keeps the cause", () => {
+  it("distinguishes a failed call from an internal error, and keeps the cause", () => {
     const port = new PortError({ kind: "unreachable", message: "no route" });
     assert.equal(toUpgradeError(port).code, "CLUSTER_CALL_FAILED");
     const broken = new TypeError("x is undefined");
@@ -113,7 +113,7 @@ describe("toUpgradeError", () => {
     assert.match(toUpgradeError("odd").message, /odd/);
   });
 
-  it("tells which file cannot be written, and why", () => {
+  it("names the file that cannot be written, and why", () => {
     const full = Object.assign(new Error("ENOSPC"), { code: "ENOSPC" });
     const { code, message } = toUpgradeError(new FileError("write", "/srv/cluster.yaml", full));
     assert.equal(code, "FILE_UNUSABLE");

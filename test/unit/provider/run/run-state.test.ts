@@ -3,7 +3,6 @@ import {
   newRecord,
   requireBackup,
   requireControlPlaneNode,
-  requireNothing,
   requireReadableCluster,
 } from "../../../../provider/run/run-state";
 import { withNode } from "../../../support/snapshot-builder";
@@ -21,8 +20,8 @@ describe("newRecord", () => {
   });
 });
 
-describe("requirements", () => {
-  it("no change without the backup of this run", async () => {
+describe("preconditions", () => {
+  it("requireBackup throws until this run has a backup", async () => {
     const run = await simulate().start().begin();
     assert.throws(() => {
       requireBackup(run);
@@ -31,7 +30,7 @@ describe("requirements", () => {
     requireBackup(run);
   });
 
-  it("no beginning with a node that cannot be read", async () => {
+  it("requireReadableCluster throws for an unreadable node", async () => {
     const run = await simulate().start().begin();
     requireReadableCluster(run);
     const unreadable = [{ name: "w-9", address: "10.5.0.9", role: undefined, reason: "no route" }];
@@ -40,21 +39,17 @@ describe("requirements", () => {
       requireReadableCluster(run);
     }, /w-9[^]*Code: NODE_UNREADABLE$/);
   });
-
-  it("some steps require nothing", () => {
-    assert.doesNotThrow(requireNothing);
-  });
 });
 
 describe("requireControlPlaneNode", () => {
-  it("passes over those that are not healthy", async () => {
+  it("skips unhealthy nodes", async () => {
     const run = await simulate().start().begin();
     const rebooting = withNode(run.snapshot, "demo-control-plane-1", { stage: "rebooting" });
     run.snapshot = withNode(rebooting, "demo-control-plane-2", { kubernetesReady: false });
     assert.equal(requireControlPlaneNode(run).name, "demo-control-plane-3");
   });
 
-  it("says so when there is none; a worker does not count", async () => {
+  it("throws if there are only workers", async () => {
     const run = await simulate().start().begin();
     const nodes = run.snapshot.nodes.filter(({ role }) => role === "worker");
     run.snapshot = { ...run.snapshot, nodes };

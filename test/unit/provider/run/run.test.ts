@@ -17,7 +17,7 @@ import { simulate, type Simulation, type SimulationOptions } from "../../../simu
 
 type Change = (upgrade: UpgradeRun) => Partial<UpgradeRun>;
 
-/** A run of which something is changed, with the steps that it began. */
+/** Runs with overridden inputs, and returns the steps that were started. */
 async function runWith(simulation: Simulation, change: Change) {
   const { upgrade, ports } = simulation.start();
   const changed = { ...upgrade, ...change(upgrade) };
@@ -34,7 +34,7 @@ function messageOf(result: RunResult): string {
   return result.kind === "failed" ? result.error.message : "done";
 }
 
-/** The plan is refused as soon as this is true of the cluster. */
+/** Refuses the plan as soon as the predicate holds for the cluster. */
 const refusedWhen =
   (isRefused: (snapshot: ClusterSnapshot) => boolean): Change =>
   ({ plan }) => ({
@@ -47,13 +47,13 @@ const refusedWhen =
     },
   });
 
-/** The plan stays as it was first. */
+/** Always returns the first plan. */
 const neverShrinks: Change = ({ plan }) => {
   let first: Promise<Planned> | undefined;
   return { plan: (snapshot) => (first ??= plan(snapshot)) };
 };
 
-const stop = { cause: "cancelled", reason: "a human asked for it" } as const;
+const stop = { cause: "cancelled", reason: "the user cancelled it" } as const;
 const stopAt =
   (name: string): Change =>
   ({ stopping }) => ({
@@ -62,7 +62,7 @@ const stopAt =
     },
   });
 
-/** The cluster has these objects in place of its own, by kind. */
+/** Overrides the cluster's objects by kind. */
 const withObjects =
   (objectsAt: (kind: string) => readonly Fields[] | undefined): Change =>
   ({ ports }) => {
@@ -73,7 +73,7 @@ const withObjects =
   };
 
 describe("runUpgrade", () => {
-  it("gives what moved, and where the backup lies", async () => {
+  it("returns the changes and the backup location", async () => {
     const { sim, start } = simulate();
     const { ports, run } = start();
     const result = await run();
@@ -94,10 +94,10 @@ describe("runUpgrade", () => {
 
   for (const [from, to, kubernetes] of [
     ["1.12.0", "1.13.0", "1.35.1"],
-    // It does not tell whether a unified kernel has booted.
+    // This version does not report whether it booted a unified kernel image.
     ["1.9.5", "1.10.9", "1.32.13"],
   ] as const) {
-    it(`keeps signed images where the firmware does not ask for them, from Talos ${from}`, async () => {
+    it(`keeps Secure Boot images if the firmware does not enforce them, from Talos ${from}`, async () => {
       const { sim, start } = simulate({
         sim: {
           ...{ secureBoot: true, secureBootEnforced: false, platform: "aws" },
@@ -111,7 +111,7 @@ describe("runUpgrade", () => {
     });
   }
 
-  it("gives the partial truth of a run that failed in the middle", async () => {
+  it("returns the partial progress of a failed run", async () => {
     const { sim, start } = simulate();
     armFault(sim, { kind: "boot-fallback", node: "demo-worker-1" });
     const result = await start().run();
@@ -130,7 +130,7 @@ describe("runUpgrade", () => {
   });
 
   for (const kind of ["boot-fallback", "installer-fails"] as const) {
-    it(`tells of a node that was given its image and runs the old one: ${kind}`, async () => {
+    it(`reports an upgrade that was started but left the node on its old image: ${kind}`, async () => {
       const { sim, clock, start } = simulate({
         sim: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
         request: { kubernetesVersion: "1.34.1" },
@@ -143,33 +143,33 @@ describe("runUpgrade", () => {
       armInSecondHop();
       const { changed } = await start().run();
       assert.deepEqual(
-        changed.filter((line) => line.includes("begun")),
-        ["the upgrade of demo-worker-1 to Talos 1.13.0 was begun"],
+        changed.filter((line) => line.includes("was started")),
+        ["the upgrade of demo-worker-1 to Talos 1.13.0 was started"],
       );
     });
   }
 
-  /** Kubernetes lists no nodes for so long, once a node runs the new version. */
-  function runWithApiAway(awayMs: number, request: Partial<Request>) {
+  /** Makes the Kubernetes API unreachable for a while, once a node runs the new version. */
+  function runWithApiDown(downMs: number, request: Partial<Request>) {
     const simulation = simulate({ request });
     const { sim, clock } = simulation;
     const isNew = ({ running, kubelet }: SimulatedNode) =>
       running.image.endsWith(":v1.13.0") || kubelet.image.endsWith(":v1.35.1");
     let until: number | undefined;
-    const unlessAway = <T>(ask: () => Promise<T>): Promise<T> => {
-      if ([...sim.nodes.values()].some(isNew)) until ??= clock.now() + awayMs;
-      if (until === undefined || clock.now() >= until) return ask();
-      return Promise.reject(new PortError({ kind: "unreachable", message: "no answer" }));
+    const unlessDown = <T>(request: () => Promise<T>): Promise<T> => {
+      if ([...sim.nodes.values()].some(isNew)) until ??= clock.now() + downMs;
+      if (until === undefined || clock.now() >= until) return request();
+      return Promise.reject(new PortError({ kind: "unreachable", message: "no response" }));
     };
     return runWith(simulation, ({ ports, observe }) => {
-      const nodes = () => unlessAway(() => ports.kubernetes.nodes());
+      const nodes = () => unlessDown(() => ports.kubernetes.nodes());
       const kubernetes = { ...ports.kubernetes, nodes };
-      return { ports: { ...ports, kubernetes }, observe: () => unlessAway(observe) };
+      return { ports: { ...ports, kubernetes }, observe: () => unlessDown(observe) };
     });
   }
 
-  it("waits for Kubernetes after a reboot as long as for any verification", async () => {
-    const { message } = await runWithApiAway(540_000, { kubernetesVersion: "1.34.1" });
+  it("waits for Kubernetes after a reboot up to the verify timeout", async () => {
+    const { message } = await runWithApiDown(540_000, { kubernetesVersion: "1.34.1" });
     assert.equal(message, "done");
   });
 
@@ -177,11 +177,11 @@ describe("runUpgrade", () => {
     ["1.34.1", "demo-control-plane-\\d to Talos 1.13.0"],
     ["1.35.1", "Kubernetes to 1.35.1"],
   ] as const) {
-    it(`tells what it had begun where it cannot see what came of it: ${begun}`, async () => {
-      const { message, lines } = await runWithApiAway(Infinity, { kubernetesVersion });
+    it(`reports a started upgrade whose outcome cannot be observed: ${begun}`, async () => {
+      const { message, lines } = await runWithApiDown(Infinity, { kubernetesVersion });
       assert.match(
         message,
-        new RegExp(`^Changed so far: .*the upgrade of ${begun} was begun`, "m"),
+        new RegExp(`^Changed so far: .*the upgrade of ${begun} was started`, "m"),
       );
       assert.ok(!lines.some(({ text }) => text.includes("Changed so far: nothing")));
     });
@@ -198,16 +198,16 @@ describe("runUpgrade", () => {
   };
   for (const [title, change, error, steps] of [
     ["the plan is refused", refusedWhen(() => true), /PLAN_REFUSED$/, 0],
-    ["no backup can be had", withoutBackup, /DISK_FULL$/, undefined],
-    ["it was asked to stop", stopBefore, /before it changed anything[^]*RUN_STOPPED$/, 0],
+    ["the backup fails", withoutBackup, /DISK_FULL$/, undefined],
+    ["a stop was requested", stopBefore, /before it changed anything[^]*RUN_STOPPED$/, 0],
     [
-      "it is asked to stop before its first hop",
+      "a stop is requested before the first hop",
       stopAt("record-versions"),
       /before it changed anything[^]*RUN_STOPPED$/,
       3,
     ],
   ] as const) {
-    it(`changes nothing where ${title}`, async () => {
+    it(`changes nothing if ${title}`, async () => {
       const simulation = simulate();
       const { result, began, message } = await runWith(simulation, change);
       assert.match(message, error);
@@ -224,11 +224,11 @@ describe("runUpgrade", () => {
   const hasTalos = ({ nodes }: ClusterSnapshot) =>
     nodes.some(({ talosVersion }) => talosVersion === "1.13.0");
 
-  // The request, what is changed, the error, the last step and how many nodes were touched.
+  // The request, the override, the error, the last step and how many nodes were touched.
   type Case = readonly [string, Partial<Request>, Change, RegExp, string, number];
   const cases: readonly Case[] = [
     [
-      "before a hop whose plan is refused by then",
+      "before a hop if the new plan is refused",
       {},
       refusedWhen(hasKubernetes),
       /Kubernetes 1\.34\.1 → 1\.35\.1[^]*PLAN_REFUSED$/,
@@ -236,7 +236,7 @@ describe("runUpgrade", () => {
       0,
     ],
     [
-      "before a node where the plan is refused by then",
+      "before a node if the new plan is refused",
       onlyTalos,
       refusedWhen(hasTalos),
       /PLAN_REFUSED$/,
@@ -244,7 +244,7 @@ describe("runUpgrade", () => {
       1,
     ],
     [
-      "after the hop in which it was asked to, and its verification",
+      "after verifying the hop during which a stop was requested",
       {},
       stopAt("verify-kubernetes"),
       /before the hop to Talos 1\.13\.0[^]*RUN_STOPPED$/,
@@ -252,7 +252,7 @@ describe("runUpgrade", () => {
       0,
     ],
     [
-      "after a hop that has changed nothing of the plan",
+      "after a hop that completed no pending change",
       onlyKubernetes,
       neverShrinks,
       /STEP_WITHOUT_EFFECT$/,
@@ -281,7 +281,7 @@ describe("runUpgrade", () => {
     });
   }
 
-  it("goes the hops of one component in order, nodes of both kinds in each", async () => {
+  it("runs the Talos hops in order, each on the control plane and then the workers", async () => {
     const { sim, start } = simulate({
       sim: { talosVersion: "1.10.9", kubernetesVersion: "1.33.13" },
       request: { talosVersion: "1.12.11", kubernetesVersion: "1.33.13" },
@@ -296,15 +296,15 @@ describe("runUpgrade", () => {
     assert.deepEqual(Object.keys(result.durations).toSorted(), ["controlPlaneNodeMs", "workerMs"]);
   });
 
-  it("tells each hop of several, and no hop where there is one", async () => {
-    const told = async (kubernetesVersion: string) => {
+  it("announces each hop only if there are several", async () => {
+    const hopLines = async (kubernetesVersion: string) => {
       const { ports, run } = simulate({ request: { kubernetesVersion } }).start();
       await run();
       const hops = ports.reporter.lines.filter(({ text }) => text.startsWith("Hop"));
       return hops.map(({ text }) => text.replace(/\(.+\)/, "()"));
     };
-    assert.deepEqual(await told("1.34.1"), []);
-    assert.deepEqual(await told("1.35.1"), [
+    assert.deepEqual(await hopLines("1.34.1"), []);
+    assert.deepEqual(await hopLines("1.35.1"), [
       "Hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 ().",
       "Hop 2 of 2: Talos 1.12.0 → 1.13.0 ().",
     ]);
@@ -326,7 +326,7 @@ function simulateSmall(request: Partial<Request>, sim: SimulationOptions["sim"] 
   return simulate({ sim: { ...small, ...sim }, request: { allow, ...request } });
 }
 
-/** How long after the first of three nodes the second went down, and the third after that. */
+/** The time between the first and second node going down, and between the second and third. */
 function pausesOf({ sim }: Simulation, kind: string): readonly [number, number] {
   const downs = sim.log.filter(
     ({ action, node }) => action === "down" && node?.startsWith(`demo-${kind}`),
@@ -335,7 +335,7 @@ function pausesOf({ sim }: Simulation, kind: string): readonly [number, number] 
   return [second - first, third - second];
 }
 
-describe("a run where a volume has one good copy", () => {
+describe("a run with a volume that has one healthy replica", () => {
   const replica = (nodeID: string, healthyAt: string): Fields => ({
     spec: { volumeName: "pvc-1", nodeID, healthyAt, failedAt: "" },
   });
@@ -344,19 +344,19 @@ describe("a run where a volume has one good copy", () => {
     message: "volumes.longhorn.io is forbidden",
   });
 
-  // When the second copy is good, what the request says, how the run ends and between which minutes.
+  // When the second replica is healthy, the storage setting, the outcome, and its earliest and latest minute.
   for (const [title, rebuiltAfterMs, storage, expected, from, to] of [
-    ["waits until there is another", 40 * minute, "wait", /^done$/, 40, 120],
+    ["waits for a second replica", 40 * minute, "wait", /^done$/, 40, 120],
     [
-      "ends before that node where there is none in an hour",
+      "stops before that node if there is none within an hour",
       Infinity,
       "wait",
-      /demo-worker-1 cannot go down: .*last good copy[^]*STORAGE_NOT_READY$/,
+      /demo-worker-1[^]*last healthy replica[^]*STORAGE_NOT_READY$/,
       60,
       120,
     ],
     [
-      "ends within minutes where the volumes may not be read",
+      "stops within minutes if reading volumes is forbidden",
       undefined,
       "wait",
       /is forbidden[^]*CLUSTER_CALL_FAILED$/,
@@ -372,7 +372,7 @@ describe("a run where a volume has one good copy", () => {
       120,
     ],
     [
-      "ends before any change by default if there is none in an hour",
+      "stops before any change by default if there is none within an hour",
       Infinity,
       "warn",
       /so far: nothing[^]*STORAGE_NOT_READY$/,
@@ -401,14 +401,14 @@ describe("a run where a volume has one good copy", () => {
   }
 });
 
-describe("a run that soaks", () => {
+describe("a run with a soak period", () => {
   const soakMs = 20 * minute;
 
   for (const [kind, controlPlanes, workers] of [
     ["worker", 1, 3],
     ["control-plane", 3, 0],
   ] as const) {
-    it(`watches the first ${kind} node, and not the others`, async () => {
+    it(`soaks after the first ${kind} node only`, async () => {
       const workersParallel = { kind: "count", count: 2 } as const;
       const simulation = simulateSmall({ soakMs, workersParallel }, { controlPlanes, workers });
       assertDone(await simulation.start().run());
@@ -417,11 +417,11 @@ describe("a run that soaks", () => {
     });
   }
 
-  /** A run with one more pod, of which this is true from the soak on. */
+  /** A run with one more pod, which has this status from the soak on. */
   async function soakWith(then: { readonly ready?: string; readonly restartCount?: number }) {
     const simulation = simulateSmall({ soakMs });
     const { log } = simulation.sim;
-    const told = await runWith(simulation, (upgrade) => {
+    const outcome = await runWith(simulation, (upgrade) => {
       let isSoaking = false;
       const { reporter } = upgrade.ports;
       const status = (line: string): void => {
@@ -445,31 +445,33 @@ describe("a run that soaks", () => {
       });
       return pods({ ...upgrade, ports: { ...upgrade.ports, reporter: { ...reporter, status } } });
     });
-    const warned = told.lines.filter(({ kind, text }) => kind === "warn" && /restarted/.test(text));
-    return { ...told, warned: warned.map(({ text }) => text) };
+    const warned = outcome.lines.filter(
+      ({ kind, text }) => kind === "warn" && /restarted/.test(text),
+    );
+    return { ...outcome, warned: warned.map(({ text }) => text) };
   }
 
-  it("ends where a pod dies meanwhile", async () => {
+  it("fails if a pod dies during the soak", async () => {
     const { message, lines } = await soakWith({ ready: "False" });
     assert.match(
       message,
       /Still missing: demo-worker-1: Pod a\/x: pod x is not ready[^]*SOAK_FAILED$/,
     );
-    const told = "demo-worker-1: waiting for the soak period to end: 10 min left";
-    assert.ok(lines.some(({ text }) => text === told));
+    const expected = "demo-worker-1: waiting for the soak period to end: 10 min left";
+    assert.ok(lines.some(({ text }) => text === expected));
   });
 
-  it("warns of restarts during the soak, and of none before", async () => {
+  it("warns about restarts during the soak, but not before it", async () => {
     assert.deepEqual((await soakWith({})).warned, []);
     const { message, warned } = await soakWith({ restartCount: 2 });
     assert.equal(message, "done");
-    const told = "demo-worker-1: containers restarted while its pods were watched, in a/x";
-    assert.deepEqual(warned, [told]);
+    const expected = "demo-worker-1: containers restarted during the soak period in a/x";
+    assert.deepEqual(warned, [expected]);
   });
 });
 
-describe("a run with other wishes", () => {
-  it("takes pods down with their node that are to be left, whatever guards them", async () => {
+describe("a run with optional settings", () => {
+  it("does not evict pods that drain.leave selects, even with a PDB", async () => {
     const cache = { namespace: "default", name: "cache", replicas: 1, minAvailable: 1 };
     const drain = {
       timeoutMs: minute,
@@ -488,24 +490,24 @@ describe("a run with other wishes", () => {
   const clear = { kind: "command", command: ["clear"], timeoutMs: minute } as const;
   const hooks = { beforeRun: [], beforeNode: [], afterNode: [], afterRun: [clear] };
   for (const [title, cause, failures, times] of [
-    ["does the hooks that a killed run has left, also if it may not begin", "window-closed", 0, 1],
-    ["tries them again where they fail", "window-closed", 2, 3],
-    ["gives them up in the end", "window-closed", Infinity, 4],
-    ["leaves them to the run that has taken the lease", "lease-lost", 0, 0],
+    ["runs a killed run's afterRun hooks even if it must stop immediately", "window-closed", 0, 1],
+    ["retries failed afterRun hooks", "window-closed", 2, 3],
+    ["gives up on afterRun hooks that keep failing", "window-closed", Infinity, 4],
+    ["leaves the afterRun hooks to the run that took the lease", "lease-lost", 0, 0],
   ] as const) {
     it(title, async () => {
       const simulation = simulateSmall({ hooks });
-      const told: unknown[] = [];
+      const outcomes: unknown[] = [];
       const run = ({ environment }: OutsideProgram) => {
-        told.push(environment["UPGRADE_OUTCOME"]);
-        return { exitCode: told.length > failures ? 0 : 1, outcome: "it ended" };
+        outcomes.push(environment["UPGRADE_OUTCOME"]);
+        return { exitCode: outcomes.length > failures ? 0 : 1, outcome: "it ended" };
       };
       const { upgrade } = simulation.start({ outside: { run } });
       upgrade.stopping.ask({ cause, reason: "it is over" });
       const result = await simulation.settle(runUpgrade({ ...upgrade, areHooksLeft: true }));
       assert.equal(result.kind, "failed");
       assert.deepEqual(
-        told,
+        outcomes,
         Array.from({ length: times }, () => "RUN_STOPPED"),
       );
       assert.ok(simulation.sim.log.every(({ action }) => action !== "down"));
@@ -515,7 +517,7 @@ describe("a run with other wishes", () => {
   const matchers = [{ name: "node", value: "w.*", isRegex: true, isEqual: true }];
   const silences = { alertmanager: "http://alerts/", matchers };
 
-  it("extends its silence while it is at work, and ends it", async () => {
+  it("extends its silence during the run, and ends it", async () => {
     const sent: OutsideRequest[] = [];
     const send = (request: OutsideRequest) => {
       sent.push(request);
@@ -530,9 +532,9 @@ describe("a run with other wishes", () => {
     assert.deepEqual([method, url], ["DELETE", "http://alerts/api/v2/silence/s-1"]);
   });
 
-  it("goes on where Alertmanager does not answer", async () => {
+  it("continues if Alertmanager is unreachable", async () => {
     const send = () => {
-      throw new Error("no answer");
+      throw new Error("no response");
     };
     assertDone(await simulateSmall({ silences }).start({ outside: { send } }).run());
   });

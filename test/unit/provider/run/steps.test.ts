@@ -9,7 +9,7 @@ import { simulate } from "../../../simulation/simulate";
 describe("steps", () => {
   const all: readonly Step[] = [...steps.first, ...steps.eachHop, ...steps.last];
 
-  it("read like the product", () => {
+  it("are in the documented order", () => {
     const names = (list: readonly Step[]) => list.map(({ name }) => name);
     assert.deepEqual(names(steps.first), [
       "check-health",
@@ -34,7 +34,7 @@ describe("steps", () => {
     assert.deepEqual(names(steps.last), ["verify-cluster", "update-profile", "check-talosctl"]);
   });
 
-  it("hold every step of the folder exactly once", () => {
+  it("include every step in the directory exactly once", () => {
     const exported = exportsBelow(join(__dirname, "../../../../provider/run/steps"));
     const written = exported.filter((value) => value instanceof Object && "isDue" in value);
     assert.deepEqual(new Set<unknown>(all), new Set(written));
@@ -47,10 +47,15 @@ describe("steps", () => {
     assert.deepEqual(early, []);
   });
 
-  it("ask for a readable cluster until there is a backup, and then each for that of this run", async () => {
+  it("require a readable cluster before the backup, and this run's backup after it", async () => {
     const run = await simulate().start().begin();
-    const silent = { name: "demo-worker-9", address: "", role: undefined, reason: "no answer" };
-    const broken = { ...run, snapshot: { ...run.snapshot, unreadable: [silent] } };
+    const unreachable = {
+      name: "demo-worker-9",
+      address: "",
+      role: undefined,
+      reason: "no response",
+    };
+    const broken = { ...run, snapshot: { ...run.snapshot, unreadable: [unreachable] } };
     const codeOf = (step: Step, of: RunState): string => {
       try {
         step.precondition(of);
@@ -77,7 +82,7 @@ describe("steps", () => {
       assert.equal(codeOf(step, run), "", step.name);
   });
 
-  it("take a backup for taken only where it is on record", async () => {
+  it("verify that the backup was recorded", async () => {
     const run = await simulate().start().begin();
     const { proof } = steps.first[4];
     await assert.rejects(async () => proof(run, 0), /BACKUP_MISSING/);

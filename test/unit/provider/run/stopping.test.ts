@@ -10,7 +10,7 @@ import {
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 
 describe("createStopping", () => {
-  it("lets a run go on until it is asked, and keeps the first request", () => {
+  it("has no reason until a stop is requested, and keeps the first request", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
     assert.equal(stopping.reason(), undefined);
     assert.equal(stopping.signal.aborted, false);
@@ -20,7 +20,7 @@ describe("createStopping", () => {
     assert.equal(stopping.signal.aborted, true);
   });
 
-  it("tells of a lease that is lost also after another request", () => {
+  it("prefers a lost lease to an earlier request", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
     stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
     const lost = { cause: "lease-lost", reason: "bob has it" } as const;
@@ -29,7 +29,7 @@ describe("createStopping", () => {
     assert.deepEqual(stopping.reason(), lost);
   });
 
-  it("requests by itself when its time is over, and leaves what is under way its own time", () => {
+  it("stops at the deadline without aborting the current change", () => {
     let now = 1_000;
     const stopping = createStopping({ clock: { now: () => now }, deadlineMs: 7_200_000 });
     now += 7_199_999;
@@ -40,7 +40,7 @@ describe("createStopping", () => {
     assert.equal(stopping.signal.aborted, false);
   });
 
-  it("interrupts what is under way when somebody asks after its time", () => {
+  it("aborts the current change on a request after the deadline", () => {
     const stopping = createStopping({ clock: { now: () => 10 }, deadlineMs: 0 });
     assert.equal(stopping.reason()?.cause, "deadline");
     stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
@@ -60,7 +60,7 @@ describe("withinWindows", () => {
     now = 0;
   });
 
-  it("asks for the end once the window closes, and leaves what is under way its time", () => {
+  it("stops when the window closes, without aborting the current change", () => {
     const stopping = withinWindows(createStopping({ clock }), [night], { clock });
     now = 60 * minute - 1;
     assert.equal(stopping.reason(), undefined);
@@ -70,13 +70,13 @@ describe("withinWindows", () => {
     assert.equal(stopping.signal.aborted, false);
   });
 
-  it("goes by the time of day, which goes on while this machine is suspended", () => {
+  it("uses wall-clock time, which advances while this machine is suspended", () => {
     const awake = { now: () => now, timeOfDay: () => now + 60 * minute };
     const stopping = withinWindows(createStopping({ clock }), [night], { clock: awake });
     assert.equal(stopping.reason()?.cause, "window-closed");
   });
 
-  it("asks for the end before that, where a change would not be done in time", () => {
+  it("stops early if a change would not finish in time", () => {
     const setting = { clock, changeMs: 5 * minute };
     const stopping = withinWindows(createStopping({ clock }), [night], setting);
     now = 55 * minute - 1;
@@ -84,11 +84,11 @@ describe("withinWindows", () => {
     now = 55 * minute;
     assert.match(
       stopping.reason()?.reason ?? "",
-      /would not be done before .* closes; the next opens thu/,
+      /would not finish before .* closes; the next window opens thu/,
     );
   });
 
-  it("takes no request back when the next one opens", () => {
+  it("stays stopped when the next window opens", () => {
     const stopping = withinWindows(createStopping({ clock }), [night], { clock });
     now = 60 * minute;
     const request = stopping.reason();
@@ -96,7 +96,7 @@ describe("withinWindows", () => {
     assert.deepEqual(stopping.reason(), request);
   });
 
-  it("tells of a lease that is lost also after its end", () => {
+  it("prefers a lost lease to a closed window", () => {
     const stopping = withinWindows(createStopping({ clock }), [night], { clock });
     now = 60 * minute;
     assert.equal(stopping.reason()?.cause, "window-closed");
@@ -105,31 +105,31 @@ describe("withinWindows", () => {
     assert.equal(stopping.signal.aborted, true);
   });
 
-  it("asks for nothing without windows", () => {
+  it("never stops without windows", () => {
     assert.equal(withinWindows(createStopping({ clock }), [], { clock }).reason(), undefined);
   });
 });
 
-describe("requireGoingOn", () => {
-  it("throws from the moment on in which the run is asked to stop, and says why and where", () => {
+describe("throwIfStopped", () => {
+  it("throws after a stop request, with the reason and the position", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
     throwIfStopped({ stopping }, "before worker-2 went down");
     assert.equal(stopError({ stopping }, "before worker-2 went down"), undefined);
     stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
     assert.throws(() => {
       throwIfStopped({ stopping }, "before worker-2 went down");
-    }, /Why: Pulumi was interrupted\. The run stopped before worker-2 went down\.[^]*Do next: Run pulumi up again[^]*Code: RUN_STOPPED$/);
+    }, /Pulumi was interrupted[^]*before worker-2 went down[^]*pulumi up[^]*Code: RUN_STOPPED$/);
   });
 
-  it("tells how to get more time where time was over", () => {
+  it("names the setting to raise after the deadline", () => {
     const stopping = createStopping({ clock: { now: () => 0 }, deadlineMs: 0 });
     const error = stopError({ stopping }, "before worker-2 went down");
-    assert.match(error?.message ?? "", /Do next: .*raise timeouts\.runSeconds/);
+    assert.match(error?.message ?? "", /Do next: .*timeouts\.runSeconds/);
   });
 });
 
 describe("isStop", () => {
-  it("knows the stop from every failure", () => {
+  it("distinguishes a stop from other errors", () => {
     assert.ok(isStop(new UpgradeError("RUN_STOPPED")));
     assert.ok(!isStop(new UpgradeError("NODE_BUSY")));
     assert.ok(!isStop(new Error("RUN_STOPPED")));

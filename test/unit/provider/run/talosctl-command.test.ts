@@ -14,7 +14,7 @@ import { simulate } from "../../../simulation/simulate";
 const result = buildCommandResult();
 
 describe("startCommand", () => {
-  it("has no result before the command has ended", async () => {
+  it("has no result before the command has exited", async () => {
     let end: (value: CommandResult) => void = () => undefined;
     const command = startCommand(new Promise((resolve) => (end = resolve)));
     assert.equal(command.hasEnded(), false);
@@ -25,7 +25,7 @@ describe("startCommand", () => {
     assert.equal(command.result(), result);
   });
 
-  it("keeps a failure to start as a value", async () => {
+  it("stores a failure to start", async () => {
     const command = startCommand(Promise.reject(new Error("no such file")));
     await command.ended;
     assert.equal(command.hasEnded(), true);
@@ -33,8 +33,8 @@ describe("startCommand", () => {
   });
 });
 
-describe("letEnd", () => {
-  it("waits for a command that ends, and no longer", async () => {
+describe("waitForExit", () => {
+  it("returns when the command exits", async () => {
     const { clock, settle, start } = simulate();
     const { ports } = start();
     const command = startCommand(
@@ -45,7 +45,7 @@ describe("letEnd", () => {
     assert.ok(clock.now() <= 6_000);
   });
 
-  it("leaves a command that hangs behind", async () => {
+  it("abandons a hanging command", async () => {
     const { clock, settle, start } = simulate();
     const { ports } = start();
     const command = startCommand(new Promise(() => undefined));
@@ -57,7 +57,7 @@ describe("letEnd", () => {
 
 const done = buildCommandResult();
 
-/** A command that tells a line at each of these times, in milliseconds, and ends at the last one or never. */
+/** Runs a command that prints a line at each of `times`, and exits at `endsAt` or never. */
 async function follow(
   times: readonly number[],
   endsAt: number | undefined,
@@ -81,26 +81,26 @@ async function follow(
 }
 
 describe("endWhenStalled", () => {
-  it("gives how a command ended that told its progress, at once", async () => {
+  it("returns the result of a command that keeps printing", async () => {
     const { outcome, tookMs } = await follow([10_000, 60_000, 110_000], 150_001);
     assert.equal(outcome.kind, "ended");
     assert.ok(tookMs < 150_100);
   });
 
-  it("ends one that falls silent", async () => {
+  it("interrupts a command whose output stalls", async () => {
     const { outcome, tookMs, isEnded } = await follow([10_000], undefined);
     assert.equal(outcome.kind, "stalled");
     assert.equal(isEnded, true);
     assert.ok(tookMs >= 70_000 && tookMs <= 110_000, `${tookMs} ms`);
   });
 
-  it("leaves one alone that tells nothing before its end", async () => {
+  it("does not interrupt a command that has printed nothing yet", async () => {
     const { outcome, isEnded } = await follow([], 600_000);
     assert.equal(outcome.kind, "ended");
     assert.equal(isEnded, false);
   });
 
-  it("throws what kept a command from running", async () => {
+  it("throws if the command cannot be started", async () => {
     const { settle, start } = simulate();
     const { ports } = start();
     const limits = { deadlineMs: 1_000, stalledMs: 1_000 };
@@ -119,11 +119,11 @@ const failed = buildCommandResult({
 });
 
 describe("describeOutcome", () => {
-  it("says the exit code and the last lines of stderr, and nothing of stdout", () => {
+  it("has the exit code and the last lines of stderr, but no stdout", () => {
     assert.equal(describeOutcome(failed), "talosctl exited with code 1: two | three | four | five");
   });
 
-  it("says what the output is known to mean, beside its own words", () => {
+  it("adds the known explanation to the output", () => {
     const stderr = "lookup kube.cluster.local: no such host";
     const explanation = "the node or its endpoint is not reachable";
     assert.equal(
@@ -136,11 +136,11 @@ describe("describeOutcome", () => {
     );
   });
 
-  it("says when it ran out of time or was killed", () => {
+  it("reports a timeout or a signal", () => {
     const ended = { ...failed, exitCode: undefined, stderr: "" };
     assert.equal(
       describeOutcome({ ...ended, timedOut: true }),
-      "talosctl was ended after 1 min 30 s",
+      "talosctl timed out after 1 min 30 s",
     );
     assert.equal(
       describeOutcome({ ...ended, signal: "SIGKILL" }),
@@ -148,7 +148,7 @@ describe("describeOutcome", () => {
     );
   });
 
-  it("does not quote what Kubernetes refuses, and says why", () => {
+  it("omits a value that Kubernetes rejected, and keeps the reason", () => {
     const stderr =
       'Job.batch "certs" is invalid: spec.template: Invalid value: {"env":[{"value":"c2VjcmV0: x"}]}: field is immutable';
     assert.equal(
@@ -157,7 +157,7 @@ describe("describeOutcome", () => {
     );
   });
 
-  it("keeps a line short", () => {
+  it("truncates long lines", () => {
     const long = describeOutcome({ ...failed, stderr: "y".repeat(5_000) });
     assert.ok(long.length < 400, `${long.length} characters`);
   });
@@ -168,7 +168,7 @@ function ended(stderr: string, exitCode: number | undefined = 1): CommandResult 
 }
 
 describe("isBusy", () => {
-  it("knows the refusals of both upgrade APIs", () => {
+  it("recognizes the refusals of both upgrade APIs", () => {
     // v1.12.0 v1alpha1_server.go and v1.13.0 internal/app/lifecycle/lifecycle.go.
     for (const text of [
       "rpc error: code = Unknown desc = failed to acquire upgrade mutex: context deadline exceeded",
@@ -178,7 +178,7 @@ describe("isBusy", () => {
     }
   });
 
-  it("takes no other end for a refusal", () => {
+  it("is false for any other result", () => {
     assert.equal(isBusy(ended("upgrade failed with exit code 1")), false);
     assert.equal(isBusy(ended("failed to acquire upgrade mutex", 0)), false);
     assert.equal(isBusy(undefined), false);

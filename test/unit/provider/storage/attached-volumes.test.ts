@@ -3,13 +3,13 @@ import type { Fields } from "../../../../provider/model/fields";
 import { PortError } from "../../../../provider/ports";
 import { attachedVolumes } from "../../../../provider/storage/attached-volumes";
 
-/** Objects by their kind; the cluster serves no other. */
+/** A cluster that serves only these kinds. */
 const clusterOf = (objects: Readonly<Record<string, readonly Fields[]>>) => ({
   objects: ({ kind }: { readonly kind: string }) => Promise.resolve(objects[kind]),
 });
 
 describe("attachedVolumes", () => {
-  it("names those of the node that are still attached", async () => {
+  it("lists the volumes that are still attached to the node", async () => {
     const attachment = (
       nodeName: string,
       attached: boolean,
@@ -27,7 +27,7 @@ describe("attachedVolumes", () => {
     assert.deepEqual(await attachedVolumes(clusterOf({}), "w-1"), []);
   });
 
-  it("leaves out those of pods that stay on the node", async () => {
+  it("excludes the volumes of pods that stay on the node", async () => {
     const VolumeAttachment = ["kept", "scratch", "leaving"].map((persistentVolumeName) => ({
       spec: { nodeName: "w-1", source: { persistentVolumeName } },
       status: { attached: true },
@@ -51,13 +51,13 @@ describe("attachedVolumes", () => {
     }));
     const cluster = clusterOf({ VolumeAttachment, Pod, PersistentVolume });
     assert.deepEqual(await attachedVolumes(cluster, "w-1"), ["leaving"]);
-    const secretive: typeof cluster = {
+    const restricted: typeof cluster = {
       objects: (selection) =>
         selection.kind === "PersistentVolume"
           ? Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }))
           : cluster.objects(selection),
     };
     const all = ["kept", "scratch", "leaving"];
-    assert.deepEqual(await attachedVolumes(secretive, "w-1"), all);
+    assert.deepEqual(await attachedVolumes(restricted, "w-1"), all);
   });
 });

@@ -7,7 +7,7 @@ const now = Date.parse("2026-11-23T12:00:00Z");
 const ago = (hours: number) => new Date(now - hours * 3_600_000).toISOString();
 
 const ready = { type: "Ready", status: "True", lastHeartbeatTime: ago(0) };
-const silent = { type: "Ready", status: "Unknown", lastHeartbeatTime: ago(500) };
+const unknown = { type: "Ready", status: "Unknown", lastHeartbeatTime: ago(500) };
 /** A CNI sets it when it starts and never refreshes it. */
 const network = { type: "NetworkUnavailable", status: "False", lastHeartbeatTime: ago(500) };
 
@@ -26,7 +26,7 @@ async function kindsOf(nodes: readonly (readonly Fields[])[], lastChecked: strin
 describe("cephRisks", () => {
   for (const [title, nodes] of [
     ["NetworkUnavailable is the first condition", [[network, ready]]],
-    ["most nodes have been down for weeks", [[ready], [silent], [silent]]],
+    ["most nodes have been down for weeks", [[ready], [unknown], [unknown]]],
   ] as const)
     it(`detects a stale status when ${title}`, async () => {
       assert.deepEqual(await kindsOf(nodes, ago(72)), ["unclear"]);

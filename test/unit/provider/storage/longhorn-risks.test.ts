@@ -62,7 +62,7 @@ async function risksOf(policy: string, nodeCell: string, volumeCell: string) {
 }
 
 describe("longhornRisks", () => {
-  // Policy, nodes, volumes, and the risk: its kind, what becomes of the drain, the advised policy.
+  // Policy, nodes, volumes, and the risk: its kind, the effect on the drain, the suggested policy.
   for (const [policy = "", nodes = "", volumes = "", expected = ""] of rowsOf(`
     stopped    | a b            | 1@b a                  | only-copy blocked evict-last
     stopped    | a b:diskless   | 1@b a                  | only-copy blocked always

@@ -49,7 +49,7 @@ describe("storageRisks", () => {
   it("is unclear while an API server that has just started lists no volumes", async () => {
     for (const name of ["volumes.longhorn.io", "cephclusters.ceph.rook.io"])
       assert.deepEqual(await risksOf({ Pod: [], CustomResourceDefinition: [definition(name)] }), [
-        `unclear: the API server knows ${name}, but does not list them`,
+        `unclear: the CRD ${name} exists, but the API server does not serve it`,
       ]);
   });
 
@@ -78,34 +78,34 @@ const shard = (shardGroupName: string, nodeID: string, state = "normal"): Fields
 });
 
 describe("storageRisks of Longhorn", () => {
-  // Copies that are wanted, those that there are, nodes that are away or not Ready (!), state and robustness, the risk.
+  // Desired replicas, actual replicas, nodes in flight or not Ready (!), state and robustness, and the risk.
   const rows = rowsOf(`
-    another good copy                  | 3 | w-1 w-2            |         |                    |
-    its own copy is not good yet       | 3 | w-2 w-1:rebuilding |         |                    |
-    the other copy is being rebuilt    | 3 | w-1 w-2:rebuilding |         |                    | last-copy: PVC has its last good copy there
-    the other copy has failed          | 3 | w-1 w-2:failed     |         |                    | last-copy: PVC has its last good copy there
-    one copy by design                 | 1 | w-1                |         |                    | only-copy: PVC has its only copy there
-    soft anti-affinity: both on one    | 2 | w-1 w-1            |         |                    | only-copy: PVC has its only copies there
-    nodes without a copy are away      | 2 | w-1 w-2            | w-1 w-3 |                    |
-    the node of the other copy is away | 2 | w-1 w-2            | w-2     |                    | last-copy: PVC has its last good copy there
-    the node of the other copy is dead | 2 | w-1 w-2            | !w-2    |                    | last-copy: PVC has its last good copy there
-    Longhorn does not rebuild it       | 2 | w-1 w-2:failed     |         | detached unknown   | only-copy: PVC, which is detached, has its only copy there
-    healthy                            | 3 | w-1 w-2 w-3        |         | attached healthy   |
-    degraded                           | 3 | w-1 w-2 w-3        |         | attached degraded  |
-    being attached                     | 3 | w-1 w-2 w-3        |         | attaching unknown  |
-    attached in an unknown state       | 3 | w-1 w-2 w-3        |         | attached unknown   | unclear: Longhorn does not know how PVC is, and a copy is there
-    a robustness of the future         | 3 | w-1 w-2 w-3        |         | attached sleepy    | unclear: Longhorn does not know how PVC is, and a copy is there
-    a state of the future              | 3 | w-1 w-2 w-3        |         | levitating         | unclear: Longhorn does not know how PVC is, and a copy is there
-    enough shards elsewhere            | shards | w-1 w-2 w-3   |         | attached healthy   |
-    a shard elsewhere is being replaced | shards | w-1 w-2 w-3:replacing | | attached healthy  | last-copy: PVC cannot be read without its shards there
-    too few shards elsewhere           | shards | w-1 w-1 w-2   |         | attached healthy   | only-copy: PVC cannot be read without its shards there
-    no shards                          | shards |               |         | attached healthy   | unclear: Longhorn does not say where PVC is
+    another healthy replica              | 3 | w-1 w-2            |         |                    |
+    its own replica is not healthy yet   | 3 | w-2 w-1:rebuilding |         |                    |
+    the other replica is being rebuilt   | 3 | w-1 w-2:rebuilding |         |                    | last-copy: PVC has its last healthy replica on the node
+    the other replica has failed         | 3 | w-1 w-2:failed     |         |                    | last-copy: PVC has its last healthy replica on the node
+    one replica by design                | 1 | w-1                |         |                    | only-copy: PVC has its only replica on the node
+    soft anti-affinity: both on one node | 2 | w-1 w-1            |         |                    | only-copy: PVC has its only replicas on the node
+    nodes without a replica are down     | 2 | w-1 w-2            | w-1 w-3 |                    |
+    the other replica's node is down     | 2 | w-1 w-2            | w-2     |                    | last-copy: PVC has its last healthy replica on the node
+    the other replica's node is dead     | 2 | w-1 w-2            | !w-2    |                    | last-copy: PVC has its last healthy replica on the node
+    Longhorn does not rebuild it         | 2 | w-1 w-2:failed     |         | detached unknown   | only-copy: PVC, which is detached, has its only replica on the node
+    healthy                              | 3 | w-1 w-2 w-3        |         | attached healthy   |
+    degraded                             | 3 | w-1 w-2 w-3        |         | attached degraded  |
+    being attached                       | 3 | w-1 w-2 w-3        |         | attaching unknown  |
+    attached in an unknown state         | 3 | w-1 w-2 w-3        |         | attached unknown   | unclear: PVC has a replica on the node, and its robustness is unknown
+    an unrecognized robustness           | 3 | w-1 w-2 w-3        |         | attached sleepy    | unclear: PVC has a replica on the node, and its robustness is unknown
+    an unrecognized state                | 3 | w-1 w-2 w-3        |         | levitating         | unclear: PVC has a replica on the node, and its robustness is unknown
+    enough shards elsewhere              | shards | w-1 w-2 w-3   |         | attached healthy   |
+    a shard elsewhere is being replaced  | shards | w-1 w-2 w-3:replacing | | attached healthy   | last-copy: PVC cannot be read without its shards on the node
+    too few shards elsewhere             | shards | w-1 w-1 w-2   |         | attached healthy   | only-copy: PVC cannot be read without its shards on the node
+    no shards                            | shards |               |         | attached healthy   | unclear: PVC has no known replicas or shards
   `);
-  for (const [title = "", wanted, copies, down = "", told, risk = ""] of rows) {
+  for (const [title = "", wanted, copies, down = "", status, risk = ""] of rows) {
     it(`${title}: ${risk || "no risk"}`, async () => {
       const isSharded = wanted === "shards";
       const dataLayout = { type: "sharded", dataChunks: 2 };
-      const [state, robustness] = words(told);
+      const [state, robustness] = words(status);
       const kubernetesStatus = { namespace: "shop", pvcName: "data" };
       const spec = isSharded ? { dataLayout } : { numberOfReplicas: Number(wanted) };
       const pieces = words(copies).map((copy) => copy.split(":") as [string, string?]);
@@ -132,7 +132,7 @@ describe("storageRisks of Rook Ceph", () => {
     dead: readiness("False"),
     back: readiness("True", ago(30)),
   };
-  /** `disk@w-1`, or `a@w-1` for monitor a, with `:dead` or such after it. Without a node: evicted. */
+  /** `disk@w-1` for an OSD, `a@w-1` for monitor a, with an optional state such as `:dead`. No node means evicted. */
   const pods = (cell: string): readonly Fields[] =>
     words(cell).map((word) => {
       const [, name = "", node = "", state = ""] = /^(\w+)@([^:]*):?(.*)$/.exec(word) ?? [];
@@ -152,20 +152,20 @@ describe("storageRisks of Rook Ceph", () => {
   const risksWith = (ceph: Fields, cell = disks, away: readonly string[] = []) =>
     risksOf({ CephCluster: [cluster(ceph)], Pod: pods(cell) }, away);
 
-  // Ceph's check, if any, its pods, nodes that are away, and the risk.
+  // Ceph's health check, if any, its pods, nodes in flight, and the risk.
   const rows = rowsOf(`
-    all copies are there                  |          | disk@w-1 disk@w-2 | |
-    a node without a disk is away         |          | disk@w-1 disk@w-2 | w-4 |
-    another disk is away                  |          | disk@w-1 disk@w-2 | w-2 | last-copy: disks of Ceph are there and on w-2
-    the pod of the other disk is evicted  |          | disk@w-1 disk@    | w-2 | last-copy: disks of Ceph are there and on a node that is away
-    a pod is back since the last check    |          | disk@w-1 disk@w-2:back | | unclear: Rook has not asked Ceph how it is since one of its pods came or went
+    all replicas are healthy              |          | disk@w-1 disk@w-2 | |
+    a node without an OSD is down         |          | disk@w-1 disk@w-2 | w-4 |
+    another OSD is down                   |          | disk@w-1 disk@w-2 | w-2 | last-copy: Ceph has OSDs on the node and on w-2
+    the other OSD's pod is evicted        |          | disk@w-1 disk@    | w-2 | last-copy: Ceph has OSDs on the node and on a node that is down
+    a pod is back since the last check    |          | disk@w-1 disk@w-2:back | | unclear: Rook has not refreshed the Ceph status since an OSD or monitor pod changed
     two monitors stay                     |          | a@w-1 b@w-2 c@w-3 | |
-    a node without a monitor is away      |          | a@w-1 b@w-2 c@w-3 | w-4 |
-    another monitor is away               |          | a@w-1 b@w-2 c@w-3 | w-2 | last-copy: Ceph would have 1 of 3 monitors left, which is no majority
-    another monitor does not vote         | MON_DOWN | a@w-1 b@w-2 c@w-3 | | last-copy: Ceph would have 1 of 3 monitors left, which is no majority
-    another monitor is dead               |          | a@w-1 b@w-2 c@w-3:dead | | last-copy: Ceph would have 1 of 3 monitors left, which is no majority
-    the canary of a monitor has no vote   |          | canary@w-1 b@w-2 c@w-3 | |
-    the only monitor                      |          | a@w-1             | | only-copy: Ceph would have 0 of 1 monitors left, which is no majority
+    a node without a monitor is down      |          | a@w-1 b@w-2 c@w-3 | w-4 |
+    another monitor is down               |          | a@w-1 b@w-2 c@w-3 | w-2 | last-copy: Ceph would have 1 of 3 monitors left, which is not a quorum
+    another monitor is out of quorum      | MON_DOWN | a@w-1 b@w-2 c@w-3 | | last-copy: Ceph would have 1 of 3 monitors left, which is not a quorum
+    another monitor is dead               |          | a@w-1 b@w-2 c@w-3:dead | | last-copy: Ceph would have 1 of 3 monitors left, which is not a quorum
+    a monitor's canary has no vote        |          | canary@w-1 b@w-2 c@w-3 | |
+    the only monitor                      |          | a@w-1             | | only-copy: Ceph would have 0 of 1 monitors left, which is not a quorum
   `);
   for (const [title = "", code = "", cell, away, risk = ""] of rows) {
     it(`${title}: ${risk || "no risk"}`, async () => {
@@ -178,7 +178,7 @@ describe("storageRisks of Rook Ceph", () => {
     assert.deepEqual(await risksWith({ lastChecked: ago(10) }, "disk@w-1 disk@w-2:back"), []);
   });
 
-  it("is none by warnings and errors that say nothing about copies", async () => {
+  it("ignores warnings and errors that do not concern replicas", async () => {
     for (const code of [
       ...["OSDMAP_FLAGS", "OSD_NEARFULL", "POOL_NEAR_FULL", "MON_CLOCK_SKEW", "MON_DISK_LOW"],
       ...["RECENT_CRASH", "PG_NOT_DEEP_SCRUBBED", "TOO_MANY_PGS", "OBJECT_MISPLACED", "SLOW_OPS"],
@@ -189,42 +189,42 @@ describe("storageRisks of Rook Ceph", () => {
     assert.deepEqual(await risksWith({ health: "HEALTH_ERR", details: failed }), []);
   });
 
-  it("is the last copy while copies are missing, on hosts with disks alone", async () => {
+  it("is a last-copy risk while replicas are missing, only on nodes with an OSD", async () => {
     for (const code of ["PG_DEGRADED", "PG_AVAILABILITY", "OSD_DOWN", "OSD_RACK_DOWN"]) {
-      const reason = `last-copy: Ceph lacks copies (${code}), and a disk of it is there`;
+      const reason = `last-copy: Ceph is missing replicas (${code}) and has an OSD on the node`;
       assert.deepEqual(await risksWith(warning(code)), [reason]);
       assert.deepEqual(await risksWith(warning(code), "disk@w-2 disk@w-3"), []);
     }
   });
 
-  it("is unclear where Ceph's status does not tell", async () => {
+  it("is unclear if the Ceph status is missing, stale or an error", async () => {
     const unanswered = { error: { severity: "Urgent", message: "timed out" } };
     const damaged = check("PG_DAMAGED", "HEALTH_ERR");
     for (const [ceph, reason] of [
-      [{ health: "HEALTH_ERR", details: unanswered }, "Ceph does not answer Rook"],
+      [{ health: "HEALTH_ERR", details: unanswered }, "Rook cannot query the Ceph status"],
       [{ health: "HEALTH_ERR", details: damaged }, "Ceph reports PG_DAMAGED"],
       [{ health: "HEALTH_ERR", details: {} }, "Ceph reports HEALTH_ERR"],
       [{ health: "HEALTH_ERR", details: check("RECENT_CRASH") }, "Ceph reports HEALTH_ERR"],
       [{ health: "HEALTH_FINE", details: check("RECENT_CRASH") }, "Ceph reports HEALTH_FINE"],
       [{ health: undefined }, "Ceph reports no health"],
       [warning("MGR_DOWN"), "Ceph reports MGR_DOWN"],
-      [{ lastChecked: undefined }, "Rook does not say how Ceph is"],
-      [{ lastChecked: ago(7_200) }, "Rook has not asked Ceph how it is for 2 h"],
+      [{ lastChecked: undefined }, "Rook reports no Ceph status"],
+      [{ lastChecked: ago(7_200) }, "Rook has not refreshed the Ceph status for 2 h"],
     ] as const) {
       assert.deepEqual(await risksWith(ceph), [`unclear: ${reason}`]);
       assert.deepEqual(await risksWith(ceph, "a@w-1 b@w-2"), [
         `unclear: ${reason}`,
-        "only-copy: Ceph would have 1 of 2 monitors left, which is no majority",
+        "only-copy: Ceph would have 1 of 2 monitors left, which is not a quorum",
       ]);
       assert.deepEqual(await risksWith(ceph, "disk@w-2"), []);
     }
   });
 
-  it("tells the age of that status by the clocks of the nodes, not by ours", async () => {
+  it("measures the age of the status with the nodes' clocks", async () => {
     const Node = [3_600, 7_200, 7_300].map((seconds) => ({
       status: { conditions: [{ type: "Ready", status: "True", lastHeartbeatTime: ago(seconds) }] },
     }));
-    const late = "unclear: Rook has not asked Ceph how it is for 1 h 1 min";
+    const late = "unclear: Rook has not refreshed the Ceph status for 1 h 1 min";
     for (const [seconds, objects, expected] of [
       [7_300, { Node }, []],
       [7_300 + 3_600, { Node }, [late]],
@@ -236,15 +236,15 @@ describe("storageRisks of Rook Ceph", () => {
     }
   });
 
-  it("judges each cluster by its own status, and an external one not at all", async () => {
+  it("evaluates each cluster by its own status, and ignores an external one", async () => {
     const elsewhere = { ...cluster(warning("PG_DEGRADED")), metadata: { namespace: "external" } };
     assert.deepEqual(await risksOf({ CephCluster: [cluster(), elsewhere], Pod: pods(disks) }), []);
   });
 
-  it("tells of pools that keep all copies on one host", async () => {
+  it("reports pools that may store all replicas on one node", async () => {
     const single = { replicated: { size: 1 } };
     const byDisk = { failureDomain: "osd", replicated: { size: 3 } };
-    const once = ["only-copy: Ceph pool fast keeps one copy, which may be there"];
+    const once = ["only-copy: Ceph pool fast has a single replica, which may be on the node"];
     for (const [kind, spec, cell, expected] of [
       ["CephBlockPool", single, disks, once],
       ["CephFilesystem", { dataPools: [single] }, disks, once],
@@ -254,7 +254,7 @@ describe("storageRisks of Rook Ceph", () => {
         "CephBlockPool",
         byDisk,
         `disk@w-1 ${disks}`,
-        ["only-copy: Ceph pool fast may keep all copies there"],
+        ["only-copy: Ceph pool fast may store all replicas on the node"],
       ],
     ] as const) {
       const withPoolIn = (namespace: string) => {
@@ -286,21 +286,21 @@ const changes = ["w-1", "w-2", "w-3"].map(
   (node) => ({ kind: "upgrade-worker", node }) as UpgradeNode,
 );
 
-interface Asked {
+interface PreviewOptions {
   readonly storage?: "warn" | "wait" | "off";
   readonly allow?: readonly Hazard[];
-  /** Longhorn's, for the drain of a node that has the last copy. */
+  /** Longhorn's node-drain-policy. */
   readonly policy?: string | undefined;
   readonly objects?: (selection: ObjectSelection) => Promise<readonly Fields[] | undefined>;
 }
 
-function preview({ storage = "warn", allow = [], policy, objects }: Asked = {}) {
+function preview({ storage = "warn", allow = [], policy, objects }: PreviewOptions = {}) {
   const setting = { metadata: { name: "node-drain-policy" }, value: policy };
   const all: Objects = policy === undefined ? lists : { ...lists, Setting: [setting] };
-  const answer = ({ kind }: ObjectSelection) =>
+  const list = ({ kind }: ObjectSelection) =>
     Promise.resolve(kind === "Pod" ? [manager] : all[kind]);
   const manager = { metadata: { ownerReferences: [{ kind: "InstanceManager" }] } };
-  const cluster = { kubernetes: { objects: objects ?? answer } };
+  const cluster = { kubernetes: { objects: objects ?? list } };
   return previewStorage({
     plan: { changes },
     request: buildRequest({ storage, allow }),
@@ -310,11 +310,11 @@ function preview({ storage = "warn", allow = [], policy, objects }: Asked = {}) 
 }
 
 describe("previewStorage", () => {
-  it("tells for each node what is at risk, and lists each kind once", async () => {
-    const asked: string[] = [];
+  it("reports the risks of each node, and lists each kind once", async () => {
+    const requests: string[] = [];
     const found = await preview({
       objects: (selection) => {
-        asked.push(JSON.stringify(selection));
+        requests.push(JSON.stringify(selection));
         return Promise.resolve(lists[selection.kind]);
       },
     });
@@ -322,14 +322,14 @@ describe("previewStorage", () => {
       found.map(({ code, node }) => `${code} ${String(node)}`),
       ["volume-with-one-copy w-1", "volume-with-last-copy w-2"],
     );
-    assert.deepEqual(asked.toSorted(), [...new Set(asked)].toSorted());
+    assert.deepEqual(requests.toSorted(), [...new Set(requests)].toSorted());
   });
 
-  const blocked = "Longhorn's node-drain-policy lets no such node be drained";
-  const pauses = "what uses it pauses until the node is back";
-  const moves = "Longhorn moves it to another node before the drain can end";
+  const blocked = "Longhorn's node-drain-policy blocks the drain";
+  const pauses = "the workloads that use it are unavailable until the node is back";
+  const moves = "Longhorn moves it to another node before the drain can finish";
   const toStop = /kubectl patch settings.longhorn.io node-drain-policy .*"value":"[a-z-]+"/;
-  const toPause = /^Add a copy first if it must not pause\./;
+  const toPause = /^Add a replica first/;
   for (const [policy, outcome, remedy] of [
     [undefined, blocked, toStop],
     ["block-if-contains-last-replica", blocked, toStop],
@@ -337,20 +337,23 @@ describe("previewStorage", () => {
     ["always-allow", pauses, toPause],
     ["block-for-eviction-if-contains-last-replica", moves, toPause],
   ] as const) {
-    it(`says what becomes of the drain with ${policy ?? "Longhorn's default policy"}`, async () => {
+    it(`describes the effect on the drain with ${policy ?? "Longhorn's default policy"}`, async () => {
       const [found] = await preview({ policy });
-      assert.equal(found?.message, `Longhorn volume alone has its only copy there: ${outcome}.`);
+      assert.equal(
+        found?.message,
+        `Longhorn volume alone has its only replica on the node: ${outcome}.`,
+      );
       assert.match(found.remedy, remedy);
       assert.equal(found.severity, outcome === blocked ? "blocker" : "warning");
     });
   }
 
-  it("does not say that a forced drain stops", async () => {
+  it("does not report a blocked drain with force-drain", async () => {
     const [forced] = await preview({ allow: ["force-drain"] });
     assert.match(forced?.remedy ?? "", toPause);
   });
 
-  it("tells once what is true of many nodes", async () => {
+  it("merges a finding that applies to several nodes", async () => {
     const osd = (nodeName: string) => ({
       metadata: { namespace: "rook", labels: { app: "rook-ceph-osd" } },
       spec: { nodeName },
@@ -359,34 +362,37 @@ describe("previewStorage", () => {
     const ceph: Objects = { CephCluster, Pod: ["w-1", "w-2"].map(osd) };
     const found = await preview({ objects: ({ kind }) => Promise.resolve(ceph[kind]) });
     const message =
-      "w-1, w-2: Rook does not say how Ceph is: it is not known whether another copy is good.";
+      "w-1, w-2: Rook reports no Ceph status: it is unknown whether another replica is healthy.";
     assert.deepEqual(
       found.map((each) => [each.node, each.message]),
       [[undefined, message]],
     );
   });
 
-  it("says that a node waits for what may be over", async () => {
+  it("reports that a node waits for a temporary risk", async () => {
     const [, last] = await preview({ storage: "wait" });
-    assert.equal(last?.message, "Longhorn volume rebuilt has its last good copy there.");
-    assert.match(last.remedy, /^pulumi up waits until that is over\./);
-    const [, told] = await preview({ policy: "always-allow" });
-    assert.match(told?.remedy ?? "", /pulumi config set storage wait/);
+    assert.equal(
+      last?.message,
+      "Longhorn volume rebuilt has its last healthy replica on the node.",
+    );
+    assert.match(last.remedy, /^pulumi up waits until/);
+    const [, warned] = await preview({ policy: "always-allow" });
+    assert.match(warned?.remedy ?? "", /pulumi config set storage wait/);
   });
 
-  it("asks nothing where storage is off", async () => {
+  it("sends no requests with storage: off", async () => {
     const objects = () => Promise.reject(new Error("asked"));
     assert.deepEqual(await preview({ storage: "off", objects }), []);
   });
 
-  it("says that the volumes cannot be read", async () => {
+  it("reports volumes that cannot be read", async () => {
     for (const [storage, kind, severity] of [
       ["warn", "not-permitted", "warning"],
-      // A run that shall wait for them would not wait.
+      // With `wait`, the run could never read what it has to wait for.
       ["wait", "not-permitted", "blocker"],
       ["wait", "other", "warning"],
     ] as const) {
-      const objects = () => Promise.reject(new PortError({ kind, message: "no answer" }));
+      const objects = () => Promise.reject(new PortError({ kind, message: "no response" }));
       const found = await preview({ storage, objects });
       assert.deepEqual(
         found.map((each) => [each.code, each.severity]),

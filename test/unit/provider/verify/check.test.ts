@@ -12,7 +12,7 @@ import { buildSnapshot } from "../../../support/snapshot-builder";
 import { expectationFor, subjectFor } from "./fixtures";
 
 describe("check", () => {
-  it("passes without a complaint and fails with all of them", () => {
+  it("passes without problems, and fails with all of them", () => {
     assert.equal(failedBy([]), passed);
     assert.deepEqual(failedBy(["a", "b"]), { kind: "failed", reason: "a; b" });
   });
@@ -21,7 +21,7 @@ describe("check", () => {
     assert.deepEqual(skipped("not asked"), { kind: "skipped", reason: "not asked" });
   });
 
-  it("asks nothing of the nodes that are being upgraded", () => {
+  it("excludes the nodes that are being upgraded", () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
     const inFlight = new Set(["demo-worker-1"]);
     const subject = subjectFor(snapshot, { expected: expectationFor(snapshot, { inFlight }) });

@@ -19,7 +19,7 @@ const withExtension = (name: string, version = "v0.2.0"): Partial<Node> => ({
 
 const before = buildSnapshot({ eachNode: withExtension("iscsi-tools") });
 const others = before.nodes.filter(({ name }) => name !== worker);
-const away = { name: worker, address: "10.5.1.2", role: undefined, reason: "no route" };
+const unreachable = { name: worker, address: "10.5.1.2", role: undefined, reason: "no route" };
 
 const node = (facts: Partial<Node>, name = worker) => ({ snapshot: withNode(before, name, facts) });
 const proxy = (facts: object) => {
@@ -33,16 +33,16 @@ const coredns = (workload: { desired: number; ready: number } | undefined) => ({
 });
 const talos = (facts: Partial<CheckSubject["talos"]>) => ({ talos: { ...healthyTalos, ...facts } });
 const onWorker =
-  <T>(answer: readonly T[]) =>
+  <T>(response: readonly T[]) =>
   (address: string) =>
-    Promise.resolve(address === away.address ? answer : []);
+    Promise.resolve(address === unreachable.address ? response : []);
 const services = (ids: readonly string[], running: boolean) =>
   talos({ services: onWorker(ids.map((id) => buildService({ id, running, healthy: !running }))) });
 const forbidden = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
 const needed = ["apid", "containerd", "cri", "etcd", "kubelet", "machined", "trustd"];
 const eachNeeded = (does: string) => needed.map((id) => `${id} on ${worker} ${does}`).join("; ");
 
-/** What is live, by the words of the table. */
+/** The live state, by the names used in the table. */
 const live: Readonly<Record<string, Partial<CheckSubject>>> = {
   healthy: {},
   "member missing": {
@@ -54,20 +54,20 @@ const live: Readonly<Record<string, Partial<CheckSubject>>> = {
     },
   },
   "not Ready": node({ kubernetesReady: false }),
-  "not read": { snapshot: { ...before, nodes: others, unreadable: [away] } },
+  "not read": { snapshot: { ...before, nodes: others, unreadable: [unreachable] } },
   gone: { snapshot: { ...before, nodes: others } },
   "kubelet of the old boot": node({ kubeletBootId: "old" }),
   "kubelet of an unknown boot": node({ kubeletBootId: "" }),
   "old kubelet": node({ kubeletVersion: "1.33.1" }),
   "newer components": node({ components: buildComponents("1.35.1") }, controlPlane),
   "no kube-proxy": { snapshot: { ...before, kubeProxy: [] } },
-  "sick kube-proxy": proxy({ ready: false }),
+  "unready kube-proxy": proxy({ ready: false }),
   "old kube-proxy": proxy({ version: "1.33.1" }),
   "no CoreDNS": coredns(undefined),
   "1 of 2 CoreDNS": coredns({ desired: 2, ready: 1 }),
   "our cordon": node({ unschedulable: true, cordonMark: "false" }),
   "Talos' cordon": node({ unschedulable: true, cordonedByTalos: true }),
-  "Talos' mark alone": node({ cordonedByTalos: true }),
+  "only Talos' annotation": node({ cordonedByTalos: true }),
   "a human's cordon": node({ unschedulable: true }),
   upgrading: node({ stage: "upgrading" }),
   "not ready": node({ machineReady: false, unmetConditions: ["services: etcd not healthy"] }),
@@ -78,7 +78,7 @@ const live: Readonly<Record<string, Partial<CheckSubject>>> = {
   "newer extension": node(withExtension("iscsi-tools", "v0.3.0")),
   "extension i915": node(withExtension("i915")),
   "services stopped": services(needed, false),
-  "services sick": services(needed, true),
+  "services unhealthy": services(needed, true),
   "own service stopped": services(["ext-tailscale"], false),
   "services forbidden": talos({ services: forbidden }),
   "a diagnosis": talos({ diagnostics: onWorker(["address is in use twice"]) }),
@@ -96,11 +96,11 @@ const expectations: Readonly<Record<string, Partial<Expectation>>> = {
   "cordoned before": { before: withNode(before, worker, { unschedulable: true }) },
   "i915-ucode before": { before: withNode(before, worker, withExtension("i915-ucode")) },
   "the other one": { schematics: new Map([[worker, other]]) },
-  "an untold one": { schematics: new Map([[worker, undefined]]) },
+  "an unknown one": { schematics: new Map([[worker, undefined]]) },
   "no extensions": { schematics: new Map([[worker, undefined]]), extensionsMayGo: true },
 };
 
-// The check, what is live, what is expected, and what the check says; nothing where it passes.
+// The check, the live state, the expectation, and the result; empty if it passes.
 const rows = rowsOf(`
   etcd-members | member missing | | failed: etcd has no member on ${controlPlane}
   etcd-members | member missing | in flight |
@@ -117,32 +117,32 @@ const rows = rowsOf(`
   kubelet-versions | old kubelet | Kubernetes 1.34.1 | failed: ${worker} runs kubelet 1.33.1, not 1.34.1
   control-plane-components | newer components | |
   kube-proxy | no kube-proxy | | skipped: the cluster runs no kube-proxy
-  kube-proxy | sick kube-proxy | | failed: kube-proxy on ${worker} is not ready
-  kube-proxy | sick kube-proxy | in flight |
+  kube-proxy | unready kube-proxy | | failed: kube-proxy on ${worker} is not ready
+  kube-proxy | unready kube-proxy | in flight |
   kube-proxy | old kube-proxy | Kubernetes 1.34.1 | failed: kube-proxy on ${worker} runs 1.33.1, not 1.34.1
-  coredns | no CoreDNS | | skipped: the cluster has no deployment coredns
+  coredns | no CoreDNS | | skipped: the cluster has no coredns Deployment
   coredns | 1 of 2 CoreDNS | | failed: 1 of 2 replicas are ready
-  cordons-restored | our cordon | | failed: ${worker} still carries our cordon
-  cordons-restored | Talos' cordon | | failed: ${worker} still carries Talos' cordon
-  cordons-restored | Talos' mark alone | |
+  cordons-restored | our cordon | | failed: ${worker} still has the upgrade's cordon
+  cordons-restored | Talos' cordon | | failed: ${worker} is still cordoned by Talos
+  cordons-restored | only Talos' annotation | |
   cordons-restored | a human's cordon | |
   cordons-restored | a human's cordon | cordoned before |
   cordons-restored | healthy | cordoned before |
   machines-running | upgrading | | failed: ${worker} is upgrading
-  machines-running | not ready | | failed: ${worker} lacks services: etcd not healthy
-  talos-versions | healthy | | skipped: no node had to be upgraded yet
+  machines-running | not ready | | failed: ${worker} has unmet conditions: services: etcd not healthy
+  talos-versions | healthy | | skipped: no node has been upgraded yet
   talos-versions | healthy | Talos 1.13.0 | failed: ${worker} runs 1.12.0, not 1.13.0
   talos-versions | Talos 1.13.0 | Talos 1.13.0 |
   schematics-kept | bare | | failed: ${worker} runs schematic none, not ${vanilla}; ${worker} has lost extension iscsi-tools
   schematics-kept | newer extension | |
   schematics-kept | extension i915 | i915-ucode before |
-  schematics-kept | no schematic | an untold one |
-  schematics-kept | bare | an untold one | failed: ${worker} has lost extension iscsi-tools
+  schematics-kept | no schematic | an unknown one |
+  schematics-kept | bare | an unknown one | failed: ${worker} has lost extension iscsi-tools
   schematics-kept | bare | no extensions |
   schematics-kept | other schematic | the other one |
   schematics-kept | healthy | the other one | failed: ${worker} runs schematic ${vanilla}, not ${other}
-  services-healthy | services stopped | | failed: ${eachNeeded("does not run")}
-  services-healthy | services sick | | failed: ${eachNeeded("is not healthy")}
+  services-healthy | services stopped | | failed: ${eachNeeded("is not running")}
+  services-healthy | services unhealthy | | failed: ${eachNeeded("is not healthy")}
   services-healthy | own service stopped | |
   services-healthy | services forbidden | | skipped: ${controlPlane} does not report its services
   diagnostics | a diagnosis | | failed: ${worker}: address is in use twice
@@ -157,28 +157,28 @@ describe("checks", () => {
     assert.equal(checks.length, all.length);
   });
 
-  it("pass in a healthy cluster, or are skipped where nothing was requested", async () => {
+  it("pass in a healthy cluster, or are skipped if nothing was requested", async () => {
     const results = await runChecks(checks, subjectFor(before));
-    const told = results.filter(({ result }) => result.kind !== "passed");
+    const notPassed = results.filter(({ result }) => result.kind !== "passed");
     assert.deepEqual(
-      told.map(({ name, result }) => [name, result.kind]),
+      notPassed.map(({ name, result }) => [name, result.kind]),
       ["kubelets-reported", "talos-versions", "kubelet-versions"].map((name) => [name, "skipped"]),
     );
   });
 
-  for (const [name = "", seen = "", wanted = "", told = ""] of rows) {
+  for (const [name = "", seen = "", wanted = "", outcome = ""] of rows) {
     it(`${name}: ${seen}${wanted === "" ? "" : `, expected: ${wanted}`}`, async () => {
       const check = checks.find((each) => each.name === name);
       const [parts, request] = [live[seen], expectations[wanted]];
       assert.ok(check !== undefined && parts !== undefined && request !== undefined);
       const expected = expectationFor(before, request);
-      assert.equal(await reasonOf(check, subjectFor(before, { expected, ...parts })), told);
+      assert.equal(await reasonOf(check, subjectFor(before, { expected, ...parts })), outcome);
     });
   }
 });
 
 describe("check etcd-alarms", () => {
-  it("names an alarm once, however many members tell it, and what to do", async () => {
+  it("reports an alarm once, however many members have it, with a remedy", async () => {
     const etcd = before.etcd.map((view) => ({ ...view, alarms: [`NOSPACE ${memberId(0)}`] }));
     const result = await etcdAlarms.run(subjectFor({ ...before, etcd }));
     assert.ok(result.kind === "failed");
@@ -198,12 +198,12 @@ describe("check control-plane-components", () => {
   for (const { name } of all) {
     it(`names a ${name} that is missing, not ready or at another version`, async () => {
       const rest = all.filter((each) => each.name !== name);
-      const sick = all.map((each) => ({ ...each, ready: each.name !== name }));
+      const unready = all.map((each) => ({ ...each, ready: each.name !== name }));
       const mixed = buildComponents("1.34.1").map((each) =>
         each.name === name ? { ...each, version: "1.35.1" } : each,
       );
       assert.equal(await reason(rest), `failed: ${controlPlane} runs no ${name}`);
-      assert.equal(await reason(sick), `failed: ${name} on ${controlPlane} is not ready`);
+      assert.equal(await reason(unready), `failed: ${name} on ${controlPlane} is not ready`);
       assert.equal(
         await reason(mixed, { kubernetesVersion: "1.34.1" }),
         `failed: ${name} on ${controlPlane} runs 1.35.1, not 1.34.1`,
@@ -212,7 +212,7 @@ describe("check control-plane-components", () => {
   }
 });
 
-describe("askEach", () => {
+describe("queryNodes", () => {
   const { nodes } = before;
   const failingAt =
     (index: number, kind: "unsupported" | "unreachable") =>
@@ -221,27 +221,27 @@ describe("askEach", () => {
         ? Promise.reject(new PortError({ kind, message: "no" }))
         : Promise.resolve(address);
 
-  it("asks all nodes at once and gives the answer of each", async () => {
-    let asked = 0;
-    const told = await askEach(nodes, async (address) => {
-      asked += 1;
+  it("queries all nodes concurrently and returns each response", async () => {
+    let calls = 0;
+    const result = await askEach(nodes, async (address) => {
+      calls += 1;
       await Promise.resolve();
-      assert.equal(asked, nodes.length);
+      assert.equal(calls, nodes.length);
       return address;
     });
-    assert.ok(told.kind === "told");
+    assert.ok(result.kind === "responded");
     assert.deepEqual(
-      told.answers.map(({ node, value }) => [node.name, value]),
+      result.responses.map(({ node, value }) => [node.name, value]),
       nodes.map(({ name, address }) => [name, address]),
     );
   });
 
-  it("names a node that does not support the question", async () => {
-    const told = await askEach(nodes, failingAt(1, "unsupported"));
-    assert.deepEqual(told, { kind: "untold", node: nodes[1]?.name });
+  it("names a node that does not support the request", async () => {
+    const result = await askEach(nodes, failingAt(1, "unsupported"));
+    assert.deepEqual(result, { kind: "unavailable", node: nodes[1]?.name });
   });
 
-  it("fails where a node cannot be reached", async () => {
+  it("throws if a node is unreachable", async () => {
     await assert.rejects(askEach(nodes, failingAt(2, "unreachable")), PortError);
   });
 });

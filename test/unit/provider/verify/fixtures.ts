@@ -7,7 +7,7 @@ import type {
   Expectation,
 } from "../../../../provider/verify/check";
 
-/** What is expected of a cluster on which nothing has been changed. */
+/** The expectation for an unchanged cluster. */
 export function expectationFor(
   before: ClusterSnapshot,
   request: Partial<Expectation> = {},
@@ -37,7 +37,7 @@ export function buildService(facts: Partial<ServiceFacts>): ServiceFacts {
   };
 }
 
-/** Machines without a problem of their own. */
+/** Machines without diagnostics. */
 export const healthyTalos: CheckSubject["talos"] = {
   diagnostics: () => Promise.resolve([]),
   services: () => Promise.resolve([buildService({ id: "kubelet" })]),

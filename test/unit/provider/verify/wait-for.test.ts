@@ -20,15 +20,15 @@ interface Outcome<T> {
   readonly tookMs: number;
 }
 
-/** Waits in virtual time with a look that gives these answers, the last one for ever. */
+/** Waits in virtual time. Each poll returns the next result, and the last one repeats. */
 async function waitWith<T>(
-  answers: readonly [() => Look<T>, ...(() => Look<T>)[]],
+  results: readonly [() => Look<T>, ...(() => Look<T>)[]],
   wait: Partial<Wait<T>> = {},
   clock = virtualClock(),
 ): Promise<Outcome<T>> {
   const lines: string[] = [];
-  const tell = (line: string): void => void lines.push(line);
-  let looks = 0;
+  const record = (line: string): void => void lines.push(line);
+  let polls = 0;
   const result = await settle(
     clock,
     waitFor<T>(
@@ -37,16 +37,16 @@ async function waitWith<T>(
           now: () => clock.now(),
           sleep: (ms) => new Promise((resolve) => void clock.after(ms, resolve)),
         },
-        reporter: { status: tell, info: tell, warn: tell },
+        reporter: { status: record, info: record, warn: record },
       },
       {
         what: "the moon",
         deadlineMs: 100_000,
         intervalMs: 10_000,
         look: () => {
-          const answer = answers[Math.min(looks++, answers.length - 1)] ?? answers[0];
+          const response = results[Math.min(polls++, results.length - 1)] ?? results[0];
           return new Promise((resolve) => {
-            resolve(answer());
+            resolve(response());
           });
         },
         ...wait,
@@ -60,7 +60,7 @@ const yes = (): Look<string> => ({ kind: "passed", value: "up" });
 const no = (): Look<string> => ({ kind: "waiting", reason: "still down" });
 
 describe("waitFor", () => {
-  it("leaves no half of a secret where it cuts an answer", async () => {
+  it("redacts a secret before truncating the reason", async () => {
     rememberSecrets("password: correct-horse-battery");
     const reason = `${"x".repeat(185)} correct-horse-battery`;
     const { lines } = await waitWith([() => ({ kind: "waiting", reason, remedy: "Repair it." })], {
@@ -69,7 +69,7 @@ describe("waitFor", () => {
     assert.doesNotMatch(lines.join(), /correct/);
   });
 
-  it("begins its deadline anew whenever fewer things are missing than ever before", async () => {
+  it("restarts the deadline on each new minimum of missing items", async () => {
     const missing = (count: number) => (): Look<string> => ({
       kind: "waiting",
       reason: `${String(count)} are missing`,
@@ -78,10 +78,10 @@ describe("waitFor", () => {
     const slow = { deadlineMs: 10_000, intervalMs: 8_000 };
     const { result } = await waitWith([missing(3), missing(2), missing(1), yes], slow);
     assert.equal(result.kind, "passed");
-    // An answer that tells no number is neither progress nor none.
-    const untold = Array.from({ length: 12 }, (_, place) => [no, missing(12 - place)]).flat();
+    // A result without a count does not affect the minimum.
+    const uncounted = Array.from({ length: 12 }, (_, index) => [no, missing(12 - index)]).flat();
     const short = { deadlineMs: 3_000, intervalMs: 8_000 };
-    const between = await waitWith([no, ...untold, yes], short);
+    const between = await waitWith([no, ...uncounted, yes], short);
     assert.equal(between.result.kind, "passed");
     assert.ok(between.tookMs > 6_000, String(between.tookMs));
     const back = await waitWith([missing(2), missing(3), missing(2)], slow);
@@ -89,54 +89,54 @@ describe("waitFor", () => {
     assert.equal(back.tookMs, 10_000);
   });
 
-  it("gives the value of the first look that passes, without waiting", async () => {
+  it("returns the value of the first passing poll without waiting", async () => {
     const { result, tookMs, lines } = await waitWith([yes]);
     assert.deepEqual(result, { kind: "passed", value: "up" });
     assert.equal(tookMs, 0);
     assert.deepEqual(lines, []);
   });
 
-  it("gives up with the last answer when time is over, and not before", async () => {
+  it("times out at the deadline with the last reason", async () => {
     const { result, tookMs } = await waitWith([no]);
-    assert.deepEqual(result, { kind: "timed-out", lastAnswer: "still down", remedy: "" });
+    assert.deepEqual(result, { kind: "timed-out", lastReason: "still down", remedy: "" });
     assert.equal(tookMs, 100_000);
   });
 
-  it("looks a last time when the deadline comes before the next look", async () => {
+  it("polls a last time at the deadline", async () => {
     const { result, tookMs } = await waitWith([no, no, yes], { deadlineMs: 300 });
     assert.equal(result.kind, "passed");
     assert.equal(tookMs, 300);
   });
 
-  it("looks once more after a look that lasted until time was over", async () => {
+  it("polls once more after a poll that spanned the deadline", async () => {
     const clock = virtualClock();
-    let looks = 0;
+    let polls = 0;
     const look = (): Promise<Look<string>> =>
       new Promise((resolve) => {
-        const answer = looks++ === 0 ? no() : yes();
-        clock.after(answer.kind === "waiting" ? 200_000 : 0, () => {
-          resolve(answer);
+        const response = polls++ === 0 ? no() : yes();
+        clock.after(response.kind === "waiting" ? 200_000 : 0, () => {
+          resolve(response);
         });
       });
     const { result, tookMs } = await waitWith([no], { look }, clock);
-    assert.deepEqual([result.kind, looks, tookMs], ["passed", 2, 200_000]);
+    assert.deepEqual([result.kind, polls, tookMs], ["passed", 2, 200_000]);
   });
 
-  it("sees what is over at most a tenth of its time late, and does not look all the time", async () => {
+  it("detects completion at most 10% late, with a bounded number of polls", async () => {
     for (const overAfterMs of [1_000, 20_000, 90_000]) {
-      let looks = 0;
+      let polls = 0;
       const clock = virtualClock();
       const look = (): Promise<Look<string>> => {
-        looks += 1;
+        polls += 1;
         return Promise.resolve(clock.now() >= overAfterMs ? yes() : no());
       };
       const { tookMs } = await waitWith([yes], { look }, clock);
       assert.ok(tookMs <= overAfterMs * 1.1 + 250, `${overAfterMs}: ${tookMs} ms`);
-      assert.ok(looks <= 60, `${looks} looks`);
+      assert.ok(polls <= 60, `${polls} looks`);
     }
   });
 
-  it("looks at once when it is woken", async () => {
+  it("polls immediately when woken", async () => {
     const clock = virtualClock();
     let isOver = false;
     const wakeUp = new Promise<void>((resolve) => {
@@ -150,7 +150,7 @@ describe("waitFor", () => {
     assert.equal(tookMs, 61_234);
   });
 
-  it("counts passes in a row only while what must be the same is the same", async () => {
+  it("counts consecutive passes only while the key stays the same", async () => {
     const at = (value: string) => (): Look<string> => ({ kind: "passed", value });
     const { result, tookMs } = await waitWith([at("a"), at("b"), at("b")], {
       consecutivePasses: 2,
@@ -167,7 +167,7 @@ describe("waitFor", () => {
     assert.equal(tookMs, 10_000 + 1_000 + 10_000);
   });
 
-  it("tells each new answer once, then a heartbeat every 30 s, with the node's name first", async () => {
+  it("reports each new reason once, then a heartbeat every 30 s, prefixed with the node", async () => {
     const { lines } = await waitWith([no], { node: "cp-1", deadlineMs: 65_000 });
     assert.equal(lines.length, 3);
     assert.equal(lines[0], "cp-1: waiting for the moon: still down");
@@ -175,7 +175,7 @@ describe("waitFor", () => {
     assert.match(lines[2] ?? "", /^cp-1: still waiting for the moon \(1 min \d s\): still down$/);
   });
 
-  it("takes an error of a port for not yet", async () => {
+  it("treats a PortError as not yet", async () => {
     const fail = (): never => {
       throw new PortError({ kind: "unreachable", message: "no route" });
     };
@@ -184,7 +184,7 @@ describe("waitFor", () => {
     assert.deepEqual(lines, ["waiting for the moon: no route"]);
   });
 
-  it("tells why an observation failed, not only that it did", async () => {
+  it("reports the cause of a failed observation", async () => {
     const fail = (): never => {
       throw new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason: "no quorum" } });
     };
@@ -192,19 +192,19 @@ describe("waitFor", () => {
     assert.deepEqual(lines, ["waiting for the moon: no quorum."]);
   });
 
-  it("throws the error of a hopeless look at once", async () => {
+  it("throws the error of a failed poll immediately", async () => {
     const error = new UpgradeError("RUN_BROKE");
-    await assert.rejects(waitWith([no, () => ({ kind: "hopeless", error })]), error);
+    await assert.rejects(waitWith([no, () => ({ kind: "failed", error })]), error);
   });
 
-  it("does not hide a mistake in the look", async () => {
+  it("rethrows an unexpected error from the poll", async () => {
     const broken = (): never => {
       throw new TypeError("undefined is not a function");
     };
     await assert.rejects(waitWith<string>([broken]), TypeError);
   });
 
-  it("cuts a long answer in a line, and gives it whole at the end", async () => {
+  it("truncates a long reason in the status, and returns it in full", async () => {
     const reason = "x".repeat(500);
     const { result, lines } = await waitWith(
       [() => ({ kind: "waiting", reason, remedy: "Repair it." })],
@@ -212,19 +212,19 @@ describe("waitFor", () => {
         deadlineMs: 1_000,
       },
     );
-    assert.deepEqual(result, { kind: "timed-out", lastAnswer: reason, remedy: "Repair it." });
+    assert.deepEqual(result, { kind: "timed-out", lastReason: reason, remedy: "Repair it." });
     assert.equal(lines[0], `waiting for the moon: ${"x".repeat(200)}…`);
   });
 });
 
 describe("adaptivePause", () => {
-  it("is a quarter of a second at first and grows with what was waited", () => {
+  it("starts at 250 ms and grows with the elapsed time", () => {
     assert.equal(adaptivePause(0, 5_000), 250);
     assert.equal(adaptivePause(20_000, 5_000), 2_000);
     assert.equal(adaptivePause(3_600_000, 5_000), 5_000);
   });
 
-  it("never shrinks, never exceeds its bound, and is a whole number", () => {
+  it("is an integer that never shrinks or exceeds its bound", () => {
     fc.assert(
       fc.property(fc.nat(), fc.nat(), fc.integer({ min: 1, max: 60_000 }), (a, b, longest) => {
         const [first, second] = [Math.min(a, b), Math.max(a, b)];
@@ -238,32 +238,32 @@ describe("adaptivePause", () => {
 
 export const silent = new PortError({ kind: "unreachable", message: "connection refused" });
 
-describe("patiently", () => {
-  it("asks again while the API does not answer", async () => {
+describe("withRetry", () => {
+  it("retries while the API is unreachable", async () => {
     const { settle, start } = simulate();
-    let asked = 0;
-    const ask = () => (++asked < 4 ? Promise.reject(silent) : Promise.resolve("here"));
-    const answer = withRetry(start().ports, { node: "w-1", what: "an answer", ask });
-    assert.equal(await settle(answer), "here");
-    assert.equal(asked, 4);
+    let calls = 0;
+    const request = () => (++calls < 4 ? Promise.reject(silent) : Promise.resolve("here"));
+    const response = withRetry(start().ports, { node: "w-1", what: "a response", ask: request });
+    assert.equal(await settle(response), "here");
+    assert.equal(calls, 4);
   });
 
-  it("gives up after two minutes and says what it heard last", async () => {
+  it("gives up after two minutes with the last error", async () => {
     const { settle, start, clock } = simulate();
-    const ask = () => Promise.reject(silent);
+    const request = () => Promise.reject(silent);
     await assert.rejects(
-      settle(withRetry(start().ports, { node: "w-1", what: "an answer", ask })),
-      /w-1: waited for an answer: connection refused[^]*Code: CLUSTER_CALL_FAILED$/,
+      settle(withRetry(start().ports, { node: "w-1", what: "a response", ask: request })),
+      /w-1: waited for a response: connection refused[^]*Code: CLUSTER_CALL_FAILED$/,
     );
     assert.ok(clock.now() >= 120_000 && clock.now() < 130_000, String(clock.now()));
   });
 
-  it("does not go on asking for a node that has left", async () => {
+  it("does not retry for a node that has left", async () => {
     const { settle, start, clock } = simulate();
-    const ask = () =>
+    const request = () =>
       Promise.reject(new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: "w-1" } }));
     await assert.rejects(
-      settle(withRetry(start().ports, { node: "w-1", what: "an answer", ask })),
+      settle(withRetry(start().ports, { node: "w-1", what: "a response", ask: request })),
       { code: "NODE_LEFT_KUBERNETES" },
     );
     assert.ok(clock.now() < 1_000, String(clock.now()));

@@ -13,12 +13,15 @@ import { simulate } from "../../../../simulation/simulate";
 
 const node = "demo-worker-1";
 
-function stateOf(sim: SimulatedCluster): { unschedulable: boolean; mark: string | undefined } {
+function stateOf(sim: SimulatedCluster): {
+  unschedulable: boolean;
+  annotation: string | undefined;
+} {
   const object = sim.kubernetes.get("Node", undefined, node);
   const spec = object?.spec as { unschedulable?: boolean };
   return {
     unschedulable: spec.unschedulable === true,
-    mark: object?.metadata.annotations?.[cordonMark],
+    annotation: object?.metadata.annotations?.[cordonMark],
   };
 }
 
@@ -29,16 +32,17 @@ function uncordonByHuman(sim: SimulatedCluster): void {
   sim.kubernetes.update({ ...object, spec });
 }
 
-function setMark(sim: SimulatedCluster, mark: string | undefined): void {
+function setAnnotation(sim: SimulatedCluster, annotation: string | undefined): void {
   const object = sim.kubernetes.get("Node", undefined, node);
   assert.ok(object !== undefined);
   const { [cordonMark]: _own, ...others } = object.metadata.annotations ?? {};
-  object.metadata.annotations = mark === undefined ? others : { ...others, [cordonMark]: mark };
+  object.metadata.annotations =
+    annotation === undefined ? others : { ...others, [cordonMark]: annotation };
   sim.kubernetes.update(object);
 }
 
 describe("withCordon", () => {
-  it("cordons with a mark for as long as the body runs", async () => {
+  it("cordons and annotates the node while the body runs", async () => {
     const { sim, settle, start } = simulate();
     let during: ReturnType<typeof stateOf> | undefined;
     await settle(
@@ -47,8 +51,8 @@ describe("withCordon", () => {
         return Promise.resolve();
       }),
     );
-    assert.deepEqual(during, { unschedulable: true, mark: "false" });
-    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
+    assert.deepEqual(during, { unschedulable: true, annotation: "false" });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, annotation: undefined });
   });
 
   it("restores the cordon when the body fails, and throws its error", async () => {
@@ -58,10 +62,10 @@ describe("withCordon", () => {
       settle(withCordon(start().ports, node, () => Promise.reject(error))),
       error,
     );
-    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, annotation: undefined });
   });
 
-  it("sends its patch again to a server that has too much to do", async () => {
+  it("retries the patch if the API server is overloaded", async () => {
     const { sim, settle, start } = simulate();
     const { ports } = start();
     let refusals = 0;
@@ -81,33 +85,32 @@ describe("withCordon", () => {
       }),
     );
     assert.equal(refusals, 3);
-    assert.deepEqual(during, { unschedulable: true, mark: "false" });
+    assert.deepEqual(during, { unschedulable: true, annotation: "false" });
   });
 
-  it("takes back a cordon whose answer never came", async () => {
+  it("undoes a cordon whose response was lost", async () => {
     const { sim, settle, start } = simulate();
     const { ports } = start();
     const kubernetes: typeof ports.kubernetes = {
       ...ports.kubernetes,
       patchNode: async (name, patch) => {
         await ports.kubernetes.patchNode(name, patch);
-        if (patch.unschedulable)
-          throw new PortError({ kind: "unreachable", message: "no answer in time" });
+        if (patch.unschedulable) throw new PortError({ kind: "unreachable", message: "timed out" });
       },
     };
     const cordoned = withCordon({ ...ports, kubernetes }, node, () => Promise.resolve());
     await assert.rejects(settle(cordoned), { code: "CLUSTER_CALL_FAILED" });
-    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, annotation: undefined });
   });
 
-  it("leaves a node cordoned that a human had cordoned", async () => {
+  it("keeps a cordon that the user had set", async () => {
     const { sim, settle, start } = simulate();
     cordonByHuman(sim, node);
     await settle(withCordon(start().ports, node, () => Promise.resolve()));
-    assert.deepEqual(stateOf(sim), { unschedulable: true, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: true, annotation: undefined });
   });
 
-  it("does not take back what a human uncordoned meanwhile", async () => {
+  it("does not cordon again a node that the user uncordoned meanwhile", async () => {
     const { sim, settle, start } = simulate();
     cordonByHuman(sim, node);
     await settle(
@@ -116,19 +119,19 @@ describe("withCordon", () => {
         return Promise.resolve();
       }),
     );
-    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, annotation: undefined });
   });
 
-  it("leaves a node cordoned whose mark a human set or took away meanwhile", async () => {
-    for (const mark of ["true", undefined]) {
+  it("keeps the cordon if the user changed or removed the annotation", async () => {
+    for (const annotation of ["true", undefined]) {
       const { sim, settle, start } = simulate();
       await settle(
         withCordon(start().ports, node, () => {
-          setMark(sim, mark);
+          setAnnotation(sim, annotation);
           return Promise.resolve();
         }),
       );
-      assert.deepEqual(stateOf(sim), { unschedulable: true, mark: undefined });
+      assert.deepEqual(stateOf(sim), { unschedulable: true, annotation: undefined });
     }
   });
 
@@ -143,29 +146,29 @@ describe("withCordon", () => {
     assert.ok(clock.now() < 1_000);
   });
 
-  it("keeps the memory of a killed run's mark", async () => {
+  it("restores the original state from a killed run's annotation", async () => {
     const { sim, settle, start } = simulate();
     const killed = start();
     const body = new Promise<void>(() => undefined);
     void withCordon(killed.ports, node, () => body);
     await settle(killed.ports.clock.sleep(1_000));
     killed.ports.kill();
-    assert.deepEqual(stateOf(sim), { unschedulable: true, mark: "false" });
+    assert.deepEqual(stateOf(sim), { unschedulable: true, annotation: "false" });
     await settle(withCordon(start().ports, node, () => Promise.resolve()));
-    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, annotation: undefined });
   });
 });
 
 describe("restoreCordon", () => {
-  it("leaves a node without our mark alone", async () => {
+  it("leaves a node without the annotation alone", async () => {
     const { sim, settle, start } = simulate();
     cordonByHuman(sim, node);
     await settle(restoreCordon(start().ports, node));
-    assert.deepEqual(stateOf(sim), { unschedulable: true, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: true, annotation: undefined });
     assert.deepEqual(sim.log, []);
   });
 
-  it("says so when Kubernetes does not take it for minutes", async () => {
+  it("fails if the API is down for minutes", async () => {
     const { sim, settle, start } = simulate();
     for (const member of sim.etcd.members.slice(0, 2)) member.isStarted = false;
     await assert.rejects(
@@ -176,7 +179,7 @@ describe("restoreCordon", () => {
 });
 
 describe("readNode", () => {
-  it("gives the Node of that name, and says so of one that was removed", async () => {
+  it("returns the Node, and throws if it was deleted", async () => {
     const simulation = simulate({});
     const run = await simulation.start().begin();
     const { kubernetes } = run.ports;

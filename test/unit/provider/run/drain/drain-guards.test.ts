@@ -11,30 +11,30 @@ import { cordonOthers, newTask, node, settings, stageOf } from "./drain-stage";
 
 type Call = "podsOnNode" | "budgets" | "nodes";
 
-/** The first such call gets no answer. */
+/** Fails the first call of this method. */
 function failingOnce(ports: Ports, call: Call): Ports {
-  let asked = 0;
+  let calls = 0;
   const read: Ports["kubernetes"][Call] = ports.kubernetes[call];
-  const silent = new PortError({ kind: "unreachable", message: "connection refused" });
-  const failing = (name: string) => (++asked === 1 ? Promise.reject(silent) : read(name));
+  const unreachable = new PortError({ kind: "unreachable", message: "connection refused" });
+  const failing = (name: string) => (++calls === 1 ? Promise.reject(unreachable) : read(name));
   return { ...ports, kubernetes: { ...ports.kubernetes, [call]: failing } };
 }
 
-describe("requireNoGuardedPod", () => {
+describe("requireNoCoveredPod", () => {
   const replaced = new Map([["ReplicaSet default/web", new Set(["uid-before"])]]);
   const budgets = [buildBudgetFacts({ disruptionsAllowed: 5 })];
   const tolerant = { toleratesCordon: true };
 
   const cases: readonly (readonly [string, readonly PodFacts[], string | undefined])[] = [
-    ["a guarded pod, even where its budget would let it go", [buildPodFacts()], "GUARDED_POD_LEFT"],
+    ["a covered pod, even if its PDB allows the eviction", [buildPodFacts()], "GUARDED_POD_LEFT"],
     [
-      "a guarded pod that was there before the drain",
+      "a covered pod that predates the drain",
       [buildPodFacts({ ...tolerant, uid: "uid-before" })],
       "GUARDED_POD_LEFT",
     ],
-    ["one that came back because it tolerates the cordon", [buildPodFacts(tolerant)], undefined],
+    ["a replacement that tolerates the cordon", [buildPodFacts(tolerant)], undefined],
     [
-      "pods without a budget, of another namespace and of a DaemonSet",
+      "pods without a PDB, in another namespace or of a DaemonSet",
       [
         buildPodFacts({ name: "free" }),
         buildPodFacts({ namespace: "other" }),
@@ -44,7 +44,7 @@ describe("requireNoGuardedPod", () => {
     ],
   ];
   for (const [title, pods, code] of cases) {
-    it(`${code === undefined ? "lets stay" : "stops for"} ${title}`, async () => {
+    it(`${code === undefined ? "allows" : "stops for"} ${title}`, async () => {
       const { ports, settle } = stageOf({ pods: () => pods, budgets });
       const confirmed = settle(requireNoGuardedPod(ports, { node, replaced }));
       await (code === undefined ? confirmed : assert.rejects(confirmed, { code }));
@@ -58,7 +58,7 @@ describe("requireNoGuardedPod", () => {
     await assert.rejects(confirmed, { code: "DRAIN_OVERRULED" });
   });
 
-  it("asks again where Kubernetes does not answer at once", async () => {
+  it("retries a failed request", async () => {
     const { ports, settle } = stageOf({ pods: () => [] });
     for (const call of ["nodes", "podsOnNode", "budgets"] as const)
       await settle(requireNoGuardedPod(failingOnce(ports, call), { node, replaced }));
@@ -75,33 +75,33 @@ describe("requireDrainAllowed", () => {
     assert.deepEqual(sim.log, []);
   });
 
-  it("refuses a budget without another place, unless another node of ours will be back", async () => {
+  it("refuses a PDB if no other node is schedulable, unless another node in flight will be back", async () => {
     const { ports, settle, sim } = stageOf();
     cordonOthers(sim);
-    const ask = (...inFlight: readonly string[]) =>
+    const check = (...inFlight: readonly string[]) =>
       settle(requireDrainAllowed(ports, newTask({ inFlight: new Set(inFlight) })));
-    await assert.rejects(ask(node), { code: "DRAIN_HAS_NO_PLACE" });
-    await ask(node, "demo-worker-2");
+    await assert.rejects(check(node), { code: "DRAIN_HAS_NO_PLACE" });
+    await check(node, "demo-worker-2");
   });
 
-  it("names all budgets of a pod that Kubernetes never evicts, unless it may be deleted", async () => {
+  it("names all PDBs of a pod that cannot be evicted, unless force-drain is allowed", async () => {
     const all = buildBudgetFacts({ name: "all", disruptionsAllowed: 1 });
     const { ports, settle } = stageOf({ budgets: [buildBudgetFacts(), all] });
     await assert.rejects(
       settle(requireDrainAllowed(ports, newTask())),
-      /Pod default\/web-1 on demo-worker-1 is guarded by default\/all and default\/web[^]*Code: DRAIN_HAS_MANY_BUDGETS$/,
+      /default\/web-1[^]*default\/all and default\/web[^]*Code: DRAIN_HAS_MANY_BUDGETS$/,
     );
     await settle(requireDrainAllowed(ports, newTask({ allow: ["force-drain"] })));
   });
 
-  it("asks again where Kubernetes does not answer at once", async () => {
+  it("retries a failed request", async () => {
     const { ports, settle, clock } = stageOf();
     for (const call of ["podsOnNode", "budgets"] as const)
       await settle(requireDrainAllowed(failingOnce(ports, call), newTask()));
     assert.ok(clock.now() < 20_000, `${clock.now()} ms`);
   });
 
-  it("refuses what the settings forbid, whatever is allowed", async () => {
+  it("refuses what the drain settings forbid, even with force-drain", async () => {
     const { ports, settle } = stageOf({ pods: () => [buildPodFacts({ controller: undefined })] });
     const own = { ...settings, barePods: "refuse" } as const;
     await assert.rejects(

@@ -19,21 +19,21 @@ export function simulateWorkload(workload: Partial<WorkloadOptions>, workers = 2
 }
 
 export function newTask(task: Partial<DrainTask> = {}): DrainTask {
-  const noted = { evicted: new Set<string>(), deleted: new Set<string>(), replaced: new Map() };
-  return { node, settings, allow: [], ...noted, ...task };
+  const outputs = { evicted: new Set<string>(), deleted: new Set<string>(), replaced: new Map() };
+  return { node, settings, allow: [], ...outputs, ...task };
 }
 
-/** What happened on a stage so far. */
+/** What has happened in the test so far. */
 interface Scenario {
   readonly sim: SimulatedCluster;
-  /** The pods that were to be evicted, and when. */
-  readonly asked: { readonly name: string; readonly at: number }[];
-  /** Uids of the pods that were deleted. */
+  /** Each eviction request, with its time. */
+  readonly evictions: { readonly name: string; readonly at: number }[];
+  /** UIDs of the deleted pods. */
   readonly deleted: string[];
 }
 
-/** What Kubernetes tells of the first worker: by default one pod, which its budget never lets go. */
-interface Told {
+/** Stubs the API for the first worker. By default it has one pod, whose PDB never allows an eviction. */
+interface Stubs {
   readonly pods?: (scenario: Scenario) => readonly PodFacts[];
   readonly budgets?: readonly BudgetFacts[];
   readonly evict?: (scenario: Scenario) => EvictionResult;
@@ -44,27 +44,27 @@ interface Stage extends Scenario, Pick<Simulation, "clock" | "settle"> {
 }
 
 /** A cluster whose first worker is cordoned, as for every drain. */
-export function stageOf(told: Told = {}): Stage {
+export function stageOf(stubs: Stubs = {}): Stage {
   const simulation = simulateWorkload({});
   const { sim, clock, settle } = simulation;
   cordonByHuman(sim, node);
   const { ports } = simulation.start();
-  const scenario: Scenario = { sim, asked: [], deleted: [] };
+  const scenario: Scenario = { sim, evictions: [], deleted: [] };
   const kubernetes: Ports["kubernetes"] = {
     ...ports.kubernetes,
-    podsOnNode: () => Promise.resolve(told.pods?.(scenario) ?? [buildPodFacts()]),
-    budgets: () => Promise.resolve(told.budgets ?? [buildBudgetFacts()]),
+    podsOnNode: () => Promise.resolve(stubs.pods?.(scenario) ?? [buildPodFacts()]),
+    budgets: () => Promise.resolve(stubs.budgets ?? [buildBudgetFacts()]),
     evict: async ({ name }) => {
-      scenario.asked.push({ name, at: clock.now() });
+      scenario.evictions.push({ name, at: clock.now() });
       await Promise.resolve();
-      return told.evict?.(scenario) ?? { kind: "refused", reason: "its budget" };
+      return stubs.evict?.(scenario) ?? { kind: "refused", reason: "its budget" };
     },
     deletePod: ({ uid }) => Promise.resolve(void scenario.deleted.push(uid)),
   };
   return { ...scenario, clock, settle, ports: { ...ports, kubernetes } };
 }
 
-/** Leaves the pods of the first worker no other place. */
+/** Leaves no schedulable node for the first worker's pods. */
 export function cordonOthers(sim: SimulatedCluster): void {
   for (const { metadata } of sim.kubernetes.list("Node"))
     if (metadata.name !== node) cordonByHuman(sim, metadata.name);

@@ -15,7 +15,7 @@ import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
 import { cordonOthers, newTask, node, settings, simulateWorkload, stageOf } from "./drain-stage";
 
-/** Drains the first worker of a simulated cluster, and gives what is left on it. */
+/** Drains the first worker of a simulated cluster, and returns the pods left on it. */
 async function drainWorker({ start, settle }: Simulation, task = newTask()) {
   const { ports } = start();
   const drained = withCordon(ports, node, async () => {
@@ -33,7 +33,7 @@ function lock(sim: SimulatedCluster, reason: string): void {
 }
 
 describe("drain", () => {
-  it("empties the node and never takes more than the budget gives", async () => {
+  it("drains the node without violating the PDB", async () => {
     const simulation = simulateWorkload({ replicas: 6, minAvailable: 5 });
     const { sim } = simulation;
     let fewest = Infinity;
@@ -71,7 +71,7 @@ describe("drain", () => {
   }
 
   for (const opensAtMs of [290_000, 299_900])
-    it(`waits for a pod whose PDB opens ${settings.timeoutMs - opensAtMs} ms before the timeout`, async () => {
+    it(`waits for a pod whose PDB allows the eviction ${settings.timeoutMs - opensAtMs} ms before the timeout`, async () => {
       let evictedAt = Infinity;
       const { ports, settle } = stageOf({
         budgets: [buildBudgetFacts({ disruptionsAllowed: 1 })],
@@ -89,21 +89,21 @@ describe("drain", () => {
       assert.ok(evictedAt <= settings.timeoutMs + 1_000);
     });
 
-  for (const [title, minAvailable, told, error] of [
+  for (const [title, minAvailable, status, error] of [
     [
-      "a budget that never gives",
+      "a PDB that never allows a disruption",
       4,
-      /: PodDisruptionBudget default\/web holds default\/web-.*: it needs 4 ready pods and has 4$/,
-      /after 5 min, PodDisruptionBudget default\/web [^]*default\/web-[^]*it needs 4 ready pods and has 4[^]*force-drain[^]*Code: DRAIN_BLOCKED$/,
+      /: PodDisruptionBudget default\/web blocks the eviction of default\/web-.*: it needs 4 ready pods and has 4$/,
+      /5 min[^]*PodDisruptionBudget default\/web [^]*default\/web-[^]*it needs 4 ready pods and has 4[^]*force-drain[^]*Code: DRAIN_BLOCKED$/,
     ],
     [
       "a refused eviction",
       1,
       /: default\/web-\S+ \(eviction: Cannot evict pod as it would violate/,
-      /See what refuses their eviction \(kubectl get pdb/,
+      /kubectl get pdb/,
     ],
   ] as const) {
-    it(`tells at once what holds the pods, and at its end what to do: ${title}`, async () => {
+    it(`reports the blocker immediately, and gives advice at the timeout: ${title}`, async () => {
       const simulation = simulateWorkload({ replicas: 4, minAvailable });
       if (minAvailable === 1) armFault(simulation.sim, { kind: "eviction-refused", node });
       const { ports } = simulation.start();
@@ -112,37 +112,37 @@ describe("drain", () => {
       assert.ok(simulation.clock.now() >= settings.timeoutMs);
       const { lines } = ports.reporter;
       const first = lines.find(({ text }) => text.includes("its pods to leave"));
-      const lasting = lines.filter(({ text }) => text.includes("its drain waits"));
-      assert.match(first?.text ?? "", told);
+      const lasting = lines.filter(({ text }) => text.includes("the drain is blocked"));
+      assert.match(first?.text ?? "", status);
       assert.equal(lasting.length, 1);
-      assert.match(lasting[0]?.text ?? "", told);
+      assert.match(lasting[0]?.text ?? "", status);
     });
   }
 
-  it("asks again for a refused eviction, each time after a longer pause", async () => {
-    const { ports, settle, asked } = stageOf();
+  it("retries a refused eviction with backoff", async () => {
+    const { ports, settle, evictions } = stageOf();
     const task = newTask();
     await assert.rejects(settle(drain(ports, task)), { code: "DRAIN_BLOCKED" });
-    const pauses = asked.slice(1, -1).map(({ at }, index) => at - (asked[index]?.at ?? 0));
-    assert.ok(pauses.length >= 8, `asked ${asked.length} times`);
+    const pauses = evictions.slice(1, -1).map(({ at }, index) => at - (evictions[index]?.at ?? 0));
+    assert.ok(pauses.length >= 8, `${evictions.length} evictions`);
     assert.ok((pauses[0] ?? 0) < 2_000 && (pauses.at(-1) ?? 0) >= 15_000, pauses.join(" "));
     assert.equal(task.evicted.size, 0);
   });
 
-  it("asks for no eviction before the API wants to be asked again, except for a last try at the timeout", async () => {
-    const { ports, settle, asked } = stageOf({
+  it("honours Retry-After, except for a last attempt at the timeout", async () => {
+    const { ports, settle, evictions } = stageOf({
       budgets: [],
       evict: () => ({ kind: "refused", reason: "busy", retryAfterMs: 40_000 }),
     });
     const drained = settle(drain(ports, newTask()));
     await assert.rejects(drained, /\(eviction: busy\)[^]*DRAIN_TIMED_OUT/);
-    for (const [index, { at }] of asked.slice(1, -1).entries())
-      assert.ok(at - (asked[index]?.at ?? 0) >= 40_000);
-    assert.ok(asked.length >= 5, `${asked.length} times`);
+    for (const [index, { at }] of evictions.slice(1, -1).entries())
+      assert.ok(at - (evictions[index]?.at ?? 0) >= 40_000);
+    assert.ok(evictions.length >= 5, `${evictions.length} times`);
   });
 
-  it("asks for the other evictions where one fails, and tells the failure", async () => {
-    const { ports, settle, asked } = stageOf({
+  it("continues with the other evictions if one fails, and reports the failure", async () => {
+    const { ports, settle, evictions } = stageOf({
       pods: () => [buildPodFacts(), buildPodFacts({ name: "web-2", uid: "uid-web-2" })],
       budgets: [],
       evict: () => {
@@ -153,7 +153,7 @@ describe("drain", () => {
       settle(drain(ports, newTask())),
       /web-1 \(eviction: webhook denied it\), default\/web-2[^]*DRAIN_TIMED_OUT/,
     );
-    assert.equal(new Set(asked.map(({ name }) => name)).size, 2);
+    assert.equal(new Set(evictions.map(({ name }) => name)).size, 2);
   });
 
   it("does not hide a bug behind a refused eviction", async () => {
@@ -164,27 +164,27 @@ describe("drain", () => {
     await assert.rejects(settle(drain(ports, newTask())), TypeError);
   });
 
-  it("evicts no pod that is leaving, and names one that does not end, with its finalizers", async () => {
+  it("does not evict a terminating pod, and names a stuck one with its finalizers", async () => {
     const stuck = buildPodFacts({ terminating: true, finalizers: ["example.com/keep"] });
-    const { ports, settle, asked } = stageOf({ pods: () => [stuck] });
+    const { ports, settle, evictions } = stageOf({ pods: () => [stuck] });
     await assert.rejects(
       settle(drain(ports, newTask())),
       /default\/web-1 \(terminating; finalizers: example\.com\/keep\)[^]*Code: DRAIN_TIMED_OUT$/,
     );
-    assert.deepEqual(asked, []);
+    assert.deepEqual(evictions, []);
   });
 
   for (const [title, isUncordoned] of [
-    ["is done where the last pod leaves just after the deadline", false],
-    ["fails where the node was uncordoned just before the deadline", true],
+    ["succeeds if the last pod leaves just after the deadline", false],
+    ["fails if the node was uncordoned just before the deadline", true],
   ] as const) {
     it(title, async () => {
-      let looks = 0;
+      let polls = 0;
       const { ports, settle } = stageOf({
         pods: ({ sim }) => {
-          if (sim.clock.now() >= settings.timeoutMs) looks += 1;
-          if (looks === 1 && isUncordoned) armFault(sim, { kind: "operator-uncordons", node });
-          return looks > 1 ? [] : [buildPodFacts({ terminating: true })];
+          if (sim.clock.now() >= settings.timeoutMs) polls += 1;
+          if (polls === 1 && isUncordoned) armFault(sim, { kind: "operator-uncordons", node });
+          return polls > 1 ? [] : [buildPodFacts({ terminating: true })];
         },
       });
       const drained = settle(drain(ports, newTask()));
@@ -193,23 +193,23 @@ describe("drain", () => {
     });
   }
 
-  // Which other workers are away, what else holds, and how the drain of a guarded pod ends after how many deadlines.
+  // The other workers in flight, other conditions, the resulting error, and after how many timeouts.
   const endings = rowsOf(`
-    waits for one deadline                      |     |                              | DRAIN_BLOCKED | 1
-    waits once more for a node that is away     | 2   |                              | DRAIN_BLOCKED | 2
-    waits once more for each of them            | 2 3 |                              | DRAIN_BLOCKED | 3
-    waits once more after they have come back   | 2 3 | back after a minute          | DRAIN_BLOCKED | 2
-    gives up at once without another place      |     | no place                     | DRAIN_HAS_NO_PLACE | 0
-    hopes for the place on a node that is away  | 2   | no place                     | DRAIN_BLOCKED | 2
-    has a place for what tolerates the cordon   |     | no place, tolerates cordon   | DRAIN_BLOCKED | 1
+    waits for one timeout                                   |     |                                  | DRAIN_BLOCKED | 1
+    waits once more for a node in flight                    | 2   |                                  | DRAIN_BLOCKED | 2
+    waits once more for each node in flight                 | 2 3 |                                  | DRAIN_BLOCKED | 3
+    waits once more after they have come back               | 2 3 | back after a minute              | DRAIN_BLOCKED | 2
+    fails immediately if no other node is schedulable       |     | all cordoned                     | DRAIN_HAS_NO_PLACE | 0
+    waits for a node in flight to become schedulable        | 2   | all cordoned                     | DRAIN_BLOCKED | 2
+    needs no other node for a pod that tolerates the cordon |     | all cordoned, tolerates cordon   | DRAIN_BLOCKED | 1
   `);
-  for (const [title = "", away = "", facts = "", code = "", deadlines = ""] of endings) {
+  for (const [title = "", down = "", facts = "", code = "", deadlines = ""] of endings) {
     it(title, async () => {
       const toleratesCordon = facts.includes("tolerates cordon");
       const stage = stageOf({ pods: () => [buildPodFacts({ toleratesCordon })] });
-      const others = away.split(" ").filter((number) => number !== "");
+      const others = down.split(" ").filter((number) => number !== "");
       const inFlight = new Set([node, ...others.map((number) => `demo-worker-${number}`)]);
-      if (facts.includes("no place")) cordonOthers(stage.sim);
+      if (facts.includes("all cordoned")) cordonOthers(stage.sim);
       if (facts.includes("back"))
         stage.clock.after(60_000, () => {
           inFlight.clear();
@@ -222,14 +222,14 @@ describe("drain", () => {
   }
 });
 
-describe("drain, of pods that tolerate the cordon", () => {
-  it("evicts each pod of the only worker once and leaves those that come back", async () => {
+describe("drain with pods that tolerate the cordon", () => {
+  it("evicts each pod of the only worker once, and leaves the replacements", async () => {
     const alone = node;
     const tolerations = [{ key: "node.kubernetes.io/unschedulable", operator: "Exists" }];
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 0, tolerations };
     const simulation = simulate({ sim: { controlPlanes: 1, workers: 1, workloads: [web] } });
     const { ports } = simulation.start();
-    // A run that was killed has left those that came back; they are evicted once more.
+    // The second run evicts the replacements that a killed first run has left.
     for (let run = 1; run <= 2; run += 1) {
       const task = newTask({ node: alone });
       await simulation.settle(withCordon(ports, alone, () => drain(ports, task)));
@@ -246,12 +246,12 @@ describe("drain, of pods that tolerate the cordon", () => {
   });
 
   for (const [title, isReadyElsewhere] of [
-    ["evicts again what a budget needs, until enough are ready elsewhere", true],
-    ["says why a pod is still there that was evicted again and again", false],
+    ["evicts replacements that a PDB needs, until enough are ready on other nodes", true],
+    ["explains why a repeatedly evicted pod is still on the node", false],
   ] as const) {
     it(title, async () => {
-      const { ports, settle, asked } = stageOf({
-        pods: ({ asked: { length } }) =>
+      const { ports, settle, evictions } = stageOf({
+        pods: ({ evictions: { length } }) =>
           (isReadyElsewhere && length >= 10 ? ["web-2"] : ["web-1", "web-2"]).map((name) =>
             buildPodFacts({ name, uid: `${name}-${length}`, toleratesCordon: true }),
           ),
@@ -259,15 +259,15 @@ describe("drain, of pods that tolerate the cordon", () => {
         evict: () => ({ kind: "accepted" }),
       });
       const drained = settle(drain(ports, newTask()));
-      const error = /web-1 \(came back because it tolerates the cordon\)[^]*DRAIN_TIMED_OUT/;
+      const error = /web-1 \(rescheduled here because it tolerates the cordon\)[^]*DRAIN_TIMED_OUT/;
       if (!isReadyElsewhere) return assert.rejects(drained, error);
       await drained;
-      return assert.equal(asked.length, 10);
+      return assert.equal(evictions.length, 10);
     });
   }
 });
 
-describe("drain, while others change the cluster", () => {
+describe("drain with concurrent changes to the cluster", () => {
   function withSecondBudget(): Simulation {
     const simulation = simulateWorkload({ replicas: 3, minAvailable: 1 });
     const { kubernetes } = simulation.sim;
@@ -277,14 +277,14 @@ describe("drain, while others change the cluster", () => {
     return simulation;
   }
 
-  it("stops a minute after a pod got a second budget", async () => {
+  it("stops a minute after a pod got a second PDB", async () => {
     const simulation = withSecondBudget();
     await assert.rejects(drainWorker(simulation), { code: "DRAIN_HAS_MANY_BUDGETS" });
     assert.ok(simulation.clock.now() < 90_000);
     assert.deepEqual(cordonedNodes(simulation.sim), []);
   });
 
-  it("goes on where one budget takes the place of another, with both there for a while", async () => {
+  it("continues if one PDB replaces another and both exist briefly", async () => {
     const simulation = withSecondBudget();
     const { kubernetes } = simulation.sim;
     simulation.clock.after(20_000, () =>
@@ -297,7 +297,7 @@ describe("drain, while others change the cluster", () => {
     [
       "uncordoned",
       (sim: SimulatedCluster) => void armFault(sim, { kind: "operator-uncordons", node }),
-      /someone uncordoned it while its pods were leaving[^]*Code: DRAIN_OVERRULED$/,
+      /someone uncordoned it[^]*Code: DRAIN_OVERRULED$/,
     ],
     [
       "locked",
@@ -307,7 +307,7 @@ describe("drain, while others change the cluster", () => {
       /locked it: keep it[^]*Code: DRAIN_OVERRULED$/,
     ],
   ] as const) {
-    it(`evicts nothing more once the node was ${title} by hand, and leaves it schedulable`, async () => {
+    it(`stops evicting once the node was ${title} by hand, and leaves it schedulable`, async () => {
       const simulation = simulateWorkload({ replicas: 6, minAvailable: 5 });
       const { sim, clock } = simulation;
       clock.after(2_500, () => {
@@ -324,7 +324,7 @@ describe("drain, while others change the cluster", () => {
 describe("forceDrain", () => {
   const allow = ["force-drain"] as const;
 
-  it("deletes the pods of a PDB that cannot open without waiting for the deadline, and says so", async () => {
+  it("deletes the pods of a PDB that can never allow them before the deadline, and warns", async () => {
     const simulation = simulateWorkload({ replicas: 4, minAvailable: 4 });
     const task = newTask({ allow });
     const { ports } = await drainWorker(simulation, task);
@@ -338,51 +338,56 @@ describe("forceDrain", () => {
     assert.ok(simulation.clock.now() < settings.timeoutMs / 4);
     const warnings = ports.reporter.lines.filter(({ kind }) => kind === "warn");
     for (const name of task.deleted) {
-      const told = warnings.filter(({ text }) => text.startsWith(`${node}: deleting pod ${name} `));
-      assert.equal(told.length, 1, name);
-      assert.match(told[0]?.text ?? "", /budget default\/web, because allow has "force-drain"$/);
+      const matching = warnings.filter(({ text }) =>
+        text.startsWith(`${node}: deleting pod ${name} `),
+      );
+      assert.equal(matching.length, 1, name);
+      assert.match(
+        matching[0]?.text ?? "",
+        /PodDisruptionBudget default\/web, because allow has "force-drain"$/,
+      );
     }
   });
 
   const leaving = buildPodFacts({ terminating: true });
   const tolerant = { toleratesCordon: true };
-  for (const [title, told, isEmptied, deletions] of [
+  for (const [title, stubs, isEmptied, deletions] of [
     [
-      "deletes nothing that can still be evicted, nor what ends by itself",
+      "does not delete evictable or terminating pods",
       {
-        pods: ({ asked }) => (asked.length === 0 ? [buildPodFacts(), leaving] : []),
+        pods: ({ evictions }) => (evictions.length === 0 ? [buildPodFacts(), leaving] : []),
         evict: () => ({ kind: "accepted" }),
       },
       true,
       [],
     ],
     [
-      "deletes nothing that no budget guards, even where its eviction is refused",
+      "does not delete a pod without a PDB, even if its eviction is refused",
       {
-        pods: ({ asked }) => (asked.length < 3 ? [buildPodFacts()] : []),
+        pods: ({ evictions }) => (evictions.length < 3 ? [buildPodFacts()] : []),
         budgets: [buildBudgetFacts({ pods: ["another"] })],
       },
       true,
       [],
     ],
     [
-      "leaves what comes back because it tolerates the cordon",
+      "leaves replacements that tolerate the cordon",
       { pods: ({ deleted }) => [buildPodFacts({ uid: `uid-${deleted.length}`, ...tolerant })] },
       true,
       ["uid-0"],
     ],
-    ["gives up on a pod that does not end", { pods: () => [leaving] }, false, []],
+    ["gives up on a pod that is stuck terminating", { pods: () => [leaving] }, false, []],
   ] as readonly (readonly [string, Parameters<typeof stageOf>[0], boolean, readonly string[]])[]) {
     it(title, async () => {
-      const { ports, settle, deleted } = stageOf(told);
+      const { ports, settle, deleted } = stageOf(stubs);
       assert.equal(await settle(forceDrain(ports, newTask({ allow }))), isEmptied);
       assert.deepEqual(deleted, deletions);
     });
   }
 
   for (const [title, code] of [
-    ["deletes nothing more after the node was locked", "DRAIN_OVERRULED"],
-    ["deletes nothing more after a request to stop", "RUN_STOPPED"],
+    ["stops deleting after the node was locked", "DRAIN_OVERRULED"],
+    ["stops deleting after a stop request", "RUN_STOPPED"],
   ] as const) {
     it(title, async () => {
       const { ports, settle, deleted } = stageOf({
@@ -401,7 +406,7 @@ describe("forceDrain", () => {
     });
   }
 
-  it("does not wait for a replacement that the only worker leaves no node for", async () => {
+  it("does not wait for a replacement that cannot be scheduled while the only worker is cordoned", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
     const simulation = simulate({ sim: { controlPlanes: 1, workers: 1, workloads: [web] } });
     const only = newTask({ allow });

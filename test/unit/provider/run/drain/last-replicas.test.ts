@@ -10,7 +10,7 @@ import { simulate } from "../../../../simulation/simulate";
 
 type Reads = Pick<KubernetesApi, "podsOnNode" | "workload">;
 
-/** A cluster of these pods, all of whose workloads want two replicas, counted as the controllers of Kubernetes do. */
+/** A cluster with these pods. Every workload wants two replicas, counted as its Kubernetes controller would. */
 function clusterOf(pods: readonly PodFacts[]): Reads {
   return {
     podsOnNode: (node) => Promise.resolve(pods.filter((pod) => pod.node === node)),
@@ -25,8 +25,8 @@ function clusterOf(pods: readonly PodFacts[]): Reads {
   };
 }
 
-async function lastOn(pods: readonly PodFacts[], away: readonly string[] = []): Promise<string> {
-  return namesOf(await findLastReplicas(clusterOf(pods), "w-1", away));
+async function lastOn(pods: readonly PodFacts[], down: readonly string[] = []): Promise<string> {
+  return namesOf(await findLastReplicas(clusterOf(pods), "w-1", down));
 }
 
 describe("findLastReplicas", () => {
@@ -45,7 +45,7 @@ describe("findLastReplicas", () => {
       [here, { ...there, ready: false }],
       "ReplicaSet default/web",
     ],
-    ["whose replica here serves nobody anyway", [{ ...here, ready: false }, there], ""],
+    ["whose replica here is not ready", [{ ...here, ready: false }, there], ""],
     ["no replica of which is ready", [{ ...here, ready: false }], ""],
     [
       "a StatefulSet's only replica",
@@ -62,20 +62,20 @@ describe("findLastReplicas", () => {
     });
   }
 
-  it("tells whether a workload wants more replicas than are there", async () => {
+  it("reports whether a workload wants more replicas than the node has", async () => {
     const hasMore = async (pods: readonly PodFacts[]): Promise<readonly boolean[]> =>
       (await findLastReplicas(clusterOf(pods), "w-1", [])).map((last) => last.hasMore);
     assert.deepEqual(await hasMore([here]), [true]);
     assert.deepEqual(await hasMore([here, { ...here, ready: false }]), [false]);
   });
 
-  it("does not count on replicas of nodes that are going away as well", async () => {
+  it("does not count replicas on other nodes in flight", async () => {
     assert.equal(await lastOn([here, there], ["w-2"]), "ReplicaSet default/web");
     assert.equal(await lastOn([here, there, { ...there, node: "w-3" }], ["w-2"]), "");
   });
 
   for (const kind of ["ReplicaSet", "StatefulSet"]) {
-    it(`does not count on a ${kind}'s replica that is just being evicted there`, async () => {
+    it(`does not count a ${kind}'s terminating replica on a node in flight`, async () => {
       const controller = { kind, name: "db" };
       const leaving = { ...there, controller, terminating: true };
       const pods = [{ ...here, controller }, leaving];
@@ -85,7 +85,7 @@ describe("findLastReplicas", () => {
     });
   }
 
-  it("says nothing of a workload that cannot be found", async () => {
+  it("ignores a workload that does not exist", async () => {
     const reads = { ...clusterOf([here]), workload: () => Promise.resolve(undefined) };
     assert.deepEqual(await findLastReplicas(reads, "w-1", []), []);
   });
@@ -96,7 +96,7 @@ describe("lastReplicasAlone", () => {
   const controller = { kind: "StatefulSet", name: "db" };
   const pod = buildPodFacts({ node, name: "db-1", controller });
 
-  /** A run on a cluster whose database has its second replica on the node, and its first one ready from then on. */
+  /** A database has its second replica on the node. Its first becomes ready at `firstReadyAtMs`. */
   async function begin(firstReadyAtMs: number, desired = 2, other: Partial<PodFacts> = {}) {
     const simulation = simulate();
     const { clock } = simulation;
@@ -111,33 +111,33 @@ describe("lastReplicasAlone", () => {
       podsOnNode: (name) => Promise.resolve(name === node ? [pod] : []),
       workload: () => Promise.resolve({ desired, ready: clock.now() < firstReadyAtMs ? 1 : 2 }),
     };
-    const ask = async (): Promise<readonly string[]> => {
+    const lastNames = async (): Promise<readonly string[]> => {
       const last = await simulation.settle(
         lastReplicasAlone({ ...run, ports: { ...run.ports, kubernetes } }, node),
       );
       return last.map(({ name }) => name);
     };
-    return { run, clock, ask };
+    return { run, clock, lastNames };
   }
 
   it("waits for a replica elsewhere that is still starting", async () => {
-    const { clock, ask } = await begin(60_000);
-    assert.deepEqual(await ask(), []);
+    const { clock, lastNames } = await begin(60_000);
+    assert.deepEqual(await lastNames(), []);
     assert.ok(clock.now() >= 60_000 && clock.now() < 70_000);
   });
 
-  it("waits for one that never comes as long as for a check, and once in a run", async () => {
-    const { run, clock, ask } = await begin(Infinity);
-    assert.deepEqual(await ask(), ["db"]);
+  it("waits up to the verify timeout for a replica that never gets ready, once per run", async () => {
+    const { run, clock, lastNames } = await begin(Infinity);
+    assert.deepEqual(await lastNames(), ["db"]);
     const first = clock.now();
     assert.ok(first >= run.request.timeouts.verifyMs);
-    assert.deepEqual(await ask(), ["db"]);
+    assert.deepEqual(await lastNames(), ["db"]);
     assert.ok(clock.now() - first < 1_000);
   });
 
-  it("does not wait where all replicas that are wanted are on the node", async () => {
-    const { clock, ask } = await begin(Infinity, 1);
-    assert.deepEqual(await ask(), ["db"]);
+  it("does not wait if all desired replicas are on the node", async () => {
+    const { clock, lastNames } = await begin(Infinity, 1);
+    assert.deepEqual(await lastNames(), ["db"]);
     assert.ok(clock.now() < 1_000);
   });
 
@@ -146,28 +146,28 @@ describe("lastReplicasAlone", () => {
     ["is crash-looping", { stalled: "CrashLoopBackOff" }, {}],
     ["is on the same node", { node }, {}],
     [
-      "brokenPods names",
+      "brokenPods selects",
       { labels: { app: "big" } },
       { brokenPods: { matchLabels: { app: "big" } } },
     ],
   ] as const)
     it(`does not wait for a replica that ${title}`, async () => {
-      const { run, clock, ask } = await begin(Infinity, 2, other);
+      const { run, clock, lastNames } = await begin(Infinity, 2, other);
       Object.assign(run.request, change);
-      assert.deepEqual(await ask(), ["db"]);
+      assert.deepEqual(await lastNames(), ["db"]);
       assert.ok(clock.now() < 1_000);
     });
 
   it("does not wait for a replica that was not ready before the run", async () => {
-    const { run, clock, ask } = await begin(Infinity);
+    const { run, clock, lastNames } = await begin(Infinity);
     run.record.baseline = { closedPdbs: new Set(), unreadyPods: new Set(["first"]) };
-    assert.deepEqual(await ask(), ["db"]);
+    assert.deepEqual(await lastNames(), ["db"]);
     assert.ok(clock.now() < 1_000);
   });
 
-  it("is ended by a request to stop", async () => {
-    const { run, ask } = await begin(Infinity);
+  it("is cancelled by a stop request", async () => {
+    const { run, lastNames } = await begin(Infinity);
     run.stopping.ask({ cause: "cancelled", reason: "ctrl-c" });
-    await assert.rejects(ask(), { code: "RUN_STOPPED" });
+    await assert.rejects(lastNames(), { code: "RUN_STOPPED" });
   });
 });

@@ -17,11 +17,11 @@ describe("policyObstacle", () => {
   const bare = buildPodFacts({ name: "bare", controller: undefined });
   const local = buildPodFacts({ name: "local", hasLocalData: true });
 
-  it("is none where everything may be evicted", () => {
+  it("is undefined if everything may be evicted", () => {
     assert.equal(policyObstacle([bare, local], evict), undefined);
   });
 
-  it("names the pod and the setting that keeps it", () => {
+  it("names the pod and the setting that protects it", () => {
     const refusesBare = policyObstacle([local, bare], { ...evict, barePods: "refuse" });
     assert.equal(`${refusesBare?.pod} ${refusesBare?.setting}`, "default/bare drain.barePods");
     const refusesLocal = policyObstacle([bare, local], { ...evict, localData: "refuse" });
@@ -30,7 +30,7 @@ describe("policyObstacle", () => {
 });
 
 describe("budgetObstacle", () => {
-  it("names the budget that lets nobody go, with its pods and what it needs", () => {
+  it("names the blocking PDB, its pods and what it needs", () => {
     const pods = [buildPodFacts(), buildPodFacts({ name: "web-2" })];
     assert.deepEqual(budgetObstacle(pods, [buildBudgetFacts()]), {
       budget: "default/web",
@@ -43,7 +43,7 @@ describe("budgetObstacle", () => {
     assert.equal(kept?.operator, "InstanceManager");
   });
 
-  it("does not take one for a pod that it lets go because it is not ready", () => {
+  it("ignores a PDB that allows the eviction of an unready pod", () => {
     const pods = [buildPodFacts({ ready: false })];
     assert.notEqual(budgetObstacle(pods, [buildBudgetFacts()]), undefined);
     const lenient = [buildBudgetFacts({ letsUnreadyGo: true })];
@@ -52,7 +52,7 @@ describe("budgetObstacle", () => {
     assert.notEqual(budgetObstacle([buildPodFacts()], lenient), undefined);
   });
 
-  it("does not take a budget of another namespace, or one that has a disruption to give", () => {
+  it("ignores a PDB in another namespace, or one that allows a disruption", () => {
     const budgets = [
       buildBudgetFacts({ namespace: "other" }),
       buildBudgetFacts({ disruptionsAllowed: 1 }),
@@ -62,7 +62,7 @@ describe("budgetObstacle", () => {
 });
 
 describe("manyBudgetsObstacle", () => {
-  it("names the pod with all budgets that guard it, sorted", () => {
+  it("names the pod and all PDBs that cover it, sorted", () => {
     const budgets = [buildBudgetFacts(), buildBudgetFacts({ name: "all" })];
     assert.deepEqual(manyBudgetsObstacle([buildPodFacts()], budgets), {
       pod: "default/web-1",
@@ -70,23 +70,23 @@ describe("manyBudgetsObstacle", () => {
     });
   });
 
-  it("is none for a pod that one budget guards", () => {
+  it("is undefined for a pod with one PDB", () => {
     const budgets = [buildBudgetFacts(), buildBudgetFacts({ name: "all", pods: ["web-2"] })];
     assert.equal(manyBudgetsObstacle([buildPodFacts()], budgets), undefined);
   });
 });
 
-describe("lastingObstacle", () => {
+describe("permanentPdbObstacle", () => {
   const pods = [buildPodFacts(), buildPodFacts({ name: "web-2" })];
 
-  it("is a budget that lets fewer go than are to go", () => {
+  it("is a PDB that allows fewer evictions than are needed", () => {
     const one = [buildBudgetFacts({ disruptionsAllowed: 1 })];
     assert.equal(lastingObstacle(pods, one)?.budget, "default/web");
     assert.equal(lastingObstacle(pods.slice(0, 1), one), undefined);
   });
 });
 
-describe("hasAnotherPlace", () => {
+describe("hasOtherSchedulableNode", () => {
   const facts = (name: string, ready: boolean, unschedulable: boolean): KubernetesNodeFacts => ({
     name,
     addresses: [],
@@ -101,7 +101,7 @@ describe("hasAnotherPlace", () => {
     annotations: {},
   });
 
-  it("is another node that is Ready and schedulable", () => {
+  it("requires another node that is Ready and schedulable", () => {
     const own = facts("a", true, false);
     assert.equal(hasAnotherPlace([own], "a"), false);
     assert.equal(hasAnotherPlace([own, facts("b", false, false)], "a"), false);
@@ -130,8 +130,8 @@ function reasonOf(facts: Partial<KubernetesNodeFacts>): string | undefined {
   return error === undefined ? undefined : String(error.values["reason"]);
 }
 
-describe("overruling", () => {
-  it("is none while our cordon stands, whatever it remembers", () => {
+describe("overruledError", () => {
+  it("is undefined while the cordon is in place, whatever the annotation's value", () => {
     assert.equal(reasonOf({}), undefined);
     assert.equal(reasonOf({ annotations: { [cordonMark]: "true" } }), undefined);
   });
@@ -140,9 +140,12 @@ describe("overruling", () => {
     assert.equal(overruling([], "w-1")?.code, "NODE_LEFT_KUBERNETES");
   });
 
-  it("is somebody who uncordons or locks the node that we empty, or a machine that takes its name", () => {
+  it("ends the drain of a node that was uncordoned, replaced or locked", () => {
     assert.match(reasonOf({ unschedulable: false }) ?? "", /uncordoned/);
-    assert.match(reasonOf({ unschedulable: false, annotations: {} }) ?? "", /mark are gone/);
+    assert.match(
+      reasonOf({ unschedulable: false, annotations: {} }) ?? "",
+      /annotation were removed/,
+    );
     const annotations = { [cordonMark]: "false", [lockMark]: "keep it" };
     assert.match(reasonOf({ annotations }) ?? "", /locked it: keep it/);
     assert.match(reasonOf({ annotations: { [lockMark]: "" } }) ?? "", /no reason given/);

@@ -13,7 +13,7 @@ function tolerant(name: string, facts: Partial<PodFacts> = {}): PodFacts {
   return buildPodFacts({ name, uid: `uid-${name}`, toleratesCordon: true, ...facts });
 }
 
-/** After the first of two pods was sent away. */
+/** The state after evicting these pods. */
 function replacedOf(...onNode: readonly PodFacts[]): ReplacedPods {
   const replaced: ReplacedPods = new Map();
   for (const pod of onNode) noteReplaced(replaced, pod, onNode);
@@ -23,31 +23,31 @@ function replacedOf(...onNode: readonly PodFacts[]): ReplacedPods {
 describe("isReplacement", () => {
   const replaced = replacedOf(tolerant("web-1"), tolerant("web-2"));
 
-  it("knows a pod that came after one of its controller was sent away", () => {
+  it("recognizes a pod that was created after an eviction of its controller", () => {
     assert.equal(isReplacement(tolerant("web-3"), replaced), true);
     assert.equal(isReplacement(tolerant("web-2"), replaced), false);
   });
 
-  it("is none without the toleration, or of another controller", () => {
+  it("is false without the toleration, or for another controller", () => {
     assert.equal(isReplacement(tolerant("web-3", { toleratesCordon: false }), replaced), false);
     assert.equal(isReplacement(tolerant("web-3", { namespace: "other" }), replaced), false);
     for (const controller of [undefined, { kind: "StatefulSet", name: "web" }])
       assert.equal(isReplacement(tolerant("web-3", { controller }), replaced), false);
   });
 
-  it("is still known after a further pod was sent away", () => {
+  it("still recognizes a replacement after a further eviction", () => {
     const again = new Map(replaced);
     noteReplaced(again, tolerant("web-3"), [tolerant("web-3"), tolerant("web-4")]);
     assert.equal(isReplacement(tolerant("web-4"), again), true);
   });
 
-  it("is never one of a bare pod", () => {
+  it("does not track bare pods", () => {
     const bare = tolerant("bare", { controller: undefined });
     assert.equal(replacedOf(bare).size, 0);
   });
 });
 
-describe("podsToGo", () => {
+describe("podsToEvict", () => {
   async function namesToGo(
     pods: readonly PodFacts[],
     budget: Partial<BudgetFacts>,
@@ -61,14 +61,14 @@ describe("podsToGo", () => {
     return found.map(({ name }) => name);
   }
 
-  it("are not the replacements that their budget can lose together", async () => {
+  it("excludes replacements if their PDB tolerates the loss of all of them", async () => {
     const pods = [tolerant("web-1", { terminating: true }), tolerant("web-2"), tolerant("web-3")];
     assert.deepEqual(await namesToGo(pods, { disruptionsAllowed: 2 }), ["web-1"]);
     assert.deepEqual(await namesToGo(pods, { pods: ["other"] }), ["web-1"]);
     assert.deepEqual(await namesToGo(pods, { disruptionsAllowed: 1 }), ["web-1", "web-2", "web-3"]);
   });
 
-  it("are no replacements that are not ready or end anyway", async () => {
+  it("excludes unready and terminating replacements", async () => {
     const pods = [tolerant("web-2", { ready: false }), tolerant("web-3", { terminating: true })];
     assert.deepEqual(await namesToGo(pods, { disruptionsAllowed: 0 }), []);
     const one = [tolerant("web-2", { ready: false }), tolerant("web-3")];
@@ -77,7 +77,7 @@ describe("podsToGo", () => {
 });
 
 describe("evictablePods", () => {
-  it("leaves mirror pods, those of a DaemonSet and those that have finished", async () => {
+  it("excludes mirror pods, DaemonSet pods and finished pods", async () => {
     const pods = [
       buildPodFacts({ name: "etcd", isMirror: true, controller: { kind: "Node", name: "cp" } }),
       buildPodFacts({ name: "proxy", controller: { kind: "DaemonSet", name: "kube-proxy" } }),

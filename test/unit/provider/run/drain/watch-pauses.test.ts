@@ -4,26 +4,26 @@ import { watchPauses } from "../../../../../provider/run/drain/watch-pauses";
 import { simulate } from "../../../../simulation/simulate";
 
 describe("watchPauses", () => {
-  it("tells from when to when a workload has no ready replica", async () => {
+  it("reports the period in which a workload has no ready replica", async () => {
     const workloads = [
       { namespace: "shop", name: "checkout", replicas: 1, minAvailable: undefined },
       { namespace: "shop", name: "web", replicas: 3, minAvailable: 2 },
     ];
     const simulation = simulate({ sim: { kubernetesVersion: "1.35.1", workloads } });
     const { ports, upgrade } = simulation.start();
-    const told: (Beginning & { readonly at: number })[] = [];
+    const events: (Beginning & { readonly at: number })[] = [];
     const begins = (beginning: Beginning) => {
-      if (beginning.of === "workload") told.push({ ...beginning, at: ports.clock.now() });
+      if (beginning.of === "workload") events.push({ ...beginning, at: ports.clock.now() });
     };
     const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
     const { runUpgrade } = await import("../../../../../provider/run/run.js");
     await simulation.settle(runUpgrade(run));
-    const changes = told.filter(({ does }, at) => does !== told[at - 1]?.does);
+    const changes = events.filter(({ does }, at) => does !== events[at - 1]?.does);
     const [begin, end] = changes.slice(changes.findIndex(({ does }) => does === "pauses"));
     assert.deepEqual(
-      [...new Set(told.map(({ name }) => name))],
+      [...new Set(events.map(({ name }) => name))],
       ["shop/checkout"],
-      "a budget keeps the other one up",
+      "a PDB keeps the other one up",
     );
     assert.ok(begin && end && end.at - begin.at >= 4_000 && end.at - begin.at <= 30_000);
   });
@@ -44,23 +44,23 @@ describe("watchPauses", () => {
     assert.deepEqual([...paused].sort(), ["kube-system/coredns", "shop/web"]);
   });
 
-  it("survives whatever goes wrong, since nobody waits for it", async () => {
+  it("never rejects, since it is not awaited", async () => {
     const { ports } = simulate().start();
     const failures: unknown[] = [];
-    const note = (error: unknown) => void failures.push(error);
-    process.on("unhandledRejection", note);
+    const record = (error: unknown) => void failures.push(error);
+    process.on("unhandledRejection", record);
     const kubernetes = { ...ports.kubernetes, workload: () => Promise.reject(new Error("odd")) };
     const reporter = { ...ports.reporter, begins: () => undefined };
     const workload = { kind: "ReplicaSet" as const, namespace: "shop", name: "web-5d" };
     watchPauses({ ...ports, kubernetes, reporter }, [workload])();
     await new Promise((resolve) => setImmediate(resolve));
-    process.off("unhandledRejection", note);
+    process.off("unhandledRejection", record);
     assert.deepEqual(failures, []);
   });
 
-  it("asks nothing where nobody listens", () => {
+  it("sends no requests without a listener", () => {
     const { ports } = simulate().start();
-    const kubernetes = { ...ports.kubernetes, workload: () => assert.fail("it asks") };
+    const kubernetes = { ...ports.kubernetes, workload: () => assert.fail("unexpected request") };
     const workload = { kind: "ReplicaSet" as const, namespace: "shop", name: "web-5d" };
     watchPauses({ ...ports, kubernetes }, [workload])();
   });

@@ -24,7 +24,7 @@ const cases: readonly (readonly [string, Intercepted, PodFacts[], PodFacts[], bo
       "shop",
     ],
     ["keeps the last ready pod while another starts", "pods", [a], [starting], true, ""],
-    ["stops keeping it when told not to wait", "pods", [a], [starting], false, "a"],
+    ["evicts the last ready pod without awaitsReplicas", "pods", [a], [starting], false, "a"],
     [
       "does not keep it for a replica that is unschedulable",
       "pods",

@@ -29,25 +29,25 @@ describe("leadership", () => {
   }
 
   describe("handOffLeadership", () => {
-    it("ends when every member follows another leader", async () => {
+    it("returns when every member follows a new leader", async () => {
       const { leader, follower } = await handOff(simulate());
       assert.ok(follower !== undefined && follower !== leader);
     });
 
-    it("does not believe a talosctl that ended well without doing it, and asks a bounded number of times", async () => {
-      let asked = 0;
+    it("does not trust exit code 0, and limits its attempts", async () => {
+      let attempts = 0;
       const forfeitLeadership: Ports["talosctl"]["forfeitLeadership"] = () => {
-        asked += 1;
+        attempts += 1;
         return Promise.resolve(buildCommandResult());
       };
       await assert.rejects(
         handOff(simulate(), { forfeitLeadership }),
-        /it still leads[^]*Code: LEADER_NOT_HANDED_OFF$/,
+        /it is still the leader[^]*Code: LEADER_NOT_HANDED_OFF$/,
       );
-      assert.equal(asked, 3);
+      assert.equal(attempts, 3);
     });
 
-    it("does not believe a talosctl that failed although it is done", async () => {
+    it("ignores a talosctl failure if leadership has moved", async () => {
       const simulation = simulate();
       const { talosctl } = (await simulation.start().begin()).ports;
       const forfeitLeadership: Ports["talosctl"]["forfeitLeadership"] = async (...given) => ({
@@ -59,10 +59,10 @@ describe("leadership", () => {
     });
   });
 
-  describe("handOffLeadership, until all are of one mind", () => {
-    /** How long a hand-off takes while somebody's status is told otherwise for ten seconds. */
+  describe("handOffLeadership until all members agree", () => {
+    /** How long a transfer takes if the members' status is altered for ten seconds. */
     async function timeWith(
-      tell: (status: EtcdStatus, place: number, leader: string) => EtcdStatus,
+      alter: (status: EtcdStatus, index: number, leader: string) => EtcdStatus,
     ): Promise<number> {
       const simulation = simulate();
       const run = await simulation.start().begin();
@@ -77,8 +77,8 @@ describe("leadership", () => {
       const until = simulation.clock.now() + 10_000;
       const etcdStatus: typeof talos.etcdStatus = async (address) => {
         const real = await talos.etcdStatus(address);
-        const place = controlPlane.findIndex((each) => each.address === address);
-        return simulation.clock.now() < until ? tell(real, place, leader) : real;
+        const index = controlPlane.findIndex((each) => each.address === address);
+        return simulation.clock.now() < until ? alter(real, index, leader) : real;
       };
       const ports = { ...run.ports, talos: { ...talos, etcdStatus } };
       const before = simulation.clock.now();
@@ -88,19 +88,19 @@ describe("leadership", () => {
 
     it("waits while one member still follows the old leader", async () => {
       for (const slow of [0, 1, 2]) {
-        const tookMs = await timeWith((status, place, leader) =>
-          place === slow ? { ...status, leaderId: leader } : status,
+        const tookMs = await timeWith((status, index, leader) =>
+          index === slow ? { ...status, leaderId: leader } : status,
         );
         assert.ok(tookMs >= 10_000 && tookMs < 20_000, String(tookMs));
       }
     });
 
-    it("waits while nobody leads", async () => {
+    it("waits while there is no leader", async () => {
       const tookMs = await timeWith((status) => ({ ...status, leaderId: "0" }));
       assert.ok(tookMs >= 10_000 && tookMs < 20_000, String(tookMs));
     });
 
-    it("does not wait where all follow another at once", async () => {
+    it("does not wait if all members follow the new leader immediately", async () => {
       assert.ok((await timeWith((status) => status)) < 5_000);
     });
   });
@@ -110,7 +110,7 @@ describe("leadership", () => {
   }
 
   describe("leads", () => {
-    it("is true of the leader alone, and never of a single member", () => {
+    it("is true only for the leader, and never for a single member", () => {
       const views = buildEtcd(["cp-1", "cp-2", "cp-3"]);
       assert.deepEqual(
         views.map(({ node }) => leads(views, node)),
@@ -138,7 +138,7 @@ describe("chooseControlPlaneNode", () => {
     return chosen.node;
   }
 
-  it("takes the leader last, whoever leads", async () => {
+  it("chooses the leader last, whichever member it is", async () => {
     for (const seed of [1, 2, 3, 4, 5, 6]) {
       const simulation = simulate({ sim: { seed, kubernetesVersion: "1.35.1" } });
       const run = await simulation.start().begin();
@@ -164,14 +164,14 @@ describe("chooseControlPlaneNode", () => {
     assert.notEqual(await choose(simulation, run, pending), first);
   });
 
-  it("takes a member that does not answer for one that does not lead, and hides no mistake", async () => {
+  it("treats an unreachable member as a follower, and rethrows other errors", async () => {
     const simulation = simulate({ sim: { kubernetesVersion: "1.35.1" } });
     const run = await simulation.start().begin();
     const [first, ...others] = pendingNodes(run, "upgrade-control-plane-node");
     assert.ok(first !== undefined);
     const failing = (error: Error) => ({ etcdStatus: () => Promise.reject(error) });
-    const silent = new PortError({ kind: "unreachable", message: "no answer" });
-    const chosen = await chooseControlPlaneNode(failing(silent), [first, ...others]);
+    const unreachable = new PortError({ kind: "unreachable", message: "no response" });
+    const chosen = await chooseControlPlaneNode(failing(unreachable), [first, ...others]);
     assert.equal(chosen.node, first.node);
     await assert.rejects(
       chooseControlPlaneNode(failing(new TypeError("ours")), [first, ...others]),
@@ -181,7 +181,7 @@ describe("chooseControlPlaneNode", () => {
 });
 
 describe("readEtcd", () => {
-  it("gives the view of every node's own member", async () => {
+  it("returns each member's own view", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     const nodes = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
@@ -193,7 +193,7 @@ describe("readEtcd", () => {
     assert.equal(new Set(views.map(({ leaderId }) => leaderId)).size, 1);
   });
 
-  it("has of a learner, which refuses all else, its own status", async () => {
+  it("returns only the status of a learner", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     const nodes = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
@@ -201,14 +201,14 @@ describe("readEtcd", () => {
     assert.ok(member !== undefined);
     member.isLearner = true;
     const views = await settle(readEtcd(run.ports.talos, nodes));
-    const told = views.map(({ node, isLearner, members }) => [node, isLearner, members.length]);
+    const summary = views.map(({ node, isLearner, members }) => [node, isLearner, members.length]);
     assert.deepEqual(
-      told,
+      summary,
       nodes.map(({ name }) => (name === member.node ? [name, true, 0] : [name, false, 3])),
     );
   });
 
-  it("is no view at all when one member is away", async () => {
+  it("throws if a member is unreachable", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     const member = sim.etcd.members[1];

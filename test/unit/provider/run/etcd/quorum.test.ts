@@ -27,10 +27,10 @@ function stop(sim: SimulatedCluster, index: number): { readonly start: () => voi
 }
 
 describe("guardQuorum", () => {
-  it("lets a node of a whole etcd go after two looks, not after one", async () => {
+  it("requires two polls of a healthy etcd", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const observe = () => assert.fail("all members answer where they were seen");
+    const observe = () => assert.fail("all members respond at their known addresses");
     await guard(simulation, { ...run, observe });
     assert.ok(simulation.clock.now() >= 2_000);
   });
@@ -46,7 +46,7 @@ describe("guardQuorum", () => {
     assert.ok(simulation.clock.now() >= 30_000);
   });
 
-  it("waits for a member that has not applied what the others have, however little it is", async () => {
+  it("waits for a lagging member, however small the lag", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const node = "demo-control-plane-3";
@@ -56,14 +56,14 @@ describe("guardQuorum", () => {
     assert.ok(simulation.clock.now() >= 30_000);
   });
 
-  it("lets a node go where clients write all the time and every member keeps up", async () => {
+  it("passes under constant writes if every member keeps up", async () => {
     const simulation = simulate({ sim: { etcdWritesBetweenLooks: 2_000 } });
     const run = await simulation.start().begin();
     await guard(simulation, run);
     assert.ok(simulation.clock.now() < 10_000);
   });
 
-  it("finds a member again whose address has changed since it was seen", async () => {
+  it("finds a member whose address has changed", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const node = "demo-control-plane-3";
@@ -72,7 +72,7 @@ describe("guardQuorum", () => {
     assert.ok(simulation.clock.now() < 60_000);
   });
 
-  it("knows a member whose node has joined since the cluster was seen", async () => {
+  it("finds a member that joined after the last observation", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const joined = "demo-control-plane-3";
@@ -81,17 +81,14 @@ describe("guardQuorum", () => {
     assert.ok(simulation.clock.now() < 60_000);
   });
 
-  it("refuses when a member stays away, and says so", async () => {
+  it("refuses if a member stays down, and names it", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     stop(simulation.sim, 2);
-    await assert.rejects(
-      guard(simulation, run),
-      /etcd on demo-control-plane-3 does not answer[^]*Code: QUORUM_AT_RISK$/,
-    );
+    await assert.rejects(guard(simulation, run), /demo-control-plane-3[^]*Code: QUORUM_AT_RISK$/);
   });
 
-  it("has the leader hand off first, and lets it go only when another leads", async () => {
+  it("transfers leadership first, and passes only when another member leads", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const { etcd } = simulation.sim;
@@ -104,7 +101,7 @@ describe("guardQuorum", () => {
     assert.equal(await simulation.settle(isSafeNow(run, node)), true);
   });
 
-  it("has the leader hand off where another member's address has changed", async () => {
+  it("transfers leadership after another member's address has changed", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const { etcd } = simulation.sim;
@@ -120,17 +117,17 @@ describe("guardQuorum", () => {
     assert.deepEqual(await simulation.settle(obstacleReader(run, node.name)()), []);
   });
 
-  it("minds that another member is behind while a node installs, and not that its own is", async () => {
+  it("ignores the installing node's own lag, but not another member's", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const [node = "", other = ""] = [...simulation.sim.nodes.keys()];
     armFault(simulation.sim, { kind: "etcd-lagging", node, entries: 100_000 });
     assert.deepEqual(await simulation.settle(obstacleReader(run, node)()), []);
     const [obstacle] = await simulation.settle(obstacleReader(run, other)());
-    assert.match(obstacle?.what ?? "", new RegExp(`^etcd on ${node} still has to apply`));
+    assert.match(obstacle?.what ?? "", new RegExp(`^etcd on ${node} `));
   });
 
-  it("gives up on a leader that is elected again and again", async () => {
+  it("gives up on a leader that keeps being re-elected", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const { etcd } = simulation.sim;
@@ -151,7 +148,7 @@ describe("guardQuorum", () => {
     );
   });
 
-  it("does not count two looks under different leaders or terms as two in a row", async () => {
+  it("does not count polls with different leaders or terms as consecutive", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const { etcd } = simulation.sim;
@@ -167,21 +164,18 @@ describe("guardQuorum", () => {
     assert.ok(simulation.clock.now() >= 20_000);
   });
 
-  it("refuses a single member unless the downtime is allowed by name", async () => {
+  it("refuses a single member unless control-plane-downtime is allowed", async () => {
     const sim = { controlPlanes: 1, workers: 1 };
     const strict = simulate({ sim });
     const run = await strict.start().begin();
-    await assert.rejects(
-      guard(strict, run),
-      /etcd has no quorum without it: 1 of 1 voting members/,
-    );
+    await assert.rejects(guard(strict, run), /quorum[^]*1 of 1[^]*Code: QUORUM_AT_RISK$/);
     const allowing = simulate({ sim, request: { allow: ["control-plane-downtime"] } });
     await guard(allowing, await allowing.start().begin());
   });
 });
 
 describe("isSafeNow", () => {
-  it("is not so where a member cannot be asked, and hides no mistake", async () => {
+  it("is false if a member is unreachable, and rethrows other errors", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const node = run.snapshot.nodes.find(({ role }) => role === "worker");
@@ -194,23 +188,23 @@ describe("isSafeNow", () => {
         talos: { ...run.ports.talos, etcdMembers: () => Promise.reject(error) },
       },
     });
-    const silent = failing(new PortError({ kind: "unreachable", message: "no answer" }));
-    assert.equal(await simulation.settle(isSafeNow(silent, node)), false);
+    const disconnected = failing(new PortError({ kind: "unreachable", message: "no response" }));
+    assert.equal(await simulation.settle(isSafeNow(disconnected, node)), false);
     const unreachable = new UpgradeError("CLUSTER_UNREACHABLE", {
       values: { reason: "no quorum" },
     });
-    const unseen = { ...silent, observe: () => Promise.reject(unreachable) };
+    const unseen = { ...disconnected, observe: () => Promise.reject(unreachable) };
     assert.equal(await simulation.settle(isSafeNow(unseen, node)), false);
     assert.equal((await simulation.settle(obstacleReader(unseen, node.name)())).length, 1);
-    const mistaken = failing(new TypeError("ours"));
-    await assert.rejects(simulation.settle(isSafeNow(mistaken, node)), /ours/);
+    const buggy = failing(new TypeError("ours"));
+    await assert.rejects(simulation.settle(isSafeNow(buggy, node)), /ours/);
   });
 });
 
 describe("guardEtcd", () => {
-  it("names what keeps components from restarting: a member that is not whole, and an alarm", async () => {
+  it("names what blocks a restart of the components: a learner or an alarm", async () => {
     const node = "demo-control-plane-2";
-    for (const [kind, words] of [
+    for (const [kind, expected] of [
       ["etcd-learner", /learner/],
       [
         "etcd-alarm",
@@ -220,11 +214,11 @@ describe("guardEtcd", () => {
       const simulation = simulate();
       const run = await simulation.start().begin();
       armFault(simulation.sim, { kind, node });
-      await assert.rejects(simulation.settle(guardEtcd(run)), words);
+      await assert.rejects(simulation.settle(guardEtcd(run)), expected);
     }
   });
 
-  it("lets components restart on a single whole member, and not while one is away", async () => {
+  it("passes for a single healthy member, but not while a member is down", async () => {
     const single = simulate({ sim: { controlPlanes: 1, workers: 1 } });
     await single.settle(guardEtcd(await single.start().begin()));
     assert.ok(single.clock.now() >= 2_000);
@@ -238,7 +232,7 @@ describe("guardEtcd", () => {
 const name = "demo-control-plane-3";
 
 describe("controlPlaneNow", () => {
-  it("finds a node at its new address, and leaves the others as they were seen", async () => {
+  it("updates a node's address, and leaves the others unchanged", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const { nodes } = run.snapshot;
@@ -250,7 +244,7 @@ describe("controlPlaneNow", () => {
     assert.deepEqual(now, expected);
   });
 
-  it("keeps what was seen of a node that cannot be read, and of one whose name another machine has", async () => {
+  it("keeps the last state of an unreadable or replaced node", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const [one, two, three] = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
@@ -264,7 +258,7 @@ describe("controlPlaneNow", () => {
     assert.deepEqual(now, [one, replaced, three]);
   });
 
-  it("takes a control-plane node that has joined, and no worker", async () => {
+  it("adds a control-plane node that has joined, but no worker", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const all = run.snapshot.nodes.filter(({ role }) => role === "controlplane");

@@ -19,7 +19,7 @@ import { simulate, type Simulation, type SimulationOptions } from "../../../../s
 
 const onlyTalos = { kubernetesVersion: "1.35.1" };
 
-/** How talosctl misbehaves on one node of a cluster; gives how often it was asked, and the run. */
+/** Boots one node with a misbehaving talosctl. Returns the upgrade commands and the run. */
 async function bootWith(
   kind: "upgrade-control-plane-node" | "upgrade-worker",
   misbehave: (scenario: {
@@ -29,22 +29,22 @@ async function bootWith(
     readonly tries: number;
   }) => Talosctl["upgrade"],
   options: SimulationOptions = {},
-): Promise<{ asked: readonly UpgradeCommand[]; run: RunState; simulation: Simulation }> {
+): Promise<{ commands: readonly UpgradeCommand[]; run: RunState; simulation: Simulation }> {
   const simulation = simulate({ sim: onlyTalos, ...options });
   const begun = await simulation.start().begin();
   const [change] = pendingNodes(begun, kind);
   const node = begun.snapshot.nodes.find(({ name }) => name === change?.node);
   assert.ok(change !== undefined && node !== undefined);
-  const asked: UpgradeCommand[] = [];
+  const commands: UpgradeCommand[] = [];
   const { talosctl } = begun.ports;
   const upgrade: Talosctl["upgrade"] = (...given) => {
-    asked.push(given[0]);
-    const scenario = { simulation, talosctl, node: node.name, tries: asked.length };
+    commands.push(given[0]);
+    const scenario = { simulation, talosctl, node: node.name, tries: commands.length };
     return misbehave(scenario)(...given);
   };
   const run = { ...begun, ports: { ...begun.ports, talosctl: { ...talosctl, upgrade } } };
   const { request, ports } = begun;
-  // As it is when its drain is over.
+  // The state after a drain.
   await simulation.settle(
     ports.kubernetes.patchNode(node.name, {
       unschedulable: true,
@@ -56,22 +56,22 @@ async function bootWith(
   const emptied = { evicted: new Set<string>(), deleted: new Set<string>(), replaced };
   await simulation.settle(drain(ports, { node: node.name, settings, allow, ...emptied }));
   await simulation.settle(bootImage(run, { node, change, deadlineMs: 1_800_000, replaced }));
-  return { asked, run, simulation };
+  return { commands, run, simulation };
 }
 
-const well = buildCommandResult();
-const killed: CommandResult = { ...well, exitCode: undefined, signal: "SIGKILL" };
+const succeeded = buildCommandResult();
+const killed: CommandResult = { ...succeeded, exitCode: undefined, signal: "SIGKILL" };
 
 function ended(end: Partial<CommandResult>): Talosctl["upgrade"] {
-  return () => Promise.resolve({ ...well, ...end });
+  return () => Promise.resolve({ ...succeeded, ...end });
 }
 
-function upgradeWell({ talosctl }: { readonly talosctl: Talosctl }): Talosctl["upgrade"] {
+function upgradeNormally({ talosctl }: { readonly talosctl: Talosctl }): Talosctl["upgrade"] {
   return (...given) => talosctl.upgrade(...given);
 }
 
-/** A talosctl whose installer works until it is ended, and an etcd in which another member is gone for as long. */
-function installWhileAnotherGoes({
+/** A talosctl whose installer runs until it is terminated, while another etcd member is down. */
+function installWhileAnotherIsDown({
   simulation,
   node,
 }: {
@@ -96,8 +96,8 @@ function installWhileAnotherGoes({
 const refused = ended({ exitCode: 1, stderr: "desc = failed to acquire upgrade mutex: timeout" });
 
 describe("bootImage", () => {
-  it("notes what the node runs then, and in which boot it was told", async () => {
-    const { run, simulation } = await bootWith("upgrade-worker", upgradeWell);
+  it("records the new version and the previous boot id", async () => {
+    const { run, simulation } = await bootWith("upgrade-worker", upgradeNormally);
     const [name] = run.record.upgraded.keys();
     assert.ok(name !== undefined);
     assert.equal(simulation.sim.nodes.get(name)?.running.talosVersion, "1.13.0");
@@ -105,31 +105,35 @@ describe("bootImage", () => {
     assert.ok(leftBoot !== undefined && leftBoot !== simulation.sim.nodes.get(name)?.bootId);
   });
 
-  // reference: talosctl exits by what its own stream tells (v1.9 to v1.14 cmd/talosctl/pkg/talos/action/tracker.go).
-  it("resolves an exit 1 after a good upgrade by looking", async () => {
-    const { asked } = await bootWith("upgrade-worker", ({ talosctl }) => async (...given) => ({
+  // talosctl's exit code depends on its own event stream (v1.9 to v1.14 cmd/talosctl/pkg/talos/action/tracker.go).
+  it("ignores exit code 1 if the node was upgraded", async () => {
+    const { commands } = await bootWith("upgrade-worker", ({ talosctl }) => async (...given) => ({
       ...(await talosctl.upgrade(...given)),
       exitCode: 1,
       stderr: "rpc error: code = Unavailable desc = error reading from server: EOF",
     }));
-    assert.equal(asked.length, 1);
+    assert.equal(commands.length, 1);
   });
 
-  it("resolves a kill in the middle of a good upgrade by looking", async () => {
-    const { asked } = await bootWith("upgrade-worker", ({ talosctl, simulation }) => (...given) => {
-      void talosctl.upgrade(...given);
-      return new Promise((resolve) => {
-        simulation.clock.after(15_000, () => {
-          resolve(
-            buildCommandResult({ exitCode: undefined, signal: "SIGKILL", durationMs: 15_000 }),
-          );
-        });
-      });
-    });
-    assert.equal(asked.length, 1);
+  it("ignores a killed talosctl if the node was upgraded", async () => {
+    const { commands } = await bootWith(
+      "upgrade-worker",
+      ({ talosctl, simulation }) =>
+        (...given) => {
+          void talosctl.upgrade(...given);
+          return new Promise((resolve) => {
+            simulation.clock.after(15_000, () => {
+              resolve(
+                buildCommandResult({ exitCode: undefined, signal: "SIGKILL", durationMs: 15_000 }),
+              );
+            });
+          });
+        },
+    );
+    assert.equal(commands.length, 1);
   });
 
-  it("does not believe an exit 0 without an upgrade, and does not ask again for it", async () => {
+  it("fails without a retry on exit code 0 if the node was not upgraded", async () => {
     let tries = 0;
     const lazy = ({ tries: count }: { tries: number }): Talosctl["upgrade"] => {
       tries = count;
@@ -139,7 +143,7 @@ describe("bootImage", () => {
     assert.equal(tries, 1);
   });
 
-  it("does not ask again for a node that somebody has made schedulable meanwhile", async () => {
+  it("does not retry on a node that was uncordoned meanwhile", async () => {
     const uncordon = ({ simulation, node }: { simulation: Simulation; node: string }) => {
       armFault(simulation.sim, { kind: "operator-uncordons", node });
       return refused;
@@ -147,60 +151,60 @@ describe("bootImage", () => {
     await assert.rejects(bootWith("upgrade-worker", uncordon), /Code: DRAIN_OVERRULED$/);
   });
 
-  it("asks again after a refusal for an upgrade that is under way, a minute later", async () => {
-    const { asked, simulation } = await bootWith("upgrade-worker", ({ tries, talosctl }) =>
-      tries < 3 ? refused : upgradeWell({ talosctl }),
+  it("retries a minute after a refusal because of another upgrade", async () => {
+    const { commands, simulation } = await bootWith("upgrade-worker", ({ tries, talosctl }) =>
+      tries < 3 ? refused : upgradeNormally({ talosctl }),
     );
-    assert.equal(asked.length, 3);
+    assert.equal(commands.length, 3);
     assert.ok(simulation.clock.now() >= 120_000);
   });
 
-  it("asks again at the address that the node has got meanwhile", async () => {
+  it("retries at the node's new address", async () => {
     const address = "10.5.200.7";
-    const { asked } = await bootWith("upgrade-worker", ({ simulation, node, tries, talosctl }) => {
-      if (tries > 1) return upgradeWell({ talosctl });
-      armFault(simulation.sim, { kind: "endpoint-moves", node, address });
-      return refused;
-    });
+    const { commands } = await bootWith(
+      "upgrade-worker",
+      ({ simulation, node, tries, talosctl }) => {
+        if (tries > 1) return upgradeNormally({ talosctl });
+        armFault(simulation.sim, { kind: "endpoint-moves", node, address });
+        return refused;
+      },
+    );
     assert.deepEqual(
-      asked.slice(1).map(({ node }) => node),
+      commands.slice(1).map(({ node }) => node),
       [address],
     );
   });
 
-  it("gives up on a node that refuses for ever", async () => {
+  it("gives up on a node that keeps refusing", async () => {
     await assert.rejects(
       bootWith("upgrade-worker", () => refused),
-      /refused the upgrade 5 times[^]*Code: NODE_BUSY$/,
+      /5 times[^]*Code: NODE_BUSY$/,
     );
   });
 
-  it("gives up on a control-plane node that may never go down when its installer is done", async () => {
+  it("gives up on a control-plane node whose reboot is unsafe after every install", async () => {
     await assert.rejects(
-      bootWith("upgrade-control-plane-node", installWhileAnotherGoes),
+      bootWith("upgrade-control-plane-node", installWhileAnotherIsDown),
       (error: Error) => {
-        assert.match(
-          error.message,
-          /demo-control-plane-[^]*does not answer[^]*Code: QUORUM_AT_RISK$/,
-        );
+        assert.match(error.message, /demo-control-plane-[^]*Code: QUORUM_AT_RISK$/);
         return true;
       },
     );
   });
 
-  it("does not ask again while another node is down for somebody else", async () => {
+  it("does not retry while another node is down", async () => {
     await assert.rejects(
       bootWith("upgrade-worker", ({ simulation, tries, talosctl }) => {
         const other = simulation.sim.nodes.get("demo-worker-2");
         assert.ok(other !== undefined);
         other.isUp = false;
-        return tries === 1 ? refused : upgradeWell({ talosctl });
+        return tries === 1 ? refused : upgradeNormally({ talosctl });
       }),
       /demo-worker-2[^]*Code: CHECKS_FAILED$/,
     );
   });
 
-  it("has a node hand off that has become the leader since the guard", async () => {
+  it("transfers leadership from a node that became the leader after the guard", async () => {
     const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
     const [change] = pendingNodes(run, "upgrade-control-plane-node");
@@ -208,28 +212,28 @@ describe("bootImage", () => {
     assert.ok(change !== undefined && node !== undefined);
     const { etcd } = simulation.sim;
     etcd.leader = etcd.members.find((member) => member.node === node.name)?.id;
-    let leaderWhenAsked: string | undefined;
+    let leaderAtUpgrade: string | undefined;
     const { talosctl } = run.ports;
     const upgrade: Talosctl["upgrade"] = (...given) => {
-      leaderWhenAsked = etcd.members.find(({ id }) => id === etcd.leader)?.node;
+      leaderAtUpgrade = etcd.members.find(({ id }) => id === etcd.leader)?.node;
       return talosctl.upgrade(...given);
     };
     const ports = { ...run.ports, talosctl: { ...talosctl, upgrade } };
     const boot = { node, change, deadlineMs: 1_800_000, replaced: new Map() };
     await simulation.settle(bootImage({ ...run, ports }, boot));
-    assert.ok(leaderWhenAsked !== undefined && leaderWhenAsked !== node.name);
+    assert.ok(leaderAtUpgrade !== undefined && leaderAtUpgrade !== node.name);
   });
 
-  it("reboots as the request says for a canary", async () => {
-    const { asked } = await bootWith("upgrade-worker", upgradeWell, {
+  it("uses canaryRebootMode for a canary", async () => {
+    const { commands } = await bootWith("upgrade-worker", upgradeNormally, {
       request: { canaryRebootMode: "powercycle" },
     });
-    assert.equal(asked[0]?.rebootMode, "powercycle");
+    assert.equal(commands[0]?.rebootMode, "powercycle");
   });
 });
 
 describe("installAndReboot", () => {
-  // Kubernetes is there already: the first hop of the plan is that of Talos.
+  // Kubernetes is up to date, so the first hop upgrades Talos.
   const onlyTalos = { sim: { kubernetesVersion: "1.35.1" } };
 
   const obstacles = (): Promise<readonly []> => Promise.resolve([]);
@@ -243,19 +247,19 @@ describe("installAndReboot", () => {
     deadlineMs: 1_800_000,
   } as const;
 
-  it("brings one node to its image, through endpoints beside it", async () => {
+  it("upgrades one node through the other nodes' endpoints", async () => {
     const { sim, settle, start } = simulate(onlyTalos);
     const run = await start().begin();
     const [change] = pendingNodes(run, "upgrade-control-plane-node");
     assert.ok(change !== undefined);
-    const asked: UpgradeCommand[] = [];
+    const commands: UpgradeCommand[] = [];
     const { talosctl } = run.ports;
     const ports = {
       ...run.ports,
       talosctl: {
         ...talosctl,
         upgrade: (...call: Parameters<typeof talosctl.upgrade>) => {
-          asked.push(call[0]);
+          commands.push(call[0]);
           return talosctl.upgrade(...call);
         },
       },
@@ -264,7 +268,7 @@ describe("installAndReboot", () => {
     assert.ok(reboot.kind === "booted");
     assert.notEqual(leftBoot, sim.nodes.get(change.node)?.bootId);
     assert.equal(sim.nodes.get(change.node)?.running.talosVersion, "1.13.0");
-    assert.deepEqual(asked, [
+    assert.deepEqual(commands, [
       {
         node: change.address,
         image: change.image,
@@ -275,7 +279,7 @@ describe("installAndReboot", () => {
     ]);
   });
 
-  it("ends a talosctl that lingers after the node is seen to be done", async () => {
+  it("terminates a talosctl that lingers after the node has booted", async () => {
     const { clock, settle, start } = simulate(onlyTalos);
     const run = await start({ talosctlFault: () => "hangs-after-success" }).begin();
     const [change] = pendingNodes(run, "upgrade-worker");
@@ -327,12 +331,12 @@ describe("rebootModeFor", () => {
     assert.equal(rebootModeFor(change("demo-worker-1"), { request, snapshot: one }), "powercycle");
   });
 
-  it("does not take the node itself for one that has proven the system", () => {
+  it("does not count the node itself as a booted canary", () => {
     const own = withNode(snapshot, "demo-worker-1", { talosVersion: "1.13.0" });
     assert.equal(rebootModeFor(change("demo-worker-1"), { request, snapshot: own }), "powercycle");
   });
 
-  it("takes another schematic of the same version for a new system", () => {
+  it("treats a new schematic at the same version as a new system", () => {
     const other = "a".repeat(64);
     const replaced = change("demo-worker-1", "1.12.0", other);
     assert.equal(rebootModeFor(replaced, { request, snapshot }), "powercycle");

@@ -51,7 +51,7 @@ async function attempt({ sim, settle, start }: Simulation, name: string, error?:
 }
 
 describe("withAttempt", () => {
-  it("marks the Node before the body, and leaves the mark until the node is proven", async () => {
+  it("annotates the Node before the body, and keeps the annotation after a success", async () => {
     const { during, bootId, annotations } = await attempt(simulate(), node);
     const { extensions, schematic } = expected;
     assert.deepEqual(readAttempt(during[0]), { image, bootId, extensions, schematic });
@@ -70,7 +70,7 @@ describe("withAttempt", () => {
     "LEASE_UNPROVEN",
     "FILE_UNUSABLE",
   ] as const) {
-    it(`takes the mark off where the node stayed in its boot: ${code}`, async () => {
+    it(`removes the annotation if the node did not reboot: ${code}`, async () => {
       const error = new UpgradeError(code);
       const { failure, annotations } = await attempt(simulate(), node, error);
       assert.equal(failure, error);
@@ -78,14 +78,14 @@ describe("withAttempt", () => {
     });
   }
 
-  it("leaves the mark where nobody knows what became of the node", async () => {
+  it("keeps the annotation if the outcome is unknown", async () => {
     const error = new Error("the line is dead");
     const { failure, annotations } = await attempt(simulate(), node, error);
     assert.equal(failure, error);
     assert.notEqual(annotations[attemptMark], undefined);
   });
 
-  it("puts a fallback in its place", async () => {
+  it("replaces the attempt with a fallback", async () => {
     const values = { node, image, kind: "old-slot", bootId: "b", runs: "1.12.0", to: "1.13.0" };
     const error = new UpgradeError("NODE_FELL_BACK", { values });
     const { annotations } = await attempt(simulate(), node, error);
@@ -94,7 +94,7 @@ describe("withAttempt", () => {
     assert.deepEqual([kind, from], ["old-slot", "1.12.0"]);
   });
 
-  it("does not begin where the mark cannot be set", async () => {
+  it("does not run the body if the annotation cannot be set", async () => {
     const simulation = simulate();
     armFault(simulation.sim, { kind: "patch-conflicts", node });
     const { during, failure } = await attempt(simulation, node);
@@ -102,25 +102,25 @@ describe("withAttempt", () => {
     assert.ok(failure instanceof UpgradeError && failure.code === "CLUSTER_CALL_FAILED");
   });
 
-  it("does not begin where another node answers at the address", async () => {
+  it("does not run the body if another node responds at the address", async () => {
     const simulation = simulate();
     const { during, failure } = await attempt(simulation, "demo-worker-9");
     assert.deepEqual(during, []);
     assert.ok(failure instanceof UpgradeError && failure.code === "CLUSTER_CALL_FAILED");
-    assert.match(failure.message, /demo-worker-1 answers at .*, the address of demo-worker-9/);
+    assert.match(failure.message, /demo-worker-1 responds at .*, the address of demo-worker-9/);
   });
 });
 
 const values = { node: "w-1", kind: "old-slot", image: "installer:v1.13.0", bootId: "b" };
 
 describe("fallbackOf", () => {
-  it("reads what an error of a node that came back otherwise tells, also with what was changed", () => {
+  it("reads the fallback from an error, also after withChanged", () => {
     const error = new UpgradeError("NODE_FELL_BACK", { values });
     assert.deepEqual(fallbackOf(error), values);
     assert.deepEqual(fallbackOf(error.withChanged(["something"])), values);
   });
 
-  it("reads nothing from other errors", () => {
+  it("returns undefined for other errors", () => {
     assert.equal(fallbackOf(new UpgradeError("NODE_NOT_UPGRADED", { values })), undefined);
     assert.equal(fallbackOf(new UpgradeError("NODE_FELL_BACK")), undefined);
     assert.equal(fallbackOf(new Error("no")), undefined);
@@ -128,7 +128,7 @@ describe("fallbackOf", () => {
 });
 
 describe("annotate", () => {
-  it("sets and removes, and needs no second try for it", async () => {
+  it("sets and removes annotations without retrying", async () => {
     const { sim, settle, start } = simulate();
     const { ports } = start();
     assert.equal(await settle(annotate(ports, node, { a: "1", b: "2" })), undefined);
@@ -138,21 +138,21 @@ describe("annotate", () => {
     assert.ok(sim.clock.now() < 1_000);
   });
 
-  it("tries until Kubernetes answers again", async () => {
+  it("retries until the API is reachable", async () => {
     const { sim, settle, start } = simulate();
     const { kubernetes, ...others } = start().ports;
     let left = 5;
     const annotateNode: typeof kubernetes.annotateNode = (name, annotations) => {
       left -= 1;
-      const away = new PortError({ kind: "unreachable", message: "no route" });
-      return left > 0 ? Promise.reject(away) : kubernetes.annotateNode(name, annotations);
+      const unreachable = new PortError({ kind: "unreachable", message: "no route" });
+      return left > 0 ? Promise.reject(unreachable) : kubernetes.annotateNode(name, annotations);
     };
     const ports = { ...others, kubernetes: { ...kubernetes, annotateNode } };
     assert.equal(await settle(annotate(ports, node, { a: "1" })), undefined);
     assert.equal(nodeAnnotations(sim, node)["a"], "1");
   });
 
-  it("gives up after two minutes, and says why", async () => {
+  it("gives up after two minutes and returns the reason", async () => {
     const { sim, settle, start } = simulate();
     armFault(sim, { kind: "patch-conflicts", node });
     const reason = await settle(annotate(start().ports, node, { a: "1" }));
@@ -168,22 +168,22 @@ describe("annotate", () => {
   });
 });
 
-describe("liftFallback", () => {
-  it("takes both marks off and leaves every other annotation", async () => {
+describe("clearFallback", () => {
+  it("removes the upgrade annotations and keeps all others", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
-    const marks = { [attemptMark]: "{}", [fallbackMark]: "{}", other: "1" };
-    await settle(run.ports.kubernetes.annotateNode(node, marks));
+    const initial = { [attemptMark]: "{}", [fallbackMark]: "{}", other: "1" };
+    await settle(run.ports.kubernetes.annotateNode(node, initial));
     assert.equal(await settle(clearFallback(run, node)), undefined);
     const annotations = nodeAnnotations(sim, node);
     assert.deepEqual(
-      Object.keys(marks).map((name) => annotations[name]),
+      Object.keys(initial).map((name) => annotations[name]),
       [undefined, undefined, "1"],
     );
     assert.deepEqual([...run.record.cleared], [node]);
   });
 
-  it("gives the reason where Kubernetes does not take it", async () => {
+  it("returns the reason if the patch is rejected", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     armFault(sim, { kind: "patch-conflicts", node });
@@ -191,15 +191,15 @@ describe("liftFallback", () => {
   });
 });
 
-describe("liftAfterUpgrade", () => {
-  it("warns where the mark stays, and goes on", async () => {
+describe("clearAfterUpgrade", () => {
+  it("only warns if the annotations cannot be removed", async () => {
     const { sim, settle, start } = simulate();
     const engine = start();
     armFault(sim, { kind: "patch-conflicts", node });
     await settle(clearAfterUpgrade(await engine.begin(), node));
     const { lines } = engine.ports.reporter;
     assert.ok(
-      lines.some(({ text }) => /worker-1: cannot remove the mark of its upgrade/.test(text)),
+      lines.some(({ text }) => /worker-1: cannot remove the upgrade annotations/.test(text)),
     );
   });
 });
@@ -208,7 +208,7 @@ const fallback = { node, kind: "not-back", image: "example.org/a:v1.13.0", bootI
 const error = new UpgradeError("NODE_NOT_BACK", { values: { ...fallback, to: "1.13.0" } });
 
 describe("recordingFallback", () => {
-  it("keeps what the error tells on the Node and in the record, and throws it", async () => {
+  it("stores the fallback on the Node and in the record, and rethrows", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     await settle(run.ports.kubernetes.annotateNode(node, { [attemptMark]: "{}" }));
@@ -221,7 +221,7 @@ describe("recordingFallback", () => {
     assert.equal(run.record.cleared.size, 0);
   });
 
-  it("keeps nothing of any other failure, nor of none", async () => {
+  it("stores nothing for another error or a success", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     const other = new UpgradeError("NODE_NOT_UPGRADED", { values: { node } });
@@ -233,7 +233,7 @@ describe("recordingFallback", () => {
 });
 
 describe("recordFallback", () => {
-  it("is known to this run also where Kubernetes does not take the mark", async () => {
+  it("records the fallback in the run even if the annotation cannot be set", async () => {
     const { settle, start } = simulate();
     const run = await start().begin();
     const gone = { ...fallback, node: "gone" };

@@ -24,7 +24,7 @@ async function begin(): Promise<{ simulation: Simulation; change: UpgradeNode }>
 }
 
 describe("followNode", () => {
-  it("finds a node where Kubernetes tells that it is now", async () => {
+  it("finds a node at the address that Kubernetes lists", async () => {
     const { simulation, change } = await begin();
     armFault(simulation.sim, { kind: "endpoint-moves", node: change.node, address: elsewhere });
     const { ports } = simulation.start();
@@ -32,14 +32,14 @@ describe("followNode", () => {
     assert.deepEqual(followed, { ...change, address: elsewhere });
   });
 
-  it("asks Kubernetes nothing about one that answers where it was", async () => {
+  it("does not query Kubernetes if the node responds at its address", async () => {
     const { simulation, change } = await begin();
     const { ports } = simulation.start();
-    const kubernetes = { ...ports.kubernetes, nodes: () => assert.fail("it was asked") };
+    const kubernetes = { ...ports.kubernetes, nodes: () => assert.fail("unexpected request") };
     assert.equal(await simulation.settle(followNode({ ...ports, kubernetes }, change)), change);
   });
 
-  it("leaves it where it was while nobody tells another address, or somebody else answers there", async () => {
+  it("keeps the address if no other is listed, or another node responds there", async () => {
     const { simulation, change } = await begin();
     const { ports, sim } = { ...simulation.start(), sim: simulation.sim };
     const node = sim.nodes.get(change.node);
@@ -68,14 +68,14 @@ interface Scenario {
   readonly extensionsMayGo?: boolean;
 }
 
-/** The code and kind of a node's return, `passed`, or the reason for which it is waited for. */
-async function judge(scenario: Scenario): Promise<string> {
+/** The result as text: the error code and fallback kind, `passed`, or the wait reason. */
+async function check(scenario: Scenario): Promise<string> {
   const named = (name: string, version = "1.0.0") => ({ name, version, author: "" });
   const extensions = (scenario.extensions ?? ["gvisor"]).map((name) => named(name));
   const schematic = named("schematic", scenario.schematic ?? vanillaSchematicId);
   const facts = { talosVersion: scenario.runs ?? "1.13.0", platform: "metal", mode: "metal" };
   const status = { stage: scenario.stage ?? "running", ready: false, unmetConditions: [] };
-  const look = await judgeBoot(
+  const result = await judgeBoot(
     {
       machineStatus: () => Promise.resolve(status),
       version: () => Promise.resolve(facts),
@@ -100,51 +100,51 @@ async function judge(scenario: Scenario): Promise<string> {
       bootId: "b",
     },
   );
-  if (look.kind === "waiting") return look.reason;
-  if (look.kind === "passed") return "passed";
-  return `${look.error.code} ${String(look.error.values["kind"])}`;
+  if (result.kind === "waiting") return result.reason;
+  if (result.kind === "passed") return "passed";
+  return `${result.error.code} ${String(result.error.values["kind"])}`;
 }
 
 const sameVersion = { from: "1.13.0", image: `factory.talos.dev/metal-installer/${other}:v1.13.0` };
 
-describe("judgeBoot", () => {
-  it("passes a node that runs version, schematic and extensions", async () => {
-    assert.equal(await judge({}), "passed");
+describe("checkBoot", () => {
+  it("passes a node with the right version, schematic and extensions", async () => {
+    assert.equal(await check({}), "passed");
   });
 
-  it("tells the old slot by the version, or by the schematic where the version stays", async () => {
-    assert.equal(await judge({ runs: "1.12.0" }), "NODE_FELL_BACK old-slot");
-    assert.equal(await judge({ change: sameVersion }), "NODE_FELL_BACK old-slot");
-    assert.equal(await judge({ change: sameVersion, schematic: other }), "passed");
+  it("detects the old slot by its version, or by its schematic if the version is unchanged", async () => {
+    assert.equal(await check({ runs: "1.12.0" }), "NODE_FELL_BACK old-slot");
+    assert.equal(await check({ change: sameVersion }), "NODE_FELL_BACK old-slot");
+    assert.equal(await check({ change: sameVersion, schematic: other }), "passed");
   });
 
-  it("tells another system from the old one", async () => {
+  it("distinguishes an unexpected system from the old one", async () => {
     const different = "NODE_CAME_BACK_DIFFERENT other-schematic";
-    assert.equal(await judge({ schematic: other }), different);
-    assert.equal(await judge({ runs: "1.12.5" }), different);
-    assert.equal(await judge({ change: sameVersion, schematic: "c".repeat(64) }), different);
+    assert.equal(await check({ schematic: other }), different);
+    assert.equal(await check({ runs: "1.12.5" }), different);
+    assert.equal(await check({ change: sameVersion, schematic: "c".repeat(64) }), different);
   });
 
-  it("tells lost extensions unless they may go", async () => {
+  it("detects lost extensions unless their loss is allowed", async () => {
     const lost = { extensions: [] };
-    assert.equal(await judge(lost), "NODE_CAME_BACK_DIFFERENT lost-extensions");
-    assert.equal(await judge({ ...lost, extensionsMayGo: true }), "passed");
+    assert.equal(await check(lost), "NODE_CAME_BACK_DIFFERENT lost-extensions");
+    assert.equal(await check({ ...lost, extensionsMayGo: true }), "passed");
   });
 
-  it("knows an extension that was renamed", async () => {
-    assert.equal(await judge({ ranBefore: ["i915-ucode"], extensions: ["i915"] }), "passed");
+  it("recognizes a renamed extension", async () => {
+    assert.equal(await check({ ranBefore: ["i915-ucode"], extensions: ["i915"] }), "passed");
   });
 
-  it("waits while a booting node does not tell all of its extensions yet", async () => {
+  it("waits while a booting node has not reported all extensions", async () => {
     assert.match(
-      await judge({ extensions: [], stage: "booting" }),
+      await check({ extensions: [], stage: "booting" }),
       /^it is booting, and it has lost/,
     );
-    assert.equal(await judge({ runs: "1.12.0", stage: "booting" }), "NODE_FELL_BACK old-slot");
+    assert.equal(await check({ runs: "1.12.0", stage: "booting" }), "NODE_FELL_BACK old-slot");
   });
 
-  it("tells a machine that waits for a configuration", async () => {
-    assert.equal(await judge({ stage: "maintenance" }), "NODE_IN_MAINTENANCE maintenance");
+  it("detects maintenance mode", async () => {
+    assert.equal(await check({ stage: "maintenance" }), "NODE_IN_MAINTENANCE maintenance");
   });
 });
 
@@ -152,7 +152,7 @@ const extensions = [{ name: "gvisor", version: "1" }];
 const node = buildNode({ role: "worker", number: 1 }, { extensions });
 
 describe("expectedSystem", () => {
-  it("is what the node runs, and what an earlier upgrade lost", () => {
+  it("includes the current extensions and those that an earlier upgrade lost", () => {
     assert.deepEqual(expectedSystem(node, { owedExtensions: ["iscsi-tools"] }, { allow: [] }), {
       extensions: ["gvisor", "iscsi-tools"],
       schematic: vanillaSchematicId,
@@ -160,41 +160,41 @@ describe("expectedSystem", () => {
     });
   });
 
-  it("names no extension twice", () => {
+  it("lists no extension twice", () => {
     const { extensions } = expectedSystem(node, { owedExtensions: ["gvisor"] }, { allow: [] });
     assert.deepEqual(extensions, ["gvisor"]);
   });
 
-  it("lets extensions go where the request allows a generic image", () => {
+  it("allows the loss of extensions with generic-image", () => {
     assert.ok(expectedSystem(node, {}, { allow: ["generic-image"] }).extensionsMayGo);
   });
 });
 
-const place = { node: "w-1", address: "10.0.0.1" };
-const answering = (name: string) => ({
+const target = { node: "w-1", address: "10.0.0.1" };
+const responding = (name: string) => ({
   nodename: () => Promise.resolve(name),
   bootId: () => Promise.resolve("b-1"),
 });
-const silent = {
+const unnamed = {
   nodename: () => Promise.reject(new PortError({ kind: "not-found", message: "no nodename yet" })),
   bootId: () => Promise.resolve("b-1"),
 };
 
-describe("strangerAt", () => {
-  it("is who answers under another name, and nobody where none is told", async () => {
-    assert.equal(await strangerAt(answering("w-1"), place), undefined);
-    assert.equal(await strangerAt(answering("w-2"), place), "w-2");
-    assert.equal(await strangerAt(silent, place), undefined);
+describe("otherNodeAt", () => {
+  it("returns the name of a different node, and undefined if no name can be read", async () => {
+    assert.equal(await strangerAt(responding("w-1"), target), undefined);
+    assert.equal(await strangerAt(responding("w-2"), target), "w-2");
+    assert.equal(await strangerAt(unnamed, target), undefined);
   });
 });
 
 describe("ownBootId", () => {
-  it("is the node's own, never that of another", async () => {
-    assert.equal(await ownBootId(answering("w-1"), place), "b-1");
-    assert.equal(await ownBootId(silent, place), "b-1");
+  it("returns the node's boot id, and throws if another node responds", async () => {
+    assert.equal(await ownBootId(responding("w-1"), target), "b-1");
+    assert.equal(await ownBootId(unnamed, target), "b-1");
     await assert.rejects(
-      ownBootId(answering("w-2"), place),
-      /^PortError: w-2 answers at 10\.0\.0\.1, the address of w-1$/,
+      ownBootId(responding("w-2"), target),
+      /^PortError: w-2 responds at 10\.0\.0\.1, the address of w-1$/,
     );
   });
 });

@@ -22,7 +22,7 @@ async function beginRoll(): Promise<{
   return { simulation, run, change };
 }
 
-/** The run with a node that does not tell its images. */
+/** The run with a node that cannot list its images. */
 function withoutList(run: RunState): RunState {
   const systemImages = () =>
     Promise.reject(new PortError({ kind: "unsupported", message: "unknown method" }));
@@ -30,7 +30,7 @@ function withoutList(run: RunState): RunState {
 }
 
 describe("pullImage", () => {
-  it("looks whether the image is there, whatever talosctl says", async () => {
+  it("checks that the node has the image, whatever talosctl's exit code", async () => {
     const scenarios = [
       { kind: "talosctl-exits-without-doing", outcome: /does not have the image$/ },
       { kind: "talosctl-fails-after-success", outcome: undefined },
@@ -44,13 +44,13 @@ describe("pullImage", () => {
     }
   });
 
-  it("believes talosctl where the node does not tell its images", async () => {
+  it("trusts talosctl if the node cannot list its images", async () => {
     const { simulation, run, change } = await beginRoll();
     const given = await simulation.settle(pullImage(withoutList(run), change, deadlineMs));
     assert.equal(given, undefined);
   });
 
-  it("ends a pull that has fallen silent", async () => {
+  it("stops a stalled pull", async () => {
     const { simulation, run, change } = await beginRoll();
     const signals: (AbortSignal | undefined)[] = [];
     const pull: typeof run.ports.talosctl.pullImage = (_node, _image, { signal, onLine }) => {
@@ -69,7 +69,7 @@ describe("pullImage", () => {
 });
 
 describe("requireImage", () => {
-  it("has a node fetch its image once, and leaves one that has it alone", async () => {
+  it("pulls the image only if the node does not have it", async () => {
     const { simulation, run, change } = await beginRoll();
     for (const expected of [1, 1]) {
       await simulation.settle(requireImage(run, change, deadlineMs));
@@ -79,22 +79,22 @@ describe("requireImage", () => {
     }
   });
 
-  it("has it fetched as well where the node does not tell its images", async () => {
+  it("pulls the image if the node cannot list its images", async () => {
     const { simulation, run, change } = await beginRoll();
     await simulation.settle(requireImage(withoutList(run), change, deadlineMs));
     assert.equal(mutations(simulation.sim).length, 1);
   });
 
-  it("refuses a node that does not get it", async () => {
+  it("fails if the pull fails", async () => {
     const { simulation, run, change } = await beginRoll();
     armFault(simulation.sim, { kind: "image-missing", reference: change.image });
     await assert.rejects(
       simulation.settle(requireImage(run, change, deadlineMs)),
-      /demo-worker-1 did not get [^]*Code: IMAGE_NOT_PULLED$/,
+      /demo-worker-1[^]*Code: IMAGE_NOT_PULLED$/,
     );
   });
 
-  it("says so of a node that has left", async () => {
+  it("reports a node that has left the cluster", async () => {
     const { simulation, run, change } = await beginRoll();
     armFault(simulation.sim, { kind: "operator-removes-worker", node: change.node });
     await assert.rejects(
@@ -103,7 +103,7 @@ describe("requireImage", () => {
     );
   });
 
-  it("asks for nothing where the run is to stop, and says so of a pull that the request has ended", async () => {
+  it("reports a stop request before or during the pull", async () => {
     const request = { cause: "cancelled", reason: "Pulumi was interrupted" } as const;
     const early = await beginRoll();
     early.run.stopping.ask(request);
@@ -127,7 +127,7 @@ describe("requireImage", () => {
 const digest = `sha256:${"0a".repeat(32)}`;
 
 describe("namesImage", () => {
-  it("finds an image by its tag, and one that was asked for by its digest by that", () => {
+  it("matches by tag, or by digest if one was requested", () => {
     const image = "factory.talos.dev/metal-installer/376567:v1.13.9";
     assert.equal(namesImage([digest, image], image), true);
     assert.equal(namesImage([image], `${image}@${digest}`), true);
@@ -135,11 +135,11 @@ describe("namesImage", () => {
     assert.equal(namesImage([pinned], `${image}@${digest}`), true);
   });
 
-  it("finds a short name under the registry that it means", () => {
+  it("matches a short name with its default registry", () => {
     assert.equal(namesImage(["docker.io/mine/installer:v1"], "mine/installer:v1"), true);
   });
 
-  it("takes no other image for it", () => {
+  it("does not match other images", () => {
     const image = "registry.local:5000/installer:v1.13.9";
     const others = [digest, "registry.local:5000/installer:v1.13.0", "ghcr.io/installer:v1.13.9"];
     assert.equal(namesImage(others, image), false);

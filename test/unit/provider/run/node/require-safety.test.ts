@@ -15,7 +15,7 @@ async function requireFor(name: string, change: Parameters<typeof armFault>[1] |
 }
 
 describe("requireSafety", () => {
-  it("guards etcd for a control-plane node, and only for one", async () => {
+  it("runs the quorum guard only for a control-plane node", async () => {
     assert.ok((await requireFor("demo-control-plane-1", undefined)) >= 2_000);
     assert.ok((await requireFor("demo-worker-1", undefined)) < 2_000);
   });
@@ -55,63 +55,63 @@ async function begin() {
     },
   };
   const request = { ...change, address: node.address };
-  return { simulation, run, node, request, looks: () => observed };
+  return { simulation, run, node, request, observations: () => observed };
 }
 
-describe("requireWhole", () => {
-  it("looks at the whole cluster only when the node itself is ready", async () => {
-    const { simulation, run, node, request, looks } = await begin();
+describe("verifyNodeUpgrade", () => {
+  it("observes the cluster only once the node is ready", async () => {
+    const { simulation, run, node, request, observations } = await begin();
     node.ready = false;
     let before: number | undefined;
     simulation.clock.after(60_000, () => {
-      before = looks();
+      before = observations();
       node.ready = true;
     });
     await simulation.settle(requireWhole(run, request));
     assert.equal(before, 0);
-    assert.ok(looks() >= 2 && looks() <= 3, `${looks()} looks`);
+    assert.ok(observations() >= 2 && observations() <= 3, `${observations()} observations`);
   });
 
   it("waits for kubelet to report from the new boot", async () => {
-    const { simulation, run, node, request, looks } = await begin();
+    const { simulation, run, node, request, observations } = await begin();
     run.record.leftBoots.set(request.node, node.bootId);
     await assert.rejects(
       simulation.settle(requireWhole(run, request)),
       /kubelet on demo-worker-1 has not reported since its reboot[^]*Code: CHECKS_FAILED$/,
     );
-    assert.equal(looks(), 0);
+    assert.equal(observations(), 0);
   });
 
-  it("names a node that does not become ready, and asks no other", async () => {
-    const { simulation, run, node, request, looks } = await begin();
+  it("fails for an unreachable node without observing the cluster", async () => {
+    const { simulation, run, node, request, observations } = await begin();
     node.isUp = false;
     await assert.rejects(simulation.settle(requireWhole(run, request)), /Code: CHECKS_FAILED$/);
-    assert.equal(looks(), 0);
+    assert.equal(observations(), 0);
   });
 
-  it("names the stage of a machine that does not run, and asks no other", async () => {
-    const { simulation, run, request, looks } = await begin();
+  it("names the stage of a machine that is not running, without observing the cluster", async () => {
+    const { simulation, run, request, observations } = await begin();
     const booting = { stage: "booting", ready: true, unmetConditions: [] } as const;
     const talos = { ...run.ports.talos, machineStatus: () => Promise.resolve(booting) };
     await assert.rejects(
       simulation.settle(requireWhole({ ...run, ports: { ...run.ports, talos } }, request)),
       /demo-worker-1 is booting[^]*Code: CHECKS_FAILED$/,
     );
-    assert.equal(looks(), 0);
+    assert.equal(observations(), 0);
   });
 
-  it("names a node that Kubernetes does not know, and asks no other", async () => {
-    const { simulation, run, request, looks } = await begin();
+  it("names a node that is missing from Kubernetes, without observing the cluster", async () => {
+    const { simulation, run, request, observations } = await begin();
     const kubernetes = { ...run.ports.kubernetes, nodes: () => Promise.resolve([]) };
     await assert.rejects(
       simulation.settle(requireWhole({ ...run, ports: { ...run.ports, kubernetes } }, request)),
       /demo-worker-1 has left the cluster[^]*Code: CHECKS_FAILED$/,
     );
-    assert.equal(looks(), 0);
+    assert.equal(observations(), 0);
   });
 
-  it("names a node that is not Ready in Kubernetes, and asks no other", async () => {
-    const { simulation, run, request, looks } = await begin();
+  it("names a node that is not Ready, without observing the cluster", async () => {
+    const { simulation, run, request, observations } = await begin();
     const nodes = async () =>
       (await run.ports.kubernetes.nodes()).map((node) => ({ ...node, ready: false }));
     const kubernetes = { ...run.ports.kubernetes, nodes };
@@ -119,6 +119,6 @@ describe("requireWhole", () => {
       simulation.settle(requireWhole({ ...run, ports: { ...run.ports, kubernetes } }, request)),
       /demo-worker-1 is not Ready[^]*Code: CHECKS_FAILED$/,
     );
-    assert.equal(looks(), 0);
+    assert.equal(observations(), 0);
   });
 });

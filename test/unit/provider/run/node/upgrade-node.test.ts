@@ -14,7 +14,7 @@ import { backup } from "../steps/perform";
 const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
 
 describe("upgradeInTurn", () => {
-  it("warns of the last replica before, and waits until it serves again after", async () => {
+  it("warns about a last replica, and waits until it is ready again", async () => {
     const { sim, start, settle } = simulate({
       sim: { workers: 1, kubernetesVersion: "1.35.1", workloads: [solo] },
       request: { nodes: ["demo-worker-1"] },
@@ -28,19 +28,19 @@ describe("upgradeInTurn", () => {
     const warnings = engine.ports.reporter.lines.filter(({ kind }) => kind === "warn");
     assert.match(
       warnings.map(({ text }) => text).join(),
-      /^demo-worker-1: runs the last ready replica of Deployment default\/solo, which pauses/,
+      /^demo-worker-1: runs the last ready replica of Deployment default\/solo, which will be unavailable/,
     );
     const [deployment] = sim.kubernetes.list("Deployment", "default");
     assert.equal((deployment?.status as { readyReplicas: number }).readyReplicas, 1);
   });
 
-  it("warns of nothing where a disruption budget keeps one replica ready all the while", async () => {
+  it("does not warn if a PDB keeps a replica ready throughout", async () => {
     const web = { namespace: "default", name: "web", replicas: 3, minAvailable: 2 };
     const { sim, start, settle } = simulate({
       sim: { workers: 2, kubernetesVersion: "1.35.1", workloads: [web] },
       request: { nodes: ["demo-worker-1"] },
     });
-    // All three have gathered on the node, as after the upgrade of the other one.
+    // All three pods are on this node, as after the other worker's upgrade.
     for (const pod of sim.kubernetes.list("Pod", "default"))
       sim.kubernetes.update({
         ...pod,
@@ -56,7 +56,7 @@ describe("upgradeInTurn", () => {
     assert.deepEqual(warnings, []);
   });
 
-  it("warns of nothing where every workload is ready elsewhere too", async () => {
+  it("does not warn if every workload has a ready replica on another node", async () => {
     const { start, settle } = simulate({
       sim: { workers: 2, kubernetesVersion: "1.35.1", workloads: [] },
       request: { nodes: ["demo-worker-1"] },
@@ -76,7 +76,7 @@ describe("upgradeInTurn", () => {
 
 type Kind = "upgrade-control-plane-node" | "upgrade-worker";
 
-/** Upgrades a node that has fetched its image, as an earlier step of the same run would have left it. */
+/** Upgrades a node that already has its image, as it would after the pull step. */
 async function upgradeFirst(simulation: Simulation, run: RunState, kind: Kind): Promise<void> {
   const [change] = pendingNodes(run, kind);
   const images = simulation.sim.nodes.get(change?.node ?? "")?.images;
@@ -90,12 +90,12 @@ async function upgradeUnprepared({ settle }: Simulation, run: RunState, kind: Ki
   await settle(upgradeNode(run, change, 1_800_000));
 }
 
-const stop = { cause: "cancelled", reason: "a human asked for it" } as const;
-// Kubernetes is there already: the first hop of the plan is that of Talos.
+const stop = { cause: "cancelled", reason: "the user cancelled it" } as const;
+// Kubernetes is up to date, so the first hop upgrades Talos.
 const onlyTalos = { kubernetesVersion: "1.35.1" };
 
 describe("upgradeNode", () => {
-  it("cordons and evicts before the upgrade, and ends only when the cluster is whole", async () => {
+  it("cordons and drains before the upgrade, and returns only when the cluster is healthy", async () => {
     const simulation = simulate({ sim: { ...onlyTalos, seed: 4 } });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");
@@ -133,7 +133,7 @@ describe("upgradeNode", () => {
     });
   }
 
-  it("has a node that lacks its image fetch it first, and does not drain one that does not get it", async () => {
+  it("pulls a missing image first, and does not drain if the pull fails", async () => {
     const simulation = simulate({ sim: onlyTalos });
     const { sim } = simulation;
     const run = await simulation.start().begin();
@@ -152,7 +152,7 @@ describe("upgradeNode", () => {
     assert.match(second ?? "", /^demo-worker-1 cordon /);
   });
 
-  it("has a node fetch its image again where it was removed before the drain", async () => {
+  it("pulls the image again if it was removed before the drain", async () => {
     const hook = { kind: "command", command: ["long"], timeoutMs: 60_000 } as const;
     const hooks = { beforeRun: [], beforeNode: [hook], afterNode: [], afterRun: [] };
     const simulation = simulate({ sim: onlyTalos, request: { hooks } });
@@ -203,7 +203,7 @@ describe("upgradeNode", () => {
     assert.deepEqual(mutations(simulation.sim), []);
   });
 
-  it("does not touch a node where the run is to stop", async () => {
+  it("does not touch a node after a stop request", async () => {
     const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
     run.stopping.ask(stop);
@@ -214,17 +214,17 @@ describe("upgradeNode", () => {
     assert.deepEqual(mutations(simulation.sim), []);
   });
 
-  it("does not tell a drained node to go down where the run is to stop in the last moment", async () => {
+  it("does not reboot a drained node after a last-moment stop request", async () => {
     const simulation = simulate({ sim: { ...onlyTalos, workloads: [] } });
     const run = await simulation.start().begin();
     const isDrained = async () =>
       simulation.sim.log.some(({ action }) => action === "cordon") &&
       (await evictablePods(run.ports.kubernetes, "demo-worker-1")).length === 0;
-    let asked = 0;
-    // The last question before the node goes is that for the budgets of what is left on it.
+    let calls = 0;
+    // The last request before the upgrade lists the PDBs of the remaining pods.
     const budgets: typeof run.ports.kubernetes.budgets = async () => {
       if (await isDrained()) run.stopping.ask(stop);
-      asked += 1;
+      calls += 1;
       return run.ports.kubernetes.budgets();
     };
     const ports = { ...run.ports, kubernetes: { ...run.ports.kubernetes, budgets } };
@@ -232,13 +232,13 @@ describe("upgradeNode", () => {
       upgradeFirst(simulation, { ...run, ports }, "upgrade-worker"),
       /before demo-worker-1 went down[^]*Code: RUN_STOPPED$/,
     );
-    assert.ok(asked > 0);
-    const wasMarked = simulation.sim.log.some(({ action }) => /upgrade|annotate/.test(action));
-    assert.ok(!wasMarked);
+    assert.ok(calls > 0);
+    const wasAnnotated = simulation.sim.log.some(({ action }) => /upgrade|annotate/.test(action));
+    assert.ok(!wasAnnotated);
     assert.deepEqual(cordonedNodes(simulation.sim), []);
   });
 
-  it("does not touch a node whose pods the settings keep", async () => {
+  it("does not touch a node with pods that the drain settings protect", async () => {
     const simulation = simulate({
       sim: onlyTalos,
       request: {
@@ -255,7 +255,7 @@ describe("upgradeNode", () => {
     assert.deepEqual(mutations(simulation.sim), []);
   });
 
-  it("stops before the reboot when the pods do not go, and restores the cordon", async () => {
+  it("stops before the reboot if the drain is blocked, and restores the cordon", async () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
     const simulation = simulate({ sim: { ...onlyTalos, workloads: [web] } });
     const run = await simulation.start().begin();
@@ -266,7 +266,7 @@ describe("upgradeNode", () => {
     assert.deepEqual(run.record.timings, []);
   });
 
-  it("deletes what a budget guards where that is allowed, and notes the names", async () => {
+  it("deletes pods that a PDB blocks with force-drain, and records their names", async () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
     const simulation = simulate({
       sim: { ...onlyTalos, workloads: [web] },
@@ -283,7 +283,7 @@ describe("upgradeNode", () => {
     );
   });
 
-  it("remembers another schematic as given on purpose", async () => {
+  it("records a requested schematic change", async () => {
     const id = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
     const simulation = simulate({
       sim: onlyTalos,

@@ -14,7 +14,7 @@ import { simulate } from "../../../../simulation/simulate";
 
 const worker = "demo-worker-1";
 
-/** What happens to the worker while it is awaited. */
+/** What happens to the worker during the wait. */
 type Scenario = (
   node: SimulatedNode,
   after: (ms: number, then: () => void) => void,
@@ -22,11 +22,11 @@ type Scenario = (
 ) => void;
 
 interface Given extends Partial<UpgradeNode> {
-  /** How talosctl ends; it hangs until it is killed where this is left out. */
+  /** How talosctl exits. By default it hangs until it is killed. */
   readonly command?: () => Promise<CommandResult>;
   readonly expected?: Partial<ExpectedSystem>;
   readonly talos?: Partial<TalosApi>;
-  /** Why the node may not go down at a time; by default it may. */
+  /** Why the node must not go down at a given time. By default it may. */
   readonly obstacles?: (now: number) => readonly string[];
   readonly deadlineMs?: number;
 }
@@ -85,7 +85,7 @@ function boot(node: SimulatedNode, talosVersion = "1.13.0"): void {
   node.running = { ...node.running, talosVersion };
 }
 
-/** The node boots at a time; then this is true of it. */
+/** The node boots at `ms`, and then has these facts. */
 const bootsAt =
   (ms: number, talosVersion?: string, facts: Partial<SimulatedNode> = {}): Scenario =>
   (node, after) => {
@@ -101,7 +101,7 @@ const factoryImage = (version: string) =>
   `factory.talos.dev/metal-installer/${vanillaSchematicId}:${version}`;
 
 describe("waitForReboot", () => {
-  it("needs a new boot and the wanted version", async () => {
+  it("requires a new boot id and the requested version", async () => {
     const { reboot } = await waitDuring((node, after, sim) => {
       after(10 * seconds, () => void (node.isUp = false));
       bootsAt(70 * seconds)(node, after, sim);
@@ -112,11 +112,11 @@ describe("waitForReboot", () => {
   const runningSchematic = simulate().sim.nodes.get(worker)?.running.schematicId;
   const lockedMutex = "rpc error: code = Unknown desc = failed to acquire upgrade mutex: locked";
 
-  // What happens, how talosctl ends or what else is given, what comes of it, and between which seconds.
+  // The scenario, talosctl's behaviour and other inputs, the outcome, and its earliest and latest second.
   type Case = readonly [string, Scenario, Given, string | RegExp, number?, number?];
   const cases: readonly Case[] = [
     [
-      "does not believe an exit code 1 of an upgrade that was good",
+      "ignores exit code 1 if the node was upgraded",
       bootsAt(40 * seconds),
       { command: exit(1, "upgrade failed with exit code 1") },
       "booted",
@@ -124,13 +124,13 @@ describe("waitForReboot", () => {
       60,
     ],
     [
-      "does not believe an exit code 0 without an upgrade",
+      "fails on exit code 0 if the node was not upgraded",
       stays,
       { command: exit(0) },
       /talosctl exited with code 0[^]*Code: NODE_NOT_UPGRADED$/,
     ],
     [
-      "waits for a node that still upgrades after its talosctl has died",
+      "waits for a node that is still upgrading after talosctl has died",
       (node, after, sim) => {
         node.stage = "upgrading";
         bootsAt(300 * seconds)(node, after, sim);
@@ -140,22 +140,22 @@ describe("waitForReboot", () => {
       300,
     ],
     [
-      "says at once that a node fell back",
+      "detects a fallback immediately",
       bootsAt(5 * seconds, "1.12.0"),
       {},
-      /demo-worker-1 has rebooted and runs Talos 1\.12\.0[^]*Code: NODE_FELL_BACK$/,
+      /demo-worker-1[^]*Talos 1\.12\.0[^]*Code: NODE_FELL_BACK$/,
       5,
       15,
     ],
     [
-      "tells a fallback by the schematic where the version stays",
+      "detects a fallback by the schematic if the version is unchanged",
       bootsAt(5 * seconds, "1.12.0"),
       { to: "1.12.0", image: factoryImage("v1.12.0"), expected: { schematic: runningSchematic } },
       /Code: NODE_FELL_BACK$/,
     ],
-    ["may try again after a refusal", stays, { command: exit(1, lockedMutex) }, "busy", 60],
+    ["allows a retry after a refusal", stays, { command: exit(1, lockedMutex) }, "busy", 60],
     [
-      "may not try again after a talosctl that was killed",
+      "allows no retry after talosctl was killed",
       stays,
       { command: () => Promise.resolve(ended({ exitCode: undefined, signal: "SIGKILL" })) },
       /killed by SIGKILL[^]*Code: NODE_NOT_UPGRADED$/,
@@ -163,14 +163,14 @@ describe("waitForReboot", () => {
       120,
     ],
     [
-      "kills a talosctl that hung and never told the node",
+      "kills a talosctl that hung before sending the request",
       stays,
       {},
       /killed by SIGKILL[^]*Code: NODE_NOT_UPGRADED$/,
       1_800,
     ],
     [
-      "does the same where the node got another address without a reboot",
+      "kills a hanging talosctl if the node's address changed without a reboot",
       ({ name }, after, sim) => {
         const moves = { kind: "endpoint-moves", node: name, address: "10.5.200.7" } as const;
         after(60 * seconds, () => void armFault(sim, moves));
@@ -179,9 +179,9 @@ describe("waitForReboot", () => {
       /killed by SIGKILL[^]*Code: NODE_NOT_UPGRADED$/,
       1_800,
     ],
-    ["believes a node that boots just after the deadline", bootsAt(1_830 * seconds), {}, "booted"],
+    ["accepts a node that boots just after the deadline", bootsAt(1_830 * seconds), {}, "booted"],
     [
-      "kills talosctl before it reboots a node that may no longer go down",
+      "kills talosctl before the reboot if that has become unsafe",
       stays,
       { obstacles: (now) => (now < 40 * seconds ? [] : ["a member is gone"]) },
       "held-back: a member is gone",
@@ -189,7 +189,7 @@ describe("waitForReboot", () => {
       120,
     ],
     [
-      "kills nothing for an election, or when the node moves already",
+      "does not kill talosctl for an election, or once the node is rebooting",
       (node, after, sim) => {
         after(60 * seconds, () => void (node.stage = "rebooting"));
         bootsAt(80 * seconds, "1.13.0", { stage: "running" })(node, after, sim);
@@ -204,31 +204,38 @@ describe("waitForReboot", () => {
       80,
       90,
     ],
-    ["gives up on a node that stays away", goesDown, {}, /it does not answer[^]*NODE_NOT_BACK$/],
+    ["gives up on a node that stays down", goesDown, {}, /it is unreachable[^]*NODE_NOT_BACK$/],
     [
-      "gives up where another node answers at its address",
+      "gives up if another node responds at its address",
       stays,
       { command: exit(1), talos: { nodename: () => Promise.resolve("demo-worker-2") } },
-      /demo-worker-2 answers at its address[^]*Code: NODE_NOT_BACK$/,
+      /demo-worker-2 responds at its address[^]*Code: NODE_NOT_BACK$/,
     ],
     ...(["LEASE_LOST", "LEASE_UNPROVEN", "FILE_UNUSABLE"] as const).map((code): Case => {
       const refused = new UpgradeError(code, { values: { reason: "tested" } });
       const given = { command: () => Promise.reject(refused) };
-      return [`ends at once where talosctl never began: ${code}`, goesDown, given, code, 0, 10];
+      return [
+        `fails immediately if talosctl was never started: ${code}`,
+        goesDown,
+        given,
+        code,
+        0,
+        10,
+      ];
     }),
   ];
   for (const [title, scenario, given, expected, from = 0, to = Infinity] of cases) {
     it(title, async () => {
       const { reboot, error, tookMs } = await waitDuring(scenario, given);
       const obstacle = reboot?.kind === "held-back" ? `: ${reboot.obstacle.what}` : "";
-      const told = error instanceof Error ? error.message : `${reboot?.kind}${obstacle}`;
-      if (typeof expected === "string") assert.ok(told.endsWith(expected), told);
-      else assert.match(told, expected);
+      const outcome = error instanceof Error ? error.message : `${reboot?.kind}${obstacle}`;
+      if (typeof expected === "string") assert.ok(outcome.endsWith(expected), outcome);
+      else assert.match(outcome, expected);
       assert.ok(tookMs >= from * seconds && tookMs <= to * seconds, `${tookMs} ms`);
     });
   }
 
-  it("sees at once that talosctl has ended", async () => {
+  it("polls immediately when talosctl exits", async () => {
     let end: (result: CommandResult) => void = () => undefined;
     const command = new Promise<CommandResult>((resolve) => (end = resolve));
     const scenario: Scenario = (node, after) => {
@@ -243,18 +250,21 @@ describe("waitForReboot", () => {
 
   const image = factoryImage("v1.13.0");
   const lost = { extensions: ["gvisor-debug"] };
-  const strange = new PortError({ kind: "unreachable", message: "x509: unknown authority" });
+  const certificateError = new PortError({
+    kind: "unreachable",
+    message: "x509: unknown authority",
+  });
   const fallbacks: readonly (readonly [string | undefined, string, Scenario, Given])[] = [
     ["old-slot", "another-boot", bootsAt(5 * seconds, "1.12.0"), {}],
     ["other-schematic", "another-boot", bootsAt(5 * seconds), { image }],
     ["lost-extensions", "another-boot", bootsAt(5 * seconds), { expected: lost }],
     [undefined, "no boot", bootsAt(5 * seconds), { expected: { ...lost, extensionsMayGo: true } }],
     ["maintenance", "another-boot", bootsAt(5 * seconds, "1.13.0", { stage: "maintenance" }), {}],
-    ["maintenance", "", stays, { talos: { bootId: () => Promise.reject(strange) } }],
+    ["maintenance", "", stays, { talos: { bootId: () => Promise.reject(certificateError) } }],
     ["not-back", "the boot before", goesDown, {}],
   ];
   for (const [kind, bootId, scenario, given] of fallbacks) {
-    it(`tells in a way that can be kept how a node came back: ${String(kind)}, ${bootId}`, async () => {
+    it(`throws an error that fallbackOf can read: ${String(kind)}, ${bootId}`, async () => {
       const { error, tookMs } = await waitDuring(scenario, { deadlineMs: 60 * seconds, ...given });
       const before = simulate().sim.nodes.get(worker)?.bootId;
       const fallback = fallbackOf(error);
@@ -282,14 +292,14 @@ describe("waitForReboot", () => {
       });
       assert.match(
         String(error),
-        /demo-worker-1 runs Talos 1\.13\.0 and is called talos-u4e-prh now[^]*kubectl delete node demo-worker-1\. [^]*Code: NODE_RENAMED$/,
+        /demo-worker-1[^]*1\.13\.0[^]*talos-u4e-prh[^]*kubectl delete node demo-worker-1[^]*Code: NODE_RENAMED$/,
       );
       assert.ok(tookMs < limit * seconds, `${tookMs} ms`);
     });
   }
 
   for (const talosVersion of ["1.12.0", "1.13.0"]) {
-    it(`takes no verdict from another node at its address, which runs ${talosVersion}`, async () => {
+    it(`ignores another node at its address that runs ${talosVersion}`, async () => {
       let name = "demo-worker-2";
       const scenario: Scenario = (node, after) => {
         boot(node, talosVersion);

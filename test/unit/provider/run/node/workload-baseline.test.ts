@@ -15,12 +15,12 @@ import { simulate } from "../../../../simulation/simulate";
 const small = { controlPlanes: 3, workers: 2, kubernetesVersion: "1.35.1" } as const;
 const node = "demo-worker-1";
 
-describe("a node that comes back with less", () => {
+describe("a node whose pods or resources do not recover", () => {
   const defects: readonly (readonly [Defect, RegExp, string])[] = [
     [
       { kind: "plugin-crashes", talosVersion: "1.13.0" },
       /Waited 10 min [^]*Still missing: demo-control-plane-\d: DaemonSet kube-system\/network-plugin: pod network-plugin-\w+ is not ready[^]*pulumi config set brokenPods app=network-plugin[^]*Code: NODE_HAS_LESS$/,
-      "a network plugin that dies on each upgraded node",
+      "a network plugin that crashes on each upgraded node",
     ],
     [
       { kind: "gpu-not-found", node: "demo-control-plane-2", talosVersion: "1.13.0" },
@@ -28,23 +28,23 @@ describe("a node that comes back with less", () => {
       "a GPU that is not found",
     ],
   ];
-  for (const [defect, told, title] of defects) {
-    it(`keeps the next one up, also in the run after: ${title}`, async () => {
+  for (const [defect, expected, title] of defects) {
+    it(`blocks the next node, also in the following run: ${title}`, async () => {
       const simulation = simulate({ sim: small });
       const { sim } = simulation;
       plantDefect(sim, defect);
       const upgraded = () => sim.log.filter(({ action }) => action === "upgrade").length;
       const first = await simulation.start().run();
-      assert.match(first.kind === "failed" ? first.error.message : "done", told);
+      assert.match(first.kind === "failed" ? first.error.message : "done", expected);
       const soFar = upgraded();
       assert.ok(soFar <= 3);
       const second = await simulation.start().run();
-      assert.match(second.kind === "failed" ? second.error.message : "done", told);
+      assert.match(second.kind === "failed" ? second.error.message : "done", expected);
       assert.equal(upgraded(), soFar);
     });
   }
 
-  it("goes on where its pods are known to be broken", async () => {
+  it("continues if brokenPods selects the pods", async () => {
     const simulation = simulate({
       sim: small,
       request: { brokenPods: { matchLabels: { app: "network-plugin" } } },
@@ -55,27 +55,27 @@ describe("a node that comes back with less", () => {
   });
 });
 
-describe("noteBelongings", () => {
-  it("misses what an earlier upgrade took away, of a node that fell back only with its next one", async () => {
+describe("recordBaseline", () => {
+  it("keeps what an earlier upgrade lost; for a node that fell back, only on its retry", async () => {
     const { start, settle } = simulate({ sim: small });
     const run = await start().begin();
-    const mark = JSON.stringify({ ready: {}, resources: { "nvidia.com/gpu": 2 } });
-    await settle(run.ports.kubernetes.annotateNode(node, { [baselineAnnotation]: mark }));
+    const annotation = JSON.stringify({ ready: {}, resources: { "nvidia.com/gpu": 2 } });
+    await settle(run.ports.kubernetes.annotateNode(node, { [baselineAnnotation]: annotation }));
     const fallback = { node, kind: "lost-extensions", image: "", bootId: "" } as const;
     const nodes = run.snapshot.nodes.map((each) => ({ ...each, fallback }));
-    const fallen = { ...run, snapshot: { ...run.snapshot, nodes } };
+    const withFallback = { ...run, snapshot: { ...run.snapshot, nodes } };
     const gpus = async (of: typeof run, isRetry = false) => {
       await settle(recordBaseline(of, [node], { isRetry }));
       return run.record.belongings.get(node)?.resources["nvidia.com/gpu"];
     };
     assert.deepEqual(
-      [await gpus(run), await gpus(fallen), await gpus(fallen, true)],
+      [await gpus(run), await gpus(withFallback), await gpus(withFallback, true)],
       [2, undefined, 2],
     );
   });
 });
 
-describe("requireBelongings", () => {
+describe("requireRecovery", () => {
   const ready = (status: string): Fields => ({
     phase: "Running",
     conditions: [{ type: "Ready", status }],
@@ -98,7 +98,7 @@ describe("requireBelongings", () => {
     readonly daemonSet?: Fields;
   }
 
-  /** What is said to be missing after this has become of that; undefined for nothing. */
+  /** What is reported as missing after the cluster changed from `before` to `after`; undefined if nothing. */
   async function missing(before: Seen, after: Seen): Promise<string | undefined> {
     const { start, settle } = simulate();
     const run = await start().begin();
@@ -138,19 +138,19 @@ describe("requireBelongings", () => {
       "DaemonSet a/x: pod DaemonSet-1 is not ready (CrashLoopBackOff)",
     ],
     [
-      "one that finds no room on its node",
+      "a DaemonSet's pod that cannot be scheduled",
       { pods: [podOf("DaemonSet")], workload: set },
       { pods: [podOf("DaemonSet", ready("False"), { spec: unscheduled })], workload: short },
       "DaemonSet a/x: pod DaemonSet-1 is not ready (Running)",
     ],
     [
-      "one that nobody makes anew",
+      "a DaemonSet's pod that is not recreated",
       { pods: [podOf("DaemonSet")], workload: set },
       { workload: short, daemonSet: { currentNumberScheduled: 2, desiredNumberScheduled: 3 } },
-      "DaemonSet a/x: it has no pod there",
+      "DaemonSet a/x: it has no pod on the node",
     ],
     [
-      "one that was not ready before",
+      "a DaemonSet's pod that was not ready before",
       { pods: [podOf("DaemonSet", crashing)], workload: short },
       { pods: [podOf("DaemonSet", crashing)], workload: short },
       undefined,
@@ -162,7 +162,7 @@ describe("requireBelongings", () => {
       undefined,
     ],
     [
-      "a DaemonSet that wants the node no more, and is not ready elsewhere",
+      "a DaemonSet that no longer targets the node, and is unready elsewhere",
       { pods: [podOf("DaemonSet")], workload: set },
       {
         workload: { desired: 2, ready: 1 },
@@ -171,7 +171,7 @@ describe("requireBelongings", () => {
       undefined,
     ],
     [
-      "a replica that is not ready where it went",
+      "a replica that is not ready on its new node",
       { pods: [podOf("ReplicaSet")], workload: set },
       {
         pods: [podOf("ReplicaSet", crashing, { spec: { nodeName: "demo-worker-2" } })],
@@ -206,14 +206,14 @@ describe("requireBelongings", () => {
       "nvidia.com/gpu: 1 of 2, hugepages-2Mi: 0 of 1073741824",
     ],
     [
-      "what varies with the system",
+      "resources that vary with the system",
       { allocatable: { cpu: "3950m", memory: "8Gi", "attachable-volumes-aws-ebs": "25" } },
       { allocatable: { cpu: "3900m", memory: "7900Mi" } },
       undefined,
     ],
   ];
   for (const [title, before, after, expected] of cases) {
-    it(`${expected === undefined ? "does not miss" : "misses"} ${title}`, async () => {
+    it(`${expected === undefined ? "ignores" : "reports"} ${title}`, async () => {
       assert.equal(await missing(before, after), expected);
     });
   }

@@ -14,15 +14,15 @@ import { perform } from "./perform";
 
 const failed = buildCommandResult({ exitCode: 1, stderr: "no route to host", durationMs: 1_000 });
 
-async function beginWith(answer: (stopping: RunState["stopping"]) => Promise<CommandResult>) {
+async function beginWith(health: (stopping: RunState["stopping"]) => Promise<CommandResult>) {
   const simulation = simulate();
   const run = await simulation.start().begin();
-  const talosctl = { ...run.ports.talosctl, health: () => answer(run.stopping) };
+  const talosctl = { ...run.ports.talosctl, health: () => health(run.stopping) };
   return { simulation, run: { ...run, ports: { ...run.ports, talosctl } } };
 }
 
 describe("step check-health", () => {
-  it("is due only where the cluster is to be changed", async () => {
+  it("is due only if the cluster will be changed", async () => {
     assert.equal(checkHealth.isDue(await simulate().start().begin()), true);
     const done = simulate({ sim: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" } });
     assert.equal(checkHealth.isDue(await done.start().begin()), false);
@@ -36,29 +36,29 @@ describe("step check-health", () => {
     assert.ok(engine.ports.reporter.lines.every(({ kind }) => kind === "status"));
   });
 
-  it("passes soon although a human has cordoned a node, and says so", async () => {
+  it("passes quickly with a node that the user cordoned, and reports it", async () => {
     const simulation = simulate();
     cordonByHuman(simulation.sim, "demo-worker-1");
     const engine = simulation.start();
     await perform(simulation, await engine.begin(), checkHealth);
     assert.ok(simulation.clock.now() <= 90_000, `took ${simulation.clock.now()} ms`);
-    const said = engine.ports.reporter.lines.filter(({ kind }) => kind === "info");
-    assert.match(said.at(-1)?.text ?? "", /These nodes are cordoned[^]*demo-worker-1/);
+    const lines = engine.ports.reporter.lines.filter(({ kind }) => kind === "info");
+    assert.match(lines.at(-1)?.text ?? "", /These nodes are cordoned[^]*demo-worker-1/);
   });
 
-  it("does not wait for a worker that is gone and that Talos discovery still remembers", async () => {
+  it("does not wait for a removed worker that Talos discovery still lists", async () => {
     const simulation = simulate();
     armFault(simulation.sim, { kind: "operator-removes-worker", node: "demo-worker-2" });
     const engine = simulation.start();
     await perform(simulation, await engine.begin(), checkHealth);
-    const said = engine.ports.reporter.lines.map(({ text }) => text);
-    assert.ok(said.some((text) => /^Skipped, [^]*: demo-worker-2\./.test(text)));
+    const lines = engine.ports.reporter.lines.map(({ text }) => text);
+    assert.ok(lines.some((text) => /^Skipped, [^]*: demo-worker-2\./.test(text)));
   });
 
-  it("judges by itself where etcd has a network of its own, which talosctl takes for a failure", async () => {
-    const { simulation, run } = await beginWith(() => assert.fail("talosctl was asked"));
-    const told: string[] = [];
-    const reporter = { ...run.ports.reporter, info: (line: string) => void told.push(line) };
+  it("uses the built-in checks if etcd has its own network, which talosctl cannot handle", async () => {
+    const { simulation, run } = await beginWith(() => assert.fail("talosctl was run"));
+    const logged: string[] = [];
+    const reporter = { ...run.ports.reporter, info: (line: string) => void logged.push(line) };
     const etcd = run.snapshot.etcd.map((view) => ({
       ...view,
       members: view.members.map((member) => ({ ...member, peerUrls: ["https://[fd00::2]:2380"] })),
@@ -69,19 +69,19 @@ describe("step check-health", () => {
       ports: { ...run.ports, reporter },
     };
     await perform(simulation, apart, checkHealth);
-    assert.match(told.at(-1) ?? "", /cannot judge [^]*fd00::2/);
+    assert.match(logged.at(-1) ?? "", /talosctl health cannot be used[^]*fd00::2/);
     const [node] = simulation.sim.nodes.values();
     node?.diagnostics.push({ message: "an address is taken", details: [] });
     await assert.rejects(perform(simulation, apart, checkHealth), /address is taken/);
   });
 
-  it("gives talosctl the addresses that Kubernetes lists, where it reaches nodes at others", async () => {
+  it("passes talosctl the addresses that Kubernetes lists, even if nodes are reached at others", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const asked: unknown[] = [];
+    const nodeLists: unknown[] = [];
     const { talosctl } = run.ports;
     const health: typeof talosctl.health = (_node, options) => {
-      asked.push(options.nodes);
+      nodeLists.push(options.nodes);
       return Promise.resolve({ ...failed, exitCode: 0 });
     };
     const nodes = run.snapshot.nodes.map((node, at) => ({ ...node, address: `100.64.0.${at}` }));
@@ -92,10 +92,10 @@ describe("step check-health", () => {
       ["10.5.0.2", "10.5.0.3", "10.5.0.4"],
       ["10.5.0.5", "10.5.0.6"],
     ];
-    assert.deepEqual(asked, [{ controlPlane, workers }]);
+    assert.deepEqual(nodeLists, [{ controlPlane, workers }]);
   });
 
-  it("names what ended talosctl where the check has said nothing yet", async () => {
+  it("reports talosctl's error if the check has no status yet", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     armFault(simulation.sim, { kind: "kubernetes-api-away" });
@@ -105,7 +105,7 @@ describe("step check-health", () => {
     );
   });
 
-  it("names the check of talosctl that fails, cordon or not", async () => {
+  it("names the failing talosctl check, with or without a cordon", async () => {
     for (const cordoned of [false, true]) {
       const simulation = simulate();
       if (cordoned) cordonByHuman(simulation.sim, "demo-worker-1");
@@ -119,7 +119,7 @@ describe("step check-health", () => {
     }
   });
 
-  it("tells what talosctl said where it came to no check", async () => {
+  it("reports talosctl's output if it reached no check", async () => {
     const { simulation, run } = await beginWith(() => Promise.resolve(failed));
     await assert.rejects(
       perform(simulation, run, checkHealth),
@@ -127,9 +127,9 @@ describe("step check-health", () => {
     );
   });
 
-  it("calls a talosctl that was interrupted a stop, and no failure", async () => {
+  it("reports an interrupted talosctl as a stop, not a failure", async () => {
     const { simulation, run } = await beginWith((stopping) => {
-      stopping.ask({ cause: "cancelled", reason: "a human asked for it" });
+      stopping.ask({ cause: "cancelled", reason: "the user cancelled it" });
       return Promise.resolve(failed);
     });
     await assert.rejects(
@@ -138,7 +138,7 @@ describe("step check-health", () => {
     );
   });
 
-  it("does not take the word of talosctl for it", async () => {
+  it("runs the built-in checks even if talosctl passes", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     armFault(simulation.sim, { kind: "etcd-alarm", node: "demo-control-plane-1" });
@@ -149,7 +149,7 @@ describe("step check-health", () => {
   });
 });
 
-// The form of the lines: pkg/cluster/check/check.go and pkg/conditions (v1.9 to v1.14).
+// Line format: pkg/cluster/check/check.go and pkg/conditions (v1.9 to v1.14).
 const output = [
   'discovered nodes: ["10.5.0.2"]',
   "waiting for etcd to be healthy: ...",
@@ -160,14 +160,14 @@ const output = [
 ].join("\n");
 
 describe("failingHealthCheck", () => {
-  it("is the last one that was waited for, with its last answer", () => {
+  it("returns the last check with its last status", () => {
     assert.deepEqual(failingHealthCheck(`${output}\nhealthcheck error: rpc error\n`), {
       name: "all k8s nodes to report schedulable",
-      answer: "some nodes are not schedulable: [demo-worker-1]",
+      status: "some nodes are not schedulable: [demo-worker-1]",
     });
   });
 
-  it("is none where the last one passed, or nothing was waited for", () => {
+  it("is undefined if the last check passed, or none was started", () => {
     assert.equal(failingHealthCheck(output.split("\n").slice(0, 3).join("\n")), undefined);
     assert.equal(failingHealthCheck("error: no route to host"), undefined);
   });
@@ -183,7 +183,7 @@ describe("isAboutCordons", () => {
     assert.equal(isAboutCordons(name, []), false);
   });
 
-  it("attributes a CoreDNS without a place to what a run of ours left, not to a human", () => {
+  it("attributes unscheduled CoreDNS pods to a run's cordon, but not to the user's", () => {
     assert.equal(isAboutCordons("coredns to report ready", ours), true);
     assert.equal(isAboutCordons("coredns to report ready", human), false);
   });

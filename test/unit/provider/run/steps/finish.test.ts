@@ -12,7 +12,7 @@ import { backup, perform } from "./perform";
 const sim = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 describe("step verify-cluster", () => {
-  it("is due only in a run that had something to change, or after one that did not end well", async () => {
+  it("is due only in a run with changes, or after an unfinished run", async () => {
     const run = await simulate({ sim }).start().begin();
     assert.equal(verifyCluster.isDue(run), false);
     assert.equal(verifyCluster.isDue({ ...run, isUnverified: true }), true);
@@ -20,7 +20,7 @@ describe("step verify-cluster", () => {
     assert.equal(verifyCluster.isDue(run), true);
   });
 
-  it("passes on a cluster that is whole", async () => {
+  it("passes on a healthy cluster", async () => {
     const simulation = simulate({ sim });
     await perform(simulation, await simulation.start().begin(), verifyCluster);
   });
@@ -34,7 +34,7 @@ describe("step verify-cluster", () => {
     );
   });
 
-  it("tells the stop where that is why something is pending", async () => {
+  it("reports the lost lease if that is why changes are pending", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     run.stopping.ask({ cause: "lease-lost", reason: "somebody has taken it" });
@@ -63,7 +63,7 @@ describe("step verify-kubernetes", () => {
     assert.equal(verifyKubernetes.isDue(run), true);
   });
 
-  it("passes where everything runs the request and names what does not", async () => {
+  it("passes if everything runs the requested version, and names what does not", async () => {
     const reached = simulate({ sim: { kubernetesVersion: "1.35.1" } });
     const good = await reached.start().begin();
     good.record.backup = backup;
@@ -80,7 +80,7 @@ describe("step verify-kubernetes", () => {
 });
 
 describe("step verify-talos", () => {
-  it("is due after nodes have moved, while another hop is left", async () => {
+  it("is due after nodes were upgraded, if another hop is left", async () => {
     const run = await simulate().start().begin();
     assert.equal(verifyTalos.isDue(run), false);
     run.record.hasUnverifiedTalos = true;
@@ -89,7 +89,7 @@ describe("step verify-talos", () => {
     assert.equal(verifyTalos.isDue(run), false);
   });
 
-  it("passes once where the cluster is whole", async () => {
+  it("is no longer due after passing on a healthy cluster", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     run.record.backup = backup;
@@ -98,7 +98,7 @@ describe("step verify-talos", () => {
     assert.equal(verifyTalos.isDue(run), false);
   });
 
-  it("does not let the next hop begin where a node runs something else", async () => {
+  it("blocks the next hop if a node runs the wrong version", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     run.record.backup = backup;
@@ -135,7 +135,7 @@ describe("step update-profile", () => {
     assert.equal(updateProfile.isDue(run), false);
   });
 
-  it("writes no Talos that nodes left out of the request do not run", async () => {
+  it("does not write a Talos version that excluded nodes do not run", async () => {
     const request = { profile, talosVersion: "1.13.4", nodes: [] };
     const simulation = simulate({ sim, request });
     const text = "talos:\n  version: v1.13.0\n  kubernetes_version: v1.34.1\n";

@@ -16,7 +16,7 @@ import type { UpgradeNode } from "../../../../../provider/model/plan";
 const reached = { sim: { kubernetesVersion: "1.35.1" } };
 
 describe("step pull-installer-images", () => {
-  it("leaves the image of the hop on every node that waits for it", async () => {
+  it("pulls the hop's image on every pending node", async () => {
     const simulation = simulate(reached);
     const run = await simulation.start().begin();
     run.record.backup = backup;
@@ -28,13 +28,13 @@ describe("step pull-installer-images", () => {
     }
   });
 
-  it("is not due where only Kubernetes moves", async () => {
+  it("is not due for a Kubernetes-only upgrade", async () => {
     const simulation = simulate({ request: { upgradeType: "k8s", talosVersion: undefined } });
     const run = await simulation.start().begin();
     assert.equal(pullInstallerImages.isDue(run), false);
   });
 
-  it("stops the hop before any node is touched where an image cannot be had", async () => {
+  it("stops the hop before any node is touched if an image cannot be pulled", async () => {
     const simulation = simulate(reached);
     const run = await simulation.start().begin();
     run.record.backup = backup;
@@ -46,31 +46,31 @@ describe("step pull-installer-images", () => {
     const error: unknown = await perform(simulation, run, pullInstallerImages).catch(
       (thrown: unknown) => thrown,
     );
-    assert.match(String(error), /cannot pull its installer image[^]*Code: IMAGE_NOT_PULLED$/);
-    // Several nodes have failed, and the command is for one.
-    assert.match(String(error), /, demo-[^]*Try: talosctl image pull \S+ system \S+ -n [\d.]+\. /);
+    assert.match(String(error), /Code: IMAGE_NOT_PULLED$/);
+    // Several nodes have failed, and the suggested command is for one.
+    assert.match(String(error), /, demo-[^]*talosctl image pull \S+ system \S+ -n [\d.]+/);
     const touched = mutations(simulation.sim).filter((line) => !line.startsWith("image-pull"));
     assert.deepEqual(touched, []);
   });
 
-  it("asks no node where the run is to stop", async () => {
+  it("starts no pull after a stop request", async () => {
     const simulation = simulate(reached);
     const run = await simulation.start().begin();
     run.record.backup = backup;
-    run.stopping.ask({ cause: "cancelled", reason: "a human asked for it" });
-    const asked: string[] = [];
+    run.stopping.ask({ cause: "cancelled", reason: "the user cancelled it" });
+    const pulls: string[] = [];
     const pullImage: typeof run.ports.talosctl.pullImage = (node, ...given) => {
-      asked.push(node);
+      pulls.push(node);
       return run.ports.talosctl.pullImage(node, ...given);
     };
     const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage } };
     const pulling = perform(simulation, { ...run, ports }, pullInstallerImages);
     await assert.rejects(pulling, /Code: RUN_STOPPED$/);
-    assert.deepEqual(asked, []);
+    assert.deepEqual(pulls, []);
     assert.deepEqual(mutations(simulation.sim), []);
   });
 
-  it("ends the pulls that are under way when the run is to stop, and says so", async () => {
+  it("cancels running pulls on a stop request, and reports the stop", async () => {
     const simulation = simulate(reached);
     const { clock } = simulation;
     const run = await simulation.start().begin();
@@ -93,14 +93,14 @@ describe("step pull-installer-images", () => {
     assert.ok(clock.now() < 20_000);
   });
 
-  it("asks no more nodes, and at most 16, after one did not get its image", async () => {
+  it("runs at most 16 pulls at once, and starts none after a failure", async () => {
     const sim = { ...reached.sim, workers: 17 };
     const simulation = simulate({ sim });
     const run = await simulation.start().begin();
     run.record.backup = backup;
-    const asked: string[] = [];
+    const pulls: string[] = [];
     const pullImage: typeof run.ports.talosctl.pullImage = (node) => {
-      asked.push(node);
+      pulls.push(node);
       return Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "no such image" }));
     };
     const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage } };
@@ -108,18 +108,18 @@ describe("step pull-installer-images", () => {
       perform(simulation, { ...run, ports }, pullInstallerImages),
       /no such image[^]*Code: IMAGE_NOT_PULLED$/,
     );
-    assert.equal(asked.length, 16);
+    assert.equal(pulls.length, 16);
   });
 });
 
 interface Watched {
   readonly started: readonly number[];
   readonly ended: readonly number[];
-  readonly most: number;
+  readonly peak: number;
   readonly failed: readonly number[];
 }
 
-/** Works on items of these lengths, of which some fail at their end. */
+/** Processes items with these durations. The `failing` ones throw at their end. */
 async function watchPool(
   lengths: readonly number[],
   limit: number,
@@ -128,7 +128,7 @@ async function watchPool(
   const clock = virtualClock();
   const started: number[] = [];
   const ended: number[] = [];
-  let most = 0;
+  let peak = 0;
   const failures = await settle(
     clock,
     runPool({
@@ -136,41 +136,41 @@ async function watchPool(
       limit,
       work: async (item) => {
         started.push(item);
-        most = Math.max(most, started.length - ended.length);
+        peak = Math.max(peak, started.length - ended.length);
         await new Promise<void>((resolve) => void clock.after(lengths[item] ?? 0, resolve));
         ended.push(item);
         if (failing.includes(item)) throw new Error(`item ${item}`);
       },
     }),
   );
-  return { started, ended, most, failed: failures.map(({ item }) => item) };
+  return { started, ended, peak, failed: failures.map(({ item }) => item) };
 }
 
 describe("runPool", () => {
-  it("works on every item once, and never on more than the limit at once", async () => {
+  it("processes every item once, within the concurrency limit", async () => {
     const lengths = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 12 });
     await fc.assert(
       fc.asyncProperty(lengths, fc.integer({ min: 1, max: 5 }), async (items, limit) => {
-        const { ended, most, failed } = await watchPool(items, limit);
+        const { ended, peak, failed } = await watchPool(items, limit);
         assert.deepEqual(
           ended.toSorted((left, right) => left - right),
           items.map((_, index) => index),
         );
-        assert.ok(most <= limit);
+        assert.ok(peak <= limit);
         assert.deepEqual(failed, []);
       }),
       { numRuns: 50 },
     );
   });
 
-  it("starts nothing after a failure and brings to its end what is running", async () => {
+  it("starts nothing after a failure, and lets running items finish", async () => {
     const { started, ended, failed } = await watchPool([10, 30, 10, 10], 2, [0]);
     assert.deepEqual(started, [0, 1]);
     assert.deepEqual(ended, [0, 1]);
     assert.deepEqual(failed, [0]);
   });
 
-  it("gives every failure of those that were running", async () => {
+  it("returns the failures of all running items", async () => {
     const { failed } = await watchPool([10, 20, 10], 2, [0, 1]);
     assert.deepEqual(failed, [0, 1]);
   });
@@ -180,7 +180,7 @@ async function prepareWith(
   image: (change: UpgradeNode) => string,
   options: SimulationOptions = {},
 ): Promise<readonly string[]> {
-  // Kubernetes is there already: the first hop of the plan is that of Talos.
+  // Kubernetes is up to date, so the first hop upgrades Talos.
   const simulation = simulate({
     ...options,
     sim: { ...options.sim, kubernetesVersion: "1.35.1" },
@@ -200,7 +200,7 @@ async function prepareWith(
 }
 
 describe("step prepare-installer-images", () => {
-  it("tells each image once, with the nodes that get it", async () => {
+  it("logs each image once, with its nodes", async () => {
     const lines = await prepareWith(({ image }) => image);
     assert.equal(lines.length, 1);
     assert.match(
@@ -209,7 +209,7 @@ describe("step prepare-installer-images", () => {
     );
   });
 
-  it("is not due where only Kubernetes moves", async () => {
+  it("is not due for a Kubernetes-only upgrade", async () => {
     const simulation = simulate({ request: { upgradeType: "k8s", talosVersion: undefined } });
     assert.equal(prepareInstallerImages.isDue(await simulation.start().begin()), false);
   });
@@ -222,7 +222,7 @@ describe("step prepare-installer-images", () => {
     );
   });
 
-  it("lets the user choose another image by name", async () => {
+  it("accepts a schematic that the user chose", async () => {
     const id = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
     const image = `factory.talos.dev/metal-installer/${id}:v1.13.0`;
     const schematic = { id: "a".repeat(64), factory: "factory.talos.dev", extensions: [] };
@@ -233,7 +233,7 @@ describe("step prepare-installer-images", () => {
     assert.ok(lines.some((line) => line.endsWith(`demo-worker-2: will install ${image}`)));
   });
 
-  it("lets a schematic go where that is allowed by name", async () => {
+  it("accepts the loss of a schematic with generic-image", async () => {
     const bare = "ghcr.io/siderolabs/installer:v1.13.0";
     const lines = await prepareWith(() => bare, { request: { allow: ["generic-image"] } });
     assert.ok(lines.some((line) => line.endsWith(`demo-worker-2: will install ${bare}`)));

@@ -20,11 +20,11 @@ async function adviceOf(talosctlVersion: string, talosVersion: string): Promise<
 }
 
 describe("step check-talosctl", () => {
-  it("has no advice for a client of the cluster's minor", async () => {
+  it("has no advice if the client has the cluster's minor version", async () => {
     assert.equal(await adviceOf("1.13.0", "1.13.9"), "");
   });
 
-  it("says which client fits", async () => {
+  it("names the version to install", async () => {
     assert.equal(
       await adviceOf("1.12.0", "1.13.9"),
       "talosctl 1.12.0 is older than the cluster; install 1.13, such as 1.13.9.",
@@ -32,7 +32,7 @@ describe("step check-talosctl", () => {
     assert.match(await adviceOf("1.13.0", "1.12.0"), /is newer than the cluster/);
   });
 
-  it("does not fail a finished upgrade for want of a client", async () => {
+  it("does not fail a finished upgrade if talosctl is missing", async () => {
     const simulation = simulate();
     const engine = simulation.start();
     const run = await engine.begin();
@@ -45,7 +45,7 @@ describe("step check-talosctl", () => {
 });
 
 describe("step record-versions", () => {
-  it("tells what each node runs before anything is changed", async () => {
+  it("logs each node's versions before any change", async () => {
     const simulation = simulate();
     const engine = simulation.start();
     const run = await engine.begin();
@@ -60,7 +60,7 @@ describe("step record-versions", () => {
   });
 });
 
-const keptHere: BackupKeeping = {
+const localOnly: BackupKeeping = {
   stores: [],
   required: 1,
   encryption: undefined,
@@ -71,7 +71,7 @@ const keptHere: BackupKeeping = {
 const damages = { talosctlFault: () => "damages-file" as const };
 
 describe("step back-up-etcd", () => {
-  it("leaves a proven file, and the record names it", async () => {
+  it("writes a verified snapshot and records it", async () => {
     const simulation = simulate();
     const engine = simulation.start();
     const run = await engine.begin();
@@ -83,14 +83,14 @@ describe("step back-up-etcd", () => {
     assert.equal(backup.etcdRevision, simulation.sim.etcd.revision);
   });
 
-  it("stops the run when what was written is no good", async () => {
+  it("stops the run if the snapshot is damaged", async () => {
     const simulation = simulate({ request: { allow: ["force-drain"] } });
     const run = await simulation.start(damages).begin();
     await assert.rejects(perform(simulation, run, backUpEtcd), /Code: BACKUP_UNPROVEN$/);
     assert.equal(run.record.backup, undefined);
   });
 
-  it("goes on with a file that is no good where that is allowed by name", async () => {
+  it("continues with a damaged snapshot if unproven-backup is allowed", async () => {
     const simulation = simulate({ request: { allow: ["unproven-backup"] } });
     const engine = simulation.start(damages);
     const run = await engine.begin();
@@ -102,11 +102,11 @@ describe("step back-up-etcd", () => {
     assert.equal(notes.length, 1);
   });
 
-  it("ends what is on its way to a store when the run is asked to stop, and says that nothing was changed", async () => {
+  it("cancels an upload on a stop request, and reports that nothing was changed", async () => {
     const stores = ["/mnt/near", "/mnt/far"].map(
       (directory) => ({ kind: "folder", directory }) as const,
     );
-    const backupKeeping = { ...keptHere, stores, required: 2 };
+    const backupKeeping = { ...localOnly, stores, required: 2 };
     const simulation = simulate({ request: { backupKeeping } });
     const run = await simulation.start().begin();
     const opened: string[] = [];
@@ -116,7 +116,7 @@ describe("step back-up-etcd", () => {
         ...store,
         write: async (name, _content, { signal }) => {
           opened.push(`${store.place}/${name}`);
-          // Longer than anybody waits, unless the signal ends it.
+          // Hangs until the signal aborts it.
           run.stopping.ask({ cause: "cancelled", reason: "the engine was interrupted" });
           await new Promise((_resolve, reject) => {
             const end = (): void => {
@@ -137,22 +137,22 @@ describe("step back-up-etcd", () => {
     assert.equal(run.record.backup, undefined);
   });
 
-  it("ends the talosctl that takes the snapshot when the run is asked to stop", async () => {
+  it("interrupts the snapshot on a stop request", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    let asked = 0;
+    let calls = 0;
     const etcdSnapshot: typeof run.ports.talosctl.etcdSnapshot = (_node, _path, options) => {
-      asked += 1;
+      calls += 1;
       run.stopping.ask({ cause: "stop-requested", reason: "somebody asked" });
       assert.equal(options.signal?.aborted, true);
       return Promise.resolve(buildCommandResult({ exitCode: undefined, signal: "SIGINT" }));
     };
     const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, etcdSnapshot } };
     await assert.rejects(perform(simulation, { ...run, ports }, backUpEtcd), /Code: RUN_STOPPED$/);
-    assert.equal(asked, 1);
+    assert.equal(calls, 1);
   });
 
-  it("does not go on without a snapshot, whatever is allowed", async () => {
+  it("does not continue without a snapshot, even with unproven-backup", async () => {
     const simulation = simulate({ request: { allow: ["unproven-backup"] } });
     const run = await simulation.start().begin();
     const etcdSnapshot: typeof run.ports.talosctl.etcdSnapshot = () =>
@@ -170,8 +170,8 @@ const error = new UpgradeError("BACKUP_UNPROVEN", {
   values: { path, problem: "it is cut off" },
 });
 
-describe("keepUnproven", () => {
-  it("keeps what is there, with its problem, and tells it loudly", async () => {
+describe("continueUnverified", () => {
+  it("returns the file with its problem, and warns", async () => {
     const simulation = simulate();
     const engine = simulation.start();
     const run = await engine.begin();
@@ -183,18 +183,20 @@ describe("keepUnproven", () => {
       etcdRevision: 0,
       problem: "it is cut off",
     });
-    assert.deepEqual(run.record.notes, [`the etcd snapshot ${path} was not proven: it is cut off`]);
+    assert.deepEqual(run.record.notes, [
+      `the etcd snapshot ${path} was not verified: it is cut off`,
+    ]);
     const { kind, text } = engine.ports.reporter.lines.at(-1) ?? {};
     assert.deepEqual(
       [kind, text],
       [
         "warn",
-        `The etcd snapshot ${path} is NOT proven: it is cut off. Continuing, because allow has "unproven-backup".`,
+        `The etcd snapshot ${path} is NOT verified: it is cut off. Continuing, because allow has "unproven-backup".`,
       ],
     );
   });
 
-  it("never goes on without a file", async () => {
+  it("rethrows if the file is missing or empty", async () => {
     const run = await simulate().start().begin();
     await assert.rejects(goOnUnproven(run, error), error);
     await run.ports.files.writeText(path, "", 0o600);

@@ -15,7 +15,7 @@ async function leaveCordon({ settle, start }: Simulation, node: string): Promise
 }
 
 describe("step restore-cordons", () => {
-  it("is due where an earlier run left its mark, and takes it away after the backup", async () => {
+  it("is due for an earlier run's cordon, and undoes it after the backup", async () => {
     const simulation = simulate();
     await leaveCordon(simulation, "demo-worker-1");
     const run = await simulation.start().begin();
@@ -26,11 +26,11 @@ describe("step restore-cordons", () => {
     assert.deepEqual(cordonedNodes(simulation.sim), []);
   });
 
-  it("is not due without a mark", async () => {
+  it("is not due without a cordon annotation", async () => {
     assert.equal(restoreCordons.isDue(await simulate().start().begin()), false);
   });
 
-  it("waits until pods that had no place are there again", async () => {
+  it("waits until unschedulable pods are ready again", async () => {
     const simulation = simulate({ sim: { controlPlanes: 1, workers: 0, workloads: [] } });
     const { sim, clock, settle } = simulation;
     await leaveCordon(simulation, "demo-control-plane-1");
@@ -51,7 +51,7 @@ const node = "demo-worker-1";
 const runs = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 describe("step lift-fallbacks", () => {
-  it("is due for a fallback that allow names and that nothing is pending for, after the backup", async () => {
+  it("clears a fallback named in retryFallback with no upgrade pending, after the backup", async () => {
     const simulation = simulate({ sim: runs, request: { retryFallback: [node] } });
     const { sim, settle, start } = simulation;
     await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
@@ -61,16 +61,18 @@ describe("step lift-fallbacks", () => {
     run.record.backup = backup;
     await perform(simulation, run, clearFallbacks);
     assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
-    assert.deepEqual(run.record.notes, [`removed the mark of an earlier upgrade from ${node}`]);
+    assert.deepEqual(run.record.notes, [
+      `removed the annotations of an earlier upgrade from ${node}`,
+    ]);
   });
 
-  it("is not due for a fallback that nothing lifts", async () => {
+  it("is not due for a fallback that nothing clears", async () => {
     const { settle, start } = simulate({ sim: runs });
     await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
     assert.equal(clearFallbacks.isDue(await start().begin()), false);
   });
 
-  it("fails where Kubernetes does not take it", async () => {
+  it("fails if the annotation cannot be removed", async () => {
     const simulation = simulate({ sim: runs });
     const { kubernetes } = simulation.start().ports;
     await simulation.settle(
@@ -80,11 +82,14 @@ describe("step lift-fallbacks", () => {
     );
     const run = await simulation.start().begin();
     run.record.backup = backup;
-    const away = new PortError({ kind: "unreachable", message: "no route to it" });
-    const silent = { ...run.ports.kubernetes, annotateNode: () => Promise.reject(away) };
-    const deaf = { ...run, ports: { ...run.ports, kubernetes: silent } };
+    const unreachable = new PortError({ kind: "unreachable", message: "no route to it" });
+    const kubernetesDown = {
+      ...run.ports.kubernetes,
+      annotateNode: () => Promise.reject(unreachable),
+    };
+    const disconnected = { ...run, ports: { ...run.ports, kubernetes: kubernetesDown } };
     await assert.rejects(
-      perform(simulation, deaf, clearFallbacks),
+      perform(simulation, disconnected, clearFallbacks),
       /no route to it[^]*CLUSTER_CALL_FAILED/,
     );
   });

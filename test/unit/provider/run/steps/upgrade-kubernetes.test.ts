@@ -20,7 +20,7 @@ import { backup, perform } from "./perform";
 
 type Upgrade = Talosctl["upgradeKubernetes"];
 
-/** The step with a talosctl that is changed; gives its error, its lines and how often talosctl ran. */
+/** Runs the step with a modified talosctl. Returns its error, its output and how often talosctl ran. */
 async function performWith(
   simulation: Simulation,
   change: (upgrade: Upgrade, run: RunState) => Upgrade = (upgrade) => upgrade,
@@ -54,10 +54,10 @@ const failed = buildCommandResult({
   durationMs: 1_000,
 });
 const interrupted = buildCommandResult({ exitCode: 1, signal: "SIGINT", durationMs: 1_000 });
-const stop = { cause: "cancelled", reason: "a human asked for it" } as const;
+const stop = { cause: "cancelled", reason: "the user cancelled it" } as const;
 
 describe("step upgrade-kubernetes", () => {
-  it("brings every component and kubelet to the version, and tells the progress of talosctl alone", async () => {
+  it("upgrades every component and kubelet, and reports only talosctl's progress", async () => {
     const simulation = simulate();
     const { error, lines } = await performWith(simulation);
     assert.equal(error, "");
@@ -66,7 +66,7 @@ describe("step upgrade-kubernetes", () => {
     assert.ok(!lines.some(({ text }) => text.startsWith("waiting for")));
   });
 
-  it("measures a whole upgrade for later estimates, and not the rest of a broken one", async () => {
+  it("times a full upgrade for later estimates, but not a resumed one", async () => {
     assert.equal((await performWith(simulate())).timings.length, 1);
     const simulation = simulate();
     const breakOff =
@@ -83,7 +83,7 @@ describe("step upgrade-kubernetes", () => {
     assert.deepEqual({ error, timings }, { error: "", timings: [] });
   });
 
-  it("has an hour, in big clusters two minutes for each node, or what the user gives it", async () => {
+  it("times out after an hour, two minutes per node in large clusters, or the configured time", async () => {
     const { request } = await simulate().start().begin();
     const hour = 3_600_000;
     assert.equal(upgradeKubernetes.deadlineMs(request, 30), hour);
@@ -92,31 +92,31 @@ describe("step upgrade-kubernetes", () => {
     assert.equal(upgradeKubernetes.deadlineMs({ ...request, timeouts }, 500), 5_000);
   });
 
-  it("asks one control-plane node, for the version, the user's own images and no pruning", async () => {
+  it("runs on one control-plane node, with the version, the user's images and no pruning", async () => {
     const simulation = simulate();
     const { sim } = simulation;
     const image = (yaml: string) =>
       withField(yaml, ["machine", "kubelet", "image"], "harbor.lan/k8s/kubelet:v1.34.1");
     plantConfiguration(sim, [...sim.nodes.values()], image);
-    const asked: unknown[] = [];
+    const commands: unknown[] = [];
     await performWith(simulation, () => (command) => {
-      asked.push(command);
+      commands.push(command);
       return Promise.resolve(failed);
     });
     const images = { kubelet: "harbor.lan/k8s/kubelet" };
     const versions = { from: "1.34.1", to: "1.35.1" };
-    assert.deepEqual(asked, [{ node: "10.5.0.2", ...versions, prune: false, images }]);
+    assert.deepEqual(commands, [{ node: "10.5.0.2", ...versions, prune: false, images }]);
   });
 
   for (const [title, before, error] of [
-    ["the backup of this run", (run) => (run.record.backup = undefined), /BACKUP_MISSING/],
+    ["this run's backup", (run) => (run.record.backup = undefined), /BACKUP_MISSING/],
     [
-      "a whole etcd",
+      "a healthy etcd",
       (_run, { sim }) => void armFault(sim, { kind: "etcd-learner", node: "demo-control-plane-2" }),
       /Code: QUORUM_AT_RISK$/,
     ],
     [
-      "a run that may go on",
+      "permission to continue",
       ({ stopping }) => {
         stopping.ask(stop);
       },
@@ -125,44 +125,44 @@ describe("step upgrade-kubernetes", () => {
   ] as readonly (readonly [string, (run: RunState, simulation: Simulation) => unknown, RegExp])[]) {
     it(`touches nothing without ${title}`, async () => {
       const simulation = simulate();
-      const told = await performWith(simulation, undefined, (run) => before(run, simulation));
-      assert.match(told.error, error);
-      assert.equal(told.tries, 0);
+      const result = await performWith(simulation, undefined, (run) => before(run, simulation));
+      assert.match(result.error, error);
+      assert.equal(result.tries, 0);
       assert.deepEqual(mutations(simulation.sim), []);
     });
   }
 
-  // How talosctl ends each time: well, with a failure after all was done, or with one at a line of its output.
+  // How each attempt ends: with success, with a failure after the upgrade, or with a failure at an output line.
   const tries = rowsOf(`
-    well                                                            | 0 |
-    failure, well                                                   | 0 |
+    success                                                         | 0 |
+    failure, success                                                | 0 |
     failure, failure                                                | 1 |
-    updating manifests, well                                        | 0 |
+    updating manifests, success                                     | 0 |
     updating manifests, updating manifests                          | 0 | kube-proxy
-    updating "kube-controller-manager", updating kubelet, well      | 0 |
+    updating "kube-controller-manager", updating kubelet, success   | 0 |
     discovered                                                      | 0 | kube-apiserver
     updating "kube-scheduler", discovered                           | 0 | kube-scheduler
   `);
   for (const [ends = "", warnings = "", missing = ""] of tries) {
     const outcome = missing === "" ? "reaches the version" : `gives up without ${missing}`;
-    it(`runs talosctl again as long as that moves something, and ${outcome}: ${ends}`, async () => {
+    it(`reruns talosctl while it makes progress, and ${outcome}: ${ends}`, async () => {
       const script = ends.split(", ");
       let count = 0;
-      const told = await performWith(simulate(), (upgrade) => async (command, options) => {
+      const result = await performWith(simulate(), (upgrade) => async (command, options) => {
         const end = script[count++] ?? assert.fail("it was run once more");
         const ending = new AbortController();
         const onLine = (line: string): void => {
           options.onLine?.(line);
           if (line.startsWith(end)) ending.abort();
         };
-        const signal = end === "well" ? options.signal : ending.signal;
+        const signal = end === "success" ? options.signal : ending.signal;
         const done = await upgrade(command, { ...options, ...(signal && { signal }), onLine });
-        return end === "well" ? done : { ...failed, stderr: "connection reset" };
+        return end === "success" ? done : { ...failed, stderr: "connection reset" };
       });
       const error = new RegExp(`connection reset[^]*${missing}[^]*NOT_UPGRADED$`);
-      assert.match(told.error, missing === "" ? /^$/ : error);
-      assert.equal(told.tries, script.length);
-      const warned = told.lines.filter(
+      assert.match(result.error, missing === "" ? /^$/ : error);
+      assert.equal(result.tries, script.length);
+      const warned = result.lines.filter(
         ({ kind, text }) => kind === "warn" && /manifests/.test(text),
       );
       assert.equal(warned.length, Number(warnings));
@@ -172,17 +172,17 @@ describe("step upgrade-kubernetes", () => {
   const unstarted = new PortError({ kind: "other", message: "talosctl could not be started" });
   for (const [title, upgrade, error] of [
     [
-      "says what talosctl said and what is missing, but never a manifest",
+      "reports talosctl's error and what is missing, but never a manifest",
       () => Promise.resolve(failed),
       /unsupported upgrade path 1\.34->1\.35[^]*kubelet 1\.34\.1, not 1\.35\.1[^]*Code: KUBERNETES_NOT_UPGRADED$/,
     ],
     [
-      "does not believe an exit code 0",
+      "does not trust exit code 0",
       () => Promise.resolve({ ...failed, exitCode: 0, stderr: "" }),
       /talosctl reported no failure[^]*Code: KUBERNETES_NOT_UPGRADED$/,
     ],
     [
-      "says that it was stopped, and what is missing, where talosctl was interrupted",
+      "reports the stop and what is missing if talosctl was interrupted",
       ({ stopping }) => {
         stopping.ask(stop);
         return Promise.resolve(interrupted);
@@ -190,44 +190,44 @@ describe("step upgrade-kubernetes", () => {
       /during the upgrade of Kubernetes to 1\.35\.1, when talosctl was interrupted; still missing[^]*Code: RUN_STOPPED$/,
     ],
     [
-      "tells what kept talosctl from running at all",
+      "reports why talosctl could not be started",
       () => Promise.reject(unstarted),
       /talosctl could not be started/,
     ],
   ] as readonly (readonly [string, (run: RunState) => ReturnType<Upgrade>, RegExp])[]) {
     it(title, async () => {
-      const told = await performWith(simulate(), (_upgrade, run) => () => upgrade(run));
-      assert.match(told.error, error);
-      assert.ok(!told.error.includes(secret));
+      const result = await performWith(simulate(), (_upgrade, run) => () => upgrade(run));
+      assert.match(result.error, error);
+      assert.ok(!result.error.includes(secret));
     });
   }
 
-  it("lets a talosctl that works for long come to its end", async () => {
+  it("lets a long-running talosctl finish", async () => {
     const simulation = simulate({ sim: { controlPlanes: 3, workers: 12 } });
-    const told: unknown[] = [];
+    const exits: unknown[] = [];
     await performWith(simulation, (upgrade) => async (command, options) => {
       const result = await upgrade(command, options);
-      told.push([result.exitCode, options.signal?.aborted]);
+      exits.push([result.exitCode, options.signal?.aborted]);
       return result;
     });
-    assert.deepEqual(told, [[0, false]]);
+    assert.deepEqual(exits, [[0, false]]);
     assert.ok(simulation.clock.now() > 600_000, String(simulation.clock.now()));
   });
 
-  it("says what a talosctl waits for that does not get on", async () => {
+  it("reports what is missing while talosctl makes no progress", async () => {
     const { lines } = await performWith(simulate(), (_upgrade, run) => async () => {
       await run.ports.clock.sleep(600_000);
       return failed;
     });
-    const [told] = lines.filter(({ text }) =>
+    const [line] = lines.filter(({ text }) =>
       text.startsWith("Kubernetes: no progress for 5 min: "),
     );
-    assert.match(told?.text ?? "", /kube-apiserver on demo-control-plane-1 runs 1\.34\.1/);
+    assert.match(line?.text ?? "", /kube-apiserver on demo-control-plane-1 runs 1\.34\.1/);
   });
 
   for (const [title, downMs, warnings] of [
-    ["names a kubelet that stays away before its pods are evicted, and warns once", 240_000, 1],
-    ["says nothing of a kubelet that only restarts", 70_000, 0],
+    ["warns once about a kubelet that stays down, before its pods are evicted", 240_000, 1],
+    ["does not warn about a kubelet that only restarts", 70_000, 0],
   ] as const) {
     it(title, async () => {
       const simulation = simulate();
@@ -247,7 +247,7 @@ describe("step upgrade-kubernetes", () => {
     });
   }
 
-  it("ends a talosctl that hangs although everything runs the version", async () => {
+  it("terminates a talosctl that hangs after the upgrade is complete", async () => {
     const simulation = simulate();
     const { error } = await performWith(simulation, (upgrade) => async (command, options) => {
       await upgrade(command, options);
@@ -260,14 +260,14 @@ describe("step upgrade-kubernetes", () => {
 });
 
 describe("waitForKubernetes", () => {
-  it("is through at once where everything runs the version", async () => {
+  it("returns immediately if everything runs the version", async () => {
     const { settle, start } = simulate();
     const run = await start().begin();
     const missing = waitForKubernetes(run, { version: "1.34.1", deadlineMs: 60_000 });
     assert.equal(await settle(missing), undefined);
   });
 
-  it("says what is missing when time is over", async () => {
+  it("returns what is missing at the deadline", async () => {
     const { settle, start } = simulate();
     const run = await start().begin();
     const missing = await settle(waitForKubernetes(run, { version: "1.35.1", deadlineMs: 60_000 }));
@@ -278,7 +278,7 @@ describe("waitForKubernetes", () => {
     assert.match(missing ?? "", /demo-worker-2 runs kubelet 1\.34\.1/);
   });
 
-  it("waits for as long as something more comes to the version, however many nodes there are", async () => {
+  it("keeps waiting while there is progress, however many nodes there are", async () => {
     const { settle, start, clock } = simulate({ sim: { controlPlanes: 3, workers: 12 } });
     const run = await start().begin();
     const node = run.snapshot.nodes[0]?.address ?? "";
@@ -286,7 +286,7 @@ describe("waitForKubernetes", () => {
       { node, to: "1.35.1", prune: false },
       { deadlineMs: 3_600_000 },
     );
-    // Until then it pulls images on one node after the other, of which versions tell nothing.
+    // Until then talosctl only pulls images on each node, which changes no version.
     await settle(new Promise<void>((resolve) => void clock.after(480_000, resolve)));
     const began = clock.now();
     const missing = waitForKubernetes(run, { version: "1.35.1", deadlineMs: 100_000 });
@@ -295,21 +295,21 @@ describe("waitForKubernetes", () => {
     await settle(command);
   });
 
-  it("counts each kubelet and each kube-proxy that comes to the version as progress", async () => {
+  it("counts each upgraded kubelet and kube-proxy as progress", async () => {
     const everyMs = 80_000;
     const parts: Readonly<
       Record<string, (seen: ClusterSnapshot, done: number) => ClusterSnapshot>
     > = {
       kubelets: (seen, done) => ({
         ...seen,
-        nodes: seen.nodes.map((node, place) =>
-          place < done ? node : { ...node, kubeletVersion: "1.34.1" },
+        nodes: seen.nodes.map((node, index) =>
+          index < done ? node : { ...node, kubeletVersion: "1.34.1" },
         ),
       }),
       proxies: (seen, done) => ({
         ...seen,
-        kubeProxy: seen.kubeProxy.map((proxy, place) =>
-          place < done ? proxy : { ...proxy, ready: false },
+        kubeProxy: seen.kubeProxy.map((proxy, index) =>
+          index < done ? proxy : { ...proxy, ready: false },
         ),
       }),
     };
@@ -327,14 +327,14 @@ describe("waitForKubernetes", () => {
   });
 });
 
-describe("tellKubernetesProgress", () => {
-  it("tells steps and never the manifests between them, which may be Secrets", () => {
-    const told: string[] = [];
-    const kept: string[] = [];
-    const status = (line: string): void => void told.push(line);
-    const detail = (line: string): void => void kept.push(line);
-    const tell = tellKubernetesProgress({ status, info: status, warn: status, detail });
-    // As pkg/cluster/kubernetes/upgrade.go and talos_managed.go print (v1.9 to v1.14).
+describe("kubernetesProgressReporter", () => {
+  it("reports progress lines, but never manifest diffs, which may contain Secrets", () => {
+    const statuses: string[] = [];
+    const details: string[] = [];
+    const status = (line: string): void => void statuses.push(line);
+    const detail = (line: string): void => void details.push(line);
+    const onLine = tellKubernetesProgress({ status, info: status, warn: status, detail });
+    // The output of pkg/cluster/kubernetes/upgrade.go and talos_managed.go (v1.9 to v1.14).
     [
       "automatically detected the lowest Kubernetes version 1.34.1",
       'updating "kube-apiserver" to version "1.35.1"',
@@ -347,13 +347,13 @@ describe("tellKubernetesProgress", () => {
       "+  token-secret: c2VjcmV0",
       "   data:",
       "waiting for all manifests to be applied",
-    ].forEach(tell);
-    assert.deepEqual(told, [
+    ].forEach(onLine);
+    assert.deepEqual(statuses, [
       "Kubernetes: upgrading kube-apiserver",
       "Kubernetes: upgraded kube-apiserver on 1 node",
       "Kubernetes: upgrading manifests",
     ]);
-    assert.deepEqual(kept, [
+    assert.deepEqual(details, [
       "Kubernetes: automatically detected the lowest Kubernetes version 1.34.1",
       'Kubernetes: updating "kube-apiserver" to version "1.35.1"',
       'Kubernetes: > "10.5.0.2": pre-pulling registry.k8s.io/kube-apiserver:v1.35.1',

@@ -9,7 +9,7 @@ import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { backup, perform } from "./perform";
 
 describe("step upgrade-control-plane-nodes", () => {
-  it("upgrades one node a time, the leader of that moment last, until none is due", async () => {
+  it("upgrades one node at a time, the current leader last", async () => {
     const simulation = simulate({ sim: { seed: 9, kubernetesVersion: "1.35.1" } });
     const { sim, settle } = simulation;
     const run = await simulation.start().begin();
@@ -25,7 +25,7 @@ describe("step upgrade-control-plane-nodes", () => {
     assert.equal(order.at(-1), leader);
   });
 
-  it("leaves the leader alone while another is pending, although it is the first of the plan", async () => {
+  it("skips the leader while another node is pending, even if it is first in the plan", async () => {
     const simulation = simulate({ sim: { kubernetesVersion: "1.35.1" } });
     const { etcd } = simulation.sim;
     const run = await simulation.start().begin();
@@ -43,7 +43,7 @@ describe("step upgrade-control-plane-nodes", () => {
     assert.equal(etcd.leader, leader);
   });
 
-  it("has nothing to do with workers", async () => {
+  it("is not due for workers", async () => {
     const run = await simulate({
       sim: { kubernetesVersion: "1.35.1" },
       request: { nodes: ["demo-worker-1"] },
@@ -54,7 +54,7 @@ describe("step upgrade-control-plane-nodes", () => {
   });
 });
 
-// Kubernetes is there already: the first hop of the plan is that of Talos.
+// Kubernetes is up to date, so the first hop upgrades Talos.
 const onlyTalos = { kubernetesVersion: "1.35.1" };
 const workers = [1, 2, 3, 4].map((number) => `demo-worker-${number}`);
 
@@ -65,18 +65,18 @@ function simulateWorkers(parallel: number): Simulation {
   });
 }
 
-async function mostDown(simulation: Simulation): Promise<number> {
+async function maxDown(simulation: Simulation): Promise<number> {
   const { sim } = simulation;
-  let most = 0;
+  let peak = 0;
   sim.listeners.add(() => {
     const down = [...sim.nodes.values()].filter(({ role, isUp }) => role === "worker" && !isUp);
-    most = Math.max(most, down.length);
+    peak = Math.max(peak, down.length);
   });
   const run = await simulation.start().begin();
   run.record.backup = backup;
   await perform(simulation, run, upgradeWorkers);
   assert.equal(run.record.upgraded.size, 4);
-  return most;
+  return peak;
 }
 
 describe("step upgrade-workers", () => {
@@ -87,9 +87,9 @@ describe("step upgrade-workers", () => {
     assert.equal(upgradeWorkers.isDue(rest), true);
   });
 
-  it("takes as many down at once as allowed, and no more", async () => {
-    assert.equal(await mostDown(simulateWorkers(1)), 1);
-    assert.equal(await mostDown(simulateWorkers(2)), 2);
+  it("upgrades as many workers in parallel as allowed", async () => {
+    assert.equal(await maxDown(simulateWorkers(1)), 1);
+    assert.equal(await maxDown(simulateWorkers(2)), 2);
   });
 
   it("starts no other worker after one has failed, and lets the running one finish", async () => {
@@ -101,7 +101,7 @@ describe("step upgrade-workers", () => {
         workersParallel: { kind: "count", count: 2 },
       },
     });
-    // Known before the other one is back: the node does not even reboot.
+    // This fails before the other worker is back, because the node does not even reboot.
     armFault(simulation.sim, { kind: "installer-fails", node: "demo-worker-2" });
     const run = await simulation.start().begin();
     run.record.backup = backup;
@@ -110,18 +110,18 @@ describe("step upgrade-workers", () => {
     assert.equal(simulation.sim.nodes.get("demo-worker-4")?.bootCount, 1);
   });
 
-  it("tells of the stop alone where the run is to stop", async () => {
+  it("reports only the stop after a stop request", async () => {
     const simulation = simulateWorkers(2);
     const run = await simulation.start().begin();
     run.record.backup = backup;
-    run.stopping.ask({ cause: "cancelled", reason: "a human asked for it" });
+    run.stopping.ask({ cause: "cancelled", reason: "the user cancelled it" });
     await assert.rejects(
       perform(simulation, run, upgradeWorkers),
       /before demo-worker-1 went down[^]*Code: RUN_STOPPED$/,
     );
   });
 
-  it("tells of every worker that failed", async () => {
+  it("reports every worker that failed", async () => {
     const simulation = simulateWorkers(2);
     armFault(simulation.sim, { kind: "boot-fallback", node: "demo-worker-2" });
     armFault(simulation.sim, { kind: "boot-fallback", node: "demo-worker-3" });
@@ -129,7 +129,7 @@ describe("step upgrade-workers", () => {
     run.record.backup = backup;
     await assert.rejects(
       perform(simulation, run, upgradeWorkers),
-      /demo-worker-2: A node came back on its old system[^]*demo-worker-3: [^]*Code: WORKERS_FAILED$/,
+      /demo-worker-2: [^]*demo-worker-3: [^]*Code: WORKERS_FAILED$/,
     );
     assert.deepEqual([...run.record.fallbacks.keys()], ["demo-worker-2", "demo-worker-3"]);
   });

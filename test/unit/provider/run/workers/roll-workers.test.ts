@@ -20,7 +20,7 @@ interface Wanted {
   readonly talosVersion?: string;
 }
 
-/** A cluster in which only the workers wait for Talos. */
+/** A cluster in which only the workers need a Talos upgrade. */
 function simulateWorkers(wanted: Wanted): Simulation {
   const { workers = 5, parallel = 3, workloads = [], talosVersion = "1.12.0", request } = wanted;
   const simulation = simulate({
@@ -35,7 +35,7 @@ function simulateWorkers(wanted: Wanted): Simulation {
   return simulation;
 }
 
-/** Rolls to the end, and gives what failed and who went down, in order, with who was down beside. */
+/** Runs the roll. Returns the failures and, for each node that went down, all nodes that were down then. */
 async function roll(simulation: Simulation, before: (run: RunState) => void = () => undefined) {
   const { sim, settle, start } = simulation;
   const engine = start();
@@ -61,7 +61,7 @@ async function roll(simulation: Simulation, before: (run: RunState) => void = ()
   };
 }
 
-/** Does something once a node goes down for the first time. */
+/** Runs `action` after the node first goes down. */
 function whenDown(sim: SimulatedCluster, node: string, action: () => void): void {
   let isDone = false;
   sim.listeners.add((change) => {
@@ -72,7 +72,7 @@ function whenDown(sim: SimulatedCluster, node: string, action: () => void): void
   });
 }
 
-function strike(sim: SimulatedCluster, fault: Fault): () => void {
+function injectFault(sim: SimulatedCluster, fault: Fault): () => void {
   return () => void armFault(sim, fault);
 }
 
@@ -82,7 +82,7 @@ function versions({ nodes }: SimulatedCluster): Readonly<Record<string, string>>
 }
 
 describe("rollWorkers", () => {
-  it("sends a canary first, and the others at most as many at once as allowed when it is back", async () => {
+  it("upgrades a canary first, then the others up to the parallel limit", async () => {
     const simulation = simulateWorkers({});
     const { reasons, downs } = await roll(simulation);
     assert.deepEqual(reasons, []);
@@ -92,7 +92,7 @@ describe("rollWorkers", () => {
     assert.deepEqual(new Set(Object.values(versions(simulation.sim))), new Set(["1.13.0"]));
   });
 
-  it("needs no canary where a worker runs the image already", async () => {
+  it("needs no canary if a worker already runs the image", async () => {
     const simulation = simulateWorkers({ workers: 4, parallel: 2 });
     const last = simulation.sim.nodes.get(worker(4));
     assert.ok(last !== undefined);
@@ -101,7 +101,7 @@ describe("rollWorkers", () => {
     assert.deepEqual(downs[1], [worker(1), worker(2)]);
   });
 
-  it("starts nobody beside a node with the last ready replica of a workload", async () => {
+  it("upgrades a node with a workload's last ready replica alone", async () => {
     const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
     const simulation = simulateWorkers({ workers: 4, workloads: [solo] });
     const { sim } = simulation;
@@ -119,7 +119,7 @@ describe("rollWorkers", () => {
       for (const down of downs.filter((one) => one.includes(name))) assert.deepEqual(down, [name]);
   });
 
-  it("starts nobody any more where the newest plan is refused", async () => {
+  it("starts no more workers once the latest plan is refused", async () => {
     const simulation = simulateWorkers({});
     const hazard = "skip-talos-minor" as const;
     const refusals = [{ code: "X", message: "Now it is a risk.", hazard }];
@@ -136,7 +136,7 @@ describe("rollWorkers", () => {
     assert.deepEqual(downs, [[worker(1)]]);
   });
 
-  it("touches nobody else when the canary fails", async () => {
+  it("touches no other worker if the canary fails", async () => {
     const simulation = simulateWorkers({});
     const { sim } = simulation;
     armFault(sim, { kind: "boot-fallback", node: worker(1) });
@@ -148,7 +148,7 @@ describe("rollWorkers", () => {
     assert.deepEqual([...touched], [worker(1)]);
   });
 
-  it("finishes with three at once where budgets of two workloads are spread over all workers", async () => {
+  it("finishes with three in parallel when two workloads with PDBs span all workers", async () => {
     const workloads = [
       { namespace: "default", name: "web", replicas: 5, minAvailable: 4 },
       { namespace: "shop", name: "cart", replicas: 5, minAvailable: 4 },
@@ -183,7 +183,7 @@ describe("rollWorkers", () => {
     assert.ok(downs.some((down) => down.length === 2));
   });
 
-  it("starts nobody after a failure, lets the running one finish and gives every failure", async () => {
+  it("starts no worker after a failure, lets running ones finish and returns every failure", async () => {
     const simulation = simulateWorkers({
       talosVersion: "1.13.0",
       request: { talosVersion: "1.13.9" },
@@ -204,11 +204,11 @@ describe("rollWorkers", () => {
 });
 
 describe("rollWorkers, while the cluster changes", () => {
-  it("takes a worker that joins", async () => {
+  it("upgrades a worker that joins", async () => {
     const simulation = simulateWorkers({ workers: 3 });
     const { sim } = simulation;
-    whenDown(sim, worker(2), strike(sim, { kind: "operator-adds-worker", name: "late" }));
-    // The machine that joins takes after the first: as if the pool still had the old image.
+    whenDown(sim, worker(2), injectFault(sim, { kind: "operator-adds-worker", name: "late" }));
+    // The new machine is a copy of the first worker, as if the pool still had the old image.
     const old = sim.nodes.get(worker(1))?.running;
     const { reasons } = await roll(simulation, () => {
       whenDown(sim, worker(2), () => {
@@ -220,33 +220,41 @@ describe("rollWorkers, while the cluster changes", () => {
     assert.equal(versions(sim)["late"], "1.13.0");
   });
 
-  it("drops a worker that leaves before its turn, and does not miss it", async () => {
+  it("skips a worker that leaves before its turn", async () => {
     const simulation = simulateWorkers({ workers: 4, parallel: 1 });
     const { sim } = simulation;
-    whenDown(sim, worker(2), strike(sim, { kind: "operator-removes-worker", node: worker(4) }));
+    whenDown(
+      sim,
+      worker(2),
+      injectFault(sim, { kind: "operator-removes-worker", node: worker(4) }),
+    );
     const { run, reasons, lines } = await roll(simulation);
     assert.deepEqual(reasons, []);
     assert.deepEqual([...run.record.upgraded.keys()], [1, 2, 3].map(worker));
     assert.ok(lines.some(({ text }) => text === "No longer in the cluster: demo-worker-4."));
   });
 
-  it("drops a worker that leaves when its turn has come", async () => {
+  it("skips a worker that leaves at the start of its turn", async () => {
     const simulation = simulateWorkers({ workers: 3, parallel: 1 });
     const { sim, clock } = simulation;
     const started = clock.now();
     const { run, reasons } = await roll(
       simulation,
-      strike(sim, { kind: "operator-removes-worker", node: worker(1) }),
+      injectFault(sim, { kind: "operator-removes-worker", node: worker(1) }),
     );
     assert.deepEqual(reasons, []);
     assert.deepEqual([...run.record.upgraded.keys()], [2, 3].map(worker));
     assert.ok(clock.now() - started < 600_000, "nobody waits for it");
   });
 
-  it("upgrades the machine that takes a worker's place", async () => {
+  it("upgrades the machine that replaces a worker", async () => {
     const simulation = simulateWorkers({ workers: 3, parallel: 1 });
     const { sim } = simulation;
-    whenDown(sim, worker(2), strike(sim, { kind: "operator-replaces-worker", node: worker(3) }));
+    whenDown(
+      sim,
+      worker(2),
+      injectFault(sim, { kind: "operator-replaces-worker", node: worker(3) }),
+    );
     const before = sim.nodes.get(worker(3))?.uuid;
     const { reasons } = await roll(simulation);
     assert.deepEqual(reasons, []);
@@ -254,7 +262,7 @@ describe("rollWorkers, while the cluster changes", () => {
     assert.equal(versions(sim)[worker(3)], "1.13.0");
   });
 
-  it("upgrades a machine again whose name a done one had", async () => {
+  it("upgrades a new machine with the name of a finished worker", async () => {
     const simulation = simulateWorkers({ workers: 3, parallel: 1 });
     const { sim } = simulation;
     const old = sim.nodes.get(worker(3))?.running;
@@ -269,7 +277,7 @@ describe("rollWorkers, while the cluster changes", () => {
     assert.equal(downs.filter((down) => down.includes(worker(1))).length, 2);
   });
 
-  it("leaves a worker alone that is locked before its turn", async () => {
+  it("skips a worker that is locked before its turn", async () => {
     const simulation = simulateWorkers({ workers: 3, parallel: 1 });
     const { sim } = simulation;
     whenDown(sim, worker(2), () => {
@@ -320,7 +328,7 @@ const change = {
 } as const;
 
 describe("startLane", () => {
-  it("is over when the upgrade is, and has no failure then", async () => {
+  it("ends without a failure when the upgrade succeeds", async () => {
     let finish = (): void => undefined;
     const upgrade = () => new Promise<void>((resolve) => (finish = resolve));
     const lane = startLane(change, { isLast: false, upgrade });
@@ -331,7 +339,7 @@ describe("startLane", () => {
     assert.equal(lane.failure(), undefined);
   });
 
-  it("keeps the failure with the node's name, and never rejects", async () => {
+  it("stores the failure with the node's name, and never rejects", async () => {
     const error = new Error("fell back");
     const lane = startLane(change, { isLast: true, upgrade: () => Promise.reject(error) });
     await lane.over;

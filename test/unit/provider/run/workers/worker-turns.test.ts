@@ -41,7 +41,7 @@ function poolOf({ node }: UpgradeNode, { nodes }: Pick<Turns, "nodes">): string 
   return nodes.find(({ name }) => name === node)?.labels["pool"] ?? "";
 }
 
-/** All that are started at once beside those that run. */
+/** The workers that would be started together. */
 function startAll(turns: Omit<Turns, "running">): readonly UpgradeNode[] {
   const running: UpgradeNode[] = [];
   for (;;) {
@@ -52,27 +52,27 @@ function startAll(turns: Omit<Turns, "running">): readonly UpgradeNode[] {
 }
 
 describe("nextWorker", () => {
-  it("gives an image that no worker runs to one alone, and then to as many as allowed", () => {
+  it("tries a new image on one worker, then on as many as allowed", () => {
     const fresh = turnsOf([0, 0, 0, 0]);
     assert.equal(startAll({ ...fresh, limit: 3 }).length, 1);
     assert.equal(startAll({ ...turnsOf([0, 0, 0, 0], [0]), limit: 3 }).length, 3);
   });
 
-  it("passes over those that wait, but not over the group of one", () => {
+  it("skips blocked workers, but only within their group", () => {
     const turns = { ...turnsOf([1, 1, 1, 0], [0]), limit: 3 };
     const [running, waiting, behind] = turns.pending;
     assert.ok(running !== undefined && waiting !== undefined);
     assert.ok(behind !== undefined && poolOf(behind, turns) !== poolOf(waiting, turns));
     assert.equal(nextWorker({ ...turns, running: [running] })?.node, waiting.node);
     assert.equal(nextWorker({ ...turns, running: [running], waiting: [waiting] }), undefined);
-    const alike = { ...turnsOf([1, 1, 1, 1], [0]), limit: 3 };
-    const [first, second, third] = alike.pending;
+    const sameGroup = { ...turnsOf([1, 1, 1, 1], [0]), limit: 3 };
+    const [first, second, third] = sameGroup.pending;
     assert.ok(first !== undefined && second !== undefined);
-    const next = nextWorker({ ...alike, running: [first], waiting: [second] });
+    const next = nextWorker({ ...sameGroup, running: [first], waiting: [second] });
     assert.equal(next?.node, third?.node);
   });
 
-  it("begins no node of a later group while one of an earlier group waits, whoever runs", () => {
+  it("starts no worker of a later group while one of an earlier group is blocked", () => {
     const turns = { ...turnsOf([0, 0, 1, 0], [3]), limit: 3 };
     const [waiting, running, next] = turns.pending;
     assert.ok(waiting !== undefined && running !== undefined && next !== undefined);
@@ -83,7 +83,7 @@ describe("nextWorker", () => {
     assert.equal(nextWorker({ ...turns, running: [running], waiting: [waiting] }), undefined);
   });
 
-  it("believes what this run has booted where the image does not tell its version", () => {
+  it("trusts this run's booted images if the image has no version", () => {
     const turns = turnsOf([0, 0, 0]);
     const pending = turns.pending.map((change) => ({ ...change, image: "local/installer:mine" }));
     assert.equal(startAll({ ...turns, pending, limit: 2 }).length, 1);
@@ -91,7 +91,7 @@ describe("nextWorker", () => {
     assert.equal(startAll({ ...turns, pending, booted, limit: 2 }).length, 2);
   });
 
-  it("starts a canary of another image only when nobody else runs", () => {
+  it("starts the canary of another image only when no other worker is running", () => {
     const turns = turnsOf([0, 0, 0], [0]);
     const [first, second] = turns.pending;
     assert.ok(first !== undefined && second !== undefined);
@@ -104,7 +104,7 @@ describe("nextWorker", () => {
     );
   });
 
-  it("never starts more than the limit, nobody twice, in the plan's order, one group after the other", () => {
+  it("respects the limit, the plan order and the groups, and starts no worker twice", () => {
     const indexes = fc.array(fc.integer({ min: 0, max: 2 }), { minLength: 1, maxLength: 8 });
     const done = fc.uniqueArray(fc.integer({ min: 0, max: 7 }));
     fc.assert(
@@ -119,7 +119,7 @@ describe("nextWorker", () => {
     );
   });
 
-  it("lets a node of an earlier group that has just joined go before", () => {
+  it("starts a newly joined worker of an earlier group next to a later group", () => {
     const turns = turnsOf([1, 0, 0], [2]);
     const late = turns.pending.find((change) => poolOf(change, turns) === "a");
     const early = turns.pending.find((change) => poolOf(change, turns) === "b");
@@ -134,22 +134,22 @@ function limitOf(request: Parameters<typeof workerLimit>[0], workers: number): n
 }
 
 describe("workerLimit", () => {
-  it("takes a number as it is", () => {
+  it("uses a count as given", () => {
     assert.equal(limitOf({ kind: "count", count: 3 }, 10), 3);
   });
 
-  it("rounds a share down, and lets one go always", () => {
+  it("rounds a percentage down, to at least one", () => {
     assert.equal(limitOf({ kind: "percent", percent: 50 }, 5), 2);
     assert.equal(limitOf({ kind: "percent", percent: 10 }, 5), 1);
     assert.equal(limitOf({ kind: "percent", percent: 100 }, 0), 1);
   });
 
-  it("leaves one worker to take the pods of the others", () => {
+  it("leaves one worker for the evicted pods", () => {
     assert.equal(limitOf({ kind: "count", count: 2 }, 2), 1);
     assert.equal(limitOf({ kind: "percent", percent: 100 }, 4), 3);
   });
 
-  it("counts a worker that only we have cordoned: it takes pods again", () => {
+  it("counts a worker that only the run has cordoned as schedulable", () => {
     const parallel = { kind: "count", count: 3 } as const;
     const ours = { unschedulable: true, cordonMark: "false" };
     const snapshot = withNode(buildSnapshot({ workers: 4 }), "demo-worker-1", ours);
@@ -158,7 +158,7 @@ describe("workerLimit", () => {
     assert.equal(workerLimit(parallel, humans.nodes), 2);
   });
 
-  it("is never above what is requested, never all workers and never none", () => {
+  it("is at least one, at most what is requested, and never all workers", () => {
     const request = fc.oneof(
       fc.record({ kind: fc.constant("count" as const), count: fc.integer({ min: 1, max: 60 }) }),
       fc.record({
@@ -179,7 +179,7 @@ describe("workerLimit", () => {
     );
   });
 
-  it("does not count a cordoned worker as a place for pods", () => {
+  it("does not count a worker that the user cordoned", () => {
     const snapshot = withNode(buildSnapshot({ workers: 3 }), "demo-worker-1", {
       unschedulable: true,
     });
@@ -189,69 +189,70 @@ describe("workerLimit", () => {
 
 const [first, second] = ["demo-worker-1", "demo-worker-2"] as const;
 
-async function ask(simulation: Simulation, running: readonly string[]) {
+async function check(simulation: Simulation, running: readonly string[]) {
   const run = await simulation.start().begin();
   return simulation.settle(askForTurn(run, first, running));
 }
 
-describe("askForTurn", () => {
-  it("lets a node go that is alone, and tells which workloads pause", async () => {
+describe("checkTurn", () => {
+  it("starts a node if none is running, and returns the workloads that become unavailable", async () => {
     const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
     const simulation = simulate({ sim: { workers: 1, workloads: [solo] } });
-    const turn = await ask(simulation, []);
+    const turn = await check(simulation, []);
     assert.equal(turn.kind, "go");
     assert.match(turn.last.map(({ name }) => name).join(), /^solo$/);
   });
 
-  it("lets a node wait whose pods a budget does not let go beside another", async () => {
+  it("blocks a node whose PDB allows no disruption while another is running", async () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
     const simulation = simulate({ sim: { workers: 3, workloads: [web] } });
-    const turn = await ask(simulation, [second]);
-    assert.ok(turn.kind === "wait" && /budget default\/web/.test(turn.reason));
-    assert.equal((await ask(simulation, [])).kind, "go");
+    const turn = await check(simulation, [second]);
+    assert.ok(turn.kind === "wait" && /PodDisruptionBudget default\/web/.test(turn.reason));
+    assert.equal((await check(simulation, [])).kind, "go");
   });
 
-  it("lets a node wait that has the other copy of a volume", async () => {
+  it("blocks a node that has a volume's other replica", async () => {
     const simulation = simulate({ sim: { workers: 3, workloads: [] } });
     installLonghorn(simulation.sim, { rebuildMs: 0 });
-    const turn = await ask(simulation, [second]);
+    const turn = await check(simulation, [second]);
     assert.ok(
-      turn.kind === "wait" && /Longhorn volume pvc-1 has its last good copy/.test(turn.reason),
+      turn.kind === "wait" &&
+        /Longhorn volume pvc-1 has its last healthy replica/.test(turn.reason),
     );
-    assert.equal((await ask(simulation, [])).kind, "go");
+    assert.equal((await check(simulation, [])).kind, "go");
   });
 
-  it("lets nodes go one by one whose volumes nobody may read", async () => {
+  it("upgrades nodes one at a time if reading volumes is forbidden", async () => {
     const simulation = simulate({ sim: { workers: 3, workloads: [] } });
     const run = await simulation.start().begin();
     const objects = () =>
       Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
     const ports = { ...run.ports, kubernetes: { ...run.ports.kubernetes, objects } };
-    const askWith = (running: readonly string[]) =>
+    const checkWith = (running: readonly string[]) =>
       simulation.settle(askForTurn({ ...run, ports }, first, running));
-    const turn = await askWith([second]);
+    const turn = await checkWith([second]);
     assert.ok(turn.kind === "wait" && /volumes cannot be read \(forbidden\)/.test(turn.reason));
-    assert.equal((await askWith([])).kind, "go");
+    assert.equal((await checkWith([])).kind, "go");
   });
 
-  it("lets a node wait that would take down the last replica together with another", async () => {
+  it("blocks a node that would take down a workload's last replica", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: undefined };
     const simulation = simulate({ sim: { workers: 2, controlPlanes: 1, workloads: [web] } });
-    const turn = await ask(simulation, [second]);
+    const turn = await check(simulation, [second]);
     assert.ok(
       turn.kind === "wait" && /last ready replica of Deployment default\/web/.test(turn.reason),
     );
-    assert.deepEqual(await ask(simulation, []), { kind: "go", last: [] });
+    assert.deepEqual(await check(simulation, []), { kind: "go", last: [] });
   });
 
-  it("lets nodes go together that have nothing to do with each other", async () => {
+  it("starts independent nodes in parallel", async () => {
     const simulation = simulate({ sim: { workers: 3, workloads: [] } });
-    assert.equal((await ask(simulation, [second])).kind, "go");
+    assert.equal((await check(simulation, [second])).kind, "go");
   });
 });
 
-describe("budgetObstacleBeside", () => {
-  function ask(
+describe("parallelPdbObstacle", () => {
+  function check(
     pods: readonly PodFacts[],
     budgets: readonly BudgetFacts[],
   ): Promise<string | undefined> {
@@ -266,28 +267,28 @@ describe("budgetObstacleBeside", () => {
   const there = buildPodFacts({ node: "w-2", name: "web-2" });
   const generous = buildBudgetFacts({ disruptionsAllowed: 1 });
 
-  it("is none where no budget guards what is on the node", async () => {
-    assert.equal(await ask([], [buildBudgetFacts()]), undefined);
-    assert.equal(await ask([here], []), undefined);
-    assert.equal(await ask([{ ...here, name: "free" }], [buildBudgetFacts()]), undefined);
+  it("is undefined if no PDB covers the node's pods", async () => {
+    assert.equal(await check([], [buildBudgetFacts()]), undefined);
+    assert.equal(await check([here], []), undefined);
+    assert.equal(await check([{ ...here, name: "free" }], [buildBudgetFacts()]), undefined);
   });
 
-  it("is none where the budget has a disruption left and nobody else asks for it", async () => {
-    assert.equal(await ask([here], [generous]), undefined);
-    assert.equal(await ask([here, { ...there, node: "w-3" }], [generous]), undefined);
+  it("is undefined if the PDB allows a disruption and no running drain needs it", async () => {
+    assert.equal(await check([here], [generous]), undefined);
+    assert.equal(await check([here, { ...there, node: "w-3" }], [generous]), undefined);
   });
 
-  it("is a budget that has nothing to give", async () => {
+  it("names a PDB that allows no disruption", async () => {
     assert.match(
-      (await ask([here], [buildBudgetFacts()])) ?? "",
-      /budget default\/web allows no disruption/,
+      (await check([here], [buildBudgetFacts()])) ?? "",
+      /PodDisruptionBudget default\/web allows no disruption/,
     );
   });
 
-  it("is a drain that is not over and asks the same budget", async () => {
+  it("names a running drain that needs the same PDB", async () => {
     assert.match(
-      (await ask([here, there], [generous])) ?? "",
-      /budget default\/web are still leaving w-2/,
+      (await check([here, there], [generous])) ?? "",
+      /PodDisruptionBudget default\/web are still leaving w-2/,
     );
   });
 });
