@@ -193,7 +193,9 @@ function optionalCredential(
   return content === undefined && path === undefined ? undefined : credential(content, path ?? "");
 }
 
-/** Finds mutually exclusive arguments and missing credentials. `isUnknown`: the argument is set but has no value yet. */
+/**
+ * Finds mutually exclusive arguments and missing credentials. `isUnknown`: the argument is set but has no value yet.
+ */
 function findConflicts(known: Known, isUnknown: (name: string) => boolean): ValidationError[] {
   const isGiven = (name: string): boolean => known[name] !== undefined || isUnknown(name);
   const validationErrors: ValidationError[] = [];

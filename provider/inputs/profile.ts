@@ -20,8 +20,8 @@ interface WrittenVersion {
 type Key = string | RegExp;
 
 /**
- * The key paths of each value; the first match wins. Covers a cluster profile, an Omni cluster template, and the top-level
- * keys of talhelper's `talconfig.yaml` and `talenv.yaml` or of a versions file for Renovate.
+ * The key paths of each value; the first match wins. Covers a cluster profile, an Omni cluster template, and the
+ * top-level keys of talhelper's `talconfig.yaml` and `talenv.yaml` or of a versions file for Renovate.
  */
 const keyPaths: Readonly<Record<"talosVersion" | "kubernetesVersion" | "schematicId", Key[][]>> = {
   talosVersion: [["talos", "version"], [/^talos_?version$/i]],

@@ -10,8 +10,8 @@ import { invisibleInYaml } from "../model/invisible-characters";
 const property = "supportMatrix";
 
 /**
- * Parses a file with support matrix entries. Scalars are read as strings, so that 1.30 needs no quotes. `path` appears in
- * validation errors and is the default source of the entries. Never throws.
+ * Parses a file with support matrix entries. Scalars are read as strings, so that 1.30 needs no quotes. `path` appears
+ * in validation errors and is the default source of the entries. Never throws.
  */
 export function parseMatrixAdditions(
   text: string,

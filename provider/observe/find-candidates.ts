@@ -31,8 +31,8 @@ export interface KnownNodes {
 }
 
 /**
- * Every node that Talos or Kubernetes lists, once. Its address is the one in `nodes`, or else the Node's first (internal)
- * address. Talos discovery sorts addresses numerically, and a firewall may block its first one.
+ * Every node that Talos or Kubernetes lists, once. Its address is the one in `nodes`, or else the Node's first
+ * (internal) address. Talos discovery sorts addresses numerically, and a firewall may block its first one.
  */
 export function findCandidates(known: KnownNodes): readonly Candidate[] {
   const index = indexNodes(known.kubernetesNodes);
@@ -146,8 +146,8 @@ export function talosVersionIn(osImage: string): Version | undefined {
 }
 
 /**
- * Node objects without a Talos machine, sorted by name. talosctl fails on them. They either run another operating system,
- * or are not Ready while a Ready Node has their address, because the machine was renamed or replaced.
+ * Node objects without a Talos machine, sorted by name. talosctl fails on them. They either run another operating
+ * system, or are not Ready while a Ready Node has their address, because the machine was renamed or replaced.
  */
 export function strayNodes(
   nodes: readonly KubernetesNodeFacts[],

@@ -15,8 +15,8 @@ interface ClusterSources {
 }
 
 /**
- * Throws CLUSTER_MISMATCH unless the talosconfig and the given kubeconfig point to the same cluster. Compares the UIDs of
- * `kube-system` or, if the endpoint from Talos is unreachable, each machine's system UUID with that of its Node.
+ * Throws CLUSTER_MISMATCH unless the talosconfig and the given kubeconfig point to the same cluster. Compares the UIDs
+ * of `kube-system` or, if the endpoint from Talos is unreachable, each machine's system UUID with that of its Node.
  */
 export async function assertSameCluster(sources: ClusterSources): Promise<void> {
   if (sources.throughTalos === undefined) return;

@@ -54,9 +54,9 @@ type Reading =
   | { readonly kind: "left-out"; readonly name: string };
 
 /**
- * Takes a read-only snapshot of the cluster. It has every node that Talos discovery, Kubernetes or `nodes` lists, either
- * with its state or with the reason why it is unreadable. Throws CLUSTER_UNREACHABLE or NODE_UNKNOWN, and CLUSTER_EMPTY
- * or its cause if no node is readable.
+ * Takes a read-only snapshot of the cluster. It has every node that Talos discovery, Kubernetes or `nodes` lists,
+ * either with its state or with the reason why it is unreadable. Throws CLUSTER_UNREACHABLE or NODE_UNKNOWN, and
+ * CLUSTER_EMPTY or its cause if no node is readable.
  *
  * Makes four calls for the cluster, five per node, two per etcd member, one for etcd alarms, one per booting node, and
  * three per node that its Node object does not identify reliably. The ports limit how many are in flight.

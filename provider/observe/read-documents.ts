@@ -10,8 +10,8 @@ export type ReadDocuments = (configuration: string) => readonly Fields[];
 const maxCachedSections = 5_000;
 
 /**
- * A parser for the machine configurations of one cluster. They are nearly identical, so it parses and caches each section
- * separately. The cache contains secrets, so release the parser with the connection.
+ * A parser for the machine configurations of one cluster. They are nearly identical, so it parses and caches each
+ * section separately. The cache contains secrets, so release the parser with the connection.
  */
 export function documentReader(): ReadDocuments {
   const parseSection = remembered(maxCachedSections, parseMap);

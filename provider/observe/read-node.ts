@@ -24,7 +24,8 @@ export interface NodeIdentity {
 
 /**
  * Identifies the machine at a candidate's address. Uses the Node object if it is known to be current, and otherwise
- * queries the machine with three calls. Safety checks never rely on this: they read identity, reboots and etcd from Talos.
+ * queries the machine with three calls. Safety checks never rely on this: they read identity, reboots and etcd from
+ * Talos.
  */
 export async function readIdentity(
   talos: Pick<TalosApi, "nodename" | "bootId" | "systemUuid">,

@@ -120,8 +120,8 @@ function byName(left: Node, right: Node): number {
 }
 
 /**
- * Whether the node needs an image even at the requested version: it runs a different schematic than the one requested or
- * last installed, or it lost extensions.
+ * Whether the node needs an image even at the requested version: it runs a different schematic than the one requested
+ * or last installed, or it lost extensions.
  */
 export function waitsForImage(
   node: Node,

@@ -71,7 +71,9 @@ function hasAutoscaler({ customResources = [], pods = [] }: Facts): boolean {
   );
 }
 
-/** Returns a function that finds the pods of a node that do not fit on the other nodes when all are evicted together. */
+/**
+ * Returns a function that finds the pods of a node that do not fit on the other nodes when all are evicted together.
+ */
 export function roomFinder(
   facts: Facts,
 ): (node: string, pods: readonly PlacedPodFacts[]) => readonly PlacedPodFacts[] {

@@ -40,8 +40,8 @@ import { obsoleteFeatureGates, uncoveredReleases } from "./rules/release-coverag
 import { failClosedWebhooks } from "./rules/webhooks";
 
 /**
- * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in content
- * and order, and contain no secrets.
+ * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
+ * content and order, and contain no secrets.
  */
 export async function rehearse(input: PreflightInput): Promise<readonly Finding[]> {
   const { plan } = input;

@@ -91,7 +91,9 @@ export function withoutValues(complaint: string): string {
     .replace(/(?<![\s.:])[\s.:]+$/, "");
 }
 
-/** Matches talosctl's own lines. The lines of a multi-line YAML string are indented with spaces, so they never match. */
+/**
+ * Matches talosctl's own lines. The lines of a multi-line YAML string are indented with spaces, so they never match.
+ */
 function isHeading(line: string): boolean {
   return /^(?:\t+\* |\d+ errors? occurred:|error decoding document )/.test(line);
 }

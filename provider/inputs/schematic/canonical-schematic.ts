@@ -12,8 +12,8 @@ import {
 
 /**
  * Parses a schematic from YAML text or an object as strictly as the Image Factory does, and computes the ID that the
- * factory will assign: the SHA-256 of its Go YAML encoding (image-factory pkg/schematic/schematic.go). If it is invalid,
- * returns the reason, which quotes no values because they may be secret.
+ * factory will assign: the SHA-256 of its Go YAML encoding (image-factory pkg/schematic/schematic.go). If it is
+ * invalid, returns the reason, which quotes no values because they may be secret.
  */
 export function parseSchematic(value: unknown): SchematicCustomization | string {
   const tree = readTree(value);
@@ -124,7 +124,9 @@ const maxKeyBytes = 128;
 
 type Report = (problem: string) => void;
 
-/** The options of a board overlay. They can be any YAML, so the resolved type of a plain scalar decides its encoding. */
+/**
+ * The options of a board overlay. They can be any YAML, so the resolved type of a plain scalar decides its encoding.
+ */
 function readOptions(field: Field): readonly (readonly [string, GoValue])[] {
   const { tree } = field;
   const report: Report = (problem) => {

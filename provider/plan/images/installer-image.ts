@@ -118,7 +118,9 @@ function refuseCustomBuild(
   return refuse({ code: "INSTALLER_CUSTOM_BUILD", values });
 }
 
-/** Keeps the image's tag, which defaults to the version. Intermediate hops get their own version's tag and no digest. */
+/**
+ * Keeps the image's tag, which defaults to the version. Intermediate hops get their own version's tag and no digest.
+ */
 function requestedImage(
   text: string,
   { talosVersion }: Pick<Request, "talosVersion">,
@@ -222,7 +224,9 @@ export function retag(reference: ImageReference, to: Version): ImageReference {
   return { ...reference, tag, digest: undefined };
 }
 
-/** A clause that says why the reference does not match the version. Undefined if it matches, or has no tag or digest. */
+/**
+ * A clause that says why the reference does not match the version. Undefined if it matches, or has no tag or digest.
+ */
 export function tagProblem({ tag, digest }: ImageReference, version: Version): string | undefined {
   if (tag === undefined) {
     return digest === undefined ? undefined : "a digest alone does not show the version";

@@ -70,7 +70,9 @@ export function extensionsLost(loss: {
 /** The parts of an installer image other than its version. */
 export interface InstalledImage {
   readonly registry: string | undefined;
-  /** Registry and repository without the schematic, such as `factory.talos.dev/metal-installer`. Undefined if unknown. */
+  /**
+   * Registry and repository without the schematic, such as `factory.talos.dev/metal-installer`. Undefined if unknown.
+   */
   readonly family: string | undefined;
   readonly schematic: string | undefined;
 }

@@ -83,7 +83,9 @@ interface DriftContext {
   readonly fallbacks?: readonly Fallback[] | undefined;
 }
 
-/** Finds fallbacks and differences in version, schematic and extensions. A requested schematic disables the last two. */
+/**
+ * Finds fallbacks and differences in version, schematic and extensions. A requested schematic disables the last two.
+ */
 export function findDrift(context: DriftContext): readonly Drift[] {
   const { snapshot, request, fallbacks = standingFallbacks(snapshot) } = context;
   const fallen = new Map(fallbacks.map((fallback) => [fallback.node, fallback]));

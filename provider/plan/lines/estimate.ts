@@ -100,8 +100,8 @@ function workersAtOnce(
 }
 
 /**
- * Formats the progress of a run: `2/5 done, ~4 min`. Each upgrade of a node and each of Kubernetes counts as one; new work
- * raises the total. `doneBefore` counts the work of the interrupted run that this one resumes.
+ * Formats the progress of a run: `2/5 done, ~4 min`. Each upgrade of a node and each of Kubernetes counts as one; new
+ * work raises the total. `doneBefore` counts the work of the interrupted run that this one resumes.
  */
 export function followPlans(
   estimate: (plan: Pick<Plan, "hops">) => number,

@@ -121,8 +121,8 @@ export function compareCosts(left: Cost, right: Cost): number {
 
 /**
  * The possible Talos moves. Requested nodes below a stop can move to it if its installer supports their version and no
- * running pair moves further from the support matrix. Skipping a minor requires `skip-talos-minor`. A downgrade requires
- * `downgrade`, goes one minor at a time and never crosses an etcd minor.
+ * running pair moves further from the support matrix. Skipping a minor requires `skip-talos-minor`. A downgrade
+ * requires `downgrade`, goes one minor at a time and never crosses an etcd minor.
  */
 export function talosMoves(state: ClusterState, space: SearchSpace): readonly TalosMove[] {
   const requested = space.requestedTalos;

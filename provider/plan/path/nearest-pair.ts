@@ -145,7 +145,9 @@ function distance(pair: { readonly talos: Candidate; readonly kubernetes: Candid
   return pair.talos.distance + pair.kubernetes.distance;
 }
 
-/** Within each minor, tries the requested version, then the newest patch. For a downgrade, the running one comes second. */
+/**
+ * Within each minor, tries the requested version, then the newest patch. For a downgrade, the running one comes second.
+ */
 function versionsToTry(
   requested: Version | undefined,
   entries: readonly { readonly minor: string; readonly latest: Version }[],

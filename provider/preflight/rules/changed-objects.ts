@@ -8,8 +8,8 @@ import { isDowngrade, type ManifestChange, manifestDowngrades } from "../manifes
 
 /**
  * Talos-managed objects that were modified, which `upgrade-k8s` force-applies (go-kubernetes v0.2.41
- * kubernetes/manifests/sync.go, kubernetes/ssa/apply.go). Only fields that Talos sets are compared. Fields that an older
- * Talos wrote last are skipped, because the upgrade is meant to update them.
+ * kubernetes/manifests/sync.go, kubernetes/ssa/apply.go). Only fields that Talos sets are compared. Fields that an
+ * older Talos wrote last are skipped, because the upgrade is meant to update them.
  */
 export function changedObjects(facts: Facts): readonly Finding[] {
   const { manifests = [] } = facts;
@@ -130,8 +130,9 @@ const tupprImage = /(?:^|\/)tuppr(?:[:@]|$)/;
 
 /**
  * Detects other tools that upgrade this cluster and would undo or duplicate the upgrade. An active one is a blocker: a
- * SideroLink or Node labels for Omni, Node annotations for Cluster API, a controller pod for tuppr. tuppr's CRDs without
- * a controller are a warning. Cluster API's CRDs without owned Nodes are a note, because that is a management cluster.
+ * SideroLink or Node labels for Omni, Node annotations for Cluster API, a controller pod for tuppr. tuppr's CRDs
+ * without a controller are a warning. Cluster API's CRDs without owned Nodes are a note, because that is a management
+ * cluster.
  */
 export function otherManagers(facts: Facts): readonly Finding[] {
   return [...omni(facts), ...tuppr(facts), ...clusterApi(facts)];
@@ -229,8 +230,9 @@ const skippedFields = ["apiVersion", "kind", "status"];
 const comparedMetadata = ["labels", "annotations"];
 
 /**
- * The fields that a manifest sets and that differ in the live object. Ignores fields that only the live object has, empty
- * values (the API server drops them), Secret data, and the kube-proxy version, which is part of the upgrade itself.
+ * The fields that a manifest sets and that differ in the live object. Ignores fields that only the live object has,
+ * empty values (the API server drops them), Secret data, and the kube-proxy version, which is part of the upgrade
+ * itself.
  */
 export function differencesOf(manifest: Fields, live: Fields): readonly FieldPath[] {
   const isSecret = manifest.kind === "Secret";

@@ -8,7 +8,9 @@ import { isInRange, type Version } from "../../model/version";
 import { talosMinorOf } from "../../releases/matrix";
 import type { Facts } from "../facts";
 
-/** kube-proxy is not among them: Talos never updates a manifest that it has applied (controllers/k8s/manifest_apply.go). */
+/**
+ * kube-proxy is not among them: Talos never updates a manifest that it has applied (controllers/k8s/manifest_apply.go).
+ */
 type Component = ControlPlaneComponent["name"] | "kubelet";
 
 interface RunningComponent {

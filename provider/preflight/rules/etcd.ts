@@ -33,9 +33,9 @@ export function etcdHealth({ snapshot, plan }: Facts): readonly Finding[] {
 }
 
 /**
- * `cluster.etcd.image` pins etcd while Talos is upgraded. Talos up to 1.13 passes flags that etcd 3.7 removed, and Talos
- * 1.14 passes flags that etcd 3.6 added (v1.13.9 and v1.14.0-rc.1 internal/app/machined/pkg/system/services/etcd.go;
- * etcd CHANGELOG-3.7). A member that rejects its flags never starts.
+ * `cluster.etcd.image` pins etcd while Talos is upgraded. Talos up to 1.13 passes flags that etcd 3.7 removed, and
+ * Talos 1.14 passes flags that etcd 3.6 added (v1.13.9 and v1.14.0-rc.1
+ * internal/app/machined/pkg/system/services/etcd.go; etcd CHANGELOG-3.7). A member that rejects its flags never starts.
  */
 export function pinnedEtcd({ snapshot, plan }: Facts): readonly Finding[] {
   const moves = nodeMoves(plan);

@@ -222,8 +222,8 @@ export function stagedConfigurations({ staged, plan }: Facts): readonly Finding[
 }
 
 /**
- * Reports the preflight checks that were skipped because a read failed. The run repeats the checks that it can. Identical
- * failures on many nodes produce one note.
+ * Reports the preflight checks that were skipped because a read failed. The run repeats the checks that it can.
+ * Identical failures on many nodes produce one note.
  */
 export function unreadFacts({ unread }: Facts): readonly Finding[] {
   const groups = groupBy(unread, ({ what, kind, reason }) => JSON.stringify([what, kind, reason]));

@@ -53,7 +53,8 @@ function removedFinding({ apiVersion, resource, removedIn }: DeprecatedCalls): F
 
 /**
  * Objects that Talos once installed and no longer ships. Since talosctl 1.13, `upgrade-k8s` prunes them by default; we
- * disable that unless `prune-manifests` is allowed (v1.13.0 hack/release.toml, pkg/cluster/kubernetes/talos_managed.go).
+ * disable that unless `prune-manifests` is allowed (v1.13.0 hack/release.toml,
+ * pkg/cluster/kubernetes/talos_managed.go).
  */
 export function staleObjects(facts: Facts): readonly Finding[] {
   const isPruned = prunes(facts);
@@ -137,7 +138,8 @@ function localFinding(node: string, pods: readonly string[]): Finding {
 
 /**
  * Machine configurations that the target version's talosctl rejects. The target would reject them at its first boot too
- * (v1.14.0-rc.1 internal/app/machined/pkg/controllers/config/acquire.go; siderolabs/terraform-provider-talos#168, #304).
+ * (v1.14.0-rc.1 internal/app/machined/pkg/controllers/config/acquire.go; siderolabs/terraform-provider-talos#168,
+ * #304).
  */
 export function rejectedConfigurations({ rejected }: Facts): readonly Finding[] {
   return rejected.map(({ nodes, complaint }) => ({

@@ -6,8 +6,8 @@ import { type Facts, reachesKubernetesMinor } from "../facts";
 import { listed } from "../../model/text";
 
 /**
- * Flags, feature gates and admission plugins in a machine configuration that a Kubernetes version in the plan has removed.
- * They prevent the component from starting, and `upgrade-k8s` detects only some of them.
+ * Flags, feature gates and admission plugins in a machine configuration that a Kubernetes version in the plan has
+ * removed. They prevent the component from starting, and `upgrade-k8s` detects only some of them.
  */
 export function refusedSettings({ plan, snapshot, matrix }: Facts): readonly Finding[] {
   const reached = matrix.kubernetes.filter((entry) =>

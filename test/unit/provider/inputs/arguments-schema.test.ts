@@ -154,6 +154,6 @@ describe("credential arguments", () => {
       );
       assert.doesNotMatch(message, /c2VjcmV0/);
     }
-    assert.ok(argument.safeParse("a folder/talosconfig").success);
+    assert.ok(argument.safeParse("a directory/talosconfig").success);
   });
 });

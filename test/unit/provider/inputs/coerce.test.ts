@@ -42,7 +42,7 @@ const equivalents = rowsOf(String.raw`
 // As typed, the property that is rejected, and a part of the reason.
 const ambiguous = rowsOf(String.raw`
   nodes: [1.10]                                   | nodes[0]                  | quotes
-  nodes: ""                                       | nodes                     | no node
+  nodes: ""                                       | nodes                     | is empty
   hooks: { afterNode: [{ command: sleep 30 }] }   | hooks.afterNode[0].command | list
   backup: { directory: false }                    | backup.directory          | text
   drain: { leave: true }                          | drain.leave               | selector

@@ -229,7 +229,7 @@ describe("parse request", () => {
       { prometheus: { url: "http://metrics", query: "up", expect: { below: 5 } } },
       { command: ["./check", "it"] },
     ],
-    hooks: { beforeRun: [{ command: ["./tell"] }], afterRun: [{ webhook: "https://chat/hook" }] },
+    hooks: { beforeRun: [{ command: ["./notify"] }], afterRun: [{ webhook: "https://chat/hook" }] },
     silences: { alertmanager: "http://alerts", matchers: ["alertname=Down"] },
   };
 
@@ -353,9 +353,9 @@ describe("parse request", () => {
       a matcher               | silences: { alertmanager: "http://am", matchers: [SECRET] }
       a profile's path        | profile: "password:\\n  hunter2 !*"
       a matrix' path          | supportMatrix: "password:\\n  hunter2 !*"
-      a backup folder         | backup: { directory: "/tmp/\\nhunter2 !*" }
-      a store's folder        | backup: { stores: [{ kind: folder, directory: "/tmp/\\nhunter2 !*" }] }
-      a folder, which is a bucket | backup: { directory: "s3://key:hunter2@backups" }
+      a backup directory       | backup: { directory: "/tmp/\\nhunter2 !*" }
+      a store directory        | backup: { stores: [{ kind: folder, directory: "/tmp/\\nhunter2 !*" }] }
+      a bucket URL as directory | backup: { directory: "s3://key:hunter2@backups" }
       a passphrase's path     | backup: { encryption: { passphrasePath: "\\nhunter2 !*\\n." } }
       a name in a schematic   | schematic: "customization: { meta: [{ key: 10, value:hunter2!* }] }"
     `);

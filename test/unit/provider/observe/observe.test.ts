@@ -264,7 +264,7 @@ describe("observe", () => {
     [
       "NODE_UNKNOWN",
       ports,
-      /knows demo-wroker-1\. They know demo-control-plane-1, .*demo-worker-1/,
+      /demo-wroker-1: not found .* Known nodes: demo-control-plane-1, .*demo-worker-1/,
       ["demo-worker-1", "demo-wroker-1"],
     ],
     ["CLUSTER_EMPTY", withTalos({ version: late }, single), /demo-control-plane-1: late/],

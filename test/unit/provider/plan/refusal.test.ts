@@ -21,7 +21,7 @@ describe("refuse", () => {
       hazard: undefined,
       node: "cp-1",
       message:
-        "A node cannot be read. cp-1 (10.0.0.2): no answer. Try: talosctl version -n 10.0.0.2. If it is booting, wait a few minutes. If it stays away, repair it. Then run pulumi preview.",
+        "A node cannot be read. cp-1 (10.0.0.2): no answer. Try: talosctl version -n 10.0.0.2. If it is booting, wait a few minutes. If it stays down, repair it. Then run pulumi preview.",
     });
   });
 
@@ -74,7 +74,7 @@ describe("hazardRefusals", () => {
     );
     assert.equal(
       refusals[0]?.message,
-      `The plan has a hazard that you have not allowed. skip-talos-minor: Talos goes up two minors in one reboot, which Sidero Labs does not test (Talos 1.10.9 → 1.11.6, Talos 1.11.6 → 1.13.0). You need a reason to save the reboots, and a similar cluster that did it successfully. If you have that, write: allow: ["skip-talos-minor", "etcd-minor-crossing", "force-drain"] in the program, or run: pulumi config set allow '["skip-talos-minor","etcd-minor-crossing","force-drain"]'`,
+      `The plan has a hazard that you have not allowed. skip-talos-minor: Talos goes up two minors in one reboot, which Sidero Labs does not test (Talos 1.10.9 → 1.11.6, Talos 1.11.6 → 1.13.0). You need a reason to save the reboots, and a similar cluster that did it successfully. If you have that, set: allow: ["skip-talos-minor", "etcd-minor-crossing", "force-drain"] in the program, or run: pulumi config set allow '["skip-talos-minor","etcd-minor-crossing","force-drain"]'`,
     );
   });
 

@@ -155,7 +155,7 @@ describe("runPreflight", () => {
 
   it("makes no calls if nothing is upgraded", async () => {
     const cluster = healthyCluster({ plan: buildPlan(buildSnapshot(), { changes: [] }) });
-    assert.deepEqual(await rehearse(withoutPods(cluster, new Error("asked"))), []);
+    assert.deepEqual(await rehearse(withoutPods(cluster, new Error("unexpected call"))), []);
   });
 
   it("notes forbidden reads and runs the other checks", async () => {

@@ -206,10 +206,10 @@ describe("extensions", () => {
   it("that a customization lacks are listed next to those that it contains", () => {
     assert.equal(
       refusalOf(runs, { ...customization("siderolabs/gvisor"), allow: ["downgrade"] }),
-      "The upgrade would lose system extensions. demo-worker-1 runs: gvisor, v4l-uvc. " +
-        `factory.talos.dev/metal-installer/${other}:v1.13.0 holds: siderolabs/gvisor. ` +
+      "The upgrade would remove system extensions. demo-worker-1 runs: gvisor, v4l-uvc. " +
+        `factory.talos.dev/metal-installer/${other}:v1.13.0 contains: siderolabs/gvisor. ` +
         "Set schematicId or schematic to one that has v4l-uvc, or installerImage to an image that has them. " +
-        `To drop them, write: allow: ["downgrade", "generic-image"] in the program, or run: pulumi config set allow '["downgrade","generic-image"]'`,
+        `To remove them, set: allow: ["downgrade", "generic-image"] in the program, or run: pulumi config set allow '["downgrade","generic-image"]'`,
     );
   });
 

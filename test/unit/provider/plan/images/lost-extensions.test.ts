@@ -46,7 +46,7 @@ describe("lost extensions", () => {
       const refusal = keepingExtensions(node, image, { schematic, allow: [] });
       assert.ok(typeof refusal !== "string");
       assert.equal(refusal.hazard, "generic-image");
-      assert.match(refusal.message, /runs: gvisor\. .* holds: siderolabs\/zfs\./);
+      assert.match(refusal.message, /runs: gvisor\. .* contains: siderolabs\/zfs\./);
     });
 
     it("is used if the hazard is allowed", () => {
