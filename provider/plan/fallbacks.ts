@@ -59,7 +59,7 @@ export function fallbackRefusals(
 
 /** Describes each kind of fallback. The image reference completes the phrase. */
 const clauses: Readonly<Record<FallbackKind, string>> = {
-  "old-slot": "came back on its old system instead of",
+  "old-slot": "fell back to its previous Talos installation instead of booting",
   "other-schematic": "came back with another schematic than",
   "lost-extensions": "came back without some of its extensions from",
   maintenance: "came back in maintenance mode from",

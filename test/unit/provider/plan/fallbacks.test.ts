@@ -32,7 +32,7 @@ describe("fallbacks", () => {
       assert.equal(refusal?.code, code);
       assert.equal(refusal.retry, node);
       const { message } = refusal;
-      assert.ok(message.includes(`${node} came back on its old system`), message);
+      assert.ok(message.includes(`${node} fell back to its previous Talos installation`), message);
       assert.ok(message.includes(imageOf("1.13.0")), message);
       assert.match(message, /talosctl dmesg -n 10\.5\.0\.3/);
       assert.ok(message.endsWith(`pulumi config set allow '["retry-fallback:${node}"]'`), message);
