@@ -219,13 +219,13 @@ async function runUpgrade(
       { request, snapshot, cluster, progress, stopping, patches },
       dependencies,
       async (recorded) => {
-        const { guard, onStep, onHooks, nodes, earlier, holder, tell } = recorded;
+        const { guard, onStep, onHooks, nodes, earlier, holder } = recorded;
         // A factory stores schematics permanently, so a run that may not start uploads none.
         if (changeStopping.reason() === undefined)
           await dependencies.publishSchematic({ plan, request, snapshot });
         const isResumed = earlier.records.length > 0;
         let overview = "";
-        const { isNews } = tell(() => {
+        const { isNews } = recorded.tell(() => {
           const { headline, rows } = activity.current();
           return { overview, doing: headline, rows };
         });

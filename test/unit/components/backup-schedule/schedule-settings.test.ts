@@ -96,7 +96,8 @@ function propertiesOf(args: object, name = "nightly"): string[] {
     const { message } = error as Error;
     assert.match(message, /^Code: INPUTS_WRONG$/m);
     const list = /^Why: (.*)\.$/m.exec(message)?.[1] ?? "";
-    return list.split("; ").map((invalid) => invalid.split(" ")[0] ?? "");
+    // A reason may itself contain a semicolon.
+    return list.split(/; (?!the )/).map((invalid) => invalid.split(" ")[0] ?? "");
   }
 }
 

@@ -122,13 +122,13 @@ describe("getTalosctl", () => {
         ...release("1.13.2"),
         [`/v1.13.2/${name}`]: answerFile("something else"),
       },
-      /Download failed: .* has the SHA-256 [0-9a-f]{64}, published is/,
+      /Download failed: checksum mismatch for .*: SHA-256 is [0-9a-f]{64}, expected/,
     ],
     "is truncated": [
       { ...release("1.13.2"), [`/v1.13.2/${name}`]: answerCutOff(scriptOf("1.13.2"), 10) },
-      /Download failed: .* was cut off/,
+      /Download failed: .* was interrupted/,
     ],
-    "does not exist": [{}, /Download failed: .*\/v1\.13\.2\/sha256sum\.txt answers 404/],
+    "does not exist": [{}, /Download failed: .*\/v1\.13\.2\/sha256sum\.txt returned HTTP 404/],
     "reports another version": [
       release("1.13.2", scriptOf("1.12.0")),
       /Download failed: .* is talosctl 1\.12\.0/,

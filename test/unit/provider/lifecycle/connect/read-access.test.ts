@@ -137,7 +137,7 @@ describe("reading credentials", () => {
       [await talosconfigText(), /is a talosconfig, not a kubeconfig/],
       [kubeconfigText({ current: "", names: ["a", "b"] }), /has a, b.*config use-context a/s],
       [kubeconfigText({ current: "gone" }), /kubectl config use-context a/],
-      [kubeconfigText({ server: "" }), /its server is not an address/],
+      [kubeconfigText({ server: "" }), /its server is not a URL/],
     ] as const)
       await assert.rejects(readKubeconfig({ kubeconfig: content(given) }, systemFiles), advice);
   });
