@@ -34,7 +34,7 @@ export function openRestorations({ clock, environment }: RestorePorts): Restorat
       try {
         return await withScratchFolder((sockets) =>
           restoreSnapshot(binaries, task, {
-            folders: { data: data.path, sockets: sockets.path },
+            directories: { data: data.path, sockets: sockets.path },
             clock,
           }),
         );

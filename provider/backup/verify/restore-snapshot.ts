@@ -34,7 +34,7 @@ const outOfResources =
 export async function restoreSnapshot(
   { etcd, etcdutl }: EtcdBinaries,
   task: RestoreTask,
-  { folders, clock }: { readonly folders: RestoreDirectories; readonly clock: Clock },
+  { directories, clock }: { readonly directories: RestoreDirectories; readonly clock: Clock },
 ): Promise<RestoreResult> {
   const startedAt = clock.now();
   const remainingMs = (): number => Math.max(1, startedAt + task.deadlineMs - clock.now());
@@ -46,12 +46,12 @@ export async function restoreSnapshot(
     runProgram({
       path,
       arguments: given,
-      directory: folders.sockets,
-      secretsFolder: folders.data,
+      directory: directories.sockets,
+      secretsFolder: directories.data,
       deadlineMs: remainingMs(),
       signal: task.signal,
     });
-  const data = join(folders.data, "data");
+  const data = join(directories.data, "data");
   const restore = run(etcdutl, [...["snapshot", "restore", task.path], ...membership(data)]);
   const failure = await restore.ended;
   if (failure !== undefined) return failed(`etcdutl failed to restore it: ${failure}`);
@@ -68,7 +68,7 @@ export async function restoreSnapshot(
     "--unsafe-no-fsync",
   ]);
   try {
-    const socket = join(folders.sockets, clients);
+    const socket = join(directories.sockets, clients);
     const problem = await untilHealthy(server, { socket, clock, remainingMs });
     if (problem !== undefined)
       return failed(`etcd failed to start on the restored data: ${problem}`);

@@ -39,7 +39,7 @@ function commandsOf(markdown: string): readonly string[] {
 
 const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 
-/** Commands of the page that are not run here: where they are tested, or what they mean. */
+/** Documented commands that are not run here: where they are tested, or what they mean. */
 const elsewhere: Readonly<Record<string, string>> = {
   "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
   "kubectl cordon": "test/simulation/node-objects.ts",
@@ -47,23 +47,23 @@ const elsewhere: Readonly<Record<string, string>> = {
   "kubectl -l": "provider/model/kubernetes-objects.ts",
 };
 
-const documented = commandsOf(readFileSync(join(projectRoot(), "docs", "operations.md"), "utf8"));
+const pages = ["docs/operations.md", "docs/configuration.md"]; const documented = commandsOf(pages.map((page) => readFileSync(join(projectRoot(), page), "utf8")).join("\n"));
 
-describe("engine: the commands of docs/operations.md", () => {
+describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   let stage: Stage;
   const typed = new Set<string>();
 
-  /** Returns the command. It must appear on the page exactly so. */
+  /** Returns the command. It must be documented verbatim. */
   const type = (command: string): string => {
-    assert.ok(documented.includes(command), `docs/operations.md does not say: ${command}`);
+    assert.ok(documented.includes(command), `not in ${pages.join(" or ")}: ${command}`);
     typed.add(command);
     return command;
   };
   const startPulumi = (command: string): StartedCommand => {
     const [, name = "", ...rest] = type(command).split(" ");
-    // Nobody can answer a prompt.
-    const unasked = name === "preview" ? ["--json"] : ["--yes", "--skip-preview"];
-    return stage.engine.start("dev", name, ...rest, ...unasked);
+    // Tests cannot respond to a prompt.
+    const noPrompt = name === "preview" ? ["--json"] : ["--yes", "--skip-preview"];
+    return stage.engine.start("dev", name, ...rest, ...noPrompt);
   };
   const pulumi = (command: string): Promise<CommandOutcome> => startPulumi(command).ended;
   const kubectl = async (command: string): Promise<string> => {
@@ -77,7 +77,7 @@ describe("engine: the commands of docs/operations.md", () => {
     const access = argv.map((word) => (word === "<file>" ? stage.simulator.talosconfigPath : word));
     return execa("node", [ourProgram, ...access, ...more], { reject: false });
   };
-  const wishFor = (leaseSeconds: number): void => {
+  const requestUpgrade = (leaseSeconds: number): void => {
     const request = { talosVersion: "1.13.0", lease: { durationSeconds: leaseSeconds } };
     stage.configure({ ...request, upgradeType: "os" });
   };
@@ -88,7 +88,7 @@ describe("engine: the commands of docs/operations.md", () => {
     stage = await openStage({ sim: { workers: 2 }, engine: { environment } });
     await stage.openStack("dev");
     // With a short lease the run sees sooner that it should stop.
-    wishFor(15);
+    requestUpgrade(15);
   });
 
   after(() => {
@@ -96,7 +96,7 @@ describe("engine: the commands of docs/operations.md", () => {
     stage.close();
   });
 
-  it("keep a node out, and take it in again", async () => {
+  it("lock a node and unlock it", async () => {
     await kubectl(
       'kubectl annotate node w-3 talos-upgrade.pulumi.com/locked="disk is being replaced"',
     );
@@ -108,7 +108,7 @@ describe("engine: the commands of docs/operations.md", () => {
     await kubectl("kubectl annotate node w-3 talos-upgrade.pulumi.com/locked-");
   });
 
-  it("stop a run, which finishes the node under way and begins no other", async () => {
+  it("stop a run, which finishes the current node and starts no other", async () => {
     const node = "demo-worker-1";
     // The node stays down until the command has reached the run.
     const letBoot = armFault(stage.simulator.sim, { kind: "node-stays-down", node });
@@ -122,9 +122,9 @@ describe("engine: the commands of docs/operations.md", () => {
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.12.0"]);
   });
 
-  it("look at what a run has left whose machine died, and take it away", async () => {
+  it("inspect and release the Lease of a run whose machine died", async () => {
     // Longer than this test, so the lease never expires.
-    wishFor(600);
+    requestUpgrade(600);
     const up = startPulumi("pulumi up");
     await whenLogged(stage, ({ node, action }) => node === "demo-worker-2" && action === "cordon");
     up.signal("SIGKILL");
@@ -135,9 +135,9 @@ describe("engine: the commands of docs/operations.md", () => {
     const status = await ours("npx pulumi-talos-upgrade status --talosconfig <file>");
     assert.equal(status.exitCode, 0, status.stderr);
     assert.match(status.stdout, /demo-worker-2/);
-    const asked = await ours("npx pulumi-talos-upgrade unlock --talosconfig <file>");
-    assert.match(asked.stdout, /kube-system\/pulumi-talos-upgrade/);
-    assert.equal(asked.exitCode, 1);
+    const unconfirmed = await ours("npx pulumi-talos-upgrade unlock --talosconfig <file>");
+    assert.match(unconfirmed.stdout, /kube-system\/pulumi-talos-upgrade/);
+    assert.equal(unconfirmed.exitCode, 1);
     assert.equal(
       (await ours("npx pulumi-talos-upgrade unlock --talosconfig <file>", "--yes")).exitCode,
       0,
@@ -148,7 +148,7 @@ describe("engine: the commands of docs/operations.md", () => {
     await stage.engine.cancel("dev");
   });
 
-  it("go on where it was, and forget the cluster", async () => {
+  it("resume the run, and remove the cluster from the stack", async () => {
     succeed(await pulumi("pulumi up"));
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.13.0"]);
     await assertNothingLeft(stage);
@@ -158,7 +158,7 @@ describe("engine: the commands of docs/operations.md", () => {
     assert.match(output, /The cluster is not changed/);
   });
 
-  it("forget it also where nobody can load the package any more", async () => {
+  it("remove it from the state even if the package cannot be loaded", async () => {
     succeed(await pulumi("pulumi up"));
     const [, ...show] = type("pulumi stack --show-urns").split(" ");
     const { stdout } = succeed(await stage.engine.runPlain("dev", ...show));
@@ -168,7 +168,7 @@ describe("engine: the commands of docs/operations.md", () => {
     assert.ok(!stage.engine.state("dev").includes("/talos:Talos"));
   });
 
-  it("make a talosconfig in ways that talosctl has", async () => {
+  it("create a talosconfig with flags that talosctl supports", async () => {
     for (const command of [
       "talosctl config new <file> --roles os:admin -n <control-plane node>",
       "talosctl gen config --with-secrets",
@@ -184,12 +184,12 @@ describe("engine: the commands of docs/operations.md", () => {
     }
   });
 
-  it("are all typed above, or played elsewhere", () => {
+  it("are all run above or tested elsewhere", () => {
     assert.deepEqual([...documented].toSorted(), [...typed, ...Object.keys(elsewhere)].toSorted());
     for (const [command, file] of Object.entries(elsewhere)) {
       const text = readFileSync(join(projectRoot(), file), "utf8");
       const [, word = ""] = command.split(" ");
-      assert.ok(text.includes(word), `${file} does not play ${command}`);
+      assert.ok(text.includes(word), `${file} does not test ${command}`);
     }
   });
 });
@@ -219,5 +219,5 @@ function asKubectl(command: string): RawRequest {
     const leases = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
     return { method: "GET", path: `${leases}/${name}` };
   }
-  throw new Error(`kubectl is not known to do this: ${command}`);
+  throw new Error(`Unsupported kubectl command: ${command}`);
 }

@@ -74,7 +74,7 @@ describe("the package as npm packs it", function () {
   it("includes the simulator for the rehearse command", async () => {
     writeFileSync(join(dir, "cluster.json"), JSON.stringify({ ...buildCopy(), workloads: [] }));
     const command = join(installed, "dist", "cli", "pulumi-talos-upgrade.js");
-    const output = await node(command, "rehearse", "--from", "cluster.json", "--stories", "2");
+    const output = await node(command, "rehearse", "--from", "cluster.json", "--runs", "2");
     assert.match(output, /^Ready[^]*Simulated upgrade \(2 runs\)\n {2}Duration: +~\d+ min/);
   });
 

@@ -33,7 +33,7 @@ export function openTerminal(options: TerminalOptions): Terminal {
     });
   const size = ["-x", String(columns), "-y", String(rows)];
   tmux("new-session", "-d", "-s", "one", ...size, "-c", dir, "bash --norc --noprofile");
-  // Where a line with a path wraps depends on the temporary folder, so -J joins what the terminal has wrapped.
+  // Where a line with a path wraps depends on the temporary directory, so -J joins what the terminal has wrapped.
   const screen = (): string => tmux("capture-pane", "-p", "-J", "-t", "one").replace(/ +$/gm, "");
   return {
     type: (line) => {

@@ -67,7 +67,7 @@ describe("backupArguments", () => {
 
 const keepingOf = (given: unknown) => backupKeeping(backupArguments.parse(given), inputContext);
 
-describe("backupKeeping", () => {
+describe("backupStorageOf", () => {
   it("defaults to the backup directory", () => {
     assert.deepEqual(backupKeeping(undefined, inputContext), defaultBackupKeeping);
     assert.deepEqual(keepingOf({ proof: "read" }), defaultBackupKeeping);

@@ -188,7 +188,7 @@ function request({ encryption, stores = [], unread = [], ...given }: Settings = 
   } as const;
 }
 
-describe("findYoung", () => {
+describe("findReusableBackup", () => {
   const encryptedTo = (recipient: string) => ({
     recipients: [recipient],
     passphrasePath: undefined,

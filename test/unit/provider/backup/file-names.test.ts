@@ -58,7 +58,7 @@ describe("backupName", () => {
   });
 });
 
-describe("baseOfPlace", () => {
+describe("baseOfLocation", () => {
   const endings = ["snapshot", "snapshot.age", "bad", "bad.age", "untried", "unproven.age"];
   table(baseOfPlace, [
     ["demo-7-t", [...endings.map((each) => `/srv/demo-7-t.${each}`), "s3://b/p/demo-7-t.snapshot"]],
@@ -66,7 +66,7 @@ describe("baseOfPlace", () => {
   ]);
 });
 
-describe("baseOfSnapshot, manifestBeside and withoutSeal", () => {
+describe("baseOfSnapshot, manifestNameFor and withoutEncryptedSuffix", () => {
   table(
     (name) => [baseOfSnapshot(name), manifestNameFor(name), withoutEncryptedSuffix(name)].join(),
     [

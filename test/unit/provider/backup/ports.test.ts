@@ -10,7 +10,7 @@ describe("StoreError", () => {
   });
 });
 
-describe("SealingError", () => {
+describe("EncryptionError", () => {
   it("is identified by its name, even if the module was loaded twice", () => {
     const error = new SealingError("it is cut off");
     assert.equal(String(error), "EncryptionError: it is cut off");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { nameOf, proofLevels, storesOf } from "../../../../provider/backup/settings";
 
-describe("proofLevels", () => {
+describe("verificationLevels", () => {
   it("are ordered from weakest to strongest", () => {
     assert.deepEqual(proofLevels, ["checksum", "read", "restore"]);
   });

@@ -115,7 +115,7 @@ describe("directoryError", () => {
   });
 });
 
-describe("inFolder", () => {
+describe("withDirectoryErrors", () => {
   const failing = (error: Error) => inFolder("/srv", () => Promise.reject(error));
 
   it("returns the result", async () => {

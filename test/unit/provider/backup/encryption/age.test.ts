@@ -14,7 +14,7 @@ import {
 import { contentOf, failureOf, keyPair, sealed, sizes } from "./scenarios";
 import { collect, pieces } from "../support";
 
-describe("openSealing", function () {
+describe("openCipher", function () {
   it("writes files that the library decrypts for every recipient", async () => {
     const [{ Decrypter }, cipher] = [await import("age-encryption"), await openSealing()];
     const pairs = [await keyPair(), await keyPair()];

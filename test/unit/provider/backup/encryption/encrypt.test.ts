@@ -25,7 +25,7 @@ const encryptionFailed = (why: RegExp) => (error: Error & { code?: string }) => 
   return true;
 };
 
-describe("sealFor", () => {
+describe("createEncrypt", () => {
   it("returns undefined if encryption is off", async () => {
     assert.equal(await sealFor(ports, undefined), undefined);
   });
@@ -112,7 +112,7 @@ describe("encryptFile", () => {
 const to = (recipients: readonly string[], passphrasePath?: string) =>
   sealedTo({ recipients, passphrasePath });
 
-describe("sealedTo", () => {
+describe("recipientsFingerprint", () => {
   it("does not depend on the order of recipients", () => {
     assert.match(to(["age1a", "age1b"]) ?? "", /^[0-9a-f]{64}$/);
     assert.equal(to(["age1a", "age1b"]), to(["age1b", "age1a"]));

@@ -121,7 +121,7 @@ describe("failureFacts", () => {
   });
 });
 
-describe("ask", () => {
+describe("sendRequest", () => {
   it("returns the response, or explains the failure with its location", async () => {
     assert.equal(await ask("s3://a", () => Promise.resolve("yes")), "yes");
     const error = Object.assign(new Error("secret words"), { code: "ECONNREFUSED" });

@@ -27,14 +27,14 @@ async function restore(
   file: Uint8Array,
   { etcd, etcdutl, revision, deadlineMs = 300_000, signal }: Given,
 ) {
-  const folders = { data: join(dir, "data"), sockets: join(dir, "sockets") };
-  for (const each of Object.values(folders)) mkdirSync(each);
+  const directories = { data: join(dir, "data"), sockets: join(dir, "sockets") };
+  for (const each of Object.values(directories)) mkdirSync(each);
   const path = join(dir, "demo.snapshot");
   writeFileSync(path, file);
   const programs = { etcd: etcd ?? (await findEtcd()), etcdutl: etcdutl ?? (await findEtcdutl()) };
   const task = { path, etcdVersion: undefined, revision, prefixes, deadlineMs, signal };
-  const result = await restoreSnapshot(programs, task, { folders, clock: systemClock });
-  return { result, folders };
+  const result = await restoreSnapshot(programs, task, { directories, clock: systemClock });
+  return { result, directories };
 }
 
 describe("restoreSnapshot", function () {
@@ -44,14 +44,14 @@ describe("restoreSnapshot", function () {
 
   it("restores with a real etcdutl and etcd, using only Unix sockets", async () => {
     await withFolder(async (dir) => {
-      const { result, folders } = await restore(dir, file, { revision });
+      const { result, directories } = await restore(dir, file, { revision });
       assert.ok(result.kind === "restored", JSON.stringify(result));
       const { keys, counts, durationMs } = result.content;
       const [pods = 0, secrets] = ["Pod", "Secret"].map((kind) => sim.kubernetes.list(kind).length);
       assert.deepEqual(counts, { "/registry/pods/": pods, "/registry/secrets/": secrets });
       assert.ok(keys > pods && durationMs > 0);
       // The server has exited, so its sockets are gone.
-      assert.deepEqual(readdirSync(folders.sockets), []);
+      assert.deepEqual(readdirSync(directories.sockets), []);
     });
   });
 

@@ -104,7 +104,7 @@ function run(dir: string, script: string, given: Partial<ProcessTask> = {}) {
   });
 }
 
-describe("runProgram", () => {
+describe("runProcess", () => {
   it("runs in the given directory with an empty environment", async () => {
     await withFolder(async (dir) => {
       const { ended } = run(dir, 'pwd > where; env > variables; echo "$@" > given', {

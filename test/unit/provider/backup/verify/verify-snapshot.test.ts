@@ -34,7 +34,7 @@ async function verify(
   return proof ?? assert.fail();
 }
 
-describe("proveSnapshot", () => {
+describe("verifySnapshotFile", () => {
   const good = withChecksum(buildEtcdDatabase(500));
   const changed = Buffer.from(good);
   changed.writeUInt8(changed.readUInt8(9000) ^ 1, 9000);
