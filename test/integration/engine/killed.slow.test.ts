@@ -104,7 +104,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     assert.match(output, /Ended by SIGINT at: demo-worker-1: /);
     assert.match(
       output,
-      /In flight: demo-worker-1, .*the boot of \S+\. The lease \S+ stays for the/,
+      /In flight: demo-worker-1, .*the boot of \S+\. The lease \S+ is kept/,
     );
   });
 
@@ -112,7 +112,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     const { output } = await stage.succeeds("up");
     assert.match(
       output,
-      /was left by its holder\. This run takes it over; in flight was: demo-worker-1/,
+      /was left by its holder\. This run takes it over; in flight: demo-worker-1/,
     );
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.13.0"]);
     assert.deepEqual(cordonedNodes(stage.simulator.sim), []);

@@ -56,7 +56,7 @@ describe("engine: preflight checks in a preview", function () {
     const output = await stage.fails("preview --diff");
     assert.match(output, /\(drain-blocked-by-budget\)/);
     assert.match(output, /\(managed-by-omni\)/);
-    assert.match(output, /may not create leases\.coordination\.k8s\.io.* kube-system\./);
+    assert.match(output, /cannot create leases\.coordination\.k8s\.io.* kube-system\./);
     for (const clear of clears) clear();
   });
 

@@ -245,7 +245,7 @@ describe("engine: secrets that a program passes", function () {
           ...stage.settings,
           clientConfiguration: { caCertificate: ca, clientCertificate: crt, clientkey: key },
         },
-        expected: [/lacks clientConfiguration\.clientKey and endpoints/],
+        expected: [/is missing clientConfiguration\.clientKey and endpoints/],
       },
       "another stack's talosconfig that cannot be used": {
         args: { ...stage.settings, clusterStack: "organization/other/source" },

@@ -111,7 +111,7 @@ const refusals = 3;
 const keysPerEntry = 32;
 
 /** What the guard prints about a frozen member. */
-const frozenMessage = /waiting for etcd to be safe without it: .* no answer/;
+const frozenMessage = /waiting for etcd to be safe without it: .* not respond/;
 
 async function untilRefused({ stage, engine, node }: Scene, message: RegExp): Promise<void> {
   const address = stage.sim.nodes.get(node)?.address ?? "";

@@ -72,7 +72,7 @@ function anyEndpoint({ nodes }: SimulatedCluster): string {
 function reachNode(sim: SimulatedCluster, address: string): SimulatedNode {
   const node = [...sim.nodes.values()].find((candidate) => candidate.address === address);
   if (node?.isUp === true) return node;
-  throw new PortError({ kind: "unreachable", message: `${address} does not answer` });
+  throw new PortError({ kind: "unreachable", message: `${address} is unreachable` });
 }
 
 async function withPortErrors<T>(call: () => Promise<T>): Promise<T> {
