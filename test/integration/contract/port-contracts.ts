@@ -100,7 +100,9 @@ export function customObjectsContract(cluster: () => KubernetesUnderTest): void 
   it("evaluates health checks on custom resources", async () => {
     const { send } = cluster();
     const healthy = check('status.ceph.health == "HEALTH_OK"');
-    assert.deepEqual(await reasons(healthy), [`the API server does not serve CephCluster in ${apiVersion}`]);
+    assert.deepEqual(await reasons(healthy), [
+      `the API server does not serve CephCluster in ${apiVersion}`,
+    ]);
     const made = await send({ method: "POST", path: definitions, body: definition });
     assert.equal(made.code, 201, JSON.stringify(made.body));
     const path = "/apis/ceph.rook.io/v1/namespaces/contract/cephclusters";

@@ -26,7 +26,10 @@ describe("engine: a node that fell back", function () {
   it("stops the run, and is recorded on its Node and in the outputs", async () => {
     const output = await stage.fails("up");
     assert.match(output, /Code: NODE_FELL_BACK\b/);
-    assert.match(output, /Changed so far: .*upgrade of demo-control-plane-2 to \S+ \S+ was started/);
+    assert.match(
+      output,
+      /Changed so far: .*upgrade of demo-control-plane-2 to \S+ \S+ was started/,
+    );
     assert.match(annotation() ?? "", /"old-slot".*:v1\.13\.0/);
     assert.match(stage.engine.state("dev"), /"fallbacks":\[\{[^}]*demo-control-plane-2/);
     assert.ok(runningOn(stage).includes(`${node} 1.12.0 1.34.1`));

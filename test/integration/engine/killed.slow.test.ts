@@ -102,10 +102,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     // Pulumi kills a provider that has not exited within five seconds, and then it prints nothing
     // (sdk/go/common/util/cmdutil/child_unix.go).
     assert.match(output, /Ended by SIGINT at: demo-worker-1: /);
-    assert.match(
-      output,
-      /In flight: demo-worker-1, .*the boot of \S+\. The lease \S+ is kept/,
-    );
+    assert.match(output, /In flight: demo-worker-1, .*the boot of \S+\. The lease \S+ is kept/);
   });
 
   it("is resumed immediately by the next up, which restores the cordon", async () => {

@@ -47,7 +47,10 @@ const elsewhere: Readonly<Record<string, string>> = {
   "kubectl -l": "provider/model/kubernetes-objects.ts",
 };
 
-const pages = ["docs/operations.md", "docs/configuration.md"]; const documented = commandsOf(pages.map((page) => readFileSync(join(projectRoot(), page), "utf8")).join("\n"));
+const pages = ["docs/operations.md", "docs/configuration.md"];
+const documented = commandsOf(
+  pages.map((page) => readFileSync(join(projectRoot(), page), "utf8")).join("\n"),
+);
 
 describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   let stage: Stage;

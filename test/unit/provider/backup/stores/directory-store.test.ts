@@ -154,7 +154,7 @@ describe("directoryStore", () => {
       "ENOSPC",
       /the disk is full\. Free some space there, or choose a directory on another disk\.$/,
     ],
-    ["EDQUOT", /the disk quota is used up\. Free some space there/],
+    ["EDQUOT", /the disk quota is exceeded\. Free some space there/],
     ["EROFS", /the file system is read-only\. Make the directory writable for the user that runs/],
     ["EACCES", /permission denied\. Make the directory writable/],
     ["EIO", /input\/output\. Check the disk, or choose another directory\.$/],
