@@ -28,7 +28,7 @@ export const kubeletSpecs = resourceKind({
   singular: "KubeletSpec",
   namespace: "k8s",
   owner: "k8s.KubeletSpecController",
-  list: (_world, node) => {
+  list: (_sim, node) => {
     const spec = {
       image: configurationOf(node).kubeletImage ?? "",
       args: ["--config=/etc/kubernetes/kubelet.yaml", `--hostname-override=${node.name}`],
@@ -40,13 +40,13 @@ export const kubeletSpecs = resourceKind({
   },
 });
 
-/** Present wherever a kubelet is configured; health of 1.14 asks for it. */
+/** Present on every node with a kubelet. The health check of 1.14 reads it. */
 export const kubeletConfigs = resourceKind({
   type: "KubeletConfigs.kubernetes.talos.dev",
   singular: "KubeletConfig",
   namespace: "k8s",
   owner: "k8s.KubeletConfigController",
-  list: (_world, node) => {
+  list: (_sim, node) => {
     const spec = { image: configurationOf(node).kubeletImage ?? "" };
     return [{ id: "kubelet", yaml: { value: spec }, proto: encode(KubeletConfigSchema, spec) }];
   },
@@ -58,7 +58,7 @@ export const nodenames = resourceKind({
   namespace: "k8s",
   owner: "k8s.NodenameController",
   printColumns: [{ name: "Nodename", jsonPath: "{.nodename}" }],
-  list: (_world, { name }) => {
+  list: (_sim, { name }) => {
     const spec = { nodename: name, hostnameVersion: "1", skipNodeRegistration: false };
     return [{ id: "nodename", yaml: { value: spec }, proto: encode(NodenameSchema, spec) }];
   },
@@ -83,7 +83,7 @@ export const nodeStatuses = resourceKind({
       labels: object.metadata.labels ?? {},
       annotations: object.metadata.annotations ?? {},
     };
-    const proto = encode(NodeStatusSchema, { ...spec, podCidrs: [] });
+    const proto = encode(NodeStatusSchema, spec);
     return [{ id: name, yaml: { value: spec }, proto }];
   },
 });
@@ -98,13 +98,13 @@ function nodeObject(sim: SimulatedCluster, name: string): KubernetesObject | und
   }
 }
 
-/** What the node tells its static pods to be. */
+/** The desired state of the node's static pods. */
 export const staticPods = resourceKind({
   type: "StaticPods.kubernetes.talos.dev",
   singular: "StaticPod",
   namespace: "k8s",
   owner: "k8s.ControlPlaneStaticPodController",
-  list: (_world, node) =>
+  list: (_sim, node) =>
     ofControlPlane(node, (component) => {
       const pod = {
         apiVersion: "v1",
@@ -143,7 +143,7 @@ function imageOf(node: SimulatedNode, component: ControlPlaneComponentName): str
   return configurationOf(node).componentImages[component] ?? "";
 }
 
-/** The status of the node's static pods, as its kubelet tells it. */
+/** The status of the node's static pods, as its kubelet reports it. */
 export const staticPodStatuses = resourceKind({
   type: "StaticPodStatuses.kubernetes.talos.dev",
   singular: "StaticPodStatus",
@@ -151,7 +151,7 @@ export const staticPodStatuses = resourceKind({
   owner: "k8s.KubeletStaticPodController",
   aliases: ["podstatus"],
   printColumns: [{ name: "Ready", jsonPath: '{.conditions[?(@.type=="Ready")].status}' }],
-  list: (_world, node) => ofControlPlane(node, (component) => staticPodStatus(node, component)),
+  list: (_sim, node) => ofControlPlane(node, (component) => staticPodStatus(node, component)),
 });
 
 function staticPodStatus(
@@ -195,7 +195,7 @@ function configKind(
     singular,
     namespace: "controlplane",
     owner: `k8s.ControlPlane${singular.replace("Config", "")}Controller`,
-    list: (_world, node) => {
+    list: (_sim, node) => {
       if (node.role !== "controlplane") return [];
       const { value, proto } = spec(imageOf(node, component));
       return [
@@ -219,13 +219,13 @@ export const schedulerConfigs = configKind("SchedulerConfig", "kube-scheduler", 
   proto: encode(SchedulerConfigSchema, { enabled: true, image }),
 }));
 
-/** Says that a CNI is there; health of 1.14 asks for it. */
+/** Indicates that a CNI is configured. The health check of 1.14 reads it. */
 export const bootstrapManifestsConfigs = resourceKind({
   type: "BootstrapManifestsConfigs.kubernetes.talos.dev",
   singular: "BootstrapManifestsConfig",
   namespace: "controlplane",
   owner: "k8s.ControlPlaneBootstrapManifestsController",
-  list: (_world, node) => {
+  list: (_sim, node) => {
     if (node.role !== "controlplane") return [];
     const proto = encode(BootstrapManifestsConfigSchema, { cniName: "flannel" });
     return [{ id: "manifests", yaml: { value: { cniName: "flannel" } }, proto }];
