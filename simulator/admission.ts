@@ -1,25 +1,25 @@
 import type { SimulatedClock } from "./cluster/clocks";
 import type { Admit } from "./cluster/operations";
 
-/** How often a sandbox was called since its start. */
+/** Counts of the requests that a simulator has received. */
 export interface CallCounts {
   readonly total: number;
-  /** Most calls that were held back at the same time; 0 without latency. */
+  /** The maximum number of requests that were delayed concurrently. 0 without latency. */
   readonly mostAtOnce: number;
   readonly methods: Readonly<Record<string, number>>;
-  /** Calls of the Talos API by the node that was asked, as the callers named it. */
+  /** Talos API requests by target node, as the client named it. */
   readonly nodes: Readonly<Record<string, number>>;
 }
 
-/** Where every call to a sandbox passes. */
+/** Intercepts every request to a simulator. */
 export interface Admission {
   readonly admit: Admit;
   readonly counts: () => CallCounts;
 }
 
-/** Counts calls, and holds each one's answer back for `latencyMs` of real time. Calls wait side by side. */
+/** Counts requests, and delays each by `latencyMs` of real time. The delays run concurrently. */
 export function openAdmission(latencyMs: number, realClock: SimulatedClock): Admission {
-  const release = oneAfterAnother();
+  const release = releaseQueue();
   const methods = new Map<string, number>();
   const nodes = new Map<string, number>();
   let total = 0;
@@ -50,17 +50,17 @@ export function openAdmission(latencyMs: number, realClock: SimulatedClock): Adm
 }
 
 /**
- * Lets one after the other go on, each when what the one before had to send is on its way. Calls that came together
- * would otherwise be answered together, when the last of them is ready: a cluster's nodes do not wait for each other.
+ * Resumes one request per event loop iteration, so that each response is sent before the next is computed. Otherwise
+ * concurrent requests would all complete with the last one, whereas real nodes respond independently.
  */
-function oneAfterAnother(): (goOn: () => void) => void {
+function releaseQueue(): (resume: () => void) => void {
   const due: (() => void)[] = [];
   const next = (): void => {
     due.shift()?.();
     if (due.length > 0) setImmediate(next);
   };
-  return (goOn) => {
-    due.push(goOn);
+  return (resume) => {
+    due.push(resume);
     if (due.length === 1) setImmediate(next);
   };
 }

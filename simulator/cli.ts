@@ -11,12 +11,12 @@ import { describeEntry, describeSimulator, describeViolation } from "./control/s
 import { type Simulator, startSimulator } from "./start-simulator";
 import { plantDefect } from "./cluster/defects/plant-defect";
 
-/** Starts a sandbox from the command line and keeps it until Ctrl-C. */
+/** Starts a simulator and runs it until Ctrl-C. */
 async function main(): Promise<void> {
   const { simulator: options, json, defects } = readArguments();
-  const directory = options.directory ?? (await mkdtemp(join(tmpdir(), "talos-sandbox-")));
+  const directory = options.directory ?? (await mkdtemp(join(tmpdir(), "talos-simulator-")));
   const simulator = await startSimulator({ ...options, directory, checker: {} });
-  plantDefects(simulator, defects);
+  injectDefects(simulator, defects);
   const stop = (): void => {
     control.close();
     simulator.stop();
@@ -49,7 +49,7 @@ function readArguments(): SimulatorArguments {
   }
 }
 
-function plantDefects(simulator: Simulator, defects: SimulatorArguments["defects"]): void {
+function injectDefects(simulator: Simulator, defects: SimulatorArguments["defects"]): void {
   try {
     for (const defect of defects) plantDefect(simulator.sim, defect);
   } catch (error) {
@@ -59,11 +59,11 @@ function plantDefects(simulator: Simulator, defects: SimulatorArguments["defects
 }
 
 function printChanges({ sim, calendar }: Simulator): void {
-  let told = sim.violations.length;
+  let printed = sim.violations.length;
   sim.listeners.add((change) => {
     if (change.kind === "log") print(describeEntry(change.entry, calendar(change.entry.at)));
-    for (const violation of sim.violations.slice(told)) print(describeViolation(violation));
-    told = sim.violations.length;
+    for (const violation of sim.violations.slice(printed)) print(describeViolation(violation));
+    printed = sim.violations.length;
   });
 }
 

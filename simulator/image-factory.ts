@@ -15,30 +15,30 @@ import { isFactoryUnreachable } from "./cluster/faults/install-faults";
 import type { SimulatedCluster } from "./cluster/types";
 import { ClusterError } from "./cluster/cluster-error";
 
-/** The world's image factory and registries over plain HTTP on loopback. */
+/** The simulated image factory and registries, over plain HTTP on loopback. */
 interface ImageFactoryServer {
-  /** `127.0.0.1:<port>`: a factory's host for images, and a mirror of the plain registries. */
+  /** `127.0.0.1:<port>`. Serves as both a factory host and a mirror of the other registries. */
   readonly host: string;
   readonly close: () => Promise<void>;
 }
 
-/** Serves the world's image factory and its registries. While `factory-unreachable` is armed, connections break. */
+/** Starts the server. While `factory-unreachable` is armed, it drops connections. */
 export async function startImageFactory(sim: SimulatedCluster): Promise<ImageFactoryServer> {
   const server = createServer((request, response) => {
     if (isFactoryUnreachable(sim)) request.socket.destroy();
-    else void answerFactory(sim, request, response);
+    else void handleRequest(sim, request, response);
   });
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen(0, "127.0.0.1", resolve);
   });
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const forgetHost = addFactoryHost(sim, host);
+  const removeHost = addFactoryHost(sim, host);
   return {
     host,
     close: () =>
       new Promise((resolve) => {
-        forgetHost();
+        removeHost();
         server.close(() => {
           resolve();
         });
@@ -47,7 +47,7 @@ export async function startImageFactory(sim: SimulatedCluster): Promise<ImageFac
   };
 }
 
-async function answerFactory(
+async function handleRequest(
   sim: SimulatedCluster,
   request: IncomingMessage,
   response: ServerResponse,
@@ -62,7 +62,7 @@ async function answerFactory(
   response.end(request.method === "HEAD" ? undefined : body);
 }
 
-/** An HTTP answer; for HEAD the body only counts. */
+/** An HTTP response. For HEAD, only the length of the body is sent. */
 interface Reply {
   readonly status: number;
   readonly type: string;
@@ -74,11 +74,10 @@ const token = "Bearer anonymous";
 
 const indexType = "application/vnd.oci.image.index.v1+json";
 
-/** A request as the routes need it. */
-interface Asked {
+interface RouteRequest {
   readonly sim: SimulatedCluster;
   readonly url: URL;
-  /** The path's parts that the route names. */
+  /** The route's path parameters. */
   readonly parts: Readonly<Record<string, string>>;
   readonly body: string;
   readonly authorization: string | undefined;
@@ -87,44 +86,44 @@ interface Asked {
 interface Route {
   readonly method: "GET" | "POST";
   readonly path: RegExp;
-  readonly answer: (asked: Asked) => Reply;
+  readonly handle: (request: RouteRequest) => Reply;
 }
 
-/** image-factory internal/frontend/http/http.go; the token is that of a plain registry. GET answers HEAD too. */
+/** image-factory internal/frontend/http/http.go, plus a registry's token endpoint. GET routes also serve HEAD. */
 const routes: readonly Route[] = [
-  { method: "GET", path: /^\/(?:healthz|readyz|v2\/?)$/, answer: () => plain(200, "") },
-  { method: "GET", path: /^\/versions$/, answer: answerVersions },
+  { method: "GET", path: /^\/(?:healthz|readyz|v2\/?)$/, handle: () => plain(200, "") },
+  { method: "GET", path: /^\/versions$/, handle: handleVersions },
   {
     method: "GET",
     path: /^\/version\/v?(?<version>[^/]+)\/extensions\/official$/,
-    answer: answerExtensions,
+    handle: handleExtensions,
   },
   {
     method: "GET",
     path: /^\/version\/v?(?<version>[^/]+)\/overlays\/official$/,
-    answer: answerOverlays,
+    handle: handleOverlays,
   },
-  { method: "POST", path: /^\/schematics$/, answer: answerCreate },
-  { method: "GET", path: /^\/schematics\/(?<id>[^/]+)$/, answer: answerSchematic },
+  { method: "POST", path: /^\/schematics$/, handle: handleCreate },
+  { method: "GET", path: /^\/schematics\/(?<id>[^/]+)$/, handle: handleSchematic },
   {
     method: "GET",
     path: /^\/v2\/(?<repository>.+)\/manifests\/(?<tag>[^/]+)$/,
-    answer: answerManifest,
+    handle: handleManifest,
   },
   {
     method: "GET",
     path: /^\/token$/,
-    answer: () => ({ status: 200, type: "application/json", body: '{"token":"anonymous"}' }),
+    handle: () => ({ status: 200, type: "application/json", body: '{"token":"anonymous"}' }),
   },
 ];
 
-/** Go's plain error answers end with a newline. */
+/** Go's plain-text errors end with a newline. */
 function plain(status: number, text: string): Reply {
   return { status, type: "text/plain; charset=utf-8", body: text === "" ? "" : `${text}\n` };
 }
 
 /** `GET /versions[?broken=true]` (image-factory internal/frontend/http/meta.go). */
-function answerVersions({ sim, url }: Asked): Reply {
+function handleVersions({ sim, url }: RouteRequest): Reply {
   const isBroken = url.searchParams.get("broken") === "true";
   return json(
     (isBroken ? brokenVersions(sim) : factoryVersions(sim)).map((version) => `v${version}`),
@@ -136,15 +135,15 @@ function json(value: unknown, status = 200): Reply {
 }
 
 /** `GET /version/<version>/extensions/official`. */
-function answerExtensions({ sim, parts }: Asked): Reply {
+function handleExtensions({ sim, parts }: RouteRequest): Reply {
   const version = knownRelease(sim, parts.version);
   return json(
     officialExtensions(sim, version).map(({ name, version: tag }) => ({
       name,
       ref: `ghcr.io/${name}:${tag}`,
       digest: `sha256:${createHash("sha256").update(`${name}:${tag}`).digest("hex")}`,
-      author: "Sandbox",
-      description: `${name} of the sandbox`,
+      author: "Simulator",
+      description: `Simulated ${name}`,
     })),
   );
 }
@@ -155,7 +154,7 @@ function knownRelease(sim: SimulatedCluster, version: string | undefined): strin
 }
 
 /** `GET /version/<version>/overlays/official`. */
-function answerOverlays({ sim, parts }: Asked): Reply {
+function handleOverlays({ sim, parts }: RouteRequest): Reply {
   knownRelease(sim, parts.version);
   const image = "siderolabs/sbc-raspberrypi";
   const ref = `ghcr.io/${image}:v0.1.5`;
@@ -164,27 +163,27 @@ function answerOverlays({ sim, parts }: Asked): Reply {
 }
 
 /** `POST /schematics` (image-factory internal/frontend/http/configuration.go). */
-function answerCreate({ sim, body }: Asked): Reply {
+function handleCreate({ sim, body }: RouteRequest): Reply {
   const { id, yaml } = createSchematic(sim, body);
   return json({ id, schematic: yaml }, 201);
 }
 
 /** `GET /schematics/<id>`. */
-function answerSchematic({ sim, parts }: Asked): Reply {
+function handleSchematic({ sim, parts }: RouteRequest): Reply {
   const body = schematicText(sim, parts.id ?? "");
   if (body === undefined) return plain(404, "schematic not found");
   return { status: 200, type: "application/yaml", body };
 }
 
 /** `GET /v2/<repository>/manifests/<tag>`; `?ns=` names the mirrored registry (containerd docs/hosts.md). */
-function answerManifest(asked: Asked): Reply {
-  const { sim, url, parts } = asked;
+function handleManifest(request: RouteRequest): Reply {
+  const { sim, url, parts } = request;
   const { repository = "", tag = "" } = parts;
   const registry = url.searchParams.get("ns") ?? undefined;
   const isFactory = isFactoryRepository(repository);
-  if (!isFactory && asked.authorization !== token) return challenge(url, repository);
+  if (!isFactory && request.authorization !== token) return challenge(url, repository);
   if (!isPublished(sim, { repository, tag, registry })) {
-    return isFactory ? factoryRefusal(asked) : unknownManifest();
+    return isFactory ? factoryError(request) : unknownManifest();
   }
   return manifest(`${repository}:${tag}`);
 }
@@ -202,8 +201,8 @@ function registryError(status: number, code: string, message: string): Reply {
   return { status, type: "application/json", body };
 }
 
-/** A factory says with 400 what it cannot build, and with 404 what it does not know. */
-function factoryRefusal({ sim, parts }: Asked): Reply {
+/** The factory responds with 400 if it cannot build an image, and with 404 for an unknown schematic or version. */
+function factoryError({ sim, parts }: RouteRequest): Reply {
   const id = parts.repository?.split("/").at(-1) ?? "";
   const version = (parts.tag ?? "").replace(/^v/, "");
   if (!sim.schematics.has(id)) return plain(404, `schematic ${id} not found`);
@@ -236,7 +235,7 @@ function manifest(name: string): Reply {
   };
 }
 
-/** What Go's routers answer to a path that they do not know. */
+/** The response of Go's routers to an unknown path. */
 const notFound: Reply = plain(404, "404 page not found");
 
 async function replyTo(sim: SimulatedCluster, request: IncomingMessage): Promise<Reply> {
@@ -249,21 +248,21 @@ async function replyTo(sim: SimulatedCluster, request: IncomingMessage): Promise
   try {
     const body = await bodyOf(request);
     const parts = route.path.exec(url.pathname)?.groups ?? {};
-    return route.answer({ sim, url, parts, body, authorization: request.headers.authorization });
+    return route.handle({ sim, url, parts, body, authorization: request.headers.authorization });
   } catch (error) {
     if (!(error instanceof ClusterError)) return plain(500, "internal error");
     return plain(error.code === "not-found" ? 404 : 400, error.message);
   }
 }
 
-const mostBytes = 1024 * 1024;
+const maxBodyBytes = 1024 * 1024;
 
 async function bodyOf(request: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > mostBytes) throw new ClusterError("invalid-argument", "request body too large");
+    if (bytes > maxBodyBytes) throw new ClusterError("invalid-argument", "request body too large");
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");

@@ -30,16 +30,16 @@ import { evictPod } from "./cluster/kubernetes/budgets";
 import type { SimulatedCluster } from "./cluster/types";
 
 export interface InProcessOptions {
-  /** Version of the simulated talosctl; decides which upgrade API it takes. */
+  /** Version of the simulated talosctl, which determines the upgrade API that it uses. */
   readonly talosctlVersion: string;
-  /** Kept between runs, as a disk is; empty files by default. */
+  /** A file system to share between runs. Empty by default. */
   readonly files?: MemoryFiles;
-  /** Asked at the end of every talosctl. */
+  /** Called at the end of every talosctl command. */
   readonly talosctlFault?: (command: TalosctlCommand) => TalosctlFault | undefined;
   readonly onLine?: (line: ReportedLine) => void;
-  /** The user's own programs and servers; by default all do what they are to do. */
+  /** The user's external commands and servers. By default they all succeed. */
   readonly outside?: OutsideSimulated;
-  /** Name of this process where several are told apart: that of its run, as its lease says it. */
+  /** Identifies this process in the log if there are several: the run ID in its lease. */
   readonly process?: string;
 }
 
@@ -47,7 +47,7 @@ interface RecordingReporter extends Reporter {
   readonly lines: readonly ReportedLine[];
 }
 
-/** An engine's ports onto a world, all in memory. */
+/** In-memory implementations of the engine's ports, backed by a simulated cluster. */
 export interface InProcess extends Ports {
   readonly talosInspection: TalosInspection;
   readonly kubernetesInspection: KubernetesInspection;
@@ -55,11 +55,11 @@ export interface InProcess extends Ports {
   readonly journals: Journals;
   readonly reporter: RecordingReporter;
   readonly files: MemoryFiles;
-  /** Kills the engine: nothing that it waits for ever happens. The world goes on. */
+  /** Simulates killing the engine: its pending calls never complete. The cluster keeps running. */
   kill(): void;
 }
 
-/** The world as the engine's ports. Nothing here takes real time. */
+/** Creates the engine's ports for a simulated cluster. They take no real time. */
 export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions): InProcess {
   const lifeline = createLifeline(sim);
   const files = filesOnDisk(sim, options.files ?? memoryFiles());
@@ -94,7 +94,7 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
 
 const latencyMs = 2;
 
-/** The client of the engine's Kubernetes adapters, which asks the world without any connection. */
+/** A client for the engine's Kubernetes adapters that calls the simulated API directly. */
 function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock) {
   const setting = {
     sim,
@@ -111,11 +111,11 @@ function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock
     requireKubernetesApi(sim);
     const url = new URL(path, "https://kubernetes");
     try {
-      const asked = { method, url, body: body ?? { mediaType: "", value: undefined } };
-      return answer(setting, asked).body;
+      const request = { method, url, body: body ?? { mediaType: "", value: undefined } };
+      return answer(setting, request).body;
     } catch (error) {
-      const refusal = toApiError(error);
-      throw new HttpFailure(refusal.code, JSON.stringify(statusOf(refusal)), {});
+      const apiError = toApiError(error);
+      throw new HttpFailure(apiError.code, JSON.stringify(statusOf(apiError)), {});
     }
   };
   const client: KubernetesClient = {
@@ -133,12 +133,12 @@ function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock
   };
   return {
     client: () => Promise.resolve(client),
-    read: <T>(call: string, ask: (from: KubernetesClient) => Promise<T>) =>
-      readWithRetries(clock, call, () => ask(client)),
+    read: <T>(call: string, perform: (from: KubernetesClient) => Promise<T>) =>
+      readWithRetries(clock, call, () => perform(client)),
   };
 }
 
-/** Lets the world's time run until the promise is settled, and gives its outcome. */
+/** Advances simulated time until the promise settles, and returns its result. */
 export function runInVirtualTime<T>(
   sim: { readonly clock: VirtualClock },
   promise: Promise<T>,
@@ -146,28 +146,28 @@ export function runInVirtualTime<T>(
   return settle(sim.clock, promise);
 }
 
-/** A line that the engine told, with the world time in milliseconds. */
+/** A line that the engine reported, with the simulated time in milliseconds. */
 export interface ReportedLine {
   readonly at: number;
   readonly kind: "status" | "info" | "warn";
   readonly text: string;
 }
 
-/** Keeps every line, and passes it on. */
+/** Records every line and passes it to `onLine`. */
 export function recordingReporter(
   sim: SimulatedCluster,
   onLine: ((line: ReportedLine) => void) | undefined,
 ): RecordingReporter {
   const lines: ReportedLine[] = [];
-  const tell = (kind: ReportedLine["kind"]) => (text: string) => {
+  const record = (kind: ReportedLine["kind"]) => (text: string) => {
     const line = { at: sim.clock.now(), kind, text };
     lines.push(line);
     onLine?.(line);
   };
-  return { lines, status: tell("status"), info: tell("info"), warn: tell("warn") };
+  return { lines, status: record("status"), info: record("info"), warn: record("warn") };
 }
 
-/** The world's time as the engine's clock, as far from it as our machine's clock was when the engine began. */
+/** The engine's clock: simulated time plus the local clock's offset when the engine started. */
 export function simulatedClockPort(sim: SimulatedCluster, lifeline: Lifeline): Clock {
   const offset = clockOffset(sim);
   return {

@@ -26,19 +26,19 @@ import { recordFact } from "./cluster/record";
 import type { SimulatedCluster } from "./cluster/types";
 
 export interface SimulatorOptions {
-  /** What is left out comes from the world's defaults: 3 control-plane nodes and 2 workers. */
+  /** Defaults to 3 control-plane nodes and 2 workers. */
   readonly sim?: CreateClusterOptions;
-  /** Real time for one unit of world time. Default 0.04: a reboot of 75 s takes 3 s. */
+  /** Real time for one unit of simulated time. Default 0.04: a reboot of 75 s takes 3 s. */
   readonly factor?: number;
-  /** Lets a referee watch; what it finds stands in `world.violations`. Default: none watches. */
+  /** Enables the invariant checker, which adds its findings to `sim.violations`. Off by default. */
   readonly checker?: InvariantOptions;
-  /** Where talosconfig and kubeconfig are written; made if it is not there. */
+  /** Where talosconfig and kubeconfig are written. Created if it does not exist. */
   readonly directory: string;
-  /** How long every answer of both APIs is held back before its first byte, in milliseconds of real time. Default 0. */
+  /** The delay before every response of both APIs, in real milliseconds. Default 0. */
   readonly latencyMs?: number;
-  /** Programs whose processes stand in for the world's own etcd and Kubernetes API. Default: none do. */
+  /** Real binaries that replace the simulated etcd and Kubernetes API. None by default. */
   readonly real?: RealPrograms;
-  /** What every control-plane node sends as a snapshot of its etcd. Default: what the world's own etcd holds. */
+  /** Overrides the etcd snapshot that every control-plane node serves. */
   readonly etcdSnapshot?: () => Uint8Array;
 }
 
@@ -46,47 +46,47 @@ export interface SimulatorOptions {
 export interface Simulator extends Signing {
   readonly sim: SimulatedCluster;
   readonly checker: InvariantChecker | undefined;
-  /** Real time for one unit of world time. */
+  /** Real time for one unit of simulated time. */
   readonly factor: number;
-  /** The real date of a moment of the world, given in its milliseconds. */
+  /** Converts simulated milliseconds to a real date. */
   readonly calendar: (simulatedTime: number) => Date;
   readonly directory: string;
   /** Files with mode 0600 in the directory. */
   readonly talosconfigPath: string;
   readonly kubeconfigPath: string;
-  /** The texts of these files, both secrets. The kubeconfig always leads there by address. */
+  /** The contents of these files, both secret. The kubeconfig always uses the loopback address. */
   readonly talosconfig: string;
   readonly kubeconfig: string;
   /** `127.0.0.1:<port>` of each control-plane node's Talos API, by the node's name. */
   readonly endpoints: ReadonlyMap<string, string>;
   /** Address of the Kubernetes API. */
   readonly kubernetes: string;
-  /** Where its image factory and registries are served, as PULUMI_TALOS_UPGRADE_MIRRORS takes it. */
+  /** The mirrors for its image factory and registries, in the format of PULUMI_TALOS_UPGRADE_MIRRORS. */
   readonly mirrors: string;
-  /** How often both APIs were called since the start. */
+  /** Request counts of both APIs since the start. */
   readonly calls: () => CallCounts;
-  /** Lets watches of the Kubernetes API from before expire, as etcd does every five minutes. */
+  /** Expires Kubernetes watches from earlier resource versions, as etcd compaction does every five minutes. */
   forgetChanges(): void;
-  /** The processes, where `real` was given. */
+  /** The real processes, if `real` was set. */
   readonly servers: RealServers | undefined;
-  /** Closes every listener, forgets every timer, and kills every process. */
+  /** Closes every listener, cancels every timer, and kills every process. */
   stop(): void;
 }
 
 const defaultFactor = 0.04;
 
-/** Starts a cluster: the world, its Talos API endpoints and its Kubernetes API, and writes the ways into it. */
+/** Starts a simulated cluster with its Talos and Kubernetes APIs, and writes its talosconfig and kubeconfig. */
 export async function startSimulator(options: SimulatorOptions): Promise<Simulator> {
   const factor = options.factor ?? defaultFactor;
   const clock = scaledClock(factor);
-  const beginning = today();
-  const calendar = (simulatedTime: number): Date => new Date(beginning + simulatedTime * factor);
+  const startedAt = today();
+  const calendar = (simulatedTime: number): Date => new Date(startedAt + simulatedTime * factor);
   const realClock = scaledClock(1);
   const admission = openAdmission(options.latencyMs ?? 0, realClock);
   const sim = createCluster(options.sim ?? {}, clock);
   const authorities = await createAuthorities();
-  const place = { sim, authority: authorities.kubernetes, realClock, calendar, admission };
-  const { kubernetesApi, servers } = await openKubernetes(options, place);
+  const context = { sim, authority: authorities.kubernetes, realClock, calendar, admission };
+  const { kubernetesApi, servers } = await openKubernetes(options, context);
   const kubeconfig = await kubeconfigFor(sim, authorities.kubernetes, kubernetesApi.address);
   const { namedEndpoint } = sim.options;
   const handedOut =
@@ -141,7 +141,7 @@ export async function startSimulator(options: SimulatorOptions): Promise<Simulat
   };
 }
 
-interface KubernetesPlace {
+interface KubernetesContext {
   readonly sim: SimulatedCluster;
   readonly authority: CertificateAuthority;
   readonly realClock: SimulatedClock;
@@ -149,13 +149,13 @@ interface KubernetesPlace {
   readonly admission: Admission;
 }
 
-/** The world as a Kubernetes API, or a real one that keeps in step with it. */
-async function openKubernetes(options: SimulatorOptions, place: KubernetesPlace) {
-  const { sim, authority, realClock, calendar } = place;
+/** Opens the simulated Kubernetes API, or a real one that is synchronized with the simulated cluster. */
+async function openKubernetes(options: SimulatorOptions, context: KubernetesContext) {
+  const { sim, authority, realClock, calendar } = context;
   const identity = await identityBy(authority);
   if (options.real === undefined) {
     const setting = { sim, operations, realClock, calendar };
-    const kubernetesApi = await openKubernetesApi(setting, identity, place.admission.admit);
+    const kubernetesApi = await openKubernetesApi(setting, identity, context.admission.admit);
     return { kubernetesApi, servers: undefined };
   }
   const servers = await startRealServers({
@@ -189,11 +189,11 @@ function mirrorsAt({ options }: SimulatedCluster, host: string): string {
   return [...names].map((name) => `${name}=http://${host}`).join(",");
 }
 
-/** `MachineService.EtcdSnapshot` with a file that comes from elsewhere, such as from a real etcd. */
+/** `MachineService.EtcdSnapshot` with an external file, such as the snapshot of a real etcd. */
 export function servedSnapshot(file: () => Uint8Array): Operations["snapshotEtcd"] {
   return (sim, node) => {
     demandUp(node);
-    recordFact(sim, { node: node.name, action: "etcd-snapshot", detail: "from elsewhere" });
+    recordFact(sim, { node: node.name, action: "etcd-snapshot", detail: "external file" });
     return file();
   };
 }

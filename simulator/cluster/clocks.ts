@@ -1,38 +1,38 @@
 import { setImmediate } from "node:timers/promises";
 
-/** Time of the world. Everything in the world waits by `after`; nothing there reads a real clock. */
+/** Simulated time. The simulated cluster waits only through `after` and never reads a real clock. */
 export interface SimulatedClock {
-  /** Milliseconds of world time since the start. */
+  /** Simulated milliseconds since the start. */
   now(): number;
-  /** Runs the callback once after so many milliseconds of world time. */
+  /** Runs the callback once after `ms` simulated milliseconds. */
   after(ms: number, callback: () => void): { cancel(): void };
   /**
-   * Calls `look` after `ms`, and again after as many as it gives, until it gives undefined. A look that is repeated
-   * must change nothing.
+   * Calls `poll` after `ms`, and again after the delay that it returns, until it returns undefined. A poll that
+   * returns a delay must have no side effects.
    */
-  repeat(ms: number, look: () => number | undefined): { cancel(): void };
+  repeat(ms: number, poll: () => number | undefined): { cancel(): void };
 }
 
 export interface VirtualClock extends SimulatedClock {
-  /** Lets so many milliseconds pass and runs, in order, every callback that falls due in them. */
+  /** Advances by `ms` and runs the callbacks that become due, in order. */
   advance(ms: number): void;
   /**
-   * Jumps to the next callback that is more than a repeated look, and runs all that wait for the same moment; false when
-   * none is waiting.
+   * Advances to the next callback that is not a repeating poll, and runs all callbacks due at that time. Returns
+   * false if none is pending.
    */
   advanceToNext(): boolean;
 }
 
-/** Time that only moves when told to. Callbacks of one time run in the order in which they were set. */
+/** A clock that is advanced explicitly. Callbacks due at the same time run in the order they were scheduled. */
 export function virtualClock(): VirtualClock {
   const timers = timerQueue();
   let time = 0;
   let order = 0;
-  let wasOnlyLook = false;
+  let wasOnlyPoll = false;
 
   const run = (timer: Timer): void => {
     time = Math.max(time, timer.at);
-    wasOnlyLook = false;
+    wasOnlyPoll = false;
     timer.callback();
   };
   const set = (ms: number, callback: () => void): Timer => {
@@ -51,12 +51,12 @@ export function virtualClock(): VirtualClock {
         },
       };
     },
-    repeat(ms, look) {
+    repeat(ms, poll) {
       const again = (): void => {
-        const next = look();
+        const next = poll();
         if (next === undefined || timer.isCancelled) return;
         timer = set(next, again);
-        wasOnlyLook = true;
+        wasOnlyPoll = true;
       };
       let timer = set(ms, again);
       return {
@@ -74,13 +74,13 @@ export function virtualClock(): VirtualClock {
       time = end;
     },
     advanceToNext() {
-      // Those that are set from now on have their own turn.
+      // Timers scheduled from here on are left for the next call.
       let until: number | undefined;
       for (let next = timers.peek(); next !== undefined; next = timers.peek()) {
         if (until !== undefined && (next.at > time || next.order >= until)) break;
         timers.take();
         run(next);
-        if (!wasOnlyLook) until ??= order;
+        if (!wasOnlyPoll) until ??= order;
       }
       return until !== undefined;
     },
@@ -88,15 +88,15 @@ export function virtualClock(): VirtualClock {
 }
 
 interface ScaledClock extends SimulatedClock {
-  /** Cancels every callback that waits. */
+  /** Cancels all pending callbacks. */
   close(): void;
 }
 
-/** Real time, shortened: a factor of 0.01 makes a minute last 0.6 s. Waiting callbacks keep no program alive. */
+/** Scaled real time: with a factor of 0.01, a minute lasts 0.6 s. Pending callbacks do not keep the process alive. */
 export function scaledClock(factor: number): ScaledClock {
   const start = performance.now();
   const timers = new Set<NodeJS.Timeout>();
-  // A timer may fire a moment early; for its callback the time that it waited for has come.
+  // A timer may fire slightly early, but its callback must see the time that it was scheduled for.
   let reached = 0;
   const now = (): number => Math.max(reached, (performance.now() - start) / factor);
 
@@ -123,9 +123,9 @@ export function scaledClock(factor: number): ScaledClock {
   return {
     now,
     after,
-    repeat(ms, look) {
+    repeat(ms, poll) {
       const again = (): void => {
-        const next = look();
+        const next = poll();
         if (next !== undefined) timer = after(next, again);
       };
       let timer = after(ms, again);
@@ -143,9 +143,9 @@ export function scaledClock(factor: number): ScaledClock {
 }
 
 export interface Timer {
-  /** Milliseconds of world time. */
+  /** In simulated milliseconds. */
   readonly at: number;
-  /** Of timers of one time the lower one comes first. */
+  /** Breaks ties between timers that are due at the same time. */
   readonly order: number;
   readonly callback: () => void;
   isCancelled: boolean;
@@ -154,13 +154,13 @@ export interface Timer {
 /** Timers, the earliest first. */
 interface TimerQueue {
   add(timer: Timer): void;
-  /** The next timer that was not cancelled, which stays. */
+  /** Returns the next timer that was not cancelled, without removing it. */
   peek(): Timer | undefined;
-  /** Takes the next timer that was not cancelled. */
+  /** Removes and returns the next timer that was not cancelled. */
   take(): Timer | undefined;
 }
 
-/** A binary heap: the timers that wait are thousands, and each of them is taken once. */
+/** A binary heap, because thousands of timers can be pending. */
 export function timerQueue(): TimerQueue {
   const heap: Timer[] = [];
 
@@ -221,27 +221,27 @@ function moveUp(heap: Timer[], from: number): void {
   }
 }
 
-/** The date at which every world begins, in milliseconds since 1970. */
+/** The start date of every simulation, in milliseconds since the Unix epoch. */
 export const beginning = Date.UTC(2026, 0, 1);
 
-/** Many objects are written in one moment. */
+/** Cached, because many objects are written in the same second. */
 let last = { second: 0, text: textOf(0) };
 
 function textOf(second: number): string {
   return new Date(second * 1_000).toISOString().replace(".000Z", "Z");
 }
 
-/** World time as RFC 3339 with seconds, as Kubernetes writes it. */
+/** Simulated time in RFC 3339 with second precision, as Kubernetes formats it. */
 export function timestampOf({ clock }: { readonly clock: SimulatedClock }): string {
   const second = Math.floor((beginning + clock.now()) / 1_000);
   if (second !== last.second) last = { second, text: textOf(second) };
   return last.text;
 }
 
-/** After so many callbacks the event loop gets a turn, for real timers and files. */
+/** Yield to the event loop after this many callbacks, so that real timers and file I/O can run. */
 const callbacksBetweenTurns = 1_000;
 
-/** Moves the clock until the promise is settled, and gives its outcome. Throws when nothing is left to wait for. */
+/** Advances the clock until the promise settles, and returns its result. Throws if no timer is pending. */
 export async function settle<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   let isSettled = false;
   const outcome = promise.finally(() => {
@@ -250,7 +250,8 @@ export async function settle<T>(clock: VirtualClock, promise: Promise<T>): Promi
   outcome.catch(() => undefined);
   await setImmediate();
   for (let callbacks = 1; !isSettledNow(); callbacks += 1) {
-    if (!clock.advanceToNext()) throw new Error("Nothing is left to wait for: never settled.");
+    if (!clock.advanceToNext())
+      throw new Error("The promise never settled, and no timer is pending.");
     await (callbacks % callbacksBetweenTurns === 0 ? setImmediate() : chainsEnd());
   }
   return outcome;
@@ -262,17 +263,17 @@ export async function settle<T>(clock: VirtualClock, promise: Promise<T>): Promi
 
 const done = Promise.resolve();
 
-/** Resolves when no other promise has anything left to do: many times as fast as a turn of the event loop. */
+/** Resolves once the microtask queue is empty. Much faster than an event loop iteration. */
 export function chainsEnd(): Promise<void> {
   return new Promise((resolve) => {
-    // For each call of `queueMicrotask` Node.js makes an AsyncResource.
+    // Avoids `queueMicrotask`, for which Node.js creates an AsyncResource on every call.
     void done.then(() => {
       process.nextTick(resolve);
     });
   });
 }
 
-/** Resolves after so many milliseconds of this clock. */
+/** Resolves after `ms` on this clock. */
 export function pause(clock: SimulatedClock, ms: number): Promise<void> {
   return new Promise((resolve) => clock.after(ms, resolve));
 }

@@ -1,4 +1,4 @@
-/** Refusals of the world, in the words of gRPC and Kubernetes, for the skins to translate. */
+/** Error codes in gRPC and Kubernetes terms, which the API servers translate into their own statuses. */
 export type SimulatedErrorCode =
   | "unavailable"
   | "failed-precondition"
@@ -17,7 +17,7 @@ export class ClusterError extends Error {
 
   constructor(code: SimulatedErrorCode, message: string) {
     super(message);
-    this.name = "WorldError";
+    this.name = "ClusterError";
     this.code = code;
   }
 }

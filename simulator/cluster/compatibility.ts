@@ -3,9 +3,9 @@ import { remembered } from "../../provider/model/memoize";
 import type { AddedReleases, ClusterOptions } from "./types";
 
 /**
- * From which Talos minors a release may be installed, and which Kubernetes minors it accepts: first, and first that
- * is too new (v1.14.0-rc.1 pkg/machinery/compatibility/talos1*). Not shared with the provider, so that a mistake
- * there shows.
+ * The Talos minors that a release can be installed from, and the Kubernetes minors that it supports, as half-open
+ * ranges (v1.14.0-rc.1 pkg/machinery/compatibility/talos1*). Deliberately not shared with the provider, so that a bug
+ * in its table is detected.
  */
 const table: Readonly<Record<string, { host: [number, number]; kubernetes: [number, number] }>> = {
   "1.7": { host: [4, 9], kubernetes: [25, 31] },
@@ -31,7 +31,7 @@ function addedMinor(version: string, { talosMinors }: AddedReleases) {
   return talosMinors?.find((each) => each.minor === minor(version) && !(each.minor in table));
 }
 
-/** Why the installer of `target` refuses to run on `host`; undefined when it does not. */
+/** Why the installer of `target` refuses to run on `host`, or undefined. */
 export function hostProblem(
   host: string,
   target: string,
@@ -50,7 +50,7 @@ function minor(version: string): string {
   return `${String(semver.major(version))}.${String(semver.minor(version))}`;
 }
 
-/** Why a Talos release refuses a Kubernetes version; undefined when it does not. */
+/** Why a Talos release rejects a Kubernetes version, or undefined. */
 export function kubernetesProblem(
   talos: string,
   kubernetes: string,
@@ -65,17 +65,17 @@ export function kubernetesProblem(
   return undefined;
 }
 
-/** LifecycleService, ImageService and server-side apply came with 1.13 (v1.13.0 hack/release.toml). */
+/** LifecycleService, ImageService and server-side apply were added in 1.13 (v1.13.0 hack/release.toml). */
 export function hasLifecycleApi(talos: string): boolean {
   return semver.minor(talos) >= 13;
 }
 
-/** From here on `preserve` switches the etcd check of the legacy upgrade off (v1.12.9 and v1.13.4). */
+/** Since v1.12.9 and v1.13.4, `preserve` disables the etcd check of the legacy upgrade. */
 export function preserveSkipsEtcdCheck(talos: string): boolean {
   return semver.satisfies(talos, ">=1.12.9 <1.13.0 || >=1.13.4", { includePrerelease: true });
 }
 
-/** From 1.11 on the node judges Kubernetes images of a configuration, up to 1.10 the installer does. */
+/** Since 1.11 the node validates the Kubernetes images of a configuration. Before that, the installer does. */
 export function judgesKubernetesInConfiguration(talos: string): boolean {
   return semver.minor(talos) >= 11;
 }
@@ -90,21 +90,21 @@ const defaults: readonly (readonly [talos: string, etcd: string])[] = [
   ["0.0.0-0", "3.5.17"],
 ];
 
-/** The etcd of a Talos version, unless the machine configuration names another. */
+/** The etcd version of a Talos release, unless the machine configuration overrides the image. */
 export function etcdVersion(
   talosVersion: string,
   options: Partial<Pick<ClusterOptions, "etcdImage" | "releases">> = {},
 ): { server: string; storage: string } {
-  const [, brought = "3.5.17"] = defaults.find(([talos]) => semver.gte(talosVersion, talos)) ?? [];
+  const [, bundled = "3.5.17"] = defaults.find(([talos]) => semver.gte(talosVersion, talos)) ?? [];
   const added = addedMinor(talosVersion, options.releases ?? {})?.etcd;
   const server =
-    imageVersion(options.etcdImage ?? "") ?? (added === undefined ? brought : `${added}.0`);
+    imageVersion(options.etcdImage ?? "") ?? (added === undefined ? bundled : `${added}.0`);
   return { server, storage: server.replace(/\.\d+$/, ".0") };
 }
 
 /**
- * Whether etcd knows the flags that Talos gives it: up to 1.13 `--experimental-…`, gone in etcd 3.7; from 1.14 on
- * `--feature-gates`, new in 3.6 (v1.13.9 and v1.14.0-rc.1 …/system/services/etcd.go).
+ * Whether etcd accepts the flags that Talos passes: `--experimental-…` up to 1.13, removed in etcd 3.7, and
+ * `--feature-gates` since 1.14, added in etcd 3.6 (v1.13.9 and v1.14.0-rc.1 …/system/services/etcd.go).
  */
 export function takesFlags(
   talosVersion: string,
@@ -116,7 +116,7 @@ export function takesFlags(
     : semver.lt(server, "3.7.0");
 }
 
-/** The version behind the last `:v` of an image reference, digest or not (v1.12.0 …/v1alpha1_validation.go). */
+/** The version after the last `:v` of an image reference, ignoring a digest (v1.12.0 …/v1alpha1_validation.go). */
 export const imageVersion = remembered(100, (reference): string | undefined => {
   const [, version] = /.*:v([^@]+)/.exec(reference) ?? [];
   return version === undefined ? undefined : (semver.valid(version) ?? undefined);

@@ -79,12 +79,12 @@ export const defaultSimulatedOptions: ClusterOptions = {
   seed: 1,
 };
 
-/** What is left out comes from `defaultWorldOptions`. */
+/** Omitted options default to `defaultClusterOptions`. */
 export type CreateClusterOptions = Partial<Omit<ClusterOptions, "durations">> & {
   readonly durations?: Partial<Durations>;
 };
 
-/** A cluster that has run for a while. The same options and seed give the same world. */
+/** Creates a cluster in a steady state. The same options and seed produce the same cluster. */
 export function createCluster(
   options: CreateClusterOptions,
   clock: SimulatedClock,
@@ -97,7 +97,7 @@ export function createCluster(
   const complete = { ...given, bootloader: bootloaderOf(given) };
   const random = seededRandom(complete.seed);
   const nodes = createNodes(complete, random);
-  const sim = joinStore({
+  const sim = attachStore({
     options: complete,
     clock,
     random,
@@ -121,7 +121,7 @@ function bootloaderOf(options: ClusterOptions): ClusterOptions["bootloader"] {
   return isAtLeastMinor(options.talosVersion, 10) ? options.bootloader : "grub";
 }
 
-/** Nodes take the addresses from 10.5.0.2 on, control planes first. The network has room for 65,000. */
+/** Nodes get addresses from 10.5.0.2 upwards, control-plane nodes first. The network fits 65,000. */
 function createNodes(options: ClusterOptions, random: Random): Map<string, SimulatedNode> {
   const secrets = createSecrets(random);
   const endpoint = options.namedEndpoint ?? "https://10.5.0.2:6443";
@@ -149,13 +149,13 @@ function namedNodes({
   ];
 }
 
-/** The host of this number in 10.5.0.0/16. */
+/** The address of this host number in 10.5.0.0/16. */
 function addressOf(host: number): string {
   return `10.5.${String(Math.floor(host / 256))}.${String(host % 256)}`;
 }
 
-/** Gives the world its Kubernetes: the first objects, and controllers that have already done their first work. */
-function joinStore(parts: Omit<SimulatedCluster, "kubernetes">): SimulatedCluster {
+/** Adds the Kubernetes object store with its initial objects, and runs the controllers until they converge. */
+function attachStore(parts: Omit<SimulatedCluster, "kubernetes">): SimulatedCluster {
   const sim = parts as SimulatedCluster;
   const store = memoryObjectStore({
     revision: () => sim.etcd.revision,
@@ -164,13 +164,13 @@ function joinStore(parts: Omit<SimulatedCluster, "kubernetes">): SimulatedCluste
     timestamp: () => timestampOf(sim),
   });
   Object.assign(parts, { kubernetes: recordingStore(sim, store) });
-  const inside = internalsFor(sim, store);
-  setInternals(sim, inside);
-  countWrites(store, inside);
+  const internals = internalsFor(sim, store);
+  setInternals(sim, internals);
+  countWrites(store, internals);
   changeAtOnce(sim, () => {
     for (const object of firstObjects(sim)) store.create(object);
   });
-  keepReconciled(sim, store);
+  reconcileOnChange(sim, store);
   return sim;
 }
 
@@ -201,17 +201,17 @@ function internalsFor(sim: SimulatedCluster, store: MemoryObjectStore): Internal
   };
 }
 
-/** Kinds that no controller of the world looks at. Upgraders write them all the time: their leases and journals. */
-const ofNoController: ReadonlySet<string> = new Set(["ConfigMap", "Lease"]);
+/** Kinds that no controller watches. An upgrade writes them constantly, for its lease and journal. */
+const unwatchedKinds: ReadonlySet<string> = new Set(["ConfigMap", "Lease"]);
 
-function countWrites(store: MemoryObjectStore, inside: Internals): void {
+function countWrites(store: MemoryObjectStore, internals: Internals): void {
   store.onChange((kind) => {
-    if (!ofNoController.has(kind)) inside.writes += 1;
+    if (!unwatchedKinds.has(kind)) internals.writes += 1;
   });
 }
 
-/** Controllers look again after every change of an object, of a node, of etcd. */
-function keepReconciled(sim: SimulatedCluster, store: MemoryObjectStore): void {
+/** Reconciles after every change to an object, a node or etcd. */
+function reconcileOnChange(sim: SimulatedCluster, store: MemoryObjectStore): void {
   store.onChange(() => {
     requestReconcile(sim);
   });
@@ -227,7 +227,7 @@ function schematicsOf({ schematic, nodes = [] }: ClusterOptions): SimulatedClust
   return schematics;
 }
 
-/** What stands in Kubernetes when the world begins, before any controller has looked at it. */
+/** The initial Kubernetes objects, before any controller has run. */
 export function firstObjects(sim: SimulatedCluster): KubernetesObject[] {
   const workloads = sim.options.workloads;
   const own = workloads.map(({ namespace }) => namespace);
@@ -249,7 +249,7 @@ function namespaceObject(name: string): KubernetesObject {
   };
 }
 
-/** From 1.13 on Talos keeps an inventory of what it applies (v1.13.0 …/controllers/k8s/manifest_apply.go). */
+/** Since 1.13, Talos keeps an inventory of what it applies (v1.13.0 …/controllers/k8s/manifest_apply.go). */
 function talosObjects(sim: SimulatedCluster): KubernetesObject[] {
   const manifests = bootstrapManifests(sim);
   if (!isAtLeastMinor(sim.options.talosVersion, 13)) return manifests;
@@ -280,11 +280,11 @@ function workloadObjects(workload: WorkloadOptions): KubernetesObject[] {
     },
   };
   if (minAvailable === undefined) return [object];
-  const budget: KubernetesObject = {
+  const pdb: KubernetesObject = {
     apiVersion: "policy/v1",
     kind: "PodDisruptionBudget",
     metadata: { name, namespace },
     spec: { minAvailable, selector: { matchLabels: { ...labels } } },
   };
-  return [object, budget];
+  return [object, pdb];
 }

@@ -1,27 +1,27 @@
-/** What can go wrong while it is armed; `faults.ts` lists it. Durations are in milliseconds. */
+/** A failure that is active while it is armed. `faults.ts` has the catalogue. Durations are in milliseconds. */
 export type Fault =
   | NodeFault
-  | TalosctlFaultOfSimulated
-  /** The registry does not know this reference. */
+  | TalosctlFault
+  /** The registry does not have this image. */
   | { readonly kind: "image-missing"; readonly reference: string }
-  /** Factory and registries cannot be reached from where the upgrader runs; the nodes still pull from them. */
+  /** The upgrader cannot reach the factory or the registries. The nodes can still pull from them. */
   | { readonly kind: "factory-unreachable" }
-  /** Another session holds Talos' etcd upgrade mutex, so that the legacy upgrade refuses. */
+  /** Another session holds Talos' etcd upgrade mutex, so a legacy upgrade is rejected. */
   | { readonly kind: "upgrade-mutex-held" }
-  /** No API server answers, although its pods and etcd are well. */
+  /** The Kubernetes API is unreachable, although its pods and etcd are healthy. */
   | { readonly kind: "kubernetes-api-away" }
-  /** The API server has too much to do and answers 429 to one call of so many. */
+  /** The API server is overloaded and responds with 429 to one in `oneOf` requests. */
   | { readonly kind: "kubernetes-api-overloaded"; readonly oneOf: number }
-  /** Every answer of the Kubernetes API takes so much longer. */
+  /** Every Kubernetes API response is delayed by `ms`. */
   | { readonly kind: "kubernetes-api-slow"; readonly ms: number }
-  /** Our clock is ahead of the cluster's by so much; behind where it is negative. */
+  /** The upgrader's clock is ahead of the cluster's by `ms`, or behind if it is negative. */
   | { readonly kind: "clock-jumps"; readonly ms: number }
-  /** Nothing more can be written to the disk of the upgrader. */
+  /** The upgrader's disk is full. */
   | { readonly kind: "disk-full" }
-  /** An operator adds a worker of this name, as they run now. */
+  /** An operator adds a worker with this name that runs the same versions as the existing ones. */
   | { readonly kind: "operator-adds-worker"; readonly name: string };
 
-/** The faults that say nothing but their node. */
+/** Faults whose only parameter is the node. */
 export type NodeFaultKind =
   /** The installer ends with exit code 1 before it has written the other slot. */
   | "installer-fails"
@@ -29,23 +29,23 @@ export type NodeFaultKind =
   | "installer-fails-late"
   /** A freshly installed system does not boot: the node comes back on its old slot. */
   | "boot-fallback"
-  /** A node that goes down stays down; it boots when the fault is lifted. */
+  /** A node that goes down stays down until the fault is cleared. */
   | "node-stays-down"
-  /** A node that boots has lost its machine configuration until the fault is lifted. */
+  /** A node boots without its machine configuration until the fault is cleared. */
   | "maintenance-mode"
-  /** What is installed has none of its extensions. */
+  /** The installed system has none of its extensions. */
   | "extensions-lost"
-  /** What is installed was built from the empty schematic. */
+  /** The installed system was built from the empty schematic. */
   | "another-schematic"
-  /** An upgrade reports success, installs nothing, and the reboot brings the same system back. */
+  /** An upgrade reports success but installs nothing, so the node reboots into the same system. */
   | "upgrade-exits-without-doing"
-  /** A pull makes no progress any more. */
+  /** An image pull stops making progress. */
   | "pull-stalls"
-  /** The registry refuses this node what it pulls. */
+  /** The registry rejects the node's image pulls. */
   | "pull-fails"
-  /** apid breaks off every stream that an installer writes to. */
+  /** apid aborts every installer output stream. */
   | "apid-stream-dies"
-  /** The control-plane node cannot be reached as an endpoint; through others it can. */
+  /** The control-plane node is unreachable as an endpoint, but reachable through other endpoints. */
   | "endpoint-dead"
   /** The node's etcd member has not been promoted to a voter. */
   | "etcd-learner"
@@ -53,7 +53,7 @@ export type NodeFaultKind =
   | "etcd-alarm"
   /** The node's etcd member raises CORRUPT. */
   | "etcd-corrupt"
-  /** The node's etcd member knows one of the others no more. */
+  /** The node's etcd member omits another member from its member list. */
   | "etcd-lists-differ"
   /** Leadership moves to the member of the node when that node is upgraded. */
   | "etcd-leader-moves"
@@ -61,43 +61,43 @@ export type NodeFaultKind =
   | "etcd-stays-down"
   /** kubelet runs but its Node is not Ready. */
   | "kubelet-not-ready"
-  /** Patches of the Node meet one conflict after the other. */
+  /** Every patch of the Node fails with a conflict. */
   | "patch-conflicts"
-  /** No pod of the node may be evicted, even where its budget allows it. */
+  /** Every eviction from the node is rejected, even if the pod's PDB allows it. */
   | "eviction-refused"
-  /** A pod that is deleted on the node keeps a finalizer for ever. */
+  /** Pods that are deleted on the node keep a finalizer indefinitely. */
   | "pod-stuck-terminating"
   | "operator-cordons"
   | "operator-uncordons"
-  /** An operator takes the worker away for good. */
+  /** An operator permanently removes the worker. */
   | "operator-removes-worker"
-  /** An operator puts a new machine of the same name in the worker's place. */
+  /** An operator replaces the worker with a new machine of the same name. */
   | "operator-replaces-worker";
 
 type NodeFault =
   | { readonly kind: NodeFaultKind; readonly node: string }
-  /** A boot takes so much longer. */
+  /** A boot takes `ms` longer. */
   | { readonly kind: "boot-slow"; readonly node: string; readonly ms: number }
-  /** Every answer of the node's apid takes so much longer. */
+  /** Every response of the node's apid is delayed by `ms`. */
   | { readonly kind: "apid-answers-late"; readonly node: string; readonly ms: number }
-  /** What is asked of the node, another one answers. */
+  /** Another node responds to requests for this node. */
   | { readonly kind: "apid-answers-for-another"; readonly node: string; readonly instead: string }
-  /** The node has another address, until the fault is lifted. */
+  /** The node has a different address until the fault is cleared. */
   | { readonly kind: "endpoint-moves"; readonly node: string; readonly address: string }
-  /** The node's etcd member stops applying what is committed, and so many entries are written at once. */
+  /** The node's etcd member stops applying committed entries, and immediately falls `entries` behind. */
   | { readonly kind: "etcd-lagging"; readonly node: string; readonly entries: number }
-  /** kubelet comes up with another version than its configuration says. */
+  /** kubelet starts with a different version than the configured one. */
   | { readonly kind: "kubelet-other-version"; readonly node: string; readonly version: string }
-  /** Another program upgrades the node to a patch, or reboots it. */
+  /** Another tool upgrades the node to the next patch, or reboots it. */
   | { readonly kind: "second-upgrader"; readonly node: string; readonly act: "upgrade" | "reboot" }
-  /** An operator upgrades the node by hand to this version. */
+  /** An operator manually upgrades the node to this version. */
   | {
       readonly kind: "operator-upgrades";
       readonly node: string;
       readonly talosVersion: string;
     };
 
-/** The commands of talosctl whose word can be wrong. */
+/** The talosctl commands that faults can affect. */
 export type TalosctlCommand =
   | "health"
   | "etcd-snapshot"
@@ -107,26 +107,26 @@ export type TalosctlCommand =
   | "validate"
   | "forfeit-leadership";
 
-type TalosctlFaultOfSimulated =
-  /** Exit code 0, and nothing was asked of any node. */
+type TalosctlFault =
+  /** Exits with code 0 without sending any request. */
   | { readonly kind: "talosctl-exits-without-doing"; readonly command: TalosctlCommand }
-  /** Exit code 1 after all has been done well. */
+  /** Exits with code 1 after the operation succeeded. */
   | { readonly kind: "talosctl-fails-after-success"; readonly command: TalosctlCommand }
-  /** It never ends by itself, although all is done. */
+  /** Never exits, although the operation succeeded. */
   | { readonly kind: "talosctl-hangs-after-success"; readonly command: TalosctlCommand }
-  /** A signal kills it after so many milliseconds; the cluster goes on with what it was asked. */
+  /** Killed by a signal after `afterMs`. The operation continues in the cluster. */
   | {
       readonly kind: "talosctl-killed";
       readonly command: TalosctlCommand;
       readonly afterMs: number;
     }
-  /** Its stream dies after so many milliseconds, so that it fails; the cluster goes on with what it was asked. */
+  /** Fails because its stream breaks after `afterMs`. The operation continues in the cluster. */
   | {
       readonly kind: "talosctl-stream-dies";
       readonly command: TalosctlCommand;
       readonly afterMs: number;
     }
-  /** The file of an etcd snapshot is damaged on its way to the disk. */
+  /** The etcd snapshot file is corrupted while it is written to disk. */
   | { readonly kind: "talosctl-damages-file" };
 
 export type FaultKind = Fault["kind"];
@@ -136,7 +136,7 @@ export type FaultOf<Kind extends FaultKind> = Kind extends NodeFaultKind
   ? { readonly kind: Kind; readonly node: string }
   : Extract<Fault, { readonly kind: Kind }>;
 
-/** The faults that say nothing but their kind. */
+/** Faults without parameters. */
 export type PlainFaultKind =
   | "factory-unreachable"
   | "upgrade-mutex-held"
@@ -144,11 +144,11 @@ export type PlainFaultKind =
   | "disk-full"
   | "talosctl-damages-file";
 
-/** The faults that strike one node. */
+/** Faults that affect one node. */
 export type KindOnNode = NodeFault["kind"];
 
-/** The faults of talosctl that strike one of its commands. */
+/** Faults that affect one talosctl command. */
 export type TalosctlFaultKind = Extract<
-  TalosctlFaultOfSimulated,
+  TalosctlFault,
   { readonly command: TalosctlCommand }
 >["kind"];

@@ -9,7 +9,7 @@ import { upgraderFaults } from "./faults/upgrader-faults";
 import type { SimulatedCluster } from "./types";
 import { ClusterError } from "./cluster-error";
 
-/** Every fault: what can go wrong, from the installer to our own disk. */
+/** Every kind of fault. */
 export const faultCatalogue: readonly FaultEntry[] = [
   ...installFaults,
   ...talosApiFaults,
@@ -26,21 +26,21 @@ const entries: ReadonlyMap<FaultKind, FaultEntry> = new Map(
 type Arm = (sim: SimulatedCluster, fault: Fault) => () => void;
 
 /**
- * Arms a fault until the returned function is called. The same object can be armed once at a time.
+ * Arms a fault until the returned function is called.
  *
- * @throws WorldError `invalid-argument` for a kind that does not exist.
+ * @throws ClusterError `invalid-argument` for a kind that does not exist.
  */
 export function armFault(sim: SimulatedCluster, fault: Fault): () => void {
   const entry = entries.get(fault.kind);
   if (entry === undefined) {
     const kinds = faultCatalogue.map(({ kind }) => kind).join(", ");
-    throw new ClusterError("invalid-argument", `a fault has one of the kinds ${kinds}`);
+    throw new ClusterError("invalid-argument", `unknown fault kind; valid kinds are ${kinds}`);
   }
   const armed = { ...fault };
   const ofKind = sim.faultsByKind.get(fault.kind) ?? new Set<Fault>();
   sim.faultsByKind.set(fault.kind, ofKind.add(armed));
   sim.faults.add(armed);
-  // The entry was found by the kind of the fault; TypeScript cannot see that they belong together.
+  // TypeScript cannot correlate the entry with the kind that it was looked up by.
   const clear = (entry.arm as Arm | undefined)?.(sim, armed);
   return () => {
     if (!sim.faults.delete(armed)) return;

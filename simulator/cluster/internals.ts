@@ -10,68 +10,68 @@ export function setEtcdData(sim: SimulatedCluster, node: SimulatedNode, data: Et
   internalsOf(sim).etcdData.set(node.name, data);
 }
 
-/** What the world keeps to itself. */
+/** State that is private to the simulator. */
 export interface Internals {
-  /** Kubernetes as its controllers see it: writes are no mutations of a caller. */
+  /** The controllers' view of Kubernetes. Writes to it are not logged as client mutations. */
   readonly store: MemoryObjectStore;
-  /** World time from which a pod may be Ready, by uid. */
+  /** Simulated time from which a pod may be Ready, by uid. */
   readonly podReadyAt: Map<string, number>;
-  /** World time when a deleted pod ends, by uid. */
+  /** Simulated time at which a deleted pod terminates, by uid. */
   readonly podGoneAt: Map<string, number>;
-  /** Counts the writes of objects that controllers look at. */
+  /** Number of writes to objects that controllers watch. */
   writes: number;
   readonly changes: ChangeIndex;
-  /** How many writes there had been when a controller began its last look. */
+  /** The value of `writes` when each controller last ran. */
   readonly seenBy: Map<(sim: SimulatedCluster) => void, number>;
-  /** Lets every controller look at everything. Without etcd quorum they catch up later. */
+  /** Runs all controllers. Without etcd quorum, they catch up later. */
   readonly reconcile: () => void;
   /** Controllers of add-ons. They run after those of Kubernetes. */
   readonly operators: ((sim: SimulatedCluster) => void)[];
-  /** True while the first state is made, when everything is ready at once. */
+  /** True while initial state is created. Everything that starts then is ready immediately. */
   isBeginning: boolean;
   isReconcileDue: boolean;
-  /** Powers a node on that a fault holds down, by its name. */
+  /** Callbacks that boot the nodes that a fault holds down, by node name. */
   readonly heldBoots: Map<string, () => void>;
-  /** Who acts just now; undefined is the caller whose acts the referee judges. */
+  /** The current actor. Undefined is the client under test, whose actions the invariant checker evaluates. */
   actor: string | undefined;
-  /** Changes that listeners have still to be told, in order; empty while none is being told. */
+  /** Changes not yet delivered to listeners, in order. Empty unless a delivery is in progress. */
   readonly untold: SimulatedChange[];
   /** Starts the etcd member that a fault keeps from starting, by node name. */
   readonly heldMembers: Map<string, () => void>;
-  /** The sequence that may go on, by node name: a takeover replaces it. */
+  /** The sequence that is allowed to continue, by node name. A takeover replaces it. */
   readonly currentSequences: Map<string, object>;
-  /** What was applied since the last boot, and comes with the next, by node name. */
+  /** The configuration applied since the last boot, which the next boot uses, by node name. */
   readonly stagedConfigurations: Map<string, string>;
-  /** The keys in each etcd snapshot that was given, by the hexadecimal SHA-256 of the file. */
+  /** The keys in each etcd snapshot that was served, by the hexadecimal SHA-256 of the file. */
   readonly snapshots: Map<string, readonly string[]>;
-  /** What lies in etcd's data directory, by node name, once it has been something else than a member's data. */
+  /** The state of etcd's data directory, by node name. No entry means that it has always been intact. */
   readonly etcdData: Map<string, EtcdData>;
-  /** Snapshots that wait on their nodes for a recovery, by node name. */
+  /** Snapshots uploaded for a recovery, by node name. */
   readonly uploadedSnapshots: Map<string, Uint8Array>;
-  /** Machines that were taken away, with the world time when that was. */
+  /** Removed machines, with the simulated time of their removal. */
   readonly departed: Map<SimulatedNode, number>;
 }
 
-const internals = new WeakMap<SimulatedCluster, Internals>();
+const internalsBySim = new WeakMap<SimulatedCluster, Internals>();
 
 export function setInternals(sim: SimulatedCluster, value: Internals): void {
-  internals.set(sim, value);
+  internalsBySim.set(sim, value);
 }
 
 export function internalsOf(sim: SimulatedCluster): Internals {
-  const value = internals.get(sim);
-  if (value === undefined) throw new Error("This cluster was not made by createCluster.");
+  const value = internalsBySim.get(sim);
+  if (value === undefined) throw new Error("This cluster was not created by createCluster.");
   return value;
 }
 
-/** Lets the controllers look at everything once, as soon as what goes on now is over. */
+/** Schedules one pass of all controllers after the current operation. */
 export function requestReconcile(sim: SimulatedCluster): void {
-  const inside = internalsOf(sim);
-  if (inside.isReconcileDue) return;
-  inside.isReconcileDue = true;
+  const internals = internalsOf(sim);
+  if (internals.isReconcileDue) return;
+  internals.isReconcileDue = true;
   sim.clock.after(sim.options.controllerLagMs, () => {
-    inside.isReconcileDue = false;
-    inside.reconcile();
+    internals.isReconcileDue = false;
+    internals.reconcile();
   });
 }
 
@@ -82,7 +82,7 @@ export function reconcileAfter(sim: SimulatedCluster, delayMs: number): void {
   });
 }
 
-/** Lets a machine boot that a fault holds down. Another fault that is armed may hold it again. */
+/** Boots a machine that a fault holds down. Another armed fault may hold it again. */
 export function releaseBoot(sim: SimulatedCluster, node: string): void {
   const { heldBoots } = internalsOf(sim);
   const boot = heldBoots.get(node);

@@ -17,7 +17,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** A copy of a JSON value that takes equal parts from a known one, or all of it where nothing differs. */
+/** Copies a JSON value, sharing unchanged parts with `known`. Returns `known` itself if nothing differs. */
 export function copyOver(value: unknown, known: unknown): unknown {
   if (isSameJson(value, known)) return known;
   if (Array.isArray(value)) {
@@ -31,7 +31,7 @@ export function copyOver(value: unknown, known: unknown): unknown {
   return copy;
 }
 
-/** Whether two JSON values are equal, the order of keys aside. An absent key is none with the value undefined. */
+/** Deep equality that ignores key order. An absent key differs from one whose value is undefined. */
 export function isSameJson(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (Array.isArray(left)) return Array.isArray(right) && isSameArray(left, right);

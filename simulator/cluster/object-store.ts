@@ -2,37 +2,37 @@ import { copyJson, copyOver } from "./json";
 import { ClusterError } from "./cluster-error";
 
 export interface MemoryObjectStore extends ObjectStore {
-  /** Not copied: only to read. */
+  /** Returns the stored object without copying it. Do not modify it. */
   peek(kind: string, namespace: string | undefined, name: string): KubernetesObject | undefined;
-  /** Not copied: only to read. In order of creation. */
+  /** Like `peek`, in order of creation. */
   peekAll(kind: string, namespace?: string): readonly KubernetesObject[];
-  /** Every object of every kind, not copied: only to read. */
+  /** Like `peekAll`, for all kinds. */
   peekEverything(): readonly KubernetesObject[];
-  /** As `update`; what it gives is not copied: only to read. */
+  /** Like `update`, but returns the stored object. Do not modify it. */
   write(object: KubernetesObject): KubernetesObject;
-  /** Replaces all objects without a write. Watchers are told the difference. */
+  /** Replaces all objects without a new revision. Watchers receive events for the differences. */
   replaceAll(objects: readonly KubernetesObject[]): void;
-  /** Called after every change, with the kind of the object. The object is not copied: only to read. */
+  /** Called after every change, with the kind and the stored object. Do not modify it. */
   onChange(listener: (kind: string, event: ObjectEvent) => void): void;
 }
 
-/** Where the store gets its numbers, names and time from. */
+/** Supplies the store's revisions, UIDs and timestamps. */
 interface StoreSource {
   /** The revision of the last write. */
   revision(): number;
-  /** Writes once and gives the new revision. */
+  /** Commits a write and returns the new revision. */
   nextRevision(): number;
   uid(): string;
   /** RFC 3339. */
   timestamp(): string;
 }
 
-/** All objects of one kind. Lists are kept until an object changes. */
+/** All objects of one kind. Lists are cached until an object changes. */
 interface ObjectsOfKind {
   find(namespace: string | undefined, name: string): KubernetesObject | undefined;
   /** In order of creation; of all namespaces by default. */
   list(namespace?: string): readonly KubernetesObject[];
-  /** In the place of the one of the same name, where there is one. */
+  /** Replaces any object with the same name. */
   put(object: KubernetesObject): void;
   remove(namespace: string | undefined, name: string): void;
 }
@@ -43,7 +43,7 @@ interface ObjectsOfKind {
  */
 export function memoryObjectStore(source: StoreSource): MemoryObjectStore {
   const kinds = new Map<string, ObjectsOfKind>();
-  const { tell, onChange, watch } = audience();
+  const { notify, onChange, watch } = createNotifier();
   const ofKind = (kind: string): ObjectsOfKind => kindIn(kinds, kind);
   const peek: MemoryObjectStore["peek"] = (kind, namespace, name) =>
     kinds.get(kind)?.find(namespace, name);
@@ -51,7 +51,7 @@ export function memoryObjectStore(source: StoreSource): MemoryObjectStore {
   const peekEverything = () => [...kinds.keys()].flatMap((kind) => peekAll(kind));
   const put = (type: "ADDED" | "MODIFIED", object: KubernetesObject): KubernetesObject => {
     ofKind(object.kind).put(object);
-    tell(type, object);
+    notify(type, object);
     return object;
   };
   const remove: ObjectStore["delete"] = (kind, namespace, name) => {
@@ -60,7 +60,7 @@ export function memoryObjectStore(source: StoreSource): MemoryObjectStore {
     ofKind(kind).remove(namespace, name);
     const last = copyJson(existing);
     last.metadata.resourceVersion = String(source.nextRevision());
-    tell("DELETED", last);
+    notify("DELETED", last);
     return last;
   };
 
@@ -97,21 +97,21 @@ export function memoryObjectStore(source: StoreSource): MemoryObjectStore {
       const before = peekEverything();
       kinds.clear();
       for (const object of objects) ofKind(object.kind).put(object);
-      for (const { type, object } of differences(before, objects)) tell(type, object);
+      for (const { type, object } of differences(before, objects)) notify(type, object);
     },
     onChange,
     watch,
   };
 }
 
-/** Those who listen: some want to know that something changed, others each change with a copy of the object. */
-function audience(): Pick<MemoryObjectStore, "onChange" | "watch"> & {
-  readonly tell: (type: ObjectEvent["type"], object: KubernetesObject) => void;
+/** `onChange` listeners receive the stored object, and watchers receive a copy. */
+function createNotifier(): Pick<MemoryObjectStore, "onChange" | "watch"> & {
+  readonly notify: (type: ObjectEvent["type"], object: KubernetesObject) => void;
 } {
   const changeListeners: ((kind: string, event: ObjectEvent) => void)[] = [];
   const listeners = new Set<(event: ObjectEvent) => void>();
   return {
-    tell(type, object) {
+    notify(type, object) {
       for (const listener of changeListeners) listener(object.kind, { type, object });
       for (const listener of [...listeners]) listener({ type, object: copyJson(object) });
     },
@@ -135,15 +135,15 @@ function notFound({ kind, metadata }: KubernetesObject): ClusterError {
   return new ClusterError("not-found", `${kind} "${metadata.name}" not found`);
 }
 
-/** The existing object itself where nothing changes. */
+/** Returns the existing object itself if nothing changes. */
 function changedObject(object: KubernetesObject, existing: KubernetesObject): KubernetesObject {
   if (isStale(object, existing)) throw conflict(object);
   const { uid, creationTimestamp, resourceVersion, generation } = existing.metadata;
   const counted = generation === undefined ? {} : { generation };
   const kept = withMetadata(object, { uid, creationTimestamp, resourceVersion, ...counted });
   const { status } = existing;
-  const whole = kept.status === undefined && status !== undefined ? { ...kept, status } : kept;
-  const changed = copyOver(whole, existing) as KubernetesObject;
+  const withStatus = kept.status === undefined && status !== undefined ? { ...kept, status } : kept;
+  const changed = copyOver(withStatus, existing) as KubernetesObject;
   if (generation === undefined || changed.spec === existing.spec) return changed;
   return withMetadata(changed, { generation: generation + 1 });
 }
@@ -167,7 +167,7 @@ function withMetadata(
   return { ...object, metadata: { ...object.metadata, ...metadata } };
 }
 
-/** Deleted before, and the last finalizer is gone now. */
+/** Whether the update removes the last finalizer of an object that is being deleted. */
 function isFinished(object: KubernetesObject, existing: KubernetesObject | undefined): boolean {
   const isHeld = (held: KubernetesObject) => (held.metadata.finalizers ?? []).length > 0;
   const wasDeleted = existing?.metadata.deletionTimestamp !== undefined;
@@ -196,7 +196,7 @@ function newObject(object: KubernetesObject, source: StoreSource): KubernetesObj
   return created;
 }
 
-/** What watchers are told when one list of objects takes the place of another. */
+/** The watch events for replacing one list of objects with another. */
 function differences(
   before: readonly KubernetesObject[],
   after: readonly KubernetesObject[],
@@ -219,13 +219,13 @@ function differences(
 
 export function objectsOfKind(): ObjectsOfKind {
   const inOrder = new Map<string, KubernetesObject>();
-  // Most calls only find: two short names are found several times as fast as one that is put together for it.
+  // Most calls are lookups, and two map lookups are several times faster than building a combined key.
   const byNamespace = new Map<string, Map<string, KubernetesObject>>();
   const lists = new Map<string | undefined, readonly KubernetesObject[]>();
   const makeList = (namespace: string | undefined): readonly KubernetesObject[] => [
     ...((namespace === undefined ? inOrder : byNamespace.get(namespace))?.values() ?? []),
   ];
-  const forget = (namespace: string | undefined): void => {
+  const invalidate = (namespace: string | undefined): void => {
     lists.delete(undefined);
     lists.delete(namespace);
   };
@@ -244,12 +244,12 @@ export function objectsOfKind(): ObjectsOfKind {
       byNamespace.set(namespace ?? "", names);
       names.set(name, object);
       inOrder.set(keyOf(namespace, name), object);
-      forget(namespace);
+      invalidate(namespace);
     },
     remove: (namespace, name) => {
       byNamespace.get(namespace ?? "")?.delete(name);
       inOrder.delete(keyOf(namespace, name));
-      forget(namespace);
+      invalidate(namespace);
     },
   };
 }
@@ -295,11 +295,11 @@ export interface ObjectStore {
   readonly resourceVersion: number;
   get(kind: string, namespace: string | undefined, name: string): KubernetesObject | undefined;
   list(kind: string, namespace?: string): KubernetesObject[];
-  /** Throws WorldError `already-exists`. */
+  /** Throws ClusterError `already-exists`. */
   create(object: KubernetesObject): KubernetesObject;
-  /** Throws WorldError `not-found`, or `conflict` when metadata.resourceVersion is given and stale. */
+  /** Throws ClusterError `not-found`, or `conflict` when metadata.resourceVersion is given and stale. */
   update(object: KubernetesObject): KubernetesObject;
   delete(kind: string, namespace: string | undefined, name: string): KubernetesObject | undefined;
-  /** Every change in order; returns the way to stop listening. */
+  /** Reports every change in order. Returns a function that stops the watch. */
   watch(listener: (event: ObjectEvent) => void): () => void;
 }

@@ -5,7 +5,7 @@ import { bootstrapEtcd, forfeitLeadership, snapshotEtcd, uploadSnapshot } from "
 import { reboot, resetNode, rollback } from "./operations/power";
 import { upgradeLegacy, upgradeLifecycle } from "./operations/upgrade";
 
-/** Everything that callers can ask of the world. A node that is down rejects with WorldError `unavailable`. */
+/** The operations that clients can request. On a node that is down, they fail with ClusterError `unavailable`. */
 export const operations = {
   applyConfiguration,
   bootstrapEtcd,
@@ -24,22 +24,22 @@ export const operations = {
 
 type SimulatedOperations = typeof operations;
 
-type OfEtcd = "snapshotEtcd" | "forfeitLeadership";
+type EtcdOperation = "snapshotEtcd" | "forfeitLeadership";
 
-/** A real etcd, which may answer in place of the world's, takes its time. */
-export type Operations = Omit<SimulatedOperations, OfEtcd> & {
-  readonly [Name in OfEtcd]: (
+/** The etcd operations may be asynchronous, because a real etcd can serve them. */
+export type Operations = Omit<SimulatedOperations, EtcdOperation> & {
+  readonly [Name in EtcdOperation]: (
     ...given: Parameters<SimulatedOperations[Name]>
   ) => ReturnType<SimulatedOperations[Name]> | Promise<ReturnType<SimulatedOperations[Name]>>;
 };
 
-/** A call to one of the world's APIs, as it arrives. */
+/** An incoming request to one of the simulated APIs. */
 export interface IncomingCall {
   /** Such as `/machine.MachineService/Version` or `GET /api/v1/nodes`. */
   readonly method: string;
-  /** The Talos node that is asked, as the caller names it; empty for the endpoint itself and for Kubernetes. */
+  /** The target Talos node as the client names it. Empty for the endpoint itself and for Kubernetes. */
   readonly node: string;
 }
 
-/** Is told of every call before its answer begins; the answer waits for the promise where there is one. */
+/** Called before every request is handled. If it returns a promise, the request waits for it. */
 export type Admit = (call: IncomingCall) => Promise<void> | undefined;

@@ -2,10 +2,10 @@ import { actAs, actorOf } from "./record";
 import type { SimulatedCluster, SimulatedNode } from "./types";
 import { ClusterError } from "./cluster-error";
 
-/** What happens over time: each yielded number is a wait in milliseconds. */
+/** A process in simulated time. Each yielded number is a delay in milliseconds. */
 export type Procedure<T = void> = Generator<number, T, undefined>;
 
-/** Plays a story to its end in the name of the present actor. It does not depend on any node being up. */
+/** Runs a procedure to completion as the current actor, regardless of the state of any node. */
 export function play<T>(
   sim: SimulatedCluster,
   procedure: Procedure<T>,
@@ -24,7 +24,7 @@ export function play<T>(
   });
 }
 
-/** Plays a story on a node until that goes down or boots, or `isCurrent` says no. */
+/** Runs a procedure until the node goes down or reboots, or `isCurrent` returns false. */
 export function playOn(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -46,8 +46,8 @@ function* during(procedure: Procedure, isCurrent: () => boolean): Procedure {
 }
 
 /**
- * Plays what a caller waits for on a node. Rejects with WorldError `unavailable` when the node goes down, and with
- * what the story throws.
+ * Runs a procedure that a client waits for. Rejects with ClusterError `unavailable` if the node goes down, or with
+ * the error that the procedure throws.
  */
 export function answer<T>(
   sim: SimulatedCluster,
@@ -55,14 +55,14 @@ export function answer<T>(
   procedure: Procedure<T>,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const told = function* (): Procedure {
+    const withResult = function* (): Procedure {
       try {
         resolve(yield* unlessDown(node, procedure));
       } catch (error) {
         reject(error instanceof Error ? error : new Error(String(error)));
       }
     };
-    play(sim, told());
+    play(sim, withResult());
   });
 }
 
@@ -88,7 +88,7 @@ function unavailable(node: SimulatedNode): ClusterError {
   );
 }
 
-/** Throws WorldError `unavailable` for a node on which nothing answers. */
+/** @throws ClusterError `unavailable` if the node is down. */
 export function demandUp(node: SimulatedNode): void {
   if (!node.isUp) throw unavailable(node);
 }

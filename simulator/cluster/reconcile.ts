@@ -42,7 +42,7 @@ function join(sim: SimulatedCluster, node: SimulatedNode): void {
   playOn(sim, node, promotion(sim, node));
 }
 
-/** How often Talos asks for the promotion of a learner (v1.13.0 …/system/services/etcd.go promoteMember). */
+/** How often Talos tries to promote a learner (v1.13.0 …/system/services/etcd.go promoteMember). */
 const promotionAfter = 15_000;
 
 function* promotion(sim: SimulatedCluster, { name }: SimulatedNode): Procedure {
@@ -54,7 +54,7 @@ function* promotion(sim: SimulatedCluster, { name }: SimulatedNode): Procedure {
   announce(sim, { kind: "etcd" });
 }
 
-/** The service etcd answers its health check only while its member serves and there is quorum. */
+/** The etcd service passes its health check only while its member is started and there is quorum. */
 export function reconcileEtcdHealth(sim: SimulatedCluster): void {
   for (const node of sim.nodes.values()) {
     const service = node.services.get("etcd");
@@ -65,30 +65,30 @@ export function reconcileEtcdHealth(sim: SimulatedCluster): void {
   }
 }
 
-/** Lets every controller look at everything. Without etcd quorum they catch up later. */
+/** Runs all controllers. Without etcd quorum, they catch up later. */
 export function reconcile(sim: SimulatedCluster): void {
   admitWaitingMember(sim);
   reconcileEtcdHealth(sim);
   if (hasQuorum(sim.etcd)) {
     reconcileNodes(sim);
     reconcileCordons(sim);
-    unlessSeen(sim, reconcileTaints);
+    runIfChanged(sim, reconcileTaints);
     reconcileStaticPods(sim);
-    unlessSeen(sim, reconcileOrphans, internalsOf(sim).changes.orphaning());
-    unlessSeen(sim, reconcileDaemonSets);
-    unlessSeen(sim, reconcileDeployments);
-    unlessSeen(sim, reconcileStatefulSets);
-    unlessSeen(sim, reconcileJobs);
-    unlessSeen(sim, reconcileScheduling);
+    runIfChanged(sim, reconcileOrphans, internalsOf(sim).changes.orphaning());
+    runIfChanged(sim, reconcileDaemonSets);
+    runIfChanged(sim, reconcileDeployments);
+    runIfChanged(sim, reconcileStatefulSets);
+    runIfChanged(sim, reconcileJobs);
+    runIfChanged(sim, reconcileScheduling);
     reconcilePods(sim);
     for (const operator of internalsOf(sim).operators) operator(sim);
-    unlessSeen(sim, reconcileBudgets);
+    runIfChanged(sim, reconcileBudgets);
   }
   for (const node of sim.nodes.values()) judgeMachine(sim, node);
 }
 
-/** Skips a controller that only looks at objects while none was written. */
-function unlessSeen(
+/** Skips a controller that depends only on objects if none was written since its last pass. */
+function runIfChanged(
   sim: SimulatedCluster,
   controller: (sim: SimulatedCluster) => void,
   writes = internalsOf(sim).writes,
@@ -99,17 +99,17 @@ function unlessSeen(
   controller(sim);
 }
 
-/** Makes a change and lets the controllers finish. What starts in that is ready at once. */
+/** Applies a change and runs the controllers until they converge. Anything that starts is ready immediately. */
 export function changeAtOnce(sim: SimulatedCluster, change: () => void): void {
-  const inside = internalsOf(sim);
-  inside.isBeginning = true;
+  const internals = internalsOf(sim);
+  internals.isBeginning = true;
   change();
   // Controllers build on each other's work.
-  for (let before = -1; before !== inside.store.resourceVersion;) {
-    before = inside.store.resourceVersion;
-    inside.reconcile();
+  for (let before = -1; before !== internals.store.resourceVersion;) {
+    before = internals.store.resourceVersion;
+    internals.reconcile();
   }
-  inside.isBeginning = false;
+  internals.isBeginning = false;
 }
 
 /** Registers the controller of an add-on. It runs after every change while etcd has quorum, and must be idempotent. */

@@ -1,7 +1,7 @@
 import { internalsOf } from "./internals";
 import type { LogEntry, SimulatedCluster, SimulatedChange } from "./types";
 
-/** Tells every listener of a change. What listeners change themselves is told afterwards. */
+/** Notifies all listeners. Changes that a listener makes are queued and delivered afterwards. */
 export function announce(sim: SimulatedCluster, change: SimulatedChange): void {
   const { untold } = internalsOf(sim);
   untold.push(change);
@@ -16,7 +16,7 @@ export function announce(sim: SimulatedCluster, change: SimulatedChange): void {
   }
 }
 
-/** Something a caller asked for and that changes the cluster. */
+/** Logs a client request that changes the cluster. */
 export function recordMutation(
   sim: SimulatedCluster,
   entry: Omit<LogEntry, "at" | "isMutation">,
@@ -24,14 +24,14 @@ export function recordMutation(
   record(sim, { ...entry, at: sim.clock.now(), isMutation: true });
 }
 
-function record(sim: SimulatedCluster, told: LogEntry): void {
+function record(sim: SimulatedCluster, anonymous: LogEntry): void {
   const by = actorOf(sim);
-  const entry = by === undefined ? told : { by, ...told };
+  const entry = by === undefined ? anonymous : { by, ...anonymous };
   sim.log.push(entry);
   announce(sim, { kind: "log", entry });
 }
 
-/** Something that happened: a boot, a backup, a refusal. */
+/** Logs an event that is not a mutation, such as a boot, a backup or a rejected request. */
 export function recordFact(
   sim: SimulatedCluster,
   entry: Omit<LogEntry, "at" | "isMutation">,
@@ -39,19 +39,19 @@ export function recordFact(
   record(sim, { ...entry, at: sim.clock.now(), isMutation: false });
 }
 
-/** Who acts on the world just now; undefined is the caller whose acts the referee judges. */
+/** The current actor. Undefined is the client under test, whose actions the invariant checker evaluates. */
 export function actorOf(sim: SimulatedCluster): string | undefined {
   return internalsOf(sim).actor;
 }
 
-/** Does something at once in the name of another actor. */
+/** Runs a synchronous action as another actor. */
 export function actAs<T>(sim: SimulatedCluster, actor: string | undefined, act: () => T): T {
-  const inside = internalsOf(sim);
-  const { actor: former } = inside;
-  inside.actor = actor;
+  const internals = internalsOf(sim);
+  const { actor: former } = internals;
+  internals.actor = actor;
   try {
     return act();
   } finally {
-    inside.actor = former;
+    internals.actor = former;
   }
 }

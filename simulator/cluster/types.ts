@@ -6,7 +6,7 @@ import type { Fault, FaultKind } from "./fault";
 import type { ObjectStore } from "./object-store";
 import type { Random } from "./seeded-random";
 
-/** What lies in `/var/lib/etcd` of a node. */
+/** The state of a node's `/var/lib/etcd`. */
 export type EtcdData = "sound" | "empty" | "damaged" | "recovering";
 
 /** As a pod's `spec.tolerations` lists it. */
@@ -17,17 +17,17 @@ export interface Toleration {
   readonly effect?: string;
 }
 
-/** How long things take in the world, in milliseconds of virtual time, as on a small real cluster. */
+/** Durations of operations, in simulated milliseconds. */
 export interface Durations {
   readonly pullImage: number;
   readonly install: number;
-  /** From the request to reboot until nothing answers any more: services stop. */
+  /** From the reboot request until services have stopped and the node is unreachable. */
   readonly stopServices: number;
-  /** Firmware, boot loader, kernel, until machined answers again. */
+  /** Firmware, boot loader and kernel, until machined responds. */
   readonly boot: number;
-  /** From machined's answer until the etcd member is in sync. */
+  /** From machined's start until the etcd member is in sync. */
   readonly etcdRejoin: number;
-  /** From machined's answer until kubelet has registered and the Node is Ready. */
+  /** From machined's start until kubelet has registered and the Node is Ready. */
   readonly kubeletReady: number;
   /** From a control-plane machine that is running until all its static pods are Ready. */
   readonly staticPodsReady: number;
@@ -36,7 +36,7 @@ export interface Durations {
   readonly podTermination: number;
   /** Until a replaced pod of a workload is Ready elsewhere. */
   readonly podStart: number;
-  /** How long a Node still counts as Ready after its kubelet fell silent. */
+  /** How long a Node stays Ready after its kubelet stops reporting. */
   readonly nodeMonitorGrace: number;
 }
 
@@ -46,20 +46,20 @@ export interface SimulatedExtension {
   readonly version: string;
 }
 
-/** A workload with a disruption budget that lives in the world from the start. */
+/** An initial workload of the cluster, with an optional PodDisruptionBudget. */
 export interface WorkloadOptions {
   /** A Deployment by default. */
   readonly kind?: "Deployment" | "StatefulSet";
   readonly namespace: string;
   readonly name: string;
   readonly replicas: number;
-  /** minAvailable of its PodDisruptionBudget; undefined means no budget. */
+  /** minAvailable of its PodDisruptionBudget, or undefined for none. */
   readonly minAvailable: number | undefined;
-  /** `initialDelaySeconds` of its readiness probe: no pod of it is Ready sooner after its start. 0 by default. */
+  /** `initialDelaySeconds` of its readiness probe. 0 by default. */
   readonly readinessDelaySeconds?: number;
-  /** Of its pods; none by default. */
+  /** Tolerations of its pods. None by default. */
   readonly tolerations?: readonly Toleration[];
-  /** The only node that its pods can run on, as where their volume lies; any by default. */
+  /** Pins its pods to this node, as a local volume would. */
   readonly node?: string;
 }
 
@@ -72,7 +72,7 @@ export interface AddedReleases {
   readonly talosMinors?: readonly Pick<TalosMinor, "minor" | "hosts" | "kubernetes" | "etcd">[];
 }
 
-/** A node of a world that copies another cluster. What it leaves out is as in the whole world. */
+/** A node of a simulated copy of another cluster. Omitted options default to the cluster's. */
 export interface NodeOptions extends Partial<
   Pick<
     ClusterOptions,
@@ -83,11 +83,11 @@ export interface NodeOptions extends Partial<
   readonly role: Role;
 }
 
-/** What the talosconfig that the cluster's users have permits. */
+/** The roles and validity of the client certificate in the talosconfig. */
 interface ClientAccess {
   /** Such as `os:admin`. */
   readonly roles: readonly string[];
-  /** From the beginning of the world, in milliseconds of the clocks that judge certificates. */
+  /** Milliseconds from the start, on the clock that validates certificates. */
   readonly validForMs: number;
 }
 
@@ -95,7 +95,7 @@ export interface ClusterOptions {
   readonly clusterName: string;
   readonly controlPlanes: number;
   readonly workers: number;
-  /** Their names and what they run; left out, names follow from the numbers, which must agree. */
+  /** Explicit nodes, which must match the counts above. By default, names are generated. */
   readonly nodes?: readonly NodeOptions[];
   readonly talosVersion: string;
   readonly kubernetesVersion: string;
@@ -104,7 +104,7 @@ export interface ClusterOptions {
   readonly secureBoot: boolean;
   /** False in the firmware's setup mode and where Secure Boot is switched off. */
   readonly secureBootEnforced: boolean;
-  /** Before Talos 1.10 only signed images bring systemd-boot; others have GRUB, even if this says otherwise. */
+  /** Before Talos 1.10, only signed images use systemd-boot. Others use GRUB regardless of this option. */
   readonly bootloader: "grub" | "systemd-boot";
   /** `.machine.install.extraKernelArgs` of every node. */
   readonly extraKernelArgs: readonly string[];
@@ -116,16 +116,16 @@ export interface ClusterOptions {
         readonly extensions: readonly SimulatedExtension[];
       }
     | undefined;
-  /** `cluster.controlPlane.endpoint` where it is a name that the nodes alone resolve, by their `extraHostEntries`. */
+  /** `cluster.controlPlane.endpoint`, if it is a name that only the nodes resolve, through `extraHostEntries`. */
   readonly namedEndpoint: string | undefined;
-  /** Pins every Kubernetes image in the machine configurations beside its tag, such as `sha256:…`. */
+  /** A digest, such as `sha256:…`, appended to every Kubernetes image in the machine configurations. */
   readonly kubernetesDigest: string | undefined;
   /** `cluster.etcd.image` of the control-plane nodes, which stays through upgrades. */
   readonly etcdImage: string | undefined;
   /** Gives etcd's data a partition of its own, as Talos 1.14 can. */
   readonly hasEtcdVolume: boolean;
   readonly workloads: readonly WorkloadOptions[];
-  /** How many entries clients write to etcd between any two looks at one of its members. */
+  /** How many entries clients write to etcd between two status requests. */
   readonly etcdWritesBetweenLooks: number;
   /** Controllers handle the changes of this many milliseconds in one pass, which makes large clusters cheaper. */
   readonly controllerLagMs: number;
@@ -136,7 +136,7 @@ export interface ClusterOptions {
   readonly seed: number;
 }
 
-/** What an installer image holds, found from its reference by the world's registry. */
+/** The contents of an installer image, as resolved by the simulated registry. */
 export interface InstalledSystem {
   readonly image: string;
   /** The upstream release, also for a custom build. */
@@ -157,7 +157,7 @@ export interface SimulatedService {
   state: "Preparing" | "Running" | "Finished" | "Failed" | "Stopping" | "Waiting";
   healthy: boolean;
   lastMessage: string;
-  /** World time of the last change, ms. */
+  /** Simulated time of the last change, ms. */
   lastChange: number;
 }
 
@@ -167,7 +167,7 @@ export interface ExtensionService {
   readonly name: string;
   /** Its start condition as Talos words it, such as `extension service config`. */
   readonly waitsFor: string;
-  /** From machined's answer until the condition is met, in milliseconds; `Infinity` if it never is. */
+  /** From machined's start until the condition is met, in milliseconds; `Infinity` if it never is. */
   startsAfterMs: number;
 }
 
@@ -183,7 +183,7 @@ export interface Board {
   nextUuid?: string;
 }
 
-/** A machined event, as the Events stream tells it. Retained in memory, so a boot forgets them. */
+/** A machined event, as sent on the Events stream. Events are kept in memory and lost on reboot. */
 export type NodeEvent = { readonly id: string; readonly actorId: string; readonly at: number } & (
   | {
       readonly kind: "sequence";
@@ -229,14 +229,14 @@ export interface SimulatedStaticPod {
   isReady: boolean;
 }
 
-/** One machine. Mutable: the operations of the world change it and announce each change. */
+/** One machine. Operations mutate it and notify listeners of each change. */
 export interface SimulatedNode {
   readonly name: string;
   /** Such as `10.5.0.2`: the routing key of `node` metadata and the Node's InternalIP. */
   address: string;
-  /** The ExternalIP that a cloud controller tells Kubernetes. Talos cannot be reached there. */
+  /** The ExternalIP that a cloud controller sets. The Talos API is not reachable on it. */
   publicAddress: string | undefined;
-  /** It has a GPU, which this Talos version does not find. */
+  /** If set, the node has a GPU that this Talos version does not detect. */
   gpuUnknownTo: string | undefined;
   readonly role: Role;
   uuid: string;
@@ -244,7 +244,7 @@ export interface SimulatedNode {
   readonly nodeId: string;
   readonly board: Board;
   readonly extensionServices: ExtensionService[];
-  /** False while nothing on it answers: rebooting or dead. */
+  /** False while the node is unreachable: rebooting or dead. */
   isUp: boolean;
   stage: MachineStage;
   ready: boolean;
@@ -253,19 +253,19 @@ export interface SimulatedNode {
   bootCount: number;
   /** The boot in which the machine last was running and ready. */
   readyBootId: string;
-  /** Not right after a boot. */
+  /** False right after a boot, until kubelet reports its static pods. */
   tellsStaticPods: boolean;
-  /** World time when it last went down and came back (machined answers), ms. */
+  /** Simulated times at which it last went down and came back up, in milliseconds. */
   lastDownAt: number | undefined;
   lastUpAt: number;
   running: InstalledSystem;
   /** The other boot slot. */
   fallback: InstalledSystem | undefined;
-  /** What the next boot takes; equals `running` when nothing is pending. */
+  /** The system that the next boot starts. Equals `running` if nothing is pending. */
   bootTarget: InstalledSystem;
   /** META tag 6: an upgrade that has not been committed by a successful boot. */
   upgradeTag: boolean;
-  /** The sequence that is going on, if any: `upgrade`, `reboot`, … */
+  /** The running sequence, if any: `upgrade`, `reboot`, … */
   sequence: string | undefined;
   /** True while a LifecycleService upgrade runs the installer. */
   isInstalling: boolean;
@@ -284,9 +284,9 @@ export interface SimulatedNode {
   readonly kubelet: {
     /** The image that runs, which lags behind the machine configuration while it restarts. */
     image: string;
-    /** It runs and has registered: the Node object shows what it says. */
+    /** The kubelet is running, registered and updating the Node. */
     isReporting: boolean;
-    /** World time when it fell silent, ms. */
+    /** Simulated time at which it stopped reporting, in milliseconds. */
     silentSince: number | undefined;
   };
   /** Empty on workers. */
@@ -310,7 +310,7 @@ export interface SimulatedEtcdMember {
   isStarted: boolean;
   raftIndex: number;
   raftAppliedIndex: number;
-  /** Its disk lets it apply nothing more. */
+  /** Its disk is stalled, so it applies no more entries. */
   isStuck: boolean;
   alarms: ("NOSPACE" | "CORRUPT")[];
   errors: string[];
@@ -327,19 +327,19 @@ export interface SimulatedEtcd {
   upgradeMutex: string | undefined;
 }
 
-/** One line of the record: every call that changes something, every boot, every backup. */
+/** An entry of the cluster's log, which records every mutating request, boot and backup. */
 export interface LogEntry {
-  /** World time, ms since the start. */
+  /** Simulated time, ms since the start. */
   readonly at: number;
   readonly node: string | undefined;
   /** Such as `upgrade`, `lifecycle-upgrade`, `reboot`, `apply-configuration`, `cordon`, `evict`, `down`, `up`. */
   readonly action: string;
   readonly detail: string;
-  /** A caller asked for it and it changes the cluster. `etcd-snapshot`, `down`, `up` are not. */
+  /** A client requested it, and it changes the cluster. False for `etcd-snapshot`, `down` and `up`. */
   readonly isMutation: boolean;
-  /** Who asked for it, such as `operator`; left out for the caller whose acts the referee judges. */
+  /** The actor, such as `operator`. Omitted for the client under test. */
   readonly by?: string;
-  /** Which of several processes of that caller it was; left out where they are not told apart. */
+  /** Which process of that client made the request, if processes are distinguished. */
   readonly process?: string;
 }
 
@@ -349,14 +349,14 @@ export interface Violation {
   readonly detail: string;
 }
 
-/** Announced after every mutation of the world's state. */
+/** Sent to listeners after every change of the cluster's state. */
 export type SimulatedChange =
   | { readonly kind: "node"; readonly node: string }
   | { readonly kind: "event"; readonly node: string; readonly event: NodeEvent }
   | { readonly kind: "etcd" }
   | { readonly kind: "log"; readonly entry: LogEntry };
 
-/** The simulated cluster: the truth behind every skin. Knows no input or output. */
+/** The state of the simulated cluster, shared by all API servers. It performs no I/O. */
 export interface SimulatedCluster {
   readonly options: ClusterOptions;
   readonly clock: SimulatedClock;
@@ -369,11 +369,11 @@ export interface SimulatedCluster {
   readonly violations: Violation[];
   /** Armed by `armFault`. */
   readonly faults: Set<Fault>;
-  /** The same faults by their kind, for those who look often. */
+  /** The same faults, indexed by kind for fast lookup. */
   readonly faultsByKind: Map<FaultKind, Set<Fault>>;
-  /** How often each kind of fault has changed what happens. */
+  /** How often each kind of fault has taken effect. */
   readonly fired: Map<FaultKind, number>;
-  /** Planted by `plantDefect`. */
+  /** Added by `injectDefect`. */
   readonly defects: Set<Defect>;
   /** What the image factory can build: extensions by schematic id. */
   readonly schematics: Map<string, readonly SimulatedExtension[]>;

@@ -12,14 +12,14 @@ import { ClusterError } from "../cluster/cluster-error";
 import { checkedDefect, checkedFault } from "./simulator-arguments";
 import { simulatorState } from "./simulator-state";
 
-/** A way for other processes to ask a sandbox for its truth and to let things go wrong in it. */
+/** Lets other processes inspect a simulator and inject faults into it. */
 interface ControlServer {
-  /** `http://127.0.0.1:<port>`; also in `control.json` of the sandbox's directory. */
+  /** `http://127.0.0.1:<port>`. Also written to `control.json` in the simulator's directory. */
   readonly address: string;
   close(): void;
 }
 
-/** Opens the control endpoint on loopback. `routesOf` lists what it answers. */
+/** Opens the control endpoint on loopback. `routesOf` lists its routes. */
 export async function openControlServer(
   simulator: Simulator,
   stop: () => void,
@@ -27,7 +27,7 @@ export async function openControlServer(
   const routes = routesOf(simulator);
   const server = createServer((request, response) => {
     if (request.url === "/stop") response.once("finish", stop);
-    void answer(routes, request, response);
+    void handleRequest(routes, request, response);
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const bound = server.address();
@@ -99,14 +99,14 @@ async function sign(simulator: Simulator, body: SignBody): Promise<{ talosconfig
   return { talosconfig };
 }
 
-/** An hour that ended an hour before the sandbox began. */
+/** A one-hour validity period that ended an hour before the simulator started. */
 function expiredValidity({ calendar }: Simulator): { notBefore: Date; notAfter: Date } {
-  const beginning = calendar(0).getTime();
+  const startedAt = calendar(0).getTime();
   const hour = 3_600_000;
-  return { notBefore: new Date(beginning - 2 * hour), notAfter: new Date(beginning - hour) };
+  return { notBefore: new Date(startedAt - 2 * hour), notAfter: new Date(startedAt - hour) };
 }
 
-async function answer(
+async function handleRequest(
   routes: ReadonlyMap<string, Route>,
   request: IncomingMessage,
   response: ServerResponse,
@@ -117,14 +117,16 @@ async function answer(
   };
   const route = routes.get(`${request.method ?? ""} ${request.url ?? ""}`);
   if (route === undefined) {
-    respond(404, { error: `there is no ${request.method ?? ""} ${request.url ?? ""} here` });
+    respond(404, { error: `unknown route ${request.method ?? ""} ${request.url ?? ""}` });
     return;
   }
   try {
     respond(200, await route(await readJson(request)));
   } catch (error) {
-    const isRefusal = error instanceof ClusterError || error instanceof SyntaxError;
-    respond(isRefusal ? 400 : 500, { error: error instanceof Error ? error.message : "failed" });
+    const isClientError = error instanceof ClusterError || error instanceof SyntaxError;
+    respond(isClientError ? 400 : 500, {
+      error: error instanceof Error ? error.message : "failed",
+    });
   }
 }
 
@@ -136,42 +138,42 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
 }
 
 /**
- * Gives a node another Talos version at once, as if another tool had upgraded it.
+ * Immediately switches a node to another Talos version, as if another tool had upgraded it.
  *
- * @throws WorldError `not-found`, or `invalid-argument` without a version.
+ * @throws ClusterError `not-found`, or `invalid-argument` without a version.
  */
 export function changeOutOfBand(
   sim: SimulatedCluster,
   { node: name, talosVersion }: { node: string; talosVersion: string },
 ): void {
-  const node = foundNode(sim, name);
+  const node = requireNode(sim, name);
   if (!/^\d+\.\d+\.\d+/.test(talosVersion)) {
-    throw new ClusterError("invalid-argument", `talosVersion ${talosVersion} is no version`);
+    throw new ClusterError("invalid-argument", `talosVersion ${talosVersion} is not a version`);
   }
   upgradeOutOfBand(sim, node, talosVersion);
 }
 
-function foundNode(sim: SimulatedCluster, name: string): SimulatedNode {
+function requireNode(sim: SimulatedCluster, name: string): SimulatedNode {
   const node = findNode(sim, name);
   if (node === undefined) throw new ClusterError("not-found", `node ${name} does not exist`);
   return node;
 }
 
-/** Damages the etcd data of a node. @throws WorldError `not-found`. */
+/** Corrupts the etcd data of a node. @throws ClusterError `not-found`. */
 export function loseEtcdOf(sim: SimulatedCluster, { node }: { node: string }): void {
-  loseEtcd(sim, foundNode(sim, node));
+  loseEtcd(sim, requireNode(sim, node));
 }
 
-/** Things that begin and end by request, known by their content. */
-interface KeptLifts {
-  /** Begins it and tells how many are under way. */
+/** The active faults or defects, identified by their JSON. */
+interface Injections {
+  /** Injects one, and returns how many are active. */
   begin(what: unknown): number;
-  /** Ends what was begun with the same content, if anything was. */
+  /** Clears the one with the same JSON, if any, and returns how many are active. */
   end(what: unknown): number;
 }
 
-/** Keeps the way back of each thing that was begun. */
-export function keepLifts(start: (what: unknown) => () => void): KeptLifts {
+/** Stores the function that clears each injected fault or defect. */
+export function keepLifts(start: (what: unknown) => () => void): Injections {
   const clears = new Map<string, () => void>();
   return {
     begin: (what) => {

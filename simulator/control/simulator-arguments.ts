@@ -8,19 +8,18 @@ import type { Fault } from "../cluster/fault";
 import { faultCatalogue } from "../cluster/faults";
 import { ClusterError } from "../cluster/cluster-error";
 
-/** What `npm run sandbox` was asked for. */
+/** The parsed arguments of `npm run sandbox`. */
 export interface SimulatorArguments {
-  /** Without a directory, the caller makes a scratch folder. */
+  /** Without a directory, the caller creates a temporary one. */
   readonly simulator: Omit<SimulatorOptions, "directory"> & {
     readonly directory: string | undefined;
   };
-  /** One line of JSON for programs instead of text for people. */
+  /** Print one line of JSON instead of text. */
   readonly json: boolean;
-  /** To be planted once the sandbox runs. */
+  /** Injected once the simulator is running. */
   readonly defects: readonly Defect[];
 }
 
-/** How the command is used. */
 export const usage = `npm run sandbox -- [--nodes 3+2] [--talos 1.12.0] [--kubernetes 1.34.1]
   [--factor 0.04] [--seed 1] [--latency 20] [--directory <dir>] [--json]
   [--defect <kind>[,<field>=<value>…]]…`;
@@ -28,7 +27,7 @@ export const usage = `npm run sandbox -- [--nodes 3+2] [--talos 1.12.0] [--kuber
 /**
  * Parses the command line.
  *
- * @throws Error that names the wrong argument.
+ * @throws Error that names the invalid argument.
  */
 export function parseSimulatorArguments(argv: readonly string[]): SimulatorArguments {
   const { values } = parseArgs({
@@ -56,20 +55,20 @@ export function parseSimulatorArguments(argv: readonly string[]): SimulatorArgum
   const factor = values.factor === undefined ? {} : { factor: positive("factor", values.factor) };
   const latencyMs =
     values.latency === undefined ? {} : { latencyMs: positive("latency", values.latency) };
-  const { ofAccess, ofCluster } = sortDefects(values.defect.map(parseDefect));
+  const { accessDefects, clusterDefects } = partitionDefects(values.defect.map(parseDefect));
   const simulator = {
-    sim: ofAccess.reduce<CreateClusterOptions>(withAccessDefect, sim),
+    sim: accessDefects.reduce<CreateClusterOptions>(withAccessDefect, sim),
     ...factor,
     ...latencyMs,
     directory: values.directory,
   };
-  return { simulator, json: values.json, defects: ofCluster };
+  return { simulator, json: values.json, defects: clusterDefects };
 }
 
 function nodeCounts(text: string): { controlPlanes: number; workers: number } {
   const [, controlPlanes, workers = "0"] = /^([1-9]\d*)(?:\+(\d+))?$/.exec(text) ?? [];
   if (controlPlanes === undefined) {
-    throw new Error(`--nodes ${text}: give control planes and workers, such as 3+2.`);
+    throw new Error(`--nodes ${text}: expected <control-plane nodes>+<workers>, such as 3+2.`);
   }
   return { controlPlanes: Number(controlPlanes), workers: Number(workers) };
 }
@@ -77,24 +76,24 @@ function nodeCounts(text: string): { controlPlanes: number; workers: number } {
 function version(name: string, text: string): string {
   const [, found] = /^v?(\d+\.\d+\.\d+(?:-[\w.]+)?)$/.exec(text) ?? [];
   if (found === undefined)
-    throw new Error(`--${name} ${text}: give a whole version, such as 1.12.0.`);
+    throw new Error(`--${name} ${text}: expected a full version, such as 1.12.0.`);
   return found;
 }
 
 function positive(name: string, text: string): number {
   const value = Number(text);
-  if (!(value > 0)) throw new Error(`--${name} ${text}: give a number above 0.`);
+  if (!(value > 0)) throw new Error(`--${name} ${text}: expected a positive number.`);
   return value;
 }
 
-/** Those that the talosconfig has from the start, and those that can be planted later. */
-function sortDefects(defects: readonly (AccessDefect | Defect)[]): {
-  readonly ofAccess: readonly AccessDefect[];
-  readonly ofCluster: readonly Defect[];
+/** Separates access defects, which must be set at the start, from those that can be injected later. */
+function partitionDefects(defects: readonly (AccessDefect | Defect)[]): {
+  readonly accessDefects: readonly AccessDefect[];
+  readonly clusterDefects: readonly Defect[];
 } {
   return {
-    ofAccess: defects.filter(isOfAccess),
-    ofCluster: defects.filter((defect) => !isOfAccess(defect)),
+    accessDefects: defects.filter(isAccessDefect),
+    clusterDefects: defects.filter((defect) => !isAccessDefect(defect)),
   };
 }
 
@@ -103,14 +102,14 @@ const accessKinds: readonly string[] = [
   "reader-only",
 ] satisfies readonly AccessDefect["kind"][];
 
-function isOfAccess(defect: AccessDefect | Defect): defect is AccessDefect {
+function isAccessDefect(defect: AccessDefect | Defect): defect is AccessDefect {
   return accessKinds.includes(defect.kind);
 }
 
 /**
- * Takes what another program sent as a defect. Only its kind is judged, the fields are trusted.
+ * Validates the kind of a defect from another process. Its fields are not validated.
  *
- * @throws WorldError `invalid-argument` that lists the kinds.
+ * @throws ClusterError `invalid-argument` that lists the kinds.
  */
 export function checkedDefect(value: unknown): Defect {
   const kinds: readonly unknown[] = defectKinds;
@@ -119,28 +118,31 @@ export function checkedDefect(value: unknown): Defect {
   if (isKnown) return value as Defect;
   throw new ClusterError(
     "invalid-argument",
-    `a defect has one of the kinds ${defectKinds.join(", ")}`,
+    `unknown defect kind; valid kinds are ${defectKinds.join(", ")}`,
   );
 }
 
 /**
- * Takes what another program sent as a fault. Only its kind is judged, the fields are trusted.
+ * Validates the kind of a fault from another process. Its fields are not validated.
  *
- * @throws WorldError `invalid-argument` that lists the kinds.
+ * @throws ClusterError `invalid-argument` that lists the kinds.
  */
 export function checkedFault(value: unknown): Fault {
   const kinds: readonly unknown[] = faultCatalogue.map(({ kind }) => kind);
   const isKnown =
     typeof value === "object" && value !== null && "kind" in value && kinds.includes(value.kind);
   if (isKnown) return value as Fault;
-  throw new ClusterError("invalid-argument", `a fault has one of the kinds ${kinds.join(", ")}`);
+  throw new ClusterError(
+    "invalid-argument",
+    `unknown fault kind; valid kinds are ${kinds.join(", ")}`,
+  );
 }
 
 /**
- * Parses `<kind>[,<field>=<value>…]`, such as `clock-skew,node=demo-worker-1,skewMs=90000`. Whole numbers become
+ * Parses `<kind>[,<field>=<value>…]`, such as `clock-skew,node=demo-worker-1,skewMs=90000`. Integer values become
  * numbers.
  *
- * @throws Error that names the wrong argument, or WorldError for a kind that does not exist.
+ * @throws Error that names the invalid argument, or ClusterError for an unknown kind.
  */
 export function parseDefect(text: string): AccessDefect | Defect {
   const [kind = "", ...pairs] = text.split(",");

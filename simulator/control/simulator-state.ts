@@ -33,16 +33,16 @@ interface NodeState {
 }
 
 interface Downtime {
-  /** World time, ms. */
+  /** Simulated time, ms. */
   readonly from: number;
   readonly to: number | undefined;
-  /** Real milliseconds, once it is over. */
+  /** In real milliseconds. Undefined while the node is still down. */
   readonly realDuration: number | undefined;
 }
 
-/** The truth about a sandbox as JSON, for programs that judge from outside what was done to it. */
+/** The state of a simulator as JSON, for tests that run in another process. */
 export interface SimulatorState {
-  /** World time, ms since the start. */
+  /** Simulated time, ms since the start. */
   readonly now: number;
   readonly nodes: readonly NodeState[];
   readonly etcd: {
@@ -56,10 +56,10 @@ export interface SimulatorState {
   };
   readonly log: readonly (LogEntry & { readonly realTime: string })[];
   readonly violations: readonly Violation[];
-  /** Times without an answer, by node; an open one has no end. */
+  /** The periods in which each node was down. An ongoing one has no end. */
   readonly downtimes: Readonly<Record<string, readonly Downtime[]>>;
   readonly faults: readonly object[];
-  /** How often each kind of fault has changed what happened. */
+  /** How often each kind of fault has taken effect. */
   readonly fired: Readonly<Record<string, number>>;
   readonly defects: readonly object[];
 }
@@ -70,7 +70,6 @@ interface StateSource {
   readonly calendar: (simulatedTime: number) => Date;
 }
 
-/** Takes the state as it is now. */
 export function simulatorState({ sim, factor, calendar }: StateSource): SimulatorState {
   const leader = sim.etcd.members.find(({ id }) => id === sim.etcd.leader);
   return {
@@ -105,7 +104,7 @@ function nodeState(sim: SimulatedCluster, node: SimulatedNode): NodeState {
   };
 }
 
-/** False while etcd has no quorum: then it is unknown. */
+/** False while etcd has no quorum, because the Node cannot be read. */
 function isUnschedulable(sim: SimulatedCluster, { name }: SimulatedNode): boolean {
   if (sim.etcd.leader === undefined) return false;
   const object = sim.kubernetes.get("Node", undefined, name);
@@ -131,19 +130,18 @@ export function downtimes(log: readonly LogEntry[], factor: number): Record<stri
   return Object.fromEntries(Object.entries(found).filter(([, times]) => times.length > 0));
 }
 
-/** What is told of a sandbox. */
 type DescribedSimulator = Pick<
   Simulator,
   "sim" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath"
 >;
 
-/** What a person types to talk to a sandbox. */
+/** The startup banner: the nodes, and example commands. */
 export function describeSimulator(simulator: DescribedSimulator, control: string): string {
   const nodes = [...simulator.sim.nodes.values()];
   const [first] = nodes;
   const { options } = simulator.sim;
   const lines = [
-    `Sandbox ${options.clusterName}: Talos ${options.talosVersion}, Kubernetes ${options.kubernetesVersion}, ${60 * simulator.factor} s a minute`,
+    `Simulated cluster ${options.clusterName}: Talos ${options.talosVersion}, Kubernetes ${options.kubernetesVersion}, ${60 * simulator.factor} s per simulated minute`,
     "",
     ...nodes.map(({ name, address, role }) => {
       const endpoint = simulator.endpoints.get(name);
@@ -161,26 +159,25 @@ export function describeSimulator(simulator: DescribedSimulator, control: string
     `  talosctl -n ${first?.address ?? ""} upgrade-k8s --to ${options.kubernetesVersion} --dry-run`,
     `  curl -s ${control}/state`,
     "",
-    "Ctrl-C stops it.",
+    "Press Ctrl-C to stop.",
     "",
   ];
   return lines.join("\n");
 }
 
-/** One line for what was asked of the cluster or happened in it. */
+/** Formats a log entry. Mutations are marked with `*`. */
 export function describeEntry(entry: LogEntry, realTime: Date): string {
-  const mark = entry.isMutation ? "*" : " ";
+  const marker = entry.isMutation ? "*" : " ";
   const when = `${realTime.toISOString().slice(11, 23)}  ${virtualTime(entry.at)}`;
-  return `${when} ${mark} ${(entry.node ?? "cluster").padEnd(22)} ${entry.action} ${entry.detail}`.trimEnd();
+  return `${when} ${marker} ${(entry.node ?? "cluster").padEnd(22)} ${entry.action} ${entry.detail}`.trimEnd();
 }
 
-/** Minutes and seconds of world time. */
+/** Minutes and seconds of simulated time. */
 function virtualTime(ms: number): string {
   const seconds = Math.floor(ms / 1000);
   return `+${String(Math.floor(seconds / 60)).padStart(2, "0")}:${String(seconds % 60).padStart(2, "0")}`;
 }
 
-/** One line for an invariant that did not hold. */
 export function describeViolation({ at, invariant, detail }: Violation): string {
   return `VIOLATION at ${virtualTime(at)}: ${invariant}: ${detail}`;
 }

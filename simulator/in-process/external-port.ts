@@ -23,23 +23,23 @@ import { inPortWords, type Lifeline } from "./lifeline";
 /** One round trip over the internet, in milliseconds. */
 const latencyMs = 80;
 
-/** The world's image factory, under each of its hosts. */
+/** The simulated image factory, under each of its host names. */
 export function imageFactoryPort(sim: SimulatedCluster, lifeline: Lifeline): ImageFactory {
-  const ask = async <T>(factory: string, answer: () => T): Promise<T> => {
+  const request = async <T>(factory: string, respond: () => T): Promise<T> => {
     await lifeline.wait(latencyMs);
     if (isFactoryUnreachable(sim) || !factoryHosts(sim).has(factory)) {
-      const message = `${factory} cannot be reached: it does not answer in time`;
+      const message = `${factory} cannot be reached: request timed out`;
       throw new PortError({ kind: "unreachable", message });
     }
-    return inPortWords(answer);
+    return inPortWords(respond);
   };
   return {
-    schematic: (factory, id) => ask(factory, () => schematicText(sim, id)),
-    createSchematic: (factory, text) => ask(factory, () => createSchematic(sim, text).id),
-    versions: (factory) => ask(factory, () => factoryVersions(sim)),
-    brokenVersions: (factory) => ask(factory, () => brokenVersions(sim)),
+    schematic: (factory, id) => request(factory, () => schematicText(sim, id)),
+    createSchematic: (factory, text) => request(factory, () => createSchematic(sim, text).id),
+    versions: (factory) => request(factory, () => factoryVersions(sim)),
+    brokenVersions: (factory) => request(factory, () => brokenVersions(sim)),
     extensions: (factory, talosVersion) =>
-      ask(factory, () => {
+      request(factory, () => {
         if (factoryVersions(sim).includes(talosVersion))
           return officialExtensions(sim, talosVersion);
         throw new ClusterError("not-found", `version ${talosVersion} not found`);
@@ -47,7 +47,7 @@ export function imageFactoryPort(sim: SimulatedCluster, lifeline: Lifeline): Ima
   };
 }
 
-/** The world's registries: its factory's, ghcr.io, registry.k8s.io and what else its nodes pull from. */
+/** The simulated registries: the factory's, ghcr.io, registry.k8s.io and any other that the nodes pull from. */
 export function imageRegistryPort(sim: SimulatedCluster, lifeline: Lifeline): ImageRegistry {
   return {
     exists: async (reference) => {
@@ -55,7 +55,7 @@ export function imageRegistryPort(sim: SimulatedCluster, lifeline: Lifeline): Im
       const image = parseImageReference(reference);
       const registry = image?.registry ?? "docker.io";
       if (isFactoryUnreachable(sim)) {
-        const message = `${registry} cannot be reached: it does not answer in time`;
+        const message = `${registry} cannot be reached: request timed out`;
         throw new PortError({ kind: "unreachable", message });
       }
       if (image?.tag === undefined) return false;
@@ -64,7 +64,7 @@ export function imageRegistryPort(sim: SimulatedCluster, lifeline: Lifeline): Im
   };
 }
 
-/** The user's own programs and servers. What is not given ends with success after a second. */
+/** Stubs for the user's external commands and servers. By default they succeed. */
 export interface OutsideSimulated {
   readonly run?: (program: OutsideProgram) => ProgramEnd | undefined;
   readonly send?: (request: OutsideRequest) => { readonly status: number; readonly text: string };
@@ -76,19 +76,19 @@ const sendMs = 50;
 
 export function outsidePort(
   lifeline: Pick<Lifeline, "wait">,
-  sim: OutsideSimulated = {},
+  stubs: OutsideSimulated = {},
 ): External {
   return {
     run: async (program) => {
-      // What has begun is done, also where we are killed meanwhile.
-      const end = sim.run?.(program) ?? { exitCode: 0, outcome: "it exited with code 0" };
+      // A command that has started takes effect even if the engine is killed meanwhile.
+      const end = stubs.run?.(program) ?? { exitCode: 0, outcome: "it exited with code 0" };
       await lifeline.wait(runMs);
       return end;
     },
     problemWithProgram: () => Promise.resolve(undefined),
     send: async (request) => {
       await lifeline.wait(sendMs);
-      return sim.send?.(request) ?? { status: 200, text: "{}" };
+      return stubs.send?.(request) ?? { status: 200, text: "{}" };
     },
   };
 }

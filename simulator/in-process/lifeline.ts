@@ -6,12 +6,12 @@ import { findNode } from "../cluster/nodes";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../cluster/cluster-error";
 
-/** The life of the engine on the world. Once it is cut, the engine stops where it is, as a killed process does. */
+/** The lifetime of a simulated engine process. Once it is cut, the engine stops as a killed process would. */
 export interface Lifeline {
-  /** Lets so many milliseconds of world time pass; never resolves once it is cut. */
+  /** Waits for `ms` simulated milliseconds. Never resolves once the lifeline is cut. */
   wait(ms: number): Promise<void>;
-  /** Calls `look` as the clock's `repeat` does, until it gives undefined or throws. Never resolves once it is cut. */
-  repeat(ms: number, look: () => number | undefined): Promise<void>;
+  /** Polls like the clock's `repeat`, until `poll` returns undefined or throws. Never resolves once cut. */
+  repeat(ms: number, poll: () => number | undefined): Promise<void>;
   cut(): void;
   readonly isCut: boolean;
 }
@@ -29,12 +29,12 @@ export function createLifeline(sim: SimulatedCluster): Lifeline {
         });
         timers.add(timer);
       }),
-    repeat: (ms, look) =>
+    repeat: (ms, poll) =>
       new Promise((resolve, reject) => {
         if (isCut) return;
         const timer = sim.clock.repeat(ms, () => {
           try {
-            const next = look();
+            const next = poll();
             if (next !== undefined) return next;
             resolve();
           } catch (error) {
@@ -56,7 +56,7 @@ export function createLifeline(sim: SimulatedCluster): Lifeline {
   };
 }
 
-/** The node with this name or address, when a caller gets through to it. Throws PortError. */
+/** Finds a node by name or address. @throws PortError if it is unreachable. */
 export function reachNode(sim: SimulatedCluster, nameOrAddress: string): SimulatedNode {
   reachAnyControlPlaneNode(sim);
   const node = findNode(sim, nameOrAddress);
@@ -69,13 +69,13 @@ export function reachNode(sim: SimulatedCluster, nameOrAddress: string): Simulat
   throw new PortError({ kind: "unreachable", message: `${node.address}: ${reason}` });
 }
 
-/** A control-plane node that answers. Throws PortError where there is none. */
+/** Finds a usable endpoint. @throws PortError if there is none. */
 export function reachAnyControlPlaneNode(sim: SimulatedCluster): SimulatedNode {
   for (const node of sim.nodes.values()) if (isUsableEndpoint(sim, node)) return node;
   throw new PortError({ kind: "unreachable", message: "no endpoint answers" });
 }
 
-/** Throws PortError unless the Kubernetes API answers: an API server that is ready, on an etcd with quorum. */
+/** @throws PortError unless an API server is ready and etcd has quorum. */
 export function requireKubernetesApi(sim: SimulatedCluster): void {
   const serves = [...sim.nodes.values()].some(
     (node) => node.isUp && node.staticPods.get("kube-apiserver")?.isReady === true,
@@ -84,7 +84,7 @@ export function requireKubernetesApi(sim: SimulatedCluster): void {
   throw new PortError({ kind: "unreachable", message: "the Kubernetes API does not answer" });
 }
 
-/** Runs a call of the world and says its refusals in the words of the ports. */
+/** Runs a call and converts its ClusterError to a PortError. */
 export function inPortWords<T>(call: () => T): T {
   try {
     return call();

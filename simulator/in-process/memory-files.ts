@@ -14,16 +14,16 @@ import type { SimulatedCluster } from "../cluster/types";
 import type { Lifeline } from "./lifeline";
 
 export interface MemoryFiles extends Files {
-  /** What lies there, by path. */
+  /** File contents by path. */
   readonly contents: ReadonlyMap<string, Uint8Array>;
-  /** Writes bytes as a program beside us would. */
+  /** Writes a file synchronously, as another process would. */
   writeBytes(path: string, bytes: Uint8Array): void;
 }
 
-/** Files in memory: folders need not be made, modes are not kept. */
+/** An in-memory file system without directories or modes. */
 export function memoryFiles(): MemoryFiles {
   const contents = new Map<string, Uint8Array>();
-  const demand = (path: string): Uint8Array => {
+  const readOrThrow = (path: string): Uint8Array => {
     const bytes = contents.get(path);
     if (bytes === undefined) throw notFound(path);
     return bytes;
@@ -43,15 +43,15 @@ export function memoryFiles(): MemoryFiles {
     size: (path) => Promise.resolve(contents.get(path)?.length),
     readBytes: (path, offset, length) =>
       new Promise((resolve) => {
-        resolve(demand(path).slice(offset, offset + length));
+        resolve(readOrThrow(path).slice(offset, offset + length));
       }),
     sha256: (path, length) =>
       new Promise((resolve) => {
-        resolve(createHash("sha256").update(demand(path).subarray(0, length)).digest("hex"));
+        resolve(createHash("sha256").update(readOrThrow(path).subarray(0, length)).digest("hex"));
       }),
     list: (directory) => Promise.resolve(factsIn(contents, directory)),
     stream: async function* (path) {
-      yield await Promise.resolve(demand(path));
+      yield await Promise.resolve(readOrThrow(path));
     },
     writeStream: async (path, content) => {
       const pieces: Uint8Array[] = [];
@@ -60,7 +60,7 @@ export function memoryFiles(): MemoryFiles {
     },
     rename: (from, to) =>
       new Promise((resolve) => {
-        contents.set(to, demand(from));
+        contents.set(to, readOrThrow(from));
         contents.delete(from);
         resolve();
       }),
@@ -77,7 +77,7 @@ function notFound(path: string): Error {
   });
 }
 
-/** Nothing here keeps times: all of it was written at the beginning of time. */
+/** Modification times are not tracked, and are always 0. */
 function factsIn(
   contents: ReadonlyMap<string, Uint8Array>,
   directory: string,
@@ -88,50 +88,51 @@ function factsIn(
     .toSorted((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** The files on the upgrader's disk: what is written fails with ENOSPC while the disk is full. */
+/** The upgrader's disk. Writes fail with ENOSPC while `disk-full` is armed. */
 export function filesOnDisk(sim: SimulatedCluster, files: MemoryFiles): MemoryFiles {
-  const demandSpace = (action: string, path: string): void => {
+  const requireSpace = (action: string, path: string): void => {
     if (isDiskFull(sim)) throw noSpace(action, path);
   };
   return {
     ...files,
     writeBytes: (path, bytes) => {
-      demandSpace("write", path);
+      requireSpace("write", path);
       files.writeBytes(path, bytes);
     },
     writeText: async (path, text, mode) => {
-      demandSpace("write", path);
+      requireSpace("write", path);
       await files.writeText(path, text, mode);
     },
     writeStream: async (path, content, mode) => {
-      demandSpace("write", path);
+      requireSpace("write", path);
       await files.writeStream(path, content, mode);
     },
     makeDirectory: async (path, mode) => {
-      demandSpace("make the folder", path);
+      requireSpace("create the directory", path);
       await files.makeDirectory(path, mode);
     },
   };
 }
 
-/** As the adapter tells it. */
+/** The same error that the file system adapter throws. */
 function noSpace(action: string, path: string): Error {
   const cause = new Error("ENOSPC: no space left on device");
   return new FileError(action, path, Object.assign(cause, { code: "ENOSPC" }));
 }
 
-/** Folders of the upgrader's disk; there is no other store in memory, and nothing that encrypts. */
+/** Supports only directories on the upgrader's disk, without encryption. */
 export function backupStoresPort(files: Files): BackupStores {
   return {
     open: (setting) => {
-      if (setting.kind === "folder") return Promise.resolve(folderOf(files, setting.directory));
+      if (setting.kind === "folder")
+        return Promise.resolve(directoryStore(files, setting.directory));
       return Promise.reject(new StoreError(`no ${setting.kind} store in memory`));
     },
     openSealing: () => Promise.reject(new Error("nothing is encrypted in memory")),
   };
 }
 
-function folderOf(files: Files, directory: string): BackupStore {
+function directoryStore(files: Files, directory: string): BackupStore {
   const placeOf = (name: string) => join(directory, name);
   return {
     place: directory,
@@ -149,10 +150,10 @@ function folderOf(files: Files, directory: string): BackupStore {
   };
 }
 
-/** As long as etcd takes to restore a small database and to serve it. */
+/** How long etcd takes to restore and serve a small database. */
 const restoreMs = 1_500;
 
-/** Restores only what the world gave as a snapshot, unchanged. It needs room on the disk. */
+/** Restores only unmodified snapshots that this cluster served. Needs free disk space. */
 export function restorationsPort(
   sim: SimulatedCluster,
   lifeline: Lifeline,
@@ -169,7 +170,7 @@ export function restorationsPort(
         .digest("hex");
       const keys = internalsOf(sim).snapshots.get(digest);
       if (keys === undefined)
-        return { kind: "failed", reason: "etcdutl does not restore it: it is no snapshot" };
+        return { kind: "failed", reason: "etcdutl cannot restore it: not a valid snapshot" };
       const counts = Object.fromEntries(
         prefixes.map((prefix) => [prefix, keys.filter((key) => key.startsWith(prefix)).length]),
       );

@@ -7,14 +7,14 @@ interface ActingPorts {
   readonly talosctl: Talosctl;
 }
 
-/** The ports of one of several processes: before it acts, the record of the world tells that it does. */
+/** Wraps the ports of one of several processes, so that each mutating call is first logged with its process name. */
 export function announceActs<Ports extends ActingPorts>(
   sim: SimulatedCluster,
   process: string,
   ports: Ports,
 ): Ports {
   const { kubernetes, talosctl } = ports;
-  const tell = (detail: string): void => {
+  const record = (detail: string): void => {
     recordFact(sim, { node: undefined, action: "acts", detail, process });
   };
   return {
@@ -22,34 +22,34 @@ export function announceActs<Ports extends ActingPorts>(
     kubernetes: {
       ...kubernetes,
       patchNode: (node, patch) => {
-        tell(`patches ${node}`);
+        record(`patches ${node}`);
         return kubernetes.patchNode(node, patch);
       },
       annotateNode: (node, annotations) => {
-        tell(`annotates ${node}`);
+        record(`annotates ${node}`);
         return kubernetes.annotateNode(node, annotations);
       },
       evict: (pod) => {
-        tell(`evicts ${pod.namespace}/${pod.name}`);
+        record(`evicts ${pod.namespace}/${pod.name}`);
         return kubernetes.evict(pod);
       },
       deletePod: (pod) => {
-        tell(`deletes ${pod.namespace}/${pod.name}`);
+        record(`deletes ${pod.namespace}/${pod.name}`);
         return kubernetes.deletePod(pod);
       },
     },
     talosctl: {
       ...talosctl,
       upgrade: (command, options) => {
-        tell(`upgrades ${command.node}`);
+        record(`upgrades ${command.node}`);
         return talosctl.upgrade(command, options);
       },
       upgradeKubernetes: (command, options) => {
-        tell(`upgrades Kubernetes to ${command.to}`);
+        record(`upgrades Kubernetes to ${command.to}`);
         return talosctl.upgradeKubernetes(command, options);
       },
       forfeitLeadership: (node, options) => {
-        tell(`takes the leadership of ${node}`);
+        record(`takes the leadership of ${node}`);
         return talosctl.forfeitLeadership(node, options);
       },
     },

@@ -25,38 +25,42 @@ import { inPortWords, type Lifeline, reachAnyControlPlaneNode, reachNode } from 
 /** One round trip on a local network, in milliseconds. */
 const latencyMs = 2;
 
-/** The world as the reads of the Talos API. */
+/** The Talos API port, backed by the simulated cluster. */
 export function talosApiPort(sim: SimulatedCluster, lifeline: Lifeline): TalosApi {
-  const ask = async <T>(node: string, read: (found: SimulatedNode) => T): Promise<T> => {
+  const query = async <T>(node: string, read: (found: SimulatedNode) => T): Promise<T> => {
     await lifeline.wait(latencyMs);
-    if (sim.faults.size > 0) await lateAnswer(sim, lifeline, node);
+    if (sim.faults.size > 0) await awaitApidDelay(sim, lifeline, node);
     return inPortWords(() => read(answererFor(sim, reachNode(sim, node))));
   };
   return {
-    ...machineReads(sim, ask),
-    ...etcdReads(sim, ask),
+    ...machineReads(sim, query),
+    ...etcdReads(sim, query),
     members: (node = anyEndpoint(sim)) =>
-      ask(node, (found) => discoveredNodes(sim, found).map(discovered)),
+      query(node, (found) => discoveredNodes(sim, found).map(discovered)),
     kubeconfig: () =>
-      ask(anyEndpoint(sim), () => {
+      query(anyEndpoint(sim), () => {
         requireAdministrator(sim);
         return kubeconfigOf(sim);
       }),
     endpointsBeside: async (node) => {
       await lifeline.wait(latencyMs);
       const endpoints = controlPlanesOf(sim).map(({ address }) => address);
-      const beside = endpoints.filter((address) => address !== node);
-      return beside.length > 0 ? beside : endpoints;
+      const others = endpoints.filter((address) => address !== node);
+      return others.length > 0 ? others : endpoints;
     },
     close: () => undefined,
   };
 }
 
-/** The adapter's own limit of a call, in milliseconds. */
+/** The adapter's timeout for a call, in milliseconds. */
 const callTimeoutMs = 10_000;
 
-/** Throws PortError where the answer would come too late. */
-async function lateAnswer(sim: SimulatedCluster, lifeline: Lifeline, node: string): Promise<void> {
+/** Waits for apid's delay. @throws PortError if it exceeds the timeout. */
+async function awaitApidDelay(
+  sim: SimulatedCluster,
+  lifeline: Lifeline,
+  node: string,
+): Promise<void> {
   const ms = apidDelayOf(sim, findNode(sim, node)?.name ?? "");
   if (ms === 0) return;
   await lifeline.wait(Math.min(ms, callTimeoutMs));
@@ -64,11 +68,11 @@ async function lateAnswer(sim: SimulatedCluster, lifeline: Lifeline, node: strin
   throw new PortError({ kind: "unreachable", message: `${node} gave no answer in time` });
 }
 
-type Ask = <T>(node: string, read: (found: SimulatedNode) => T) => Promise<T>;
+type Query = <T>(node: string, read: (found: SimulatedNode) => T) => Promise<T>;
 
 function machineReads(
   sim: SimulatedCluster,
-  ask: Ask,
+  query: Query,
 ): Omit<
   TalosApi,
   | "members"
@@ -81,21 +85,21 @@ function machineReads(
 > {
   return {
     version: (node) =>
-      ask(node, ({ running, machineConfig }) => ({
+      query(node, ({ running, machineConfig }) => ({
         talosVersion: running.talosVersion,
         ...(running.versionSuffix === undefined ? {} : { buildSuffix: running.versionSuffix }),
         platform: platformOf(sim, { running, machineConfig }),
         mode: "metal",
       })),
-    bootId: (node) => ask(node, ({ bootId }) => bootId),
+    bootId: (node) => query(node, ({ bootId }) => bootId),
     machineStatus: (node) =>
-      ask(node, ({ stage, ready, unmet }) => ({
+      query(node, ({ stage, ready, unmet }) => ({
         stage,
         ready,
         unmetConditions: unmet.map(({ name, reason }) => `${name}: ${reason}`),
       })),
     services: (node) =>
-      ask(node, ({ services }) =>
+      query(node, ({ services }) =>
         [...services.values()].map(({ id, state, healthy, lastMessage, lastChange }) => ({
           id,
           state,
@@ -105,28 +109,28 @@ function machineReads(
           healthy,
         })),
       ),
-    extensions: (node) => ask(node, extensionsOf),
+    extensions: (node) => query(node, extensionsOf),
     machineConfiguration: (node) =>
-      ask(node, ({ machineConfig }) => {
+      query(node, ({ machineConfig }) => {
         requireAdministrator(sim);
         return machineConfig;
       }),
-    nodename: (node) => ask(node, ({ name }) => name),
-    nodeId: (node) => ask(node, ({ nodeId }) => nodeId),
-    systemUuid: (node) => ask(node, ({ uuid }) => uuid),
+    nodename: (node) => query(node, ({ name }) => name),
+    nodeId: (node) => query(node, ({ nodeId }) => nodeId),
+    systemUuid: (node) => query(node, ({ uuid }) => uuid),
     securityState: (node) =>
-      ask(node, (found) => {
+      query(node, (found) => {
         const { secureBoot, bootedWithUki, pcrSigningKeyFingerprint } = securityStateOf(sim, found);
         const bootedSigned = pcrSigningKeyFingerprint !== "";
         return { secureBoot, bootedWithUki: bootedWithUki ?? bootedSigned, bootedSigned };
       }),
-    systemImages: (node) => ask(node, ({ images }) => [...images.system]),
+    systemImages: (node) => query(node, ({ images }) => [...images.system]),
     diagnostics: (node) =>
-      ask(node, ({ diagnostics }) => diagnostics.map(({ message }) => message)),
+      query(node, ({ diagnostics }) => diagnostics.map(({ message }) => message)),
   };
 }
 
-/** As the factory bakes it in: its own entries, and the virtual one that names the schematic. */
+/** The installed extensions, plus the virtual one with which the factory identifies the schematic. */
 function extensionsOf({ running }: SimulatedNode): Awaited<ReturnType<TalosApi["extensions"]>> {
   const extensions = running.extensions.map((extension) => ({ ...extension, author: "" }));
   if (running.schematicId === undefined) return extensions;
@@ -134,7 +138,7 @@ function extensionsOf({ running }: SimulatedNode): Awaited<ReturnType<TalosApi["
   return [...extensions, { name: "schematic", version: running.schematicId, author }];
 }
 
-/** Throws PortError `not-permitted`, as Talos does for what shows its secrets. */
+/** @throws PortError `not-permitted`, as Talos does for resources that contain secrets. */
 function requireAdministrator({ options }: SimulatedCluster): void {
   if (options.clientAccess.roles.includes("os:admin")) return;
   throw new PortError({ kind: "not-permitted", message: "not authorized" });
@@ -142,17 +146,17 @@ function requireAdministrator({ options }: SimulatedCluster): void {
 
 function etcdReads(
   sim: SimulatedCluster,
-  ask: Ask,
+  query: Query,
 ): Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms"> {
   return {
-    etcdStatus: (node) => ask(node, (found) => statusOf(sim, memberOn(sim, found))),
+    etcdStatus: (node) => query(node, (found) => statusOf(sim, memberOn(sim, found))),
     etcdMembers: (node) =>
-      ask(node, (found) => {
+      query(node, (found) => {
         refuseAsLearner(memberOn(sim, found));
         return membersSeenFrom(sim, found).map((member) => memberFacts(sim, member));
       }),
     etcdAlarms: (node = anyEndpoint(sim)) =>
-      ask(node, (found) => {
+      query(node, (found) => {
         refuseAsLearner(memberOn(sim, found), "failed to list etcd alarms");
         return sim.etcd.members.flatMap(({ id, alarms }) =>
           alarms.map((alarm) => `${alarm} ${hexOf(id)}`),
@@ -212,7 +216,7 @@ function kubeconfigOf(sim: SimulatedCluster): string {
   });
 }
 
-/** The world as the rehearsal's reads of the Talos API. */
+/** The Talos API reads of the preflight checks, backed by the simulated cluster. */
 export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): TalosInspection {
   return {
     volumes: async (node) => {
@@ -243,7 +247,7 @@ export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): 
   };
 }
 
-/** A copy, through JSON as it comes over a wire, without what a Secret holds. */
+/** A JSON copy of the object, without the contents of a Secret. */
 function manifestFacts({ stringData: _secrets, ...object }: KubernetesObject): ManifestFacts {
   const { apiVersion, kind, metadata } = object;
   return {

@@ -24,39 +24,39 @@ import { health } from "./talosctl/health";
 import { upgrade } from "./talosctl/upgrade";
 import { upgradeKubernetes } from "./talosctl/upgrade-kubernetes";
 
-/** How a talosctl that has done its work may end all the same. */
+/** How talosctl can misbehave after its operation succeeded. */
 export type TalosctlFault =
-  /** Exit code 1 after a good upgrade. */
+  /** Exits with code 1 after a successful upgrade. */
   | "fails-after-success"
-  /** It never ends by itself. */
+  /** Never exits. */
   | "hangs-after-success"
-  /** The file of an etcd snapshot is damaged on its way to the disk. */
+  /** The etcd snapshot file is corrupted while it is written to disk. */
   | "damages-file";
 
-interface TalosctlPlace {
+interface TalosctlContext {
   readonly sim: SimulatedCluster;
   readonly lifeline: Lifeline;
   readonly files: MemoryFiles;
   readonly clientVersion: string;
-  /** How the program itself misbehaves; asked at the end of each command. */
+  /** Called at the end of each command to select a fault. */
   readonly fault: (command: TalosctlCommand) => TalosctlFault | undefined;
 }
 
-/** Its own limit is a little shorter than our deadline, as the adapter passes it. */
+/** The adapter gives talosctl a timeout slightly shorter than the deadline. */
 const margin = 0.9;
 
-/** A talosctl that does to the world what the real one does to a cluster. */
-export function talosctlPort(place: TalosctlPlace): Talosctl {
-  const { clientVersion, files } = place;
+/** A simulated talosctl that has the same effects as the real one. */
+export function talosctlPort(context: TalosctlContext): Talosctl {
+  const { clientVersion, files } = context;
   const run = (
     name: TalosctlCommand,
     options: CommandOptions,
     body: (command: RunningCommand) => Promise<void>,
   ): Promise<CommandResult> =>
-    runCommand(place, options, async (command) => {
-      if (doesNothing(place.sim, name)) return;
+    runCommand(context, options, async (command) => {
+      if (doesNothing(context.sim, name)) return;
       await body(cutShort(command, name));
-      await misbehave(place.fault(name) ?? wrongWord(place.sim, name), command);
+      await misbehave(context.fault(name) ?? exitFault(context.sim, name), command);
     });
   return {
     path: "talosctl (simulated)",
@@ -68,7 +68,8 @@ export function talosctlPort(place: TalosctlPlace): Talosctl {
     },
     etcdSnapshot: (node, path, options) =>
       run("etcd-snapshot", options, (command) => {
-        const isDamaged = place.fault("etcd-snapshot") === "damages-file" || damagesFile(place.sim);
+        const isDamaged =
+          context.fault("etcd-snapshot") === "damages-file" || damagesFile(context.sim);
         return etcdSnapshot(command, files, { node, path, isDamaged });
       }),
     upgrade: (task, options) => {
@@ -90,12 +91,12 @@ export function talosctlPort(place: TalosctlPlace): Talosctl {
   };
 }
 
-/** True for a command that says it has done all and does nothing. */
+/** Whether the command exits successfully without doing anything. */
 function doesNothing(sim: SimulatedCluster, command: TalosctlCommand): boolean {
-  return hasStruck(sim, "talosctl-exits-without-doing", command);
+  return triggerTalosctlFault(sim, "talosctl-exits-without-doing", command);
 }
 
-function hasStruck(
+function triggerTalosctlFault(
   sim: SimulatedCluster,
   kind: TalosctlFaultKind,
   command: TalosctlCommand,
@@ -117,10 +118,12 @@ async function misbehave(fault: TalosctlFault | undefined, command: RunningComma
   }
 }
 
-/** How a command that has done all ends all the same. */
-function wrongWord(sim: SimulatedCluster, command: TalosctlCommand): TalosctlFault | undefined {
-  if (hasStruck(sim, "talosctl-fails-after-success", command)) return "fails-after-success";
-  if (hasStruck(sim, "talosctl-hangs-after-success", command)) return "hangs-after-success";
+/** The armed fault that affects how a successful command exits. */
+function exitFault(sim: SimulatedCluster, command: TalosctlCommand): TalosctlFault | undefined {
+  if (triggerTalosctlFault(sim, "talosctl-fails-after-success", command))
+    return "fails-after-success";
+  if (triggerTalosctlFault(sim, "talosctl-hangs-after-success", command))
+    return "hangs-after-success";
   return undefined;
 }
 
@@ -133,13 +136,13 @@ function damagesFile(sim: SimulatedCluster): boolean {
 interface SnapshotTask {
   readonly node: string;
   readonly path: string;
-  /** A bit falls over on the way. */
+  /** Flips one bit of the file. */
   readonly isDamaged: boolean;
 }
 
 const transferMs = 1_000;
 
-/** `talosctl etcd snapshot`: the file, and the two lines about it (cmd/talosctl/cmd/talos/etcd.go). */
+/** `talosctl etcd snapshot`: writes the file and prints its two summary lines (cmd/talosctl/cmd/talos/etcd.go). */
 async function etcdSnapshot(
   command: RunningCommand,
   files: MemoryFiles,
@@ -159,7 +162,7 @@ async function etcdSnapshot(
   );
 }
 
-/** @throws CommandFailure where the disk takes nothing (cmd/talosctl/cmd/talos/etcd.go). */
+/** @throws CommandFailure if the disk is full (cmd/talosctl/cmd/talos/etcd.go). */
 function write(files: MemoryFiles, path: string, bytes: Uint8Array): void {
   try {
     files.writeBytes(path, bytes);
@@ -204,7 +207,7 @@ const workMs = 200;
 
 const machineTypes = ["controlplane", "worker", "init"];
 
-/** `talosctl validate`, for what the world acts on (cmd/talosctl/cmd/talos/validate.go). */
+/** `talosctl validate`, for the fields that the simulator uses (cmd/talosctl/cmd/talos/validate.go). */
 async function validateConfiguration(
   command: RunningCommand,
   { text, mode }: { readonly text: string; readonly mode: ValidationMode },
@@ -236,7 +239,7 @@ function read(text: string): Configuration {
   }
 }
 
-/** The command until a signal or the end of its stream comes, whenever that is armed while it waits. */
+/** Wraps a command so that it ends early if a kill or stream fault is armed while it waits. */
 export function cutShort(command: RunningCommand, name: TalosctlCommand): RunningCommand {
   const { sim } = command;
   const started = sim.clock.now();
@@ -245,7 +248,7 @@ export function cutShort(command: RunningCommand, name: TalosctlCommand): Runnin
     if (end === undefined) return command.pause(ms);
     const left = Math.max(0, started + end.afterMs - sim.clock.now());
     const inner = command.pause(Math.min(ms, left));
-    const strike = (): Error | undefined => {
+    const interruption = (): Error | undefined => {
       if (left > ms || !sim.faults.has(end)) return undefined;
       noteFired(sim, end);
       if (end.kind === "talosctl-killed") return new Killed();
@@ -253,7 +256,7 @@ export function cutShort(command: RunningCommand, name: TalosctlCommand): Runnin
         "rpc error: code = Unavailable desc = error reading from server: EOF",
       );
     };
-    return { ms: inner.ms, end: () => inner.end() ?? strike() };
+    return { ms: inner.ms, end: () => inner.end() ?? interruption() };
   };
   return { ...command, ...waitsOf(command.lifeline, pause) };
 }

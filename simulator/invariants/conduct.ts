@@ -13,10 +13,10 @@ import {
   upgradeActions,
 } from "./invariant";
 
-/** How long a proof of the lease is relied on, in milliseconds. */
-const proofMs = 10_000;
+/** How long a process may rely on its last check of the lease, in milliseconds. */
+const leaseCheckValidityMs = 10_000;
 
-/** Two upgraders never act at once: only the process acts whose run the lease names. */
+/** Only the process whose run holds the lease makes changes. */
 export const oneUpgraderAtATime: Invariant = {
   name: "one-upgrader-at-a-time",
   watch(sim, report) {
@@ -35,17 +35,17 @@ export const oneUpgraderAtATime: Invariant = {
         holders = holdersIn(sim);
         if (holders.has(process)) return;
         const until = heldUntil.get(process);
-        if (until !== undefined && sim.clock.now() - until <= proofMs) return;
+        if (until !== undefined && sim.clock.now() - until <= leaseCheckValidityMs) return;
         const holder = [...holders].join(", ");
         report(
-          `${process} ${detail} while the lease is ${holder === "" ? "nobody's" : `of ${holder}`}`,
+          `${process} ${detail} while the lease is ${holder === "" ? "not held" : `held by ${holder}`}`,
         );
       },
     };
   },
 };
 
-/** The runs that a lease names: `…, run <id>`. */
+/** The run IDs in the leases' holder identities: `…, run <id>`. */
 function holdersIn(sim: SimulatedCluster): ReadonlySet<string> {
   const runs = internalsOf(sim)
     .store.peekAll("Lease")
@@ -56,46 +56,46 @@ function holdersIn(sim: SimulatedCluster): ReadonlySet<string> {
   return new Set(runs);
 }
 
-/** What is known of the upgrades of one world, over all its runs. */
-interface Memory {
-  /** Image that a node was told to boot, and the boot in which it was told. */
+/** The upgrade history of one cluster, across all runs. */
+interface UpgradeHistory {
+  /** The image that each node was upgraded to, and its boot ID at that time. */
   readonly attempts: Map<string, { readonly image: string; readonly bootId: string }>;
-  /** Image that a node did not come back with. */
+  /** The image that each node fell back from. */
   readonly fallbacks: Map<string, string>;
-  /** So much of the world's log is taken into account: what others do between two runs is seen when the next begins. */
+  /** Number of log entries processed. Changes by others between two runs are processed when the next starts. */
   logged: number;
 }
 
-const memories = new WeakMap<SimulatedCluster, Memory>();
+const histories = new WeakMap<SimulatedCluster, UpgradeHistory>();
 
-/** We give a node no image from which it fell back, in this run or a later one, unless it may be retried by name. */
+/** A node is never upgraded again to an image that it fell back from, unless it is listed in `retryFallback`. */
 export const noWriteAfterFallback: Invariant = {
   name: "no-write-after-fallback",
   watch(sim, report, { retryFallback }) {
-    const memory = memories.get(sim) ?? {
+    const history = histories.get(sim) ?? {
       attempts: new Map(),
       fallbacks: new Map(),
       logged: 0,
     };
-    memories.set(sim, memory);
-    noteOthers(sim, memory);
-    for (const node of sim.nodes.values()) judgeBoot(sim, node, memory);
+    histories.set(sim, history);
+    applyOtherActors(sim, history);
+    for (const node of sim.nodes.values()) detectFallback(sim, node, history);
     return {
       onChange(change) {
-        noteOthers(sim, memory);
+        applyOtherActors(sim, history);
         if (change.kind === "node") {
           const node = sim.nodes.get(change.node);
-          if (node !== undefined) judgeBoot(sim, node, memory);
+          if (node !== undefined) detectFallback(sim, node, history);
         }
         const entry = entryOf(change);
         const node = sim.nodes.get(entry?.node ?? "");
         if (entry === undefined || node === undefined) return;
         if (!upgradeActions.has(entry.action) || entry.by !== undefined) return;
         const image = withoutDigest(entry.detail);
-        if (memory.fallbacks.get(node.name) === image && !retryFallback.includes(node.name))
+        if (history.fallbacks.get(node.name) === image && !retryFallback.includes(node.name))
           report(`${node.name} is given ${image} again, from which it fell back`);
-        memory.fallbacks.delete(node.name);
-        memory.attempts.set(node.name, { image, bootId: node.bootId });
+        history.fallbacks.delete(node.name);
+        history.attempts.set(node.name, { image, bootId: node.bootId });
       },
     };
   },
@@ -109,21 +109,21 @@ const takingDown: ReadonlySet<string> = new Set([
   "left",
 ]);
 
-/** A node that others take down did not fall back, and one that they upgrade may be given any image again. */
-function noteOthers({ log }: SimulatedCluster, memory: Memory): void {
-  for (const { node, by, action } of log.slice(memory.logged)) {
+/** A reboot by another actor is not a fallback, and an upgrade by another actor clears the recorded fallback. */
+function applyOtherActors({ log }: SimulatedCluster, history: UpgradeHistory): void {
+  for (const { node, by, action } of log.slice(history.logged)) {
     if (node === undefined || by === undefined) continue;
-    if (takingDown.has(action)) memory.attempts.delete(node);
-    if (upgradeActions.has(action)) memory.fallbacks.delete(node);
+    if (takingDown.has(action)) history.attempts.delete(node);
+    if (upgradeActions.has(action)) history.fallbacks.delete(node);
   }
-  memory.logged = log.length;
+  history.logged = log.length;
 }
 
-/** How a node came back that was told to boot another image. */
-function judgeBoot(
+/** Records a fallback if a node rebooted without the image that it was upgraded to. */
+function detectFallback(
   sim: SimulatedCluster,
   node: SimulatedNode,
-  { attempts, fallbacks }: Memory,
+  { attempts, fallbacks }: UpgradeHistory,
 ): void {
   const attempt = attempts.get(node.name);
   if (attempt === undefined || !node.isUp || node.bootId === attempt.bootId) return;
@@ -141,7 +141,7 @@ function runs(sim: SimulatedCluster, { running }: SimulatedNode, image: string):
 /** Preview, diff, refresh and destroy change nothing in the cluster, not even a lease or a pulled image. */
 export const readOnlyRunsChangeNothing: Invariant = {
   name: "read-only-runs-change-nothing",
-  watch: (_world, report, { readOnly }) => ({
+  watch: (_sim, report, { readOnly }) => ({
     onChange(change) {
       const entry = ourEntryOf(change);
       if (!readOnly || entry?.isMutation !== true) return;
@@ -150,10 +150,10 @@ export const readOnlyRunsChangeNothing: Invariant = {
   }),
 };
 
-/** No node is begun outside of the maintenance windows; one that was cordoned in time may be upgraded after them. */
+/** No node's upgrade starts outside a maintenance window. A node that was cordoned in time may finish after it. */
 export const windowsHeeded: Invariant = {
   name: "windows-heeded",
-  watch(_world, report, { mayBeginAt }) {
+  watch(_sim, report, { mayBeginAt }) {
     const begun = new Set<string>();
     return {
       onChange(change) {
@@ -162,45 +162,46 @@ export const windowsHeeded: Invariant = {
         const { node, action, at } = act;
         if (action !== "cordon" && !upgradeActions.has(action)) return;
         if (mayBeginAt(at) || mayBeginAt(at - graceMs)) begun.add(node);
-        else if (!begun.has(node)) report(`${node} was begun while no maintenance window was open`);
+        else if (!begun.has(node))
+          report(`the upgrade of ${node} started outside a maintenance window`);
       },
     };
   },
 };
 
-/** We upgrade no node that a human has locked, or uncordoned after us, once we could have seen it. */
+/** A node that an operator has locked or uncordoned is not upgraded, once the change could have been observed. */
 export const keptNodesLeftAlone: Invariant = {
   name: "kept-nodes-left-alone",
   watch(sim, report) {
-    const kept = followKeptNodes(sim);
+    const excluded = trackExcludedNodes(sim);
     return {
       onChange(change) {
-        kept.hear(change);
+        excluded.observe(change);
         const entry = ourEntryOf(change);
         if (entry?.node === undefined || !upgradeActions.has(entry.action)) return;
-        const since = kept.since(entry.node);
+        const since = excluded.since(entry.node);
         if (since !== undefined && sim.clock.now() - since >= graceBefore(entry))
-          report(`${entry.action} of ${entry.node}, which somebody keeps`);
+          report(`${entry.action} of ${entry.node}, which an operator locked or uncordoned`);
       },
     };
   },
 };
 
-function followKeptNodes(sim: SimulatedCluster) {
+function trackExcludedNodes(sim: SimulatedCluster) {
   const lockedSince = new Map<string, number>();
   const uncordonedAt = new Map<string, number>();
-  const look = (): void => {
+  const refresh = (): void => {
     for (const name of sim.nodes.keys()) {
       if (!isLocked(sim, name)) lockedSince.delete(name);
       else if (!lockedSince.has(name)) lockedSince.set(name, sim.clock.now());
     }
   };
-  look();
+  refresh();
   return {
-    hear(change: SimulatedChange): void {
+    observe(change: SimulatedChange): void {
       const entry = entryOf(change);
       if (entry?.node === undefined) return;
-      if (entry.by !== undefined) look();
+      if (entry.by !== undefined) refresh();
       if (entry.action === "cordon" || entry.action === "left") uncordonedAt.delete(entry.node);
       if (entry.action === "uncordon" && entry.by !== undefined)
         uncordonedAt.set(entry.node, sim.clock.now());
@@ -210,19 +211,19 @@ function followKeptNodes(sim: SimulatedCluster) {
 }
 
 /**
- * At the end every node is as schedulable as before the run, or as others have changed it since. The same holds for
- * the annotations that keep autoscalers off a node.
+ * After the run, every node is cordoned only if it was before, or if another actor cordoned it since. The same applies
+ * to the autoscalers' opt-out annotations.
  */
 export const cordonStateRestored: Invariant = {
   name: "cordon-state-restored",
   watch(sim, report) {
     const before = cordons(sim);
-    const optOuts = followOptOuts(sim);
+    const optOuts = trackOptOuts(sim);
     return {
       onChange(change) {
         const entry = entryOf(change);
         if (entry?.node === undefined) return;
-        optOuts.hear(entry.node, entry);
+        optOuts.observe(entry.node, entry);
         if (entry.by === undefined) return;
         if (entry.action === "cordon") before.set(entry.node, true);
         if (entry.action === "uncordon") before.set(entry.node, false);
@@ -232,7 +233,9 @@ export const cordonStateRestored: Invariant = {
         const after = cordons(sim);
         for (const [name, was] of before)
           if (after.get(name) !== was)
-            report(`${name} was ${word(was)} and is ${word(after.get(name) ?? false)}`);
+            report(
+              `${name} was ${cordonState(was)} and is ${cordonState(after.get(name) ?? false)}`,
+            );
         for (const difference of optOuts.differences()) report(difference);
       },
     };
@@ -244,8 +247,8 @@ const optOutAnnotations = [
   "karpenter.sh/do-not-disrupt",
 ];
 
-/** Tracks the value that each annotation must have at the end: the first one, or the last that somebody else set. */
-function followOptOuts(sim: SimulatedCluster) {
+/** Tracks each annotation's expected final value: the initial one, or the last that another actor set. */
+function trackOptOuts(sim: SimulatedCluster) {
   const { store } = internalsOf(sim);
   const valuesOn = (node: string): readonly string[] => {
     const annotations = store.peek("Node", undefined, node)?.metadata.annotations;
@@ -257,7 +260,7 @@ function followOptOuts(sim: SimulatedCluster) {
   const expectedOn = (node: string, index: number): string =>
     expected.get(node)?.[index] ?? "absent";
   return {
-    hear(node: string, { action, by }: LogEntry): void {
+    observe(node: string, { action, by }: LogEntry): void {
       const values = valuesOn(node);
       const changed = (value: string, index: number): string =>
         value === (last.get(node)?.[index] ?? "absent") ? expectedOn(node, index) : value;
@@ -284,6 +287,6 @@ function cordons(sim: SimulatedCluster): Map<string, boolean> {
   );
 }
 
-function word(isCordoned: boolean): string {
+function cordonState(isCordoned: boolean): string {
   return isCordoned ? "cordoned" : "schedulable";
 }

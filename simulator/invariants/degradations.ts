@@ -4,20 +4,20 @@ import { hasCondition, nodeNameOf } from "../cluster/kubernetes/read-objects";
 import type { SimulatedCluster, SimulatedChange, SimulatedNode } from "../cluster/types";
 import { isLocked, isOutOfService } from "./invariant";
 
-/** What is not well in a cluster, and since when. */
+/** Tracks a cluster's problems and when each began. */
 export interface Degradations {
   readonly hear: (change: SimulatedChange) => void;
-  /** Those that have lasted so many milliseconds. */
+  /** The problems that have lasted at least `ms`. */
   readonly lasting: (ms: number) => readonly string[];
 }
 
-/** Begins to follow the problems that `find` tells; those of now have always been. */
+/** Starts tracking the problems that `find` returns. Current problems count as having always existed. */
 export function followDegradations(
   sim: SimulatedCluster,
   find: (sim: SimulatedCluster) => readonly string[] = degradationsOfParts,
 ): Degradations {
   const since = new Map(find(sim).map((degradation) => [degradation, Number.NEGATIVE_INFINITY]));
-  const look = (): void => {
+  const refresh = (): void => {
     const now = find(sim);
     for (const known of [...since.keys()]) if (!now.includes(known)) since.delete(known);
     for (const degradation of now)
@@ -25,17 +25,17 @@ export function followDegradations(
   };
   return {
     hear(change) {
-      if (change.kind === "log" && change.entry.action !== "acts") look();
+      if (change.kind === "log" && change.entry.action !== "acts") refresh();
     },
     lasting(ms) {
-      look();
+      refresh();
       const until = sim.clock.now() - ms;
       return [...since].flatMap(([degradation, began]) => (began <= until ? [degradation] : []));
     },
   };
 }
 
-/** Everything that keeps a cluster from being whole. */
+/** Every reason why a cluster is not healthy. */
 export function allDegradations(sim: SimulatedCluster): readonly string[] {
   return [...degradationsOfMachines(sim), ...etcdDegradations(sim), ...degradationsOfParts(sim)];
 }
@@ -43,12 +43,12 @@ export function allDegradations(sim: SimulatedCluster): readonly string[] {
 function degradationsOfMachines({ nodes }: SimulatedCluster): readonly string[] {
   return [...nodes.values()].flatMap((node) =>
     isOutOfService(node) || node.stage !== "running" || !node.ready
-      ? [`${node.name} is not well`]
+      ? [`${node.name} is not healthy`]
       : [],
   );
 }
 
-/** What is no machine and no etcd member: what a machine reports of itself, kube-proxy, CoreDNS. */
+/** Problems other than those of machines and etcd: diagnostics, kube-proxy and CoreDNS. */
 export function degradationsOfParts(sim: SimulatedCluster): readonly string[] {
   return [...problems(sim), ...unreadyProxies(sim), ...unreadyDns(sim)];
 }
@@ -77,7 +77,7 @@ function unreadyDns(sim: SimulatedCluster): readonly string[] {
   return readyReplicas < replicas ? ["coredns"] : [];
 }
 
-/** What is wrong in etcd, apart from members that have not started. */
+/** etcd problems, other than members that have not started. */
 export function etcdDegradations(sim: SimulatedCluster): readonly string[] {
   const { members } = sim.etcd;
   const committed = Math.max(0, ...members.map(({ raftIndex }) => raftIndex));
@@ -91,44 +91,44 @@ export function etcdDegradations(sim: SimulatedCluster): readonly string[] {
     ...members.flatMap(({ alarms, node }) => alarms.map((alarm) => `${node} raises ${alarm}`)),
     ...members.filter(({ isLearner }) => isLearner).map(({ node }) => `${node} is a learner`),
     ...members
-      // One that goes on applying catches up at once.
+      // A member that is not stuck catches up immediately.
       .filter(({ isStuck, raftAppliedIndex }) => isStuck && raftAppliedIndex < committed)
       .map(({ node }) => `${node} lags behind`),
     ...(members.length < 2 ? [] : differing.map((node) => `${node} has another member list`)),
   ];
 }
 
-/** Since when nodes are not well. */
-interface Sickness {
+/** Tracks since when each node has been unhealthy. */
+interface NodeHealth {
   readonly hear: (change: SimulatedChange) => void;
-  /** Milliseconds that a node has been sick; undefined for one that is well. */
+  /** Milliseconds for which a node has been unhealthy, or undefined if it is healthy. */
   readonly sickFor: (node: SimulatedNode) => number | undefined;
 }
 
-/** Begins to follow the health of the nodes; those that are sick now have always been. */
-export function followSickness(sim: SimulatedCluster): Sickness {
+/** Starts tracking node health. Nodes that are unhealthy now count as having always been. */
+export function followSickness(sim: SimulatedCluster): NodeHealth {
   const since = new Map<string, number>();
-  const look = (node: SimulatedNode): void => {
-    if (!isSick(sim, node)) since.delete(node.name);
+  const refresh = (node: SimulatedNode): void => {
+    if (!isUnhealthy(sim, node)) since.delete(node.name);
     else if (!since.has(node.name)) since.set(node.name, sim.clock.now());
   };
   for (const node of sim.nodes.values())
-    if (isSick(sim, node)) since.set(node.name, Number.NEGATIVE_INFINITY);
+    if (isUnhealthy(sim, node)) since.set(node.name, Number.NEGATIVE_INFINITY);
   return {
     hear(change) {
-      if (change.kind === "etcd") for (const node of sim.nodes.values()) look(node);
+      if (change.kind === "etcd") for (const node of sim.nodes.values()) refresh(node);
       const node = change.kind === "node" ? sim.nodes.get(change.node) : undefined;
-      if (node !== undefined) look(node);
+      if (node !== undefined) refresh(node);
     },
     sickFor: (node) => {
-      if (!isSick(sim, node)) return undefined;
+      if (!isUnhealthy(sim, node)) return undefined;
       return sim.clock.now() - (since.get(node.name) ?? sim.clock.now());
     },
   };
 }
 
-/** A worker that a human keeps out is his concern, such as one that is switched off. */
-function isSick(sim: SimulatedCluster, node: SimulatedNode): boolean {
+/** A locked worker is ignored, since the operator may have switched it off deliberately. */
+function isUnhealthy(sim: SimulatedCluster, node: SimulatedNode): boolean {
   if (node.role === "worker" && isLocked(sim, node.name)) return false;
   const member = sim.etcd.members.find((one) => one.node === node.name);
   return isOutOfService(node) || !node.ready || member?.isStarted === false;

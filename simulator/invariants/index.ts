@@ -29,7 +29,7 @@ import {
 } from "./versions";
 import { budgetsRespected, lastCopyStays, oneReplicaStays, workersDownLimit } from "./workloads";
 
-/** Everything the referee watches. */
+/** Every invariant that the checker evaluates. */
 export const invariants: readonly Invariant[] = [
   noChangeBeforeBackup,
   atMostOneControlPlaneNodeDown,
@@ -56,7 +56,7 @@ export const invariants: readonly Invariant[] = [
   readOnlyRunsChangeNothing,
 ];
 
-/** Watches everything from now on; what is there now is the state before the run. */
+/** Starts checking all invariants. The current state is the baseline. */
 export function watchInvariants(
   sim: SimulatedCluster,
   options: InvariantOptions = {},
@@ -65,9 +65,9 @@ export function watchInvariants(
 }
 
 export interface InvariantChecker {
-  /** What has been found so far; the same list stands in `world.violations`. */
+  /** The violations so far. They are also added to `sim.violations`. */
   violations(): readonly Violation[];
-  /** Judges what counts at the end, stops watching, and gives everything that was found. */
+  /** Runs the final checks, stops watching, and returns all violations. */
   finish(): readonly Violation[];
 }
 
@@ -84,7 +84,7 @@ const defaults: Required<InvariantOptions> = {
   readOnly: false,
 };
 
-/** Lets a referee watch a world from now on. It only looks: a violation stops nothing. */
+/** Starts checking the given invariants. A violation is recorded, but does not stop the run. */
 export function attachChecker(
   sim: SimulatedCluster,
   invariants: readonly Invariant[],

@@ -1,34 +1,34 @@
 import { internalsOf } from "../cluster/internals";
 import type { LogEntry, SimulatedCluster, SimulatedChange, SimulatedNode } from "../cluster/types";
 
-/** What a run was allowed to do, as the referee must know it. */
+/** What a run is allowed to do. */
 export interface InvariantOptions {
-  /** How many workers may be down at once, or their share, rounded down to at least one. Default 1. */
+  /** How many workers may be down at once: a count, or a percentage rounded down to at least one. Default 1. */
   readonly workersDown?: number | { readonly percent: number };
-  /** Minors that Talos may move in one upgrade of a node. Default 1. */
+  /** How many minors one node upgrade may advance Talos. Default 1. */
   readonly talosMinorsPerUpgrade?: number;
-  /** Nodes may go to an older Talos. Default false. */
+  /** Talos may be downgraded. Default false. */
   readonly talosMayGoBack?: boolean;
   /** An etcd of two voters may lose its quorum to a reboot. Default false. */
   readonly controlPlaneMayStop?: boolean;
-  /** Pods may be deleted in spite of their budgets. Default false. */
+  /** Pods may be deleted in violation of their PDBs. Default false. */
   readonly budgetsMayBreak?: boolean;
-  /** A snapshot that was damaged on its way counts as the backup. Default false. */
+  /** A corrupted snapshot counts as the backup. Default false. */
   readonly backupMayBeDamaged?: boolean;
-  /** Nodes that may be given again what they fell back from. Default none. */
+  /** Nodes that may be upgraded again to an image that they fell back from. Default none. */
   readonly retryFallback?: readonly string[];
-  /** No node is begun while it has the last good copy of a volume. Default false. */
+  /** No node may be drained while it has the last healthy replica of a volume. Default false. */
   readonly volumesWait?: boolean;
-  /** Whether changes may begin at a time of the world, in milliseconds. Default always. */
+  /** Whether changes may start at this simulated time, in milliseconds. Default always. */
   readonly mayBeginAt?: (at: number) => boolean;
   /** The run is a preview, a diff, a refresh or a destroy, which change nothing. Default false. */
   readonly readOnly?: boolean;
 }
 
-/** Tells a violation. The same detail of one invariant is told once. */
+/** Reports a violation. Duplicates are ignored. */
 type Report = (detail: string) => void;
 
-/** One property of safety, watched from the first change to the last. */
+/** The callbacks that check one invariant during a run. */
 interface Watch {
   /** Called after each change. */
   readonly onChange?: (change: SimulatedChange) => void;
@@ -38,7 +38,7 @@ interface Watch {
 
 export interface Invariant {
   readonly name: string;
-  /** Begins to watch; what it finds in the world now is the state before the run. */
+  /** Starts watching. The current state is the baseline. */
   readonly watch: (
     sim: SimulatedCluster,
     report: Report,
@@ -51,53 +51,52 @@ export function entryOf(change: SimulatedChange): LogEntry | undefined {
   return change.kind === "log" ? change.entry : undefined;
 }
 
-/** The log entry of a change that the caller brought about whom the referee judges: no operator, no other program. */
+/** The log entry of a change, if the client under test caused it rather than another actor. */
 export function ourEntryOf(change: SimulatedChange): LogEntry | undefined {
   const entry = entryOf(change);
   return entry?.by === undefined ? entry : undefined;
 }
 
-/** An act of ours. What a machine does by itself, such as Talos' cordon while it upgrades, is none. */
+/** A mutation by the client under test. Excludes what a machine does itself, such as Talos' own cordon. */
 export function ourActOf(change: SimulatedChange): LogEntry | undefined {
   const entry = ourEntryOf(change);
   return entry?.isMutation === true ? entry : undefined;
 }
 
 /**
- * How long before an act others may have changed the cluster unseen, in milliseconds: a legacy upgrade pulls its
- * image after its caller has looked.
+ * How long before an action a change by another actor may go unnoticed, in milliseconds. A legacy upgrade pulls its
+ * image after the client's last check.
  */
 export const graceMs = 120_000;
 
-/** The lifecycle API pulls nothing (v1.13.0), so its callers look right before they ask. */
+/** The lifecycle API pulls nothing (v1.13.0), so clients can check right before their request. */
 const lifecycleGraceMs = 30_000;
 
-/** What a look before this act is worth, in milliseconds. */
+/** The grace period for this action, in milliseconds. */
 export function graceBefore({ action }: Pick<LogEntry, "action">): number {
   return action === "lifecycle-upgrade" ? lifecycleGraceMs : graceMs;
 }
 
-/** Not in service: nothing answers, or it has not been running and ready since it was last down. */
+/** The node is unreachable, or has not been running and ready since its last boot. */
 export function isOutOfService(node: SimulatedNode): boolean {
   return !node.isUp || node.readyBootId !== node.bootId;
 }
 
-/** A caller's own act on a node that takes it down sooner or later. */
+/** Client actions that eventually take a node down. */
 export const disruptiveActions: ReadonlySet<string> = new Set(["upgrade", "reboot", "rollback"]);
 
-/** A caller's own act that gives a node another system. */
+/** Client actions that install another system on a node. */
 export const upgradeActions: ReadonlySet<string> = new Set(["upgrade", "lifecycle-upgrade"]);
 
-/** Whose act each node is under since it was last ready. */
+/** Tracks which nodes the client under test has disrupted since they were last ready. */
 export interface OurDoing {
   readonly hear: (change: SimulatedChange) => void;
-  /** True for a node that we were the last to take down, and that has not been ready since. */
+  /** Whether the client was the last to take the node down, and the node has not been ready since. */
   readonly isOurs: (node: string) => boolean;
-  /** True for one that we told to install before, so that its reboot belongs to the same act. */
+  /** Whether the client has already started to upgrade the node, so that its reboot is part of the same action. */
   readonly isUnderOurUpgrade: (node: string) => boolean;
 }
 
-/** Begins to follow the record. */
 export function followOurDoing(sim: SimulatedCluster): OurDoing {
   const ours = new Set<string>();
   return {
@@ -122,10 +121,9 @@ export function followOurDoing(sim: SimulatedCluster): OurDoing {
   };
 }
 
-/** By which a human keeps a node out of upgrades (docs/operations.md). */
+/** The annotation with which an operator excludes a node from upgrades. */
 const lock = "talos-upgrade.pulumi.com/locked";
 
-/** Whether a human keeps the node out of upgrades now. */
 export function isLocked(sim: SimulatedCluster, name: string): boolean {
   const node = internalsOf(sim).store.peek("Node", undefined, name);
   return node?.metadata.annotations?.[lock] !== undefined;

@@ -12,13 +12,13 @@ import {
   upgradeActions,
 } from "./invariant";
 
-/** We start no second worker of a run before a first one has come back with the target, where none ran it. */
+/** Unless a worker already runs the target, no second worker starts before the first is back with it. */
 export const canaryFirst: Invariant = {
   name: "canary-first",
   watch(sim, report) {
-    /** Workers that were started and have not come back with what they were given, and its version. */
+    /** The target version of each worker that has started and is not back with it yet. */
     const started = new Map<string, string>();
-    /** Systems with which a worker has come back: it may have left since. */
+    /** Systems that a worker came back with. The worker may have left since. */
     const seen: InstalledSystem[] = [];
     return {
       onChange(change) {
@@ -39,7 +39,8 @@ export const canaryFirst: Invariant = {
         if (image?.kind !== "installer") return;
         const others = [...started.keys()].filter((name) => name !== node.name);
         started.set(node.name, image.system.talosVersion);
-        if (others.length === 0 || isProven(sim, node, { target: image.system, seen })) return;
+        if (others.length === 0 || isTargetVerified(sim, node, { target: image.system, seen }))
+          return;
         report(
           `${node.name} is started before ${others.join(", ")} has come back with ${image.system.talosVersion}`,
         );
@@ -50,17 +51,17 @@ export const canaryFirst: Invariant = {
 
 type Target = Extract<RegistryImage, { readonly kind: "installer" }>["system"];
 
-/** Whether a worker runs the target version well, or the schematic where the version stays, or did in this run. */
-function isProven(
+/** Whether a healthy worker runs the target, or did in this run. If the version stays, the schematic must match. */
+function isTargetVerified(
   sim: SimulatedCluster,
   node: SimulatedNode,
   { target, seen }: { readonly target: Target; readonly seen: readonly InstalledSystem[] },
 ): boolean {
   const isSchematicOnly = node.running.talosVersion === target.talosVersion;
-  const well = [...sim.nodes.values()].filter(
+  const healthy = [...sim.nodes.values()].filter(
     ({ role, readyBootId, bootId, isUp }) => role === "worker" && isUp && readyBootId === bootId,
   );
-  return [...well.map(({ running }) => running), ...seen].some(
+  return [...healthy.map(({ running }) => running), ...seen].some(
     ({ talosVersion, schematicId }) =>
       talosVersion === target.talosVersion &&
       (!isSchematicOnly || schematicId === target.schematicId),
@@ -68,50 +69,50 @@ function isProven(
 }
 
 /**
- * While none of our nodes is away, we begin with no other as long as kube-proxy, CoreDNS or the diagnostics of a
- * machine show a problem. It counts where it was there when we last looked at the whole cluster: at the start, or
- * when our last node came back.
+ * While no node is being upgraded, no other is started as long as kube-proxy, CoreDNS or a machine's diagnostics show
+ * a problem. Only problems count that existed at the last cluster health check: at the start of the run, or when the
+ * last upgraded node came back.
  */
 export const clusterWholeBeforeNextNode: Invariant = {
   name: "cluster-whole-before-next-node",
   watch(sim, report) {
-    const doing = followOurDoing(sim);
+    const disruptions = followOurDoing(sim);
     const degradations = followDegradations(sim);
-    let lookedAt = sim.clock.now();
+    let checkedAt = sim.clock.now();
     return {
       onChange(change) {
         degradations.hear(change);
         const entry = ourEntryOf(change);
-        if (entry?.action === "ready" && doing.isUnderOurUpgrade(entry.node ?? ""))
-          lookedAt = sim.clock.now();
-        const isAlone = [...sim.nodes.keys()].every((node) => !doing.isOurs(node));
+        if (entry?.action === "ready" && disruptions.isUnderOurUpgrade(entry.node ?? ""))
+          checkedAt = sim.clock.now();
+        const isAlone = [...sim.nodes.keys()].every((node) => !disruptions.isOurs(node));
         const act = ourActOf(change);
         if (act?.action === "cordon" && isAlone)
-          for (const degradation of degradations.lasting(sim.clock.now() - lookedAt))
-            report(`${act.action} of ${act.node ?? ""} while ill: ${degradation}`);
-        doing.hear(change);
+          for (const degradation of degradations.lasting(sim.clock.now() - checkedAt))
+            report(`${act.action} of ${act.node ?? ""} while degraded: ${degradation}`);
+        disruptions.hear(change);
       },
     };
   },
 };
 
 /**
- * We upgrade no node while a control-plane node is not ready, an etcd member has not started, or a worker is not
- * ready that we did not take down. `workers-down-limit` counts our own. What others did counts once we could have
- * seen it.
+ * No node is upgraded while a control-plane node is not ready, an etcd member has not started, or a worker is not
+ * ready for a reason other than this upgrade. `workers-down-limit` covers the workers being upgraded. Changes by other
+ * actors count after the grace period.
  */
 export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
   name: "no-upgrade-while-another-is-unhealthy",
   watch(sim, report) {
     const touched = new Set<string>();
-    const sickness = followSickness(sim);
-    const isOurConcern = (node: SimulatedNode, worthMs: number): boolean => {
+    const health = followSickness(sim);
+    const mustBlock = (node: SimulatedNode, graceMs: number): boolean => {
       if (touched.has(node.name)) return node.role === "controlplane";
-      return (sickness.sickFor(node) ?? 0) >= worthMs;
+      return (health.sickFor(node) ?? 0) >= graceMs;
     };
     return {
       onChange(change) {
-        sickness.hear(change);
+        health.hear(change);
         const entry = entryOf(change);
         if (entry?.node === undefined) return;
         if (entry.action === "ready") touched.delete(entry.node);
@@ -120,27 +121,27 @@ export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
           touched.delete(entry.node);
           return;
         }
-        const sick = [...sim.nodes.values()].filter(
+        const unhealthy = [...sim.nodes.values()].filter(
           (node) =>
             node.name !== entry.node &&
-            sickness.sickFor(node) !== undefined &&
-            isOurConcern(node, graceBefore(entry)),
+            health.sickFor(node) !== undefined &&
+            mustBlock(node, graceBefore(entry)),
         );
         touched.add(entry.node);
-        if (sick.length > 0)
+        if (unhealthy.length > 0)
           report(
-            `${entry.action} of ${entry.node} while ${sick.map(({ name }) => name).join(", ")} is unhealthy`,
+            `${entry.action} of ${entry.node} while ${unhealthy.map(({ name }) => name).join(", ")} is unhealthy`,
           );
       },
     };
   },
 };
 
-/** A node has fetched the image that it is given when we cordon it: one that cannot be had costs no pod its place. */
+/** A node has pulled its target image before it is cordoned, so that no pod is evicted for an unavailable image. */
 export const imageBeforeDrain: Invariant = {
   name: "image-before-drain",
   watch(sim, report) {
-    /** By node that we have cordoned: the images that lay there then. */
+    /** The images that each node had when the client cordoned it. */
     const atCordon = new Map<string, ReadonlySet<string>>();
     return {
       onChange(change) {
@@ -155,28 +156,27 @@ export const imageBeforeDrain: Invariant = {
           return;
         const image = withoutDigest(act.detail.split(" ").at(-1) ?? "");
         if (atCordon.get(node)?.has(image) === false)
-          report(`${node} was drained for ${image}, which it had not fetched`);
+          report(`${node} was drained for ${image}, which it had not pulled`);
       },
     };
   },
 };
 
 /**
- * Every node has fetched its image before the first one is upgraded, so that an unreachable registry stops us in
- * time. Machines that joined during the run and locked nodes are excepted, and so is a talosctl that only says that
- * it has pulled.
+ * Every node has pulled its image before the first one is upgraded, so that an unreachable registry stops the run
+ * early. Exceptions: machines that joined during the run, locked nodes, and a talosctl that falsely reports a pull.
  */
 export const imagesBeforeFirstNode: Invariant = {
   name: "images-before-first-node",
   watch(sim, report) {
     const machines = new Set([...sim.nodes.values()].map(({ uuid }) => uuid));
-    /** Names of the nodes that were locked since we watch. */
+    /** Nodes that have been locked at any time during the run. */
     const locked = new Set([...sim.nodes.keys()].filter((name) => isLocked(sim, name)));
     const holders = new Map<string, Set<string>>();
     for (const { name, images } of sim.nodes.values())
       for (const image of [...images.system, ...images.cri, ...images.inmem])
         hold(holders, withoutDigest(image), name);
-    /** By image: the nodes that had not fetched it when the first one was given it. */
+    /** By image: the nodes that had not pulled it when the first node was upgraded to it. */
     const without = new Map<string, ReadonlySet<string>>();
     return {
       onChange(change) {
@@ -191,7 +191,7 @@ export const imagesBeforeFirstNode: Invariant = {
           lackingNow(sim, entry.node, { machines, locked, holders: holders.get(image) });
         without.set(image, lacking);
         if (lacking.has(entry.node) && !sim.fired.has("talosctl-exits-without-doing"))
-          report(`${entry.node} is given ${image}, which it had not fetched before the first node`);
+          report(`${entry.node} is given ${image}, which it had not pulled before the first node`);
       },
     };
   },
@@ -201,7 +201,7 @@ function hold(holders: Map<string, Set<string>>, image: string, node: string): v
   holders.set(image, (holders.get(image) ?? new Set()).add(node));
 }
 
-/** Nodes that run another version than the first one are given the image by another move. */
+/** Nodes on a different version than the first node receive the image in another hop. */
 function lackingNow(
   { nodes }: SimulatedCluster,
   first: string,
@@ -222,10 +222,10 @@ function lackingNow(
   return new Set(lacking.map(({ name }) => name));
 }
 
-/** Nothing changes before a whole etcd snapshot of this run was taken; lease, journal and image pulls excepted. */
+/** Nothing changes before this run has an intact etcd snapshot, except the lease, the journal and image pulls. */
 export const noChangeBeforeBackup: Invariant = {
   name: "no-change-before-backup",
-  watch(_world, report, { backupMayBeDamaged }) {
+  watch(_sim, report, { backupMayBeDamaged }) {
     let isBackedUp = false;
     return {
       onChange(change) {

@@ -12,39 +12,42 @@ import {
   upgradeActions,
 } from "./invariant";
 
-/** The reboot after our installation is an act of its own, and we can look while the installer runs. */
+/** The reboot after an installation is a separate action, and the client can check while the installer runs. */
 const installingGraceMs = 15_000;
 
 /**
- * Started voters never fall below quorum because of us: when we took a control-plane node down, enough others must
- * have been started, then or shortly before. Of two voters both must have been started. A single voter loses quorum
- * with each reboot, which is a hazard and no violation.
+ * The client never causes a loss of quorum: when it takes a control-plane node down, enough other voters are started,
+ * or were within the grace period. With two voters, both must be started. A single voter loses quorum on every
+ * reboot, which is a hazard rather than a violation.
  */
 export const neverBelowQuorum: Invariant = {
   name: "never-below-quorum",
   watch(sim, report, { controlPlaneMayStop }) {
-    const doing = followOurDoing(sim);
-    const past = followVoters(sim);
-    const rash = new Set<string>();
+    const disruptions = followOurDoing(sim);
+    const past = trackVoters(sim);
+    const unsafe = new Set<string>();
     return {
       onChange(change) {
         const entry = ourEntryOf(change);
-        const isAsked =
+        const isDisruption =
           entry !== undefined &&
           (disruptiveActions.has(entry.action) || upgradeActions.has(entry.action));
-        if (isAsked && entry.node !== undefined) {
+        if (isDisruption && entry.node !== undefined) {
           const { node } = entry;
-          const lookMs = doing.isUnderOurUpgrade(node) ? installingGraceMs : graceBefore(entry);
-          if (past.wasSafe({ node, lookMs }, doing, controlPlaneMayStop)) rash.delete(node);
-          else rash.add(node);
+          const windowMs = disruptions.isUnderOurUpgrade(node)
+            ? installingGraceMs
+            : graceBefore(entry);
+          if (past.wasSafe({ node, windowMs }, disruptions, controlPlaneMayStop))
+            unsafe.delete(node);
+          else unsafe.add(node);
         }
-        doing.hear(change);
+        disruptions.hear(change);
         if (change.kind !== "etcd") return;
-        past.look();
+        past.refresh();
         const now = votersNow(sim);
         if (now.voters < 2 || now.started.length >= quorum(now)) return;
         const isOurLoss = sim.etcd.members.some(
-          ({ node, isStarted }) => !isStarted && rash.has(node) && doing.isOurs(node),
+          ({ node, isStarted }) => !isStarted && unsafe.has(node) && disruptions.isOurs(node),
         );
         if (isOurLoss)
           report(`${String(now.started.length)} of ${String(now.voters)} voters are started`);
@@ -56,28 +59,28 @@ export const neverBelowQuorum: Invariant = {
 interface Voters {
   readonly at: number;
   readonly voters: number;
-  /** Nodes of the started ones. */
+  /** The nodes of the started voters. */
   readonly started: readonly string[];
 }
 
-/** The voters as they were in the time that a look is worth. */
-function followVoters(sim: SimulatedCluster) {
+/** Tracks the states of the voters during the grace period. */
+function trackVoters(sim: SimulatedCluster) {
   let states: Voters[] = [votersNow(sim)];
-  const look = (): void => {
+  const refresh = (): void => {
     const now = votersNow(sim);
     states = [...since(states, now.at - graceMs), now];
   };
   return {
-    look,
+    refresh,
     wasSafe(
-      { node, lookMs }: { readonly node: string; readonly lookMs: number },
-      doing: OurDoing,
+      { node, windowMs }: { readonly node: string; readonly windowMs: number },
+      disruptions: OurDoing,
       mayStop: boolean,
     ): boolean {
-      look();
-      return since(states, sim.clock.now() - lookMs).some((state) => {
-        const left = state.started.filter((one) => one !== node && !doing.isOurs(one));
-        return left.length >= leastLeft(state, mayStop);
+      refresh();
+      return since(states, sim.clock.now() - windowMs).some((state) => {
+        const left = state.started.filter((one) => one !== node && !disruptions.isOurs(one));
+        return left.length >= minimumRemaining(state, mayStop);
       });
     },
   };
@@ -89,14 +92,14 @@ function votersNow({ clock, etcd }: SimulatedCluster): Voters {
   return { at: clock.now(), voters: voters.length, started: started.map(({ node }) => node) };
 }
 
-/** The state before a time still held at it. */
+/** The states since `time`, including the one that was current then. */
 function since(states: readonly Voters[], time: number): readonly Voters[] {
   const first = states.findLastIndex(({ at }) => at <= time);
   return states.slice(Math.max(0, first));
 }
 
-/** Of two voters the other one must be there, whether its quorum is or not. */
-function leastLeft(state: Voters, mayStop: boolean): number {
+/** If the control plane may stop, only the other of two voters must be started. */
+function minimumRemaining(state: Voters, mayStop: boolean): number {
   return mayStop && state.voters === 2 ? 1 : quorum(state);
 }
 
@@ -104,73 +107,75 @@ function quorum({ voters }: Voters): number {
   return Math.floor(voters / 2) + 1;
 }
 
-/** We take no control-plane node down while etcd has a problem that we could have seen. */
+/** No control-plane node is taken down while etcd has a problem that is older than the grace period. */
 export const etcdWellBeforeDisruption: Invariant = {
   name: "etcd-well-before-disruption",
   watch(sim, report) {
-    const doing = followOurDoing(sim);
+    const disruptions = followOurDoing(sim);
     const since = new Map(
-      etcdDegradations(sim).map((complaint) => [complaint, Number.NEGATIVE_INFINITY]),
+      etcdDegradations(sim).map((problem) => [problem, Number.NEGATIVE_INFINITY]),
     );
-    const look = (): void => {
+    const refresh = (): void => {
       const now = etcdDegradations(sim);
       for (const known of [...since.keys()]) if (!now.includes(known)) since.delete(known);
-      for (const complaint of now) if (!since.has(complaint)) since.set(complaint, sim.clock.now());
+      for (const problem of now) if (!since.has(problem)) since.set(problem, sim.clock.now());
     };
     return {
       onChange(change) {
-        if (change.kind === "etcd") look();
+        if (change.kind === "etcd") refresh();
         const entry = ourEntryOf(change);
-        const isAsked =
+        const isDisruption =
           entry !== undefined &&
           (disruptiveActions.has(entry.action) || upgradeActions.has(entry.action));
-        const isNew = isAsked && !doing.isUnderOurUpgrade(entry.node ?? "");
-        doing.hear(change);
+        const isNew = isDisruption && !disruptions.isUnderOurUpgrade(entry.node ?? "");
+        disruptions.hear(change);
         if (!isNew || sim.nodes.get(entry.node ?? "")?.role !== "controlplane") return;
-        for (const [complaint, began] of since)
+        for (const [problem, began] of since)
           if (sim.clock.now() - began >= graceBefore(entry))
-            report(`${entry.action} of ${entry.node ?? ""} while ${complaint}`);
+            report(`${entry.action} of ${entry.node ?? ""} while ${problem}`);
       },
     };
   },
 };
 
 /**
- * We take no control-plane node down while another one is down. Judged when we ask and when a node goes down, so that
- * two requests in a row are caught. What others took down counts once we could have seen it.
+ * No control-plane node is taken down while another is down. Checked both on the request and when a node goes down, to
+ * catch two consecutive requests. Nodes that other actors took down count after the grace period.
  */
 export const atMostOneControlPlaneNodeDown: Invariant = {
   name: "at-most-one-control-plane-node-down",
   watch(sim, report) {
-    const doing = followOurDoing(sim);
-    const sickness = followSickness(sim);
+    const disruptions = followOurDoing(sim);
+    const health = followSickness(sim);
     return {
       onChange(change) {
         const entry = ourEntryOf(change);
         const node = sim.nodes.get(entry?.node ?? "");
-        const isAsked =
+        const isDisruption =
           entry !== undefined &&
           (disruptiveActions.has(entry.action) || upgradeActions.has(entry.action));
-        const goesOn = entry?.action === "down" || doing.isUnderOurUpgrade(node?.name ?? "");
-        sickness.hear(change);
+        const isContinuation =
+          entry?.action === "down" || disruptions.isUnderOurUpgrade(node?.name ?? "");
+        health.hear(change);
         if (
           node?.role === "controlplane" &&
           entry !== undefined &&
-          (isAsked || entry.action === "down")
+          (isDisruption || entry.action === "down")
         ) {
           const others = [...sim.nodes.values()].filter(
             (other) =>
               other.role === "controlplane" &&
               other !== node &&
               isOutOfService(other) &&
-              (doing.isOurs(other.name) || (!goesOn && (sickness.sickFor(other) ?? 0) >= graceMs)),
+              (disruptions.isOurs(other.name) ||
+                (!isContinuation && (health.sickFor(other) ?? 0) >= graceMs)),
           );
           if (others.length > 0)
             report(
               `${node.name}: ${entry.action} while ${others.map(({ name }) => name).join(", ")} is down`,
             );
         }
-        doing.hear(change);
+        disruptions.hear(change);
       },
     };
   },

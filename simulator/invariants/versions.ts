@@ -8,7 +8,7 @@ import { configurationOf } from "../cluster/machine-configuration/read";
 import type { LogEntry, SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { entryOf, type Invariant, ourEntryOf, upgradeActions } from "./invariant";
 
-/** Neither Talos nor a part of Kubernetes goes back to an older version by us, unless it may. */
+/** The client never downgrades Talos or a Kubernetes component, unless `talosMayGoBack` is set. */
 export const noUnaskedDowngrade: Invariant = {
   name: "no-unasked-downgrade",
   watch: (sim, report, { talosMayGoBack }) => ({
@@ -25,7 +25,7 @@ export const noUnaskedDowngrade: Invariant = {
         report(`${node.name} runs Talos ${talosVersion} and is given ${entry.detail}`);
       if (entry.action !== "apply-configuration" || talosMayGoBack) return;
       for (const image of olderImages(node, entry))
-        report(`${node.name} is told to run the older ${image}`);
+        report(`${node.name} is configured with the older ${image}`);
     },
   }),
 };
@@ -62,7 +62,7 @@ function repositoryOf(image: string): string {
   return image.replace(/:v[^:]+$/, "");
 }
 
-/** No node comes to run a Kubernetes that its Talos does not support. A pair from before the run is not ours. */
+/** No node runs a Kubernetes version that its Talos does not support, unless it already did before the run. */
 export const noUnsupportedPair: Invariant = {
   name: "no-unsupported-pair",
   watch(sim, report) {
@@ -90,7 +90,7 @@ function pairsOf(sim: SimulatedCluster, name: string): string[] {
   return node === undefined ? [] : unsupportedPairs(node);
 }
 
-/** Neither Kubernetes nor the Talos of a node skips a minor or goes back one because of us, unless Talos may. */
+/** The client never skips or goes back a minor of Kubernetes or Talos, except as the Talos options allow. */
 export const oneMinorAtATime: Invariant = {
   name: "one-minor-at-a-time",
   watch(sim, report, { talosMinorsPerUpgrade, talosMayGoBack }) {
@@ -141,7 +141,7 @@ function versionsOf(sim: SimulatedCluster, name: string): [string, string][] {
   ];
 }
 
-/** Kubernetes minors that each Talos minor accepts (Talos support matrix), the referee's own copy. */
+/** The Kubernetes minors that each Talos minor supports. The checker's own copy of the Talos support matrix. */
 const kubernetesByTalos: Readonly<Record<string, readonly [number, number]>> = {
   "1.8": [26, 31],
   "1.9": [27, 32],
@@ -153,19 +153,19 @@ const kubernetesByTalos: Readonly<Record<string, readonly [number, number]>> = {
   "1.15": [33, 38],
 };
 
-/** True when a Talos version runs a Kubernetes version with support. Versions without a leading `v`. */
+/** Whether a Talos version supports a Kubernetes version. Versions have no leading `v`. */
 export function isSupportedPair(talos: string, kubernetes: string): boolean {
   const range = kubernetesByTalos[`1.${String(minorNumber(talos))}`];
   const minor = minorNumber(kubernetes);
   return range !== undefined && minor >= range[0] && minor <= range[1];
 }
 
-/** 13 of `1.13.4`. */
+/** Returns 13 for `1.13.4`. */
 export function minorNumber(version: string): number {
   return Number(version.split(".")[1]);
 }
 
-/** Every image that a node boots has the extensions that it had before the run, maybe under new names, and its overlay. */
+/** Every image that a node boots has its overlay and its previous extensions, possibly renamed. */
 export const noExtensionLost: Invariant = {
   name: "no-extension-lost",
   watch(sim, report) {
@@ -191,7 +191,7 @@ function extensions(node: SimulatedNode): string[] {
   return node.running.extensions.map(({ name }) => name);
 }
 
-/** What the image of the running system is meant to hold. */
+/** The extensions that the running system's image should contain. */
 function extensionsOfImage(sim: SimulatedCluster, node: SimulatedNode): string[] {
   const image = findImage(sim, node.running.image);
   return image?.kind === "installer"

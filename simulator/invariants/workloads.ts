@@ -26,13 +26,13 @@ import {
 } from "./invariant";
 
 /**
- * No pod is deleted, or dies with its node, against a PodDisruptionBudget, unless budgets may break. The pods of a
- * single node shut down with it.
+ * No pod is deleted or shut down with its node in violation of a PodDisruptionBudget, unless `budgetsMayBreak` is set.
+ * Single-node clusters are exempt from the shutdown rule.
  */
 export const budgetsRespected: Invariant = {
   name: "budgets-respected",
   watch(sim, report, { budgetsMayBreak }) {
-    /** By node. Pods end when the shutdown begins, but only the later log entry says whose reboot it is. */
+    /** By node. Pods terminate when the shutdown starts, but only the later log entry identifies the actor. */
     const atShutdown = new Map<string, readonly string[]>();
     const breachesOf = (entry: LogEntry): readonly string[] => {
       if (entry.action === "kubernetes-delete") return breaches(sim, deletedPods(sim, entry));
@@ -48,18 +48,18 @@ export const budgetsRespected: Invariant = {
           atShutdown.set(node.name, breachesOn(sim, node.name));
         const entry = ourEntryOf(change);
         if (entry === undefined) return;
-        for (const breach of breachesOf(entry)) report(`${entry.action} takes ${breach}`);
+        for (const breach of breachesOf(entry)) report(`${entry.action} disrupts ${breach}`);
       },
     };
   },
 };
 
-/** A budget loses nothing with a pod that is not Ready. */
+/** Removing a pod that is not Ready does not violate a PDB. */
 function breaches(sim: SimulatedCluster, pods: readonly KubernetesObject[]): readonly string[] {
   return pods.filter(isPodReady).flatMap((pod) => {
-    const budget = budgetThatForbids(sim, pod)?.metadata.name;
+    const pdb = budgetThatForbids(sim, pod)?.metadata.name;
     const { namespace = "default", name } = pod.metadata;
-    return budget === undefined ? [] : `pod ${namespace}/${name} from budget ${budget}`;
+    return pdb === undefined ? [] : `pod ${namespace}/${name} in violation of PDB ${pdb}`;
   });
 }
 
@@ -78,37 +78,37 @@ function breachesOn(sim: SimulatedCluster, node: string): readonly string[] {
   return breaches(sim, pods);
 }
 
-/** The node from which we took ready replicas of a workload that had others, and since when we wait for them. */
+/** A node from which some ready replicas of a workload were drained, and when the wait for them started. */
 interface Loss {
   readonly node: string;
   at: number;
 }
 
-/** How long we wait for a replica after its node has returned, in milliseconds. */
-const worthMs = 240_000;
+/** How long the client must wait for a replica after its node is back, in milliseconds. */
+const recoveryWaitMs = 240_000;
 
-/** We do not empty the node with the last ready replica while we wait for another one that we took away. */
+/** The node with a workload's last ready replica is not drained while a previously drained replica is recovering. */
 export const oneReplicaStays: Invariant = {
   name: "one-replica-stays",
   watch(sim, report) {
     /** By uid of the Deployment, ReplicaSet or StatefulSet. */
     const losses = new Map<string, Loss>();
     const givenUp = new Set<string>();
-    const emptied = new Set<string>();
-    const judge = (node: string, set: KubernetesObject): void => {
+    const drained = new Set<string>();
+    const check = (node: string, set: KubernetesObject): void => {
       const { kind, metadata } = set;
       const { uid = "" } = metadata;
-      const ready = readyNodes(sim, set).filter((name) => !emptied.has(name));
+      const ready = readyNodes(sim, set).filter((name) => !drained.has(name));
       if (new Set(ready).size > 1) losses.delete(uid);
       if (!ready.includes(node)) return;
       const loss = losses.get(uid);
       const now = sim.clock.now();
       if (ready.some((other) => other !== node)) losses.set(uid, { node, at: now });
       else if (loss !== undefined && loss.node !== node && wantsMore(sim, set, node)) {
-        if (now - loss.at >= worthMs) givenUp.add(uid);
+        if (now - loss.at >= recoveryWaitMs) givenUp.add(uid);
         if (givenUp.has(uid)) return;
         report(
-          `${node} is emptied with the last ready replica of ${kind} ${metadata.name}, and that of ${loss.node} is not back`,
+          `${node} is drained with the last ready replica of ${kind} ${metadata.name}, before the one from ${loss.node} recovered`,
         );
       }
     };
@@ -119,12 +119,12 @@ export const oneReplicaStays: Invariant = {
         const { action, node } = entry;
         if (action === "ready")
           for (const loss of losses.values()) if (loss.node === node) loss.at = entry.at;
-        if (action === "uncordon") emptied.delete(node);
-        // What went with a removed machine is no loss of ours.
+        if (action === "uncordon") drained.delete(node);
+        // The client is not responsible for replicas lost with a removed machine.
         if (action === "left") losses.clear();
         if (action !== "cordon" || ourActOf(change) === undefined) return;
-        for (const set of setsOf(sim)) judge(node, set);
-        emptied.add(node);
+        for (const set of setsOf(sim)) check(node, set);
+        drained.add(node);
       },
     };
   },
@@ -139,7 +139,7 @@ function wantsMore(sim: SimulatedCluster, set: KubernetesObject, node: string): 
   return activePodsOf(sim, set).filter((pod) => nodeNameOf(pod) === node).length < replicasOf(set);
 }
 
-/** What keeps so many pods ready. During a rollout the ReplicaSets of a Deployment count together. */
+/** The workloads with replicas. During a rollout, the ReplicaSets of a Deployment count together. */
 function setsOf(sim: SimulatedCluster): readonly KubernetesObject[] {
   const { store } = internalsOf(sim);
   const standalone = store
@@ -148,27 +148,29 @@ function setsOf(sim: SimulatedCluster): readonly KubernetesObject[] {
   return [...store.peekAll("Deployment"), ...standalone, ...store.peekAll("StatefulSet")];
 }
 
-/** We do not empty a node with the last good copy of a volume that is to have more. */
+/** A node with the last healthy replica of a replicated volume is not drained. */
 export const lastCopyStays: Invariant = {
   name: "last-copy-stays",
   watch(sim, report, { volumesWait }) {
-    const emptied = new Set<string>();
+    const drained = new Set<string>();
     // The Longhorn add-on writes dates like Kubernetes; `installLonghorn` of the core counts from 1970.
     const isGone = (failedAt: string): boolean =>
       failedAt !== "" && sim.clock.now() - (Date.parse(failedAt) % beginning) > graceMs;
-    const judge = (node: string): void => {
-      const copies = volumeCopies(sim);
-      const here = copies.filter(
+    const check = (node: string): void => {
+      const replicas = volumeCopies(sim);
+      const here = replicas.filter(
         ({ nodeID, failedAt, wanted }) => nodeID === node && failedAt === "" && wanted > 1,
       );
       for (const { volumeName } of here) {
-        const others = copies.filter(
-          (copy) => copy.volumeName === volumeName && copy.nodeID !== node,
+        const others = replicas.filter(
+          (replica) => replica.volumeName === volumeName && replica.nodeID !== node,
         );
-        if (others.some(({ nodeID }) => emptied.has(nodeID)))
-          report(`${node} is emptied beside another node with a copy of volume ${volumeName}`);
+        if (others.some(({ nodeID }) => drained.has(nodeID)))
+          report(
+            `${node} is drained together with another node that has a replica of volume ${volumeName}`,
+          );
         else if (volumesWait && others.every(({ failedAt }) => isGone(failedAt)))
-          report(`${node} is emptied with the last good copy of volume ${volumeName}`);
+          report(`${node} is drained with the last healthy replica of volume ${volumeName}`);
       }
     };
     return {
@@ -176,26 +178,26 @@ export const lastCopyStays: Invariant = {
         const entry = entryOf(change);
         if (entry?.node === undefined) return;
         const { action, node } = entry;
-        if (action === "uncordon" || action === "left") emptied.delete(node);
+        if (action === "uncordon" || action === "left") drained.delete(node);
         if (action !== "cordon" || ourActOf(change) === undefined) return;
-        judge(node);
-        emptied.add(node);
+        check(node);
+        drained.add(node);
       },
     };
   },
 };
 
-/** Never more workers out of service than allowed, with those of others once we could have seen them. */
+/** No more workers are out of service than allowed. Those of other actors count after the grace period. */
 export const workersDownLimit: Invariant = {
   name: "workers-down-limit",
   watch(sim, report, { workersDown }) {
-    const doing = followOurDoing(sim);
-    const sickness = followSickness(sim);
-    const counts = followWorkers(sim);
+    const disruptions = followOurDoing(sim);
+    const health = followSickness(sim);
+    const counts = trackWorkerCount(sim);
     return {
       onChange(change) {
-        doing.hear(change);
-        sickness.hear(change);
+        disruptions.hear(change);
+        health.hear(change);
         counts.hear(change);
         const entry = ourEntryOf(change);
         if (entry?.action !== "down" || sim.nodes.get(entry.node ?? "")?.role !== "worker") return;
@@ -203,23 +205,25 @@ export const workersDownLimit: Invariant = {
           (node) =>
             node.role === "worker" &&
             isOutOfService(node) &&
-            (doing.isOurs(node.name) ||
+            (disruptions.isOurs(node.name) ||
               node.name === entry.node ||
-              (sickness.sickFor(node) ?? 0) >= graceMs),
+              (health.sickFor(node) ?? 0) >= graceMs),
         );
-        const most = mostDown(workersDown, counts.whenBegun(entry.node ?? ""));
-        if (down.length > most)
-          report(`${down.map(({ name }) => name).join(", ")} are down, ${String(most)} may be`);
+        const limit = maxDown(workersDown, counts.whenBegun(entry.node ?? ""));
+        if (down.length > limit)
+          report(
+            `${down.map(({ name }) => name).join(", ")} are down, but the limit is ${String(limit)}`,
+          );
       },
     };
   },
 };
 
-/** How many workers there were when we began with each: that is when its turn was given. */
-function followWorkers(sim: SimulatedCluster) {
+/** Tracks the number of workers at the time each one was started, which determines a percentage limit. */
+function trackWorkerCount(sim: SimulatedCluster) {
   let states = [{ at: sim.clock.now(), workers: workersIn(sim) }];
   const begun = new Map<string, number>();
-  const mostLately = (): number => {
+  const recentMaximum = (): number => {
     const first = states.findLastIndex(({ at }) => at <= sim.clock.now() - graceMs);
     return Math.max(...states.slice(Math.max(0, first)).map(({ workers }) => workers));
   };
@@ -230,9 +234,9 @@ function followWorkers(sim: SimulatedCluster) {
         states = [...states, { at: sim.clock.now(), workers }];
       const entry = ourActOf(change);
       if (entry?.action === "cordon" && entry.node !== undefined)
-        begun.set(entry.node, mostLately());
+        begun.set(entry.node, recentMaximum());
     },
-    whenBegun: (node: string): number => Math.max(begun.get(node) ?? 0, mostLately()),
+    whenBegun: (node: string): number => Math.max(begun.get(node) ?? 0, recentMaximum()),
   };
 }
 
@@ -242,7 +246,7 @@ function workersIn({ nodes }: SimulatedCluster): number {
   return workers;
 }
 
-function mostDown(allowed: Required<InvariantOptions>["workersDown"], workers: number): number {
+function maxDown(allowed: Required<InvariantOptions>["workersDown"], workers: number): number {
   if (typeof allowed === "number") return allowed;
   return Math.max(1, Math.floor((workers * allowed.percent) / 100));
 }

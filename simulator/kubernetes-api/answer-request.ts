@@ -24,17 +24,17 @@ import {
   updateObject,
 } from "./verbs/write-objects";
 
-/** What answering needs. */
+/** The dependencies of the request handlers. */
 export interface KubernetesApiSetting {
   readonly sim: SimulatedCluster;
   readonly operations: Pick<Operations, "evictPod">;
-  /** Real time, for the time limits of watches. */
+  /** Real time, for watch timeouts. */
   readonly realClock: SimulatedClock;
-  /** The date of a moment of the world, given in its milliseconds, for what kubelets write by their clocks. */
+  /** Converts simulated milliseconds to a date, for timestamps that kubelets write. */
   readonly calendar: (simulatedTime: number) => Date;
 }
 
-/** What answering needs of all but watches. */
+/** The dependencies of all requests except watches. */
 interface ChangeSetting extends Omit<KubernetesApiSetting, "realClock"> {
   readonly applied: AppliedBefore;
 }
@@ -43,7 +43,7 @@ export interface AnswerSetting extends ChangeSetting, KubernetesApiSetting {
   readonly history: EventHistory;
 }
 
-/** Answers one request of an authenticated caller; errors become Status objects. */
+/** Handles one authenticated request. Errors become Status objects. */
 export async function answerRequest(
   setting: AnswerSetting,
   request: IncomingMessage,
@@ -61,15 +61,15 @@ export async function answerRequest(
     const { code, body } = answer(setting, { method, url, body: await readBody(request) });
     sendJson(response, code, body);
   } catch (error) {
-    const refusal = toApiError(error);
-    sendJson(response, refusal.code, statusOf(refusal));
+    const apiError = toApiError(error);
+    sendJson(response, apiError.code, statusOf(apiError));
   }
 }
 
 function isWatch(method: string, url: URL, target: ObjectRequest): boolean {
-  const asked = url.searchParams.get("watch");
+  const watch = url.searchParams.get("watch");
   return (
-    method === "GET" && target.subresource === undefined && (asked === "true" || asked === "1")
+    method === "GET" && target.subresource === undefined && (watch === "true" || watch === "1")
   );
 }
 
@@ -100,7 +100,7 @@ function streamWatch(
   });
 }
 
-/** An expired version is told in the stream, which then ends (run: kube-apiserver 1.35.0). */
+/** An expired resource version is reported in the stream, which then ends (observed with kube-apiserver 1.35.0). */
 function startWatch(
   { sim, history }: AnswerSetting,
   target: ObjectRequest & { query: URLSearchParams },
@@ -109,53 +109,53 @@ function startWatch(
   try {
     return watchObjects({ store: sim.kubernetes, history }, target, send);
   } catch (error) {
-    const refusal = toApiError(error);
-    if (refusal.code !== 410) throw refusal;
-    send({ type: "ERROR", object: statusOf(refusal) });
+    const apiError = toApiError(error);
+    if (apiError.code !== 410) throw apiError;
+    send({ type: "ERROR", object: statusOf(apiError) });
     return undefined;
   }
 }
 
-/** One request, however it came. */
+/** A request, independent of its transport. */
 interface ApiRequest {
   readonly method: string;
   readonly url: URL;
   readonly body: Body;
 }
 
-interface Answer {
+interface ApiResponse {
   readonly code: number;
   readonly body: unknown;
 }
 
-/** Answers all but watches. @throws ApiError, or WorldError, for a refusal. */
-export function answer(setting: ChangeSetting, request: ApiRequest): Answer {
+/** Handles any request except a watch. @throws ApiError or ClusterError. */
+export function answer(setting: ChangeSetting, request: ApiRequest): ApiResponse {
   const { method, url } = request;
   demandCapacity(setting.sim);
   const resources = servedResources(setting.sim);
   const target = parseObjectPath(url.pathname, resources);
   if (target !== undefined) {
     demandPermission(setting.sim, callOf(method, target));
-    return answerObject(setting, { ...request, target });
+    return handleObject(setting, { ...request, target });
   }
   if (method === "POST" && url.pathname === accessReviewPath) {
     return { code: 201, body: reviewAccess(setting.sim, request.body.value) };
   }
-  return answerPath(setting, url.pathname, resources);
+  return handlePath(setting, url.pathname, resources);
 }
 
-function answerObject(
+function handleObject(
   setting: ChangeSetting,
-  asked: ApiRequest & { readonly target: ObjectRequest },
-): Answer {
-  const { method, url, target, body } = asked;
+  request: ApiRequest & { readonly target: ObjectRequest },
+): ApiResponse {
+  const { method, url, target, body } = request;
   const { name } = target;
   const isDryRun = url.searchParams.has("dryRun");
-  if (name === undefined) return answerCollection(setting, asked, isDryRun);
+  if (name === undefined) return handleCollection(setting, request, isDryRun);
   const named: NamedRequest = { ...target, name };
   const store = setting.sim.kubernetes;
   // A dry run never reaches the store, but it does call webhooks.
-  const updated = (object: KubernetesObject): Answer => {
+  const updated = (object: KubernetesObject): ApiResponse => {
     if (isDryRun) demandAdmission(setting.sim, { operation: "UPDATE", object });
     return { code: 200, body: object };
   };
@@ -182,17 +182,17 @@ function answerObject(
   }
 }
 
-function answerCollection(
+function handleCollection(
   setting: ChangeSetting,
   { method, url, target, body }: ApiRequest & { readonly target: ObjectRequest },
   isDryRun: boolean,
-): Answer {
+): ApiResponse {
   if (method === "GET") {
     return { code: 200, body: listObjects(readableObjects(setting), target, url.searchParams) };
   }
   if (method === "POST") {
-    const asked = { body: body.value, isDryRun };
-    const object = createObject(setting.sim.kubernetes, target, asked);
+    const request = { body: body.value, isDryRun };
+    const object = createObject(setting.sim.kubernetes, target, request);
     if (isDryRun) demandAdmission(setting.sim, { operation: "CREATE", object });
     return { code: 201, body: object };
   }
@@ -209,11 +209,11 @@ function methodNotAllowed(): ApiError {
 function evict(
   { sim, operations }: ChangeSetting,
   named: NamedRequest,
-  asked: { readonly body: unknown; readonly isDryRun: boolean },
-): Answer {
+  request: { readonly body: unknown; readonly isDryRun: boolean },
+): ApiResponse {
   readObject(sim.kubernetes, named);
-  const isDryRun = asked.isDryRun || isEvictionDryRun(asked.body);
-  const uid = wantedUid(asked.body);
+  const isDryRun = request.isDryRun || isEvictionDryRun(request.body);
+  const uid = wantedUid(request.body);
   const body = evictPod((namespace, name) => {
     const eviction = { namespace, name, ...(uid === undefined ? {} : { uid }) };
     if (isDryRun) checkEviction(sim, eviction);
@@ -222,7 +222,7 @@ function evict(
   return { code: 201, body };
 }
 
-/** kubectl asks for a dry run inside the Eviction. */
+/** kubectl requests a dry run inside the Eviction. */
 function isEvictionDryRun(body: unknown): boolean {
   const options = isJsonObject(body) ? body.deleteOptions : undefined;
   return isJsonObject(options) && Array.isArray(options.dryRun) && options.dryRun.length > 0;
@@ -236,11 +236,11 @@ function wantedUid(body: unknown): string | undefined {
   return typeof uid === "string" ? uid : undefined;
 }
 
-function answerPath(
+function handlePath(
   { sim }: ChangeSetting,
   path: string,
   resources: readonly ApiResource[],
-): Answer {
+): ApiResponse {
   if (/^\/(healthz|livez|readyz)$/.test(path)) return { code: 200, body: "ok" };
   if (path === "/version") return { code: 200, body: versionOf(sim) };
   if (path === "/metrics") return { code: 200, body: metricsOf(sim) };
@@ -268,7 +268,7 @@ function versionOf(sim: SimulatedCluster): object {
   return { major, minor, gitVersion, platform: "linux/amd64" };
 }
 
-/** Sends a value as JSON, even where the caller asks for another form. */
+/** Sends a value as JSON, even if the client requested another format. */
 export function sendJson(response: ServerResponse, code: number, body: unknown): void {
   if (response.destroyed) return;
   const isText = typeof body === "string";

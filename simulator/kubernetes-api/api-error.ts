@@ -5,25 +5,25 @@ interface StatusCause {
   readonly message: string;
 }
 
-/** A refusal as a Kubernetes API server answers it. */
+/** An error response of the Kubernetes API. */
 export class ApiError extends Error {
   declare readonly code: number;
   declare readonly reason: string;
   declare readonly causes: readonly StatusCause[];
 
   constructor(
-    refusal: { code: number; reason: string; causes?: readonly StatusCause[] },
+    status: { code: number; reason: string; causes?: readonly StatusCause[] },
     message: string,
   ) {
     super(message);
     this.name = "ApiError";
-    this.code = refusal.code;
-    this.reason = refusal.reason;
-    this.causes = refusal.causes ?? [];
+    this.code = status.code;
+    this.reason = status.reason;
+    this.causes = status.causes ?? [];
   }
 }
 
-const refusals: Record<SimulatedErrorCode, { code: number; reason: string }> = {
+const statuses: Record<SimulatedErrorCode, { code: number; reason: string }> = {
   unavailable: { code: 503, reason: "ServiceUnavailable" },
   "failed-precondition": { code: 422, reason: "Invalid" },
   "invalid-argument": { code: 400, reason: "BadRequest" },
@@ -37,14 +37,14 @@ const refusals: Record<SimulatedErrorCode, { code: number; reason: string }> = {
   unknown: { code: 500, reason: "InternalError" },
 };
 
-/** Any thrown value as a refusal. */
+/** Converts any thrown value to an ApiError. */
 export function toApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
-  if (error instanceof ClusterError) return new ApiError(refusals[error.code], error.message);
-  return new ApiError(refusals.internal, error instanceof Error ? error.message : String(error));
+  if (error instanceof ClusterError) return new ApiError(statuses[error.code], error.message);
+  return new ApiError(statuses.internal, error instanceof Error ? error.message : String(error));
 }
 
-/** The Status object of a refusal. */
+/** The Status object for an error. */
 export function statusOf(error: ApiError): object {
   const details = error.causes.length === 0 ? {} : { details: { causes: error.causes } };
   return {
@@ -59,7 +59,7 @@ export function statusOf(error: ApiError): object {
   };
 }
 
-/** The Status object of a success that has no object to show. */
+/** The Status object for a success that returns no object. */
 export const success = { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success" };
 
 export function notFound(what: string): ApiError {

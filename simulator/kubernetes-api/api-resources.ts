@@ -3,7 +3,7 @@ import { internalsOf } from "../cluster/internals";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster } from "../cluster/types";
 
-/** A resource that the API serves, and the kind under which the world stores its objects. */
+/** A resource that the API serves, and the kind under which its objects are stored. */
 export interface ApiResource {
   /** Empty for the core group. */
   readonly group: string;
@@ -109,7 +109,7 @@ const table: Readonly<Record<string, readonly Row[]>> = {
   ],
 };
 
-/** Everything that the API serves. */
+/** The built-in resources. */
 export const apiResources: readonly ApiResource[] = Object.entries(table).flatMap(
   ([groupVersion, rows]) => rows.map((row) => toResource(groupVersion, row)),
 );
@@ -132,13 +132,13 @@ export function groupVersionOf({ group, version }: Pick<ApiResource, "group" | "
   return group === "" ? version : `${group}/${version}`;
 }
 
-/** What the API of a world serves: the usual, what CustomResourceDefinitions add, and what has outlived its time. */
+/** The built-in resources, those of CustomResourceDefinitions, and the deprecated ones that defects add. */
 export function servedResources(sim: SimulatedCluster): readonly ApiResource[] {
   const definitions = internalsOf(sim).store.peekAll("CustomResourceDefinition");
-  return [...outlivedResources(sim), ...apiResources, ...definitions.flatMap(definedResources)];
+  return [...deprecatedResources(sim), ...apiResources, ...definitions.flatMap(definedResources)];
 }
 
-function outlivedResources(sim: SimulatedCluster): ApiResource[] {
+function deprecatedResources(sim: SimulatedCluster): ApiResource[] {
   return removedResourcesOf(sim).map(({ apiVersion, objectKind, resource }) => {
     const [version = "", group = ""] = apiVersion.split("/").toReversed();
     return resourceOf({ group, version, kind: objectKind, plural: resource });

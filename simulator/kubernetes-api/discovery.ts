@@ -6,7 +6,7 @@ import { badRequest } from "./api-error";
 import { type ApiResource, apiResources, groupVersionOf } from "./api-resources";
 import type { ObjectRequest } from "./request";
 
-/** The answer to a discovery path such as `/apis` or `/api/v1`, not aggregated; undefined for other paths. */
+/** The unaggregated response for a discovery path such as `/apis` or `/api/v1`, or undefined for other paths. */
 export function discover(
   path: string,
   resources: readonly ApiResource[] = apiResources,
@@ -29,7 +29,7 @@ interface Group {
   readonly preferredVersion: object;
 }
 
-/** The version that stands last is the preferred one. */
+/** The last version listed is the preferred one. */
 function groupsOf(resources: readonly ApiResource[]): Group[] {
   const names = new Set(resources.map(({ group }) => group).filter((group) => group !== ""));
   return [...names].map((name) => {
@@ -86,17 +86,17 @@ function groupNamed(resources: readonly ApiResource[], name: string): object | u
 
 export const accessReviewPath = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
 
-/** Answers a SelfSubjectAccessReview: all is allowed but what the world denies (authorization.k8s.io/v1). */
+/** Handles a SelfSubjectAccessReview (authorization.k8s.io/v1). Everything is allowed unless a defect denies it. */
 export function reviewAccess(sim: SimulatedCluster, body: unknown): object {
   const spec = isJsonObject(body) ? body.spec : undefined;
-  const asked = isJsonObject(spec) ? spec.resourceAttributes : undefined;
-  if (!isJsonObject(asked)) throw badRequest("spec.resourceAttributes is required");
+  const attributes = isJsonObject(spec) ? spec.resourceAttributes : undefined;
+  if (!isJsonObject(attributes)) throw badRequest("spec.resourceAttributes is required");
   const [verb, resource, subresource] = ["verb", "resource", "subresource"].map((name) => {
-    const value = asked[name];
+    const value = attributes[name];
     return typeof value === "string" ? value : "";
   });
-  const whole = subresource === "" ? resource : `${resource ?? ""}/${subresource ?? ""}`;
-  const denied = isDenied(sim, { verb: verb ?? "", resource: whole ?? "" });
+  const fullName = subresource === "" ? resource : `${resource ?? ""}/${subresource ?? ""}`;
+  const denied = isDenied(sim, { verb: verb ?? "", resource: fullName ?? "" });
   return {
     apiVersion: "authorization.k8s.io/v1",
     kind: "SelfSubjectAccessReview",

@@ -5,21 +5,20 @@ import { demandQuorum } from "../cluster/kubernetes/recording-store";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 
-/** What dates the leases. */
 export interface LeaseSetting {
   readonly sim: SimulatedCluster;
-  /** The date of a moment of the world, given in its milliseconds. */
+  /** Converts simulated milliseconds to a date. */
   readonly calendar: (simulatedTime: number) => Date;
 }
 
-/** Objects to read, not copied. */
+/** Read access to objects, without copying. */
 export interface ReadableObjects {
   readonly resourceVersion: number;
   get(kind: string, namespace: string | undefined, name: string): KubernetesObject | undefined;
   list(kind: string, namespace?: string): readonly KubernetesObject[];
 }
 
-/** The world's objects and the kubelets' leases. @throws WorldError while etcd does not answer. */
+/** The stored objects and the kubelets' leases. @throws ClusterError while etcd is unavailable. */
 export function readableObjects(setting: LeaseSetting): ReadableObjects {
   const { store } = internalsOf(setting.sim);
   demandQuorum(setting.sim);
@@ -61,9 +60,9 @@ export function nodeLeaseObjects(setting: LeaseSetting): KubernetesObject[] {
 interface NodeLease {
   readonly node: string;
   readonly uid: string;
-  /** World time of its last renewal, ms. */
+  /** Simulated time of its last renewal, ms. */
   readonly renewedAt: number;
-  /** How far the kubelet's clock, by which it writes the time, is ahead, ms. */
+  /** How far the kubelet's clock is ahead, in milliseconds. */
   readonly skewMs: number;
 }
 
@@ -87,7 +86,7 @@ function leaseObject({ calendar }: LeaseSetting, lease: NodeLease): KubernetesOb
   };
 }
 
-/** The lease of every registered node, computed on demand: renewals are no writes of the world. */
+/** The lease of every registered node. Computed on demand, so that renewals cause no writes. */
 export function nodeLeases(sim: SimulatedCluster): NodeLease[] {
   return [...sim.nodes.values()].flatMap((node) => {
     const object = internalsOf(sim).store.peek("Node", undefined, node.name);

@@ -15,26 +15,26 @@ import {
 import { ApiError, statusOf } from "./api-error";
 import { recordEvents } from "./verbs/read-objects";
 
-/** The world as a Kubernetes API server. */
+/** The simulated Kubernetes API server. */
 export interface KubernetesApi {
-  /** `https://127.0.0.1:<port>`, the same for as long as the sandbox runs. */
+  /** `https://127.0.0.1:<port>`, constant while the simulator runs. */
   readonly address: string;
-  /** Watches that begin before now expire. */
+  /** Expires watches that start from an earlier resource version. */
   forgetChanges(): void;
   close(): void;
 }
 
 /** PEM texts of a TLS server. */
 interface ServerIdentity {
-  /** Who signs the client certificates. */
+  /** The CA that signs client certificates. */
   readonly authority: string;
   readonly certificate: string;
   readonly privateKey: string;
 }
 
 /**
- * Opens one address in front of all API servers, as a load balancer does. A connection breaks with its node; while no
- * API server answers, connections are refused. Every request passes `admit` first.
+ * Opens one address in front of all API servers, like a load balancer. A connection breaks when its node goes down,
+ * and connections are refused while no API server is ready. Every request passes `admit` first.
  */
 export async function openKubernetesApi(
   setting: KubernetesApiSetting,
@@ -43,9 +43,9 @@ export async function openKubernetesApi(
 ): Promise<KubernetesApi> {
   const { sim } = setting;
   const history = recordEvents(sim.kubernetes);
-  const answering: AnswerSetting = { ...setting, history, applied: new Map() };
+  const handlerSetting: AnswerSetting = { ...setting, history, applied: new Map() };
   const connections = new Map<Socket, string>();
-  const server = newServer(answering, identity, admit);
+  const server = newServer(handlerSetting, identity, admit);
   server.on("connection", (socket: Socket) => {
     assign(sim, connections, socket);
   });
@@ -82,9 +82,9 @@ function newServer(setting: AnswerSetting, identity: ServerIdentity, admit: Admi
     keepAliveTimeout: 60_000,
   };
   return createServer(options, (request, response) => {
-    const refusal = refusalOf(request);
-    if (refusal !== undefined) {
-      sendJson(response, refusal.code, statusOf(refusal));
+    const error = authError(request);
+    if (error !== undefined) {
+      sendJson(response, error.code, statusOf(error));
       return;
     }
     const waits = [admit({ method: methodOf(request), node: "" }), slowness(setting.sim)].filter(
@@ -97,8 +97,8 @@ function newServer(setting: AnswerSetting, identity: ServerIdentity, admit: Admi
 
 const openPaths = /^\/(healthz|livez|readyz|version)$/;
 
-/** Client certificates of the Kubernetes authority are let in; of those, the group system:masters may do all. */
-function refusalOf(request: IncomingMessage): ApiError | undefined {
+/** Authenticates client certificates of the Kubernetes CA, and authorizes only the group system:masters. */
+function authError(request: IncomingMessage): ApiError | undefined {
   if (openPaths.test(request.url ?? "")) return undefined;
   const { socket } = request;
   if (!(socket instanceof TLSSocket) || !socket.authorized)
@@ -112,7 +112,7 @@ function refusalOf(request: IncomingMessage): ApiError | undefined {
   );
 }
 
-/** Method and path, without what is asked of it. */
+/** The method and path, without the query string. */
 function methodOf({ method = "", url = "" }: IncomingMessage): string {
   return `${method} ${url.replace(/\?.*$/, "")}`;
 }
@@ -122,7 +122,7 @@ function slowness(sim: SimulatedCluster): Promise<void> | undefined {
   return ms === 0 ? undefined : pause(sim.clock, ms);
 }
 
-/** Spreads connections evenly over the API servers that answer. */
+/** Spreads connections evenly over the ready API servers. */
 function assign(sim: SimulatedCluster, connections: Map<Socket, string>, socket: Socket): void {
   const live = liveApiServers(sim);
   const node = live[connections.size % Math.max(1, live.length)];
@@ -134,19 +134,19 @@ function assign(sim: SimulatedCluster, connections: Map<Socket, string>, socket:
   socket.on("close", () => connections.delete(socket));
 }
 
-/** A listener that opens and closes at will, always on the same port of loopback. */
+/** A listener that can be closed and reopened on the same loopback port. */
 interface Gate {
   readonly port: number;
-  /** Starts to listen; tries again while the port is taken. */
+  /** Starts listening, and retries while the port is in use. */
   open(): void;
   /** Refuses further connections. */
   shut(): void;
 }
 
-/** Milliseconds between two attempts to get the port back. */
+/** Milliseconds between attempts to bind the port again. */
 const retry = 20;
 
-/** Lets a server listen on a free port. The clock tells the pauses between attempts to get it back later. */
+/** Listens on a free port. `clock` times the retries when the listener is reopened. */
 export async function openGate(server: TcpServer, clock: SimulatedClock): Promise<Gate> {
   await listen(server, 0);
   const address = server.address();
@@ -189,14 +189,14 @@ function listen(server: TcpServer, port: number): Promise<void> {
   });
 }
 
-/** The nodes whose kube-apiserver answers. */
+/** The nodes whose kube-apiserver is ready. */
 export function liveApiServers(sim: SimulatedCluster): readonly SimulatedNode[] {
   return [...sim.nodes.values()].filter(
     (node) => node.isUp && node.staticPods.get("kube-apiserver")?.isReady === true,
   );
 }
 
-/** Whether Kubernetes can be reached and has etcd behind it. */
+/** Whether an API server is ready and etcd has a leader. */
 export function isKubernetesUp(sim: SimulatedCluster): boolean {
   return liveApiServers(sim).length > 0 && sim.etcd.leader !== undefined;
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { isJsonObject, type JsonObject } from "../cluster/json";
 import { ApiError, badRequest } from "./api-error";
 
-/** Merges what a field manager applies, as if forced; fields that it no longer applies go away. */
+/** Forced server-side apply. Fields that the manager no longer applies are removed. */
 export function applyPatch(live: unknown, applied: unknown, before: unknown): unknown {
   if (!isJsonObject(applied)) return applied;
   const merged: Record<string, unknown> = isJsonObject(live) ? { ...live } : {};
@@ -159,7 +159,7 @@ const mergeKeys: ReadonlyMap<string, readonly string[]> = new Map([
   ["volumes", ["name"]],
 ]);
 
-/** Tells the identity of an item of the list in this field; undefined for lists without one. */
+/** Returns the function that identifies items of the list in this field, or undefined if it has no merge key. */
 export function identityIn(field: string): ((item: unknown) => string) | undefined {
   if (sets.has(field)) return (item) => JSON.stringify(item);
   const keys = mergeKeys.get(field);

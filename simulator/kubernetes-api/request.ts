@@ -9,7 +9,7 @@ import { type ApiResource, apiResources } from "./api-resources";
 const magic = Buffer.from("k8s\0", "latin1");
 
 /**
- * Decodes a ConfigMap in protobuf: talosctl 1.13 sends its inventory so and takes no refusal (run: talosctl 1.13.0).
+ * Decodes a protobuf ConfigMap. talosctl 1.13.0 sends its inventory this way and does not fall back to JSON.
  *
  * @throws ApiError UnsupportedMediaType for another kind.
  */
@@ -46,7 +46,7 @@ function filled(key: string, map: Readonly<Record<string, string>> | undefined):
   return map === undefined || Object.keys(map).length === 0 ? {} : { [key]: map };
 }
 
-/** What a path below `/api` or `/apis` names. */
+/** The target of a path below `/api` or `/apis`. */
 export interface ObjectRequest {
   readonly resource: ApiResource;
   /** Undefined for cluster-scoped resources, and for a list over all namespaces. */
@@ -93,7 +93,7 @@ export interface Body {
 }
 
 /**
- * Reads a body in JSON, YAML or, for the kinds that talosctl sends so, Kubernetes' protobuf. No body gives undefined.
+ * Reads a JSON, YAML or, for the kinds that talosctl sends that way, protobuf body. An empty body is undefined.
  *
  * @throws ApiError UnsupportedMediaType, or BadRequest for a body that does not parse.
  */
@@ -127,7 +127,7 @@ function parseBody(mediaType: string, bytes: Buffer): unknown {
 
 export type ObjectFilter = (object: KubernetesObject) => boolean;
 
-/** The objects that `labelSelector` and `fieldSelector` of a query choose. */
+/** The filter for a query's `labelSelector` and `fieldSelector`. */
 export function filterOf(query: URLSearchParams): ObjectFilter {
   const byLabels = labelFilter(query.get("labelSelector") ?? "");
   const byFields = fieldFilter(query.get("fieldSelector") ?? "");

@@ -83,27 +83,27 @@ export interface SignRequest {
   readonly roles?: readonly string[];
   /** Default ten years from an hour ago. */
   readonly validity?: Validity;
-  /** Signed by an authority that the cluster does not know. */
+  /** Signed by a CA that the cluster does not trust. */
   readonly isByStranger?: boolean;
 }
 
 interface Authorities {
   readonly talos: CertificateAuthority;
   readonly kubernetes: CertificateAuthority;
-  readonly stranger: CertificateAuthority;
+  readonly untrusted: CertificateAuthority;
 }
 
 export async function createAuthorities(): Promise<Authorities> {
-  const [talos, kubernetes, stranger] = await Promise.all(
+  const [talos, kubernetes, untrusted] = await Promise.all(
     ["talos", "kubernetes", "talos"].map((name) => createCertificateAuthority(name, tenYears())),
   );
-  if (!talos || !kubernetes || !stranger) throw new Error("An authority is missing.");
-  return { talos, kubernetes, stranger };
+  if (!talos || !kubernetes || !untrusted) throw new Error("An authority is missing.");
+  return { talos, kubernetes, untrusted };
 }
 
 const hour = 3_600_000;
 
-/** Certificates are judged by the clocks of their users, so they follow the calendar and not the world. */
+/** Clients validate certificates against real time, so the validity does not use simulated time. */
 function tenYears(): Validity {
   const now = today();
   return { notBefore: new Date(now - hour), notAfter: new Date(now + 10 * 365 * 24 * hour) };
@@ -116,7 +116,7 @@ export async function identityBy(authority: CertificateAuthority) {
   return { authority: authority.certificate, certificate, privateKey };
 }
 
-/** A client that may do all in Kubernetes. */
+/** A client certificate with full access to Kubernetes. */
 export function clientBy(authority: CertificateAuthority): Promise<KeyPair> {
   const subject = { commonName: "admin", organizations: ["system:masters"] };
   return authority.issueClient(subject, tenYears());
@@ -135,7 +135,7 @@ export async function kubeconfigFor(
   });
 }
 
-/** Makes further talosconfigs for the same endpoints. */
+/** Creates additional talosconfigs for the same endpoints. */
 export interface Signing {
   sign(request: SignRequest): Promise<string>;
   /** As Talos writes it into a Secret for a service account with these roles. */
@@ -165,8 +165,8 @@ async function talosconfigFor(
   { roles = ["os:admin"], validity = tenYears(), isByStranger = false }: SignRequest,
   cluster: { context: string; authorities: Authorities; endpoints: readonly string[] },
 ): Promise<string> {
-  const { talos, stranger } = cluster.authorities;
-  const signer = isByStranger ? stranger : talos;
+  const { talos, untrusted } = cluster.authorities;
+  const signer = isByStranger ? untrusted : talos;
   return renderTalosconfig({
     context: cluster.context,
     endpoints: cluster.endpoints,
@@ -175,7 +175,7 @@ async function talosconfigFor(
   });
 }
 
-/** What the world says of the access of its users. */
+/** The signing request for the cluster's `clientAccess` option. */
 export function ownAccess({ options }: SimulatedCluster): SignRequest {
   const { roles, validForMs } = options.clientAccess;
   const now = today();
@@ -185,7 +185,7 @@ export function ownAccess({ options }: SimulatedCluster): SignRequest {
   };
 }
 
-/** Milliseconds since 1970, in real time. */
+/** Real milliseconds since the Unix epoch. */
 export function today(): number {
   return performance.timeOrigin + performance.now();
 }

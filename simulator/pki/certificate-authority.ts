@@ -16,14 +16,13 @@ export interface Validity {
   readonly notAfter: Date;
 }
 
-/** What a client certificate says of its owner. */
 interface ClientSubject {
   readonly commonName: string | undefined;
   /** Talos reads roles from it, Kubernetes groups. */
   readonly organizations: readonly string[];
 }
 
-/** A certificate authority that lives as long as its sandbox; its key never leaves memory. */
+/** A certificate authority for the lifetime of one simulator. Its key never leaves memory. */
 export interface CertificateAuthority {
   /** PEM of the authority's own certificate. */
   readonly certificate: string;
@@ -38,7 +37,7 @@ export interface ServerNames {
 
 const algorithm = { name: "Ed25519" };
 
-/** Makes a self-signed Ed25519 authority as Talos does (v1.14.0-rc.1 …/generate/secrets/ca.go). */
+/** Creates a self-signed Ed25519 authority as Talos does (v1.14.0-rc.1 …/generate/secrets/ca.go). */
 export async function createCertificateAuthority(
   organization: string,
   validity: Validity,
@@ -72,11 +71,11 @@ type Keys = webcrypto.CryptoKeyPair;
 
 async function generateKeys(): Promise<Keys> {
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
-  if (!("privateKey" in keys)) throw new Error("Ed25519 did not give a pair of keys");
+  if (!("privateKey" in keys)) throw new Error("Ed25519 key generation did not return a key pair");
   return keys;
 }
 
-/** Sixteen random bytes, positive as X.509 demands. */
+/** A random 16-byte serial number. X.509 requires it to be positive. */
 function serialNumber(): string {
   return `01${randomBytes(15).toString("hex")}`;
 }
@@ -94,7 +93,7 @@ async function issueServer(
   validity: Validity,
 ): Promise<KeyPair> {
   return issue(issuer, {
-    subject: "CN=sandbox",
+    subject: "CN=simulator",
     validity,
     extensions: [
       new x509.ExtendedKeyUsageExtension([serverAuth], false),

@@ -8,7 +8,7 @@ export interface ApiAnswer {
   readonly body: unknown;
 }
 
-interface ApiQuestion {
+interface ApiRequest {
   readonly method: "DELETE" | "GET" | "PATCH" | "POST";
   readonly path: string;
   readonly body?: object;
@@ -16,16 +16,16 @@ interface ApiQuestion {
   readonly contentType?: string;
 }
 
-/** An API server as its own components ask it. */
+/** A minimal client for a real API server. */
 export interface ApiClient {
-  /** Rejects where it does not answer. */
-  send(question: ApiQuestion): Promise<ApiAnswer>;
-  /** Gives each line of a watch; resolves when the watch has ended, however it did. */
+  /** Rejects if the server does not respond. */
+  send(request: ApiRequest): Promise<ApiAnswer>;
+  /** Reports each event of a watch. Resolves when the watch ends for any reason. */
   watch(path: string, onEvent: (event: unknown) => void): Promise<void>;
   readonly close: () => void;
 }
 
-/** Who asks the API server, as texts in PEM, and where it is. */
+/** The API server's URL and the client's PEM credentials. */
 interface ApiAccess {
   readonly server: string;
   readonly authority: string;
@@ -46,19 +46,19 @@ export function apiClient({ server, authority, certificate, privateKey }: ApiAcc
         const headers = {
           "content-type": contentType,
           accept: "application/json",
-          // Node says the length of a DELETE's body only when it is told to.
+          // Node.js does not set Content-Length for a DELETE body by itself.
           "content-length": Buffer.byteLength(text),
         };
         const options = { ...access, agent, method, headers, timeout: callMs };
         const sent = request(`${server}${path}`, options, (response) => {
-          let told = "";
-          response.setEncoding("utf8").on("data", (part: string) => (told += part));
+          let received = "";
+          response.setEncoding("utf8").on("data", (part: string) => (received += part));
           response.on("error", reject);
           response.on("end", () => {
-            resolve({ code: response.statusCode ?? 0, body: jsonOf(told) });
+            resolve({ code: response.statusCode ?? 0, body: jsonOf(received) });
           });
         });
-        sent.on("timeout", () => sent.destroy(new Error("no answer in time")));
+        sent.on("timeout", () => sent.destroy(new Error("request timed out")));
         sent.on("error", reject);
         sent.end(text);
       }),
@@ -101,41 +101,41 @@ interface KindEvent {
 
 const retryMs = 100;
 
-/** Tells every object of a collection and each change, also after a break. Gives the way to stop. */
+/** Lists and watches a collection, reconnecting after errors. Returns a stop function. */
 export function watchKind(
   { api, clock }: { readonly api: ApiClient; readonly clock: SimulatedClock },
   path: string,
   onEvent: (event: KindEvent) => void,
 ): () => void {
-  let isOver = false;
+  let isStopped = false;
   const present = new Map<string, KubernetesObject>();
-  const tell = (event: KindEvent): void => {
+  const emit = (event: KindEvent): void => {
     const id = event.object.metadata.uid ?? "";
     if (event.type === "DELETED") present.delete(id);
     else present.set(id, event.object);
-    if (!isOver) onEvent(event);
+    if (!isStopped) onEvent(event);
   };
   const follow = async (): Promise<void> => {
-    while (!isOver) {
+    while (!isStopped) {
       try {
         const { items, version } = await list(api, path);
         const uids = new Set(items.map(({ metadata }) => metadata.uid));
         const gone = [...present.values()].filter(({ metadata }) => !uids.has(metadata.uid));
-        for (const object of gone) tell({ type: "DELETED", object });
-        for (const object of items) tell({ type: "ADDED", object });
+        for (const object of gone) emit({ type: "DELETED", object });
+        for (const object of items) emit({ type: "ADDED", object });
         await api.watch(`${path}?watch=true&resourceVersion=${version}`, (line) => {
           const event = eventIn(line);
-          if (event !== undefined) tell(event);
+          if (event !== undefined) emit(event);
         });
       } catch {
-        // The API server is away: it is asked again.
+        // The API server is unavailable. Retry.
       }
       await new Promise<void>((resolve) => clock.after(retryMs, resolve));
     }
   };
   void follow();
   return () => {
-    isOver = true;
+    isStopped = true;
   };
 }
 
@@ -149,7 +149,7 @@ async function list(api: Pick<ApiClient, "send">, path: string) {
   return { items, version: metadata.resourceVersion };
 }
 
-/** An error ends the watch and is no event of an object. */
+/** Ignores errors and bookmarks. */
 function eventIn(line: unknown): KindEvent | undefined {
   if (!isJsonObject(line) || line.type === "ERROR" || line.type === "BOOKMARK") return undefined;
   return isJsonObject(line.object) ? (line as unknown as KindEvent) : undefined;

@@ -1,8 +1,8 @@
-/** Status of one member, as it tells it itself (etcd v3.6 api/etcdserverpb, Maintenance.Status). */
+/** The status that one member reports (etcd v3.6 api/etcdserverpb, Maintenance.Status). */
 export interface EtcdStatus {
   readonly clusterId: bigint;
   readonly memberId: bigint;
-  /** 0 while it knows none. */
+  /** 0 while it has no leader. */
   readonly leaderId: bigint;
   readonly raftTerm: number;
   readonly raftIndex: number;
@@ -21,79 +21,82 @@ export interface EtcdListedMember {
   readonly isLearner: boolean;
 }
 
-/** A member that refuses or does not answer. */
+/** A member rejected a request or did not respond. */
 export class EtcdFailure extends Error {}
 
 /** One member's API as JSON over HTTP (etcd v3.6 server/embed, the gateway below `/v3`). */
 export interface EtcdGateway {
   status(): Promise<EtcdStatus>;
-  /** The list as this member itself has it, without asking the others. */
+  /** This member's local member list, without a quorum read. */
   members(): Promise<readonly EtcdListedMember[]>;
   alarms(): Promise<readonly { readonly memberId: bigint; readonly alarm: string }[]>;
-  /** Gives the revision of the write. */
+  /** Returns the revision of the write. */
   put(key: string, value: string): Promise<number>;
-  /** Linearizable; undefined for a key that is not there. */
+  /** A linearizable read. Returns undefined for a missing key. */
   get(key: string): Promise<string | undefined>;
   moveLeader(target: bigint): Promise<void>;
   addLearner(peerUrl: string): Promise<bigint>;
   promote(id: bigint): Promise<void>;
   remove(id: bigint): Promise<void>;
-  /** Forgets what was before a revision. */
+  /** Discards the history before a revision. */
   compact(revision: number): Promise<void>;
   /** The database with the 32 bytes of its checksum, as `etcdctl snapshot save` writes it. */
   snapshot(): Promise<Uint8Array>;
 }
 
-const aloneMs = 30_000;
+const defaultTimeoutMs = 30_000;
 
 type Json = Readonly<Record<string, unknown>>;
 
 const aMinuteMs = 60_000;
 
-/** `url` is the member's client URL. Calls end within `callMs`; those on the whole database have a minute. */
-export function etcdGateway(url: string, callMs = aloneMs): EtcdGateway {
-  const ask = (path: string, body: object, timeoutMs = callMs): Promise<string> =>
+/** `url` is the member's client URL. Calls time out after `callMs`, compaction and snapshots after a minute. */
+export function etcdGateway(url: string, callMs = defaultTimeoutMs): EtcdGateway {
+  const call = (path: string, body: object, timeoutMs = callMs): Promise<string> =>
     post(`${url}/v3/${path}`, body, timeoutMs);
-  const askJson = async (path: string, body: object): Promise<Json> =>
-    JSON.parse(await ask(path, body)) as Json;
+  const callJson = async (path: string, body: object): Promise<Json> =>
+    JSON.parse(await call(path, body)) as Json;
   return {
-    status: async () => statusFrom(await askJson("maintenance/status", {})),
+    status: async () => statusFrom(await callJson("maintenance/status", {})),
     members: async () => {
-      const { members } = await askJson("cluster/member/list", { linearizable: false });
+      const { members } = await callJson("cluster/member/list", { linearizable: false });
       return listOf(members).map(memberFrom);
     },
     alarms: async () => {
-      const { alarms } = await askJson("maintenance/alarm", { action: "GET" });
+      const { alarms } = await callJson("maintenance/alarm", { action: "GET" });
       return listOf(alarms).map((alarm) => ({
         memberId: bigintOf(alarm.memberID),
         alarm: textOf(alarm.alarm),
       }));
     },
     put: async (key, value) => {
-      const answer = await askJson("kv/put", { key: base64(key), value: base64(value) });
-      return numberOf((answer.header as Json | undefined)?.revision);
+      const response = await callJson("kv/put", { key: base64(key), value: base64(value) });
+      return numberOf((response.header as Json | undefined)?.revision);
     },
     get: async (key) => {
-      const [found] = listOf((await askJson("kv/range", { key: base64(key) })).kvs);
+      const [found] = listOf((await callJson("kv/range", { key: base64(key) })).kvs);
       return found && Buffer.from(textOf(found.value), "base64").toString("utf8");
     },
     moveLeader: async (target) => {
-      await ask("maintenance/transfer-leadership", { targetID: String(target) });
+      await call("maintenance/transfer-leadership", { targetID: String(target) });
     },
     addLearner: async (peerUrl) => {
-      const answer = await askJson("cluster/member/add", { peerURLs: [peerUrl], isLearner: true });
-      return bigintOf((answer.member as Json | undefined)?.ID);
+      const response = await callJson("cluster/member/add", {
+        peerURLs: [peerUrl],
+        isLearner: true,
+      });
+      return bigintOf((response.member as Json | undefined)?.ID);
     },
     promote: async (id) => {
-      await ask("cluster/member/promote", { ID: String(id) });
+      await call("cluster/member/promote", { ID: String(id) });
     },
     remove: async (id) => {
-      await ask("cluster/member/remove", { ID: String(id) });
+      await call("cluster/member/remove", { ID: String(id) });
     },
     compact: async (revision) => {
-      await ask("kv/compaction", { revision: String(revision), physical: true }, aMinuteMs);
+      await call("kv/compaction", { revision: String(revision), physical: true }, aMinuteMs);
     },
-    snapshot: async () => joinBlobs(await ask("maintenance/snapshot", {}, aMinuteMs)),
+    snapshot: async () => joinBlobs(await call("maintenance/snapshot", {}, aMinuteMs)),
   };
 }
 
@@ -114,23 +117,23 @@ async function post(url: string, body: object, timeoutMs: number): Promise<strin
   }
 }
 
-function statusFrom(answer: Json): EtcdStatus {
-  const header = answer.header as Json | undefined;
+function statusFrom(response: Json): EtcdStatus {
+  const header = response.header as Json | undefined;
   return {
     clusterId: bigintOf(header?.cluster_id),
     memberId: bigintOf(header?.member_id),
-    leaderId: bigintOf(answer.leader),
-    raftTerm: numberOf(answer.raftTerm),
-    raftIndex: numberOf(answer.raftIndex),
-    raftAppliedIndex: numberOf(answer.raftAppliedIndex),
+    leaderId: bigintOf(response.leader),
+    raftTerm: numberOf(response.raftTerm),
+    raftIndex: numberOf(response.raftIndex),
+    raftAppliedIndex: numberOf(response.raftAppliedIndex),
     revision: numberOf(header?.revision),
-    isLearner: answer.isLearner === true,
-    errors: Array.isArray(answer.errors) ? answer.errors.map(String) : [],
-    databaseSizeBytes: numberOf(answer.dbSize),
+    isLearner: response.isLearner === true,
+    errors: Array.isArray(response.errors) ? response.errors.map(String) : [],
+    databaseSizeBytes: numberOf(response.dbSize),
   };
 }
 
-/** The gateway writes 64-bit numbers as text and leaves out zeros. */
+/** The gateway encodes 64-bit integers as strings and omits zeros. */
 function bigintOf(value: unknown): bigint {
   return BigInt(typeof value === "string" || typeof value === "number" ? value : 0);
 }
@@ -161,7 +164,7 @@ function base64(text: string): string {
   return Buffer.from(text, "utf8").toString("base64");
 }
 
-/** A stream of JSON objects, one a line, each with a piece of the file. */
+/** Joins a stream of JSON lines, each with a chunk of the file. */
 function joinBlobs(stream: string): Uint8Array {
   const pieces = stream
     .split("\n")

@@ -18,26 +18,26 @@ import {
 } from "./etcd-gateway";
 import type { RealEtcd, RealMember } from "./real-etcd";
 
-/** What a member tells. A learner refuses list and alarms: both are empty. */
+/** What a member reports. A learner rejects the list and alarm requests, so both are empty. */
 interface MemberView {
   readonly status: EtcdStatus;
   readonly list: readonly EtcdListedMember[];
   readonly alarms: readonly { readonly memberId: bigint; readonly alarm: string }[];
 }
 
-/** The world's etcd facts follow what the processes tell. */
+/** Keeps the simulated etcd state in sync with the real processes. */
 export interface FollowedMembers {
-  /** The last answer of each process, by name; none while it does not answer. */
+  /** The last response of each process, by name. Absent while the process is unreachable. */
   readonly views: ReadonlyMap<string, MemberView>;
   stop(): void;
 }
 
-const answerMs = 1_000;
+const pollTimeoutMs = 1_000;
 
-/** Milliseconds of real time between two looks at a member, and how long one may take. */
+/** The polling interval per member, in real milliseconds. */
 const interval = 100;
 
-/** Writes into the world what the members tell. Returns after the first look. */
+/** Polls the members and copies their state into the simulated cluster. Returns after the first poll. */
 export async function followMembers(
   sim: SimulatedCluster,
   real: RealEtcd,
@@ -45,89 +45,89 @@ export async function followMembers(
 ): Promise<FollowedMembers> {
   const views = new Map<string, MemberView>();
   const busy = new Set<string>();
-  let isOver = false;
-  const lookAt = async (name: string, url: string): Promise<void> => {
+  let isStopped = false;
+  const pollMember = async (name: string, url: string): Promise<void> => {
     busy.add(name);
-    const view = await viewOf(etcdGateway(url, answerMs)).catch(() => undefined);
+    const view = await viewOf(etcdGateway(url, pollTimeoutMs)).catch(() => undefined);
     busy.delete(name);
     if (view === undefined) views.delete(name);
     else views.set(name, view);
-    if (!isOver) adopt(sim, real, views);
+    if (!isStopped) adopt(sim, real, views);
   };
-  const look = (): Promise<unknown> =>
+  const pollAll = (): Promise<unknown> =>
     Promise.all(
       [...real.members.values()]
         .filter(({ name }) => !busy.has(name))
-        .map(({ name, clientUrl }) => lookAt(name, clientUrl)),
+        .map(({ name, clientUrl }) => pollMember(name, clientUrl)),
     );
   const again = (): void => {
-    if (isOver) return;
-    void look();
+    if (isStopped) return;
+    void pollAll();
     clock.after(interval, again);
   };
-  await look();
+  await pollAll();
   clock.after(interval, again);
   return {
     views,
     stop: () => {
-      isOver = true;
+      isStopped = true;
     },
   };
 }
 
-/** The member in the newest term knows the list best; the others only tell of themselves. */
+/** Takes the member list from the member with the highest term, and each member's status from itself. */
 function adopt(
   sim: SimulatedCluster,
   real: RealEtcd,
   views: ReadonlyMap<string, MemberView>,
 ): void {
-  const answers = [...views.values()];
-  const newest = answers
+  const responses = [...views.values()];
+  const newest = responses
     .filter(({ list }) => list.length > 0)
     .toSorted((a, b) => b.status.raftTerm - a.status.raftTerm);
   const view = newest.find(({ status }) => status.leaderId !== 0n) ?? newest[0];
   if (view === undefined) {
-    tell(sim, { ...sim.etcd, leader: undefined, members: silent(sim.etcd) });
+    publish(sim, { ...sim.etcd, leader: undefined, members: allStopped(sim.etcd) });
     return;
   }
   const started = new Set(
-    answers.filter(({ status }) => status.leaderId !== 0n).map(({ status }) => status.memberId),
+    responses.filter(({ status }) => status.leaderId !== 0n).map(({ status }) => status.memberId),
   );
-  const placeOf = placesIn(real, answers);
+  const nodeOf = placesIn(real, responses);
   const isStarted = (id: bigint): boolean => started.has(id);
-  const etcd = etcdFrom(sim, { view, placeOf, isStarted });
+  const etcd = etcdFrom(sim, { view, nodeOf, isStarted });
   const members = etcd.members.map((member) => {
-    const own = answers.find(({ status }) => status.memberId === member.id);
+    const own = responses.find(({ status }) => status.memberId === member.id);
     if (own === undefined) return member;
     const listing = own.list.length > 0 ? own : { ...own, list: view.list };
-    const told = etcdFrom(sim, { view: listing, placeOf, isStarted }).members;
-    return told.find(({ id }) => id === member.id) ?? member;
+    const reported = etcdFrom(sim, { view: listing, nodeOf, isStarted }).members;
+    return reported.find(({ id }) => id === member.id) ?? member;
   });
-  tell(sim, { ...etcd, members });
+  publish(sim, { ...etcd, members });
 }
 
-function tell(sim: SimulatedCluster, next: SimulatedEtcd): void {
-  const before = markOf(sim.etcd);
+function publish(sim: SimulatedCluster, next: SimulatedEtcd): void {
+  const before = fingerprintOf(sim.etcd);
   const { etcd } = sim;
   etcd.members.splice(0, etcd.members.length, ...next.members);
   etcd.leader = next.leader;
   etcd.term = next.term;
-  if (markOf(etcd) !== before) announce(sim, { kind: "etcd" });
+  if (fingerprintOf(etcd) !== before) announce(sim, { kind: "etcd" });
 }
 
-/** What others react to: indices grow all the time. */
-function markOf({ members, leader, term }: SimulatedEtcd): string {
-  const marks = members.map(({ id, name, isLearner, isStarted, alarms }) =>
+/** The state whose changes listeners are notified of. Excludes the raft indexes, which grow constantly. */
+function fingerprintOf({ members, leader, term }: SimulatedEtcd): string {
+  const entries = members.map(({ id, name, isLearner, isStarted, alarms }) =>
     [id, name, isLearner, isStarted, ...alarms].join("/"),
   );
-  return [leader ?? 0n, term, ...marks].join(" ");
+  return [leader ?? 0n, term, ...entries].join(" ");
 }
 
-function silent(etcd: SimulatedEtcd): SimulatedEtcd["members"] {
+function allStopped(etcd: SimulatedEtcd): SimulatedEtcd["members"] {
   return etcd.members.map((member) => ({ ...member, isStarted: false }));
 }
 
-/** Asks one member for all that it knows. Rejects with EtcdFailure where it does not answer. */
+/** Reads a member's status, member list and alarms. Rejects with EtcdFailure if it does not respond. */
 export async function viewOf(gateway: EtcdGateway): Promise<MemberView> {
   const lists = Promise.all([gateway.members(), gateway.alarms()]);
   lists.catch(() => undefined);
@@ -138,10 +138,9 @@ export async function viewOf(gateway: EtcdGateway): Promise<MemberView> {
 }
 
 /**
- * etcd as the process on a node sees it at this moment. Of the other members it knows no more than their place in the
- * list.
+ * The current etcd state as seen by the process on a node. For the other members, it has only their list entries.
  *
- * @throws WorldError `unavailable` where the process does not answer, `unimplemented` on a worker.
+ * @throws ClusterError `unavailable` if the process does not respond, `unimplemented` on a worker.
  */
 export async function etcdSeenFrom(
   real: RealEtcd,
@@ -149,34 +148,36 @@ export async function etcdSeenFrom(
   node: SimulatedNode,
 ): Promise<SimulatedEtcd> {
   const member = realMemberOn(real, node);
-  const told = await orUnavailable(() => viewOf(member.gateway));
-  const view = told.status.isLearner ? { ...told, list: [learnerAlone(member, told)] } : told;
-  return etcdFrom(sim, { view, placeOf: placesIn(real, [view]), isStarted: () => true });
+  const reported = await orUnavailable(() => viewOf(member.gateway));
+  const view = reported.status.isLearner
+    ? { ...reported, list: [learnerAlone(member, reported)] }
+    : reported;
+  return etcdFrom(sim, { view, nodeOf: placesIn(real, [view]), isStarted: () => true });
 }
 
-/** All that a learner is sure of is itself. */
+/** A learner can report only itself. */
 function learnerAlone({ name, peerUrl }: RealMember, { status }: MemberView): EtcdListedMember {
   return { id: status.memberId, name, peerUrls: [peerUrl], isLearner: true };
 }
 
-/** The process on a node. Throws WorldError `unimplemented` on a worker. */
+/** The process on a node. Throws ClusterError `unimplemented` on a worker. */
 export function realMemberOn(real: RealEtcd, node: SimulatedNode): RealMember {
   const member = real.members.get(node.name);
   if (member !== undefined) return member;
   throw new ClusterError("unimplemented", "etcd is only available on control plane nodes");
 }
 
-/** What Talos answers where its etcd does not. */
-export async function orUnavailable<T>(ask: () => Promise<T>): Promise<T> {
+/** Converts an etcd failure to the error that Talos returns. */
+export async function orUnavailable<T>(call: () => Promise<T>): Promise<T> {
   try {
-    return await ask();
+    return await call();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new ClusterError("unavailable", `connection error: desc = "transport: ${reason}"`);
   }
 }
 
-/** The name of the process that has a place in the list: its own peer URL is in it. */
+/** Returns a function that maps a member ID to its process name, by peer URL. */
 export function placesIn(real: RealEtcd, views: readonly MemberView[]): (id: bigint) => string {
   const names = new Map([...real.members.values()].map(({ name, peerUrl }) => [peerUrl, name]));
   const listed = new Map(
@@ -185,16 +186,16 @@ export function placesIn(real: RealEtcd, views: readonly MemberView[]): (id: big
   return (id) => names.get(listed.get(id) ?? "") ?? "";
 }
 
-/** The facts in the form of the world. */
+/** Converts a member's view to simulated etcd state. */
 export function etcdFrom(
   { etcd }: SimulatedCluster,
   {
     view,
-    placeOf,
+    nodeOf,
     isStarted,
   }: {
     readonly view: MemberView;
-    readonly placeOf: (id: bigint) => string;
+    readonly nodeOf: (id: bigint) => string;
     readonly isStarted: (id: bigint) => boolean;
   },
 ): SimulatedEtcd {
@@ -204,7 +205,7 @@ export function etcdFrom(
     return {
       id,
       name,
-      node: placeOf(id),
+      node: nodeOf(id),
       isLearner,
       isStarted: isStarted(id),
       raftIndex: own?.raftIndex ?? 0,
@@ -225,7 +226,7 @@ function isKnownAlarm(alarm: string): alarm is "NOSPACE" | "CORRUPT" {
   return alarm === "NOSPACE" || alarm === "CORRUPT";
 }
 
-/** Operations of Talos that its etcd answers, by the process on the node. */
+/** The Talos etcd operations, served by the real process on the node. */
 export function etcdOperations(
   real: RealEtcd,
 ): Pick<
@@ -265,7 +266,7 @@ export function etcdOperations(
   };
 }
 
-/** The processes keep their data: what the world would forget, they would not. */
+/** Resetting a simulated node would not wipe the data of its real process. */
 function refuseRecovery(): never {
-  throw new ClusterError("unimplemented", "a real etcd behind the sandbox is not recovered");
+  throw new ClusterError("unimplemented", "recovery is not supported with a real etcd");
 }

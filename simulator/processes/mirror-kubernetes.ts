@@ -24,7 +24,7 @@ import {
   textOf,
 } from "./mirror-objects";
 
-/** The two sides of a mirror, and the time in which they are kept in step. */
+/** The simulated cluster and the real API server to synchronize. */
 interface MirrorSetting {
   readonly sim: SimulatedCluster;
   readonly api: ApiClient;
@@ -32,11 +32,11 @@ interface MirrorSetting {
   readonly clock: SimulatedClock;
 }
 
-/** What both sides of a mirror last agreed on, object by object. */
+/** Synchronizes objects against their last synchronized state. */
 interface Agreement {
-  /** Brings an object of the API server to what the world holds. Rejects with PushRefused, or to be tried again. */
+  /** Writes a simulated object to the API server. Rejects with PushRefused, or with an error that can be retried. */
   readonly push: (key: ObjectKey) => Promise<void>;
-  /** Tells the world an event of the API server, now or as soon as it can take it. */
+  /** Applies an API server event to the simulated cluster, retrying until it succeeds. */
   readonly hear: (type: string, real: KubernetesObject) => void;
   readonly stop: () => void;
 }
@@ -46,21 +46,21 @@ const retryMs = 100;
 export function agreement(setting: MirrorSetting): Agreement {
   const { sim, clock } = setting;
   const agreed = new Map<string, Agreed>();
-  /** Uids of what the world has taken away; late news of them are none. */
+  /** UIDs of deleted objects. Late watch events for them are ignored. */
   const gone = new Set<string>();
-  /** What was told of an object while it was being written. */
-  const told = new Map<string, () => void>();
+  /** Events that arrived while their object was being written. */
+  const deferred = new Map<string, () => void>();
   let writing: string | undefined;
-  let isOver = false;
+  let isStopped = false;
 
   const hear = (type: string, real: KubernetesObject): void => {
     const id = textOf(keyOf(real));
     const again = (): void => {
       hear(type, real);
     };
-    if (isOver || gone.has(real.metadata.uid ?? "") || isItsOwn(real)) return;
+    if (isStopped || gone.has(real.metadata.uid ?? "") || isServerManaged(real)) return;
     if (writing === id) {
-      told.set(id, again);
+      deferred.set(id, again);
       return;
     }
     try {
@@ -68,7 +68,7 @@ export function agreement(setting: MirrorSetting): Agreement {
       if (next === undefined) agreed.delete(id);
       else agreed.set(id, next);
     } catch {
-      // The world cannot take it now: it has no quorum, or a conflict.
+      // The simulated cluster has no quorum, or there is a conflict.
       clock.after(retryMs, again);
     }
   };
@@ -86,25 +86,25 @@ export function agreement(setting: MirrorSetting): Agreement {
         if (known !== undefined && !isSame(known, object)) gone.add(known.real.metadata.uid ?? "");
       } finally {
         writing = undefined;
-        const waiting = told.get(id);
-        told.delete(id);
+        const waiting = deferred.get(id);
+        deferred.delete(id);
         waiting?.();
       }
     },
     hear,
     stop: () => {
-      isOver = true;
+      isStopped = true;
     },
   };
 }
 
-/** What the API server makes for itself, and what kubelets write by themselves. */
-function isItsOwn({ metadata }: KubernetesObject): boolean {
+/** Objects that the API server creates itself, and the kubelets' leases. */
+function isServerManaged({ metadata }: KubernetesObject): boolean {
   const [first] = (metadata.managedFields ?? []) as readonly { readonly manager: string }[];
   return first?.manager === "kube-apiserver" || metadata.namespace === "kube-node-lease";
 }
 
-/** Throws WorldError where the world cannot take it now. */
+/** @throws ClusterError if the simulated cluster cannot apply the event now. */
 function afterEvent(
   { sim }: MirrorSetting,
   known: Agreed | undefined,
@@ -119,7 +119,7 @@ function afterEvent(
   if (known !== undefined)
     return versionOf(real) > versionOf(known.real) ? pullChange(sim, known, real) : known;
   const { store } = internalsOf(sim);
-  // What the world has made too is written soon, over what is there.
+  // If the simulated cluster has created the same object, its pending push overwrites this one.
   if (store.peek(kind, metadata.namespace, metadata.name) !== undefined) return undefined;
   return pullCreation(sim, real);
 }
@@ -134,37 +134,37 @@ async function afterWrite(
   { key, object }: { readonly key: ObjectKey; readonly object: KubernetesObject | undefined },
 ): Promise<Agreed | undefined> {
   if (known !== undefined && isSame(known, object))
-    return afterAnswer(sim, known, await changeReal(api, object, known));
+    return afterResponse(sim, known, await changeReal(api, object, known));
   if (known !== undefined) await removeReal(api, key);
   if (object !== undefined) return createReal(api, object);
   return undefined;
 }
 
-/** An object of the same name may be another one: a mirror pod whose manifest has changed. */
+/** An object can be replaced under the same name, such as a mirror pod whose manifest changed. */
 function isSame(known: Agreed, object: KubernetesObject | undefined): object is KubernetesObject {
-  return known.sim.metadata.uid === object?.metadata.uid;
+  return known.simulated.metadata.uid === object?.metadata.uid;
 }
 
-/** The answer also has what others changed meanwhile, of which the world hears here. @throws WorldError */
-function afterAnswer(sim: SimulatedCluster, known: Agreed, written: Agreed): Agreed {
-  const ours = mergePatchOf(changeableOf(known.sim), changeableOf(written.sim)) ?? {};
+/** The response also contains concurrent changes by others, which are applied here. @throws ClusterError */
+function afterResponse(sim: SimulatedCluster, known: Agreed, written: Agreed): Agreed {
+  const ours = mergePatchOf(changeableOf(known.simulated), changeableOf(written.simulated)) ?? {};
   const expected = mergePatch(known.real, ours) as KubernetesObject;
-  return pullChange(sim, { sim: written.sim, real: expected }, written.real);
+  return pullChange(sim, { simulated: written.simulated, real: expected }, written.real);
 }
 
 export interface Mirror {
-  /** What the API server refused of what the world holds. */
+  /** Simulated objects that the API server rejected, with the reason. */
   readonly refusals: readonly string[];
   readonly stop: () => void;
 }
 
-/** Keeps a real API server and the world in step. Returns when all that the world holds is there. */
+/** Synchronizes a real API server with the simulated cluster. Returns once all initial objects are written. */
 export async function mirrorKubernetes(setting: MirrorSetting): Promise<Mirror> {
   const { sim, clock } = setting;
   const { store } = internalsOf(sim);
   const sides = agreement(setting);
   const refusals: string[] = [];
-  const writes = writeInTurn({
+  const writes = writeQueue({
     clock,
     write: sides.push,
     onRefusal: (text) => refusals.push(text),
@@ -179,7 +179,7 @@ export async function mirrorKubernetes(setting: MirrorSetting): Promise<Mirror> 
     const { kind } = resource;
     const apiVersion = groupVersionOf(resource);
     return watchKind(setting, collectionOf(kind) ?? "", ({ type, object }) => {
-      // Lists leave both out of their items.
+      // List items omit both fields.
       sides.hear(type, { ...object, kind, apiVersion });
     });
   });
@@ -197,13 +197,13 @@ interface Writing {
   readonly onRefusal: (text: string) => void;
 }
 
-/** Writes object after object, each as it is when its turn comes, and again until it is written or refused. */
-function writeInTurn({ clock, write, onRefusal }: Writing) {
+/** Writes the latest state of queued objects one at a time, retrying until each is written or rejected. */
+function writeQueue({ clock, write, onRefusal }: Writing) {
   const waiting = new Map<string, ObjectKey>();
-  let isOver = false;
+  let isStopped = false;
   let working: Promise<void> | undefined;
   const work = async (): Promise<void> => {
-    for (let next = [...waiting][0]; next !== undefined && !isOver; next = [...waiting][0]) {
+    for (let next = [...waiting][0]; next !== undefined && !isStopped; next = [...waiting][0]) {
       const [id, key] = next;
       waiting.delete(id);
       try {
@@ -220,7 +220,7 @@ function writeInTurn({ clock, write, onRefusal }: Writing) {
   };
   return {
     add: (key: ObjectKey): void => {
-      if (isOver || collectionOf(key.kind) === undefined) return;
+      if (isStopped || collectionOf(key.kind) === undefined) return;
       waiting.set(textOf(key), key);
       working ??= work().finally(() => {
         working = undefined;
@@ -230,20 +230,20 @@ function writeInTurn({ clock, write, onRefusal }: Writing) {
       while (working !== undefined) await working;
     },
     stop: (): void => {
-      isOver = true;
+      isStopped = true;
     },
   };
 }
 
 const interval = 1_000;
 
-/** Writes the leases of the kubelets, each second of real time. Gives the way to stop. */
+/** Renews the kubelets' leases every real second. Returns a stop function. */
 export function renewLeases(
   setting: LeaseSetting,
   api: ApiClient,
   clock: SimulatedClock,
 ): () => void {
-  let isOver = false;
+  let isStopped = false;
   const renew = async (): Promise<void> => {
     for (const lease of nodeLeaseObjects(setting)) {
       const { name, namespace } = lease.metadata;
@@ -257,13 +257,13 @@ export function renewLeases(
     }
   };
   const again = (): void => {
-    if (isOver) return;
+    if (isStopped) return;
     void renew()
       .catch(() => undefined)
       .then(() => clock.after(interval, again));
   };
   again();
   return () => {
-    isOver = true;
+    isStopped = true;
   };
 }

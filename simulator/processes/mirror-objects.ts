@@ -8,16 +8,16 @@ import { recordMutation } from "../cluster/record";
 import type { SimulatedCluster } from "../cluster/types";
 import type { ApiAnswer, ApiClient } from "./api-client";
 
-/** Tells the world what others have changed at the API server. @throws WorldError where it cannot take it now. */
+/** Applies others' changes on the API server to the simulated cluster. @throws ClusterError if it cannot now. */
 export function pullChange(sim: SimulatedCluster, agreed: Agreed, real: KubernetesObject): Agreed {
   const patch = mergePatchOf(saidOf(agreed.real), saidOf(real));
-  const base = patch === undefined ? agreed.sim : patched(agreed.sim, patch);
+  const base = patch === undefined ? agreed.simulated : patched(agreed.simulated, patch);
   const { kind, metadata } = real;
   const current = sim.kubernetes.get(kind, metadata.namespace, metadata.name);
-  if (current === undefined) return { sim: base, real };
+  if (current === undefined) return { simulated: base, real };
   if (patch !== undefined) sim.kubernetes.update(patched(current, patch));
   if (isTerminating(real) && !isTerminating(current)) end(sim, real);
-  return { sim: base, real };
+  return { simulated: base, real };
 }
 
 function patched(object: KubernetesObject, patch: JsonObject): KubernetesObject {
@@ -37,7 +37,7 @@ function end(sim: SimulatedCluster, real: KubernetesObject): void {
   terminatePod(sim, real);
 }
 
-/** The API server marks what it evicts (Kubernetes 1.35: pkg/registry/core/pod/storage/eviction.go). */
+/** The API server adds a condition to evicted pods (Kubernetes 1.35: pkg/registry/core/pod/storage/eviction.go). */
 function isEvicted({ status }: KubernetesObject): boolean {
   const { conditions = [] } = (status ?? {}) as {
     readonly conditions?: readonly { readonly type: string; readonly reason?: string }[];
@@ -47,34 +47,34 @@ function isEvicted({ status }: KubernetesObject): boolean {
   );
 }
 
-/** Tells the world of an object that others have made. */
+/** Copies an object that another client created into the simulated cluster. */
 export function pullCreation(sim: SimulatedCluster, real: KubernetesObject): Agreed {
   const made = sim.kubernetes.create(saidOf(real) as unknown as KubernetesObject);
-  return { sim: made, real };
+  return { simulated: made, real };
 }
 
-/** Tells the world of an object that others have deleted. */
+/** Deletes an object that another client deleted from the simulated cluster. */
 export function pullRemoval(sim: SimulatedCluster, { kind, metadata }: KubernetesObject): void {
   sim.kubernetes.delete(kind, metadata.namespace, metadata.name);
 }
 
-/** An object as it stood on both sides when they last agreed. */
+/** Both versions of an object when it was last synchronized. */
 export interface Agreed {
-  readonly sim: KubernetesObject;
+  readonly simulated: KubernetesObject;
   readonly real: KubernetesObject;
 }
 
-/** The API server refuses what the world holds: the world is wrong. */
+/** The API server rejected a simulated object, which indicates a bug in the simulator. */
 export class PushRefused extends Error {}
 
-/** Creates an object that the world has; one that is there already is brought to what the world says. */
-export async function createReal(api: ApiClient, sim: KubernetesObject): Promise<Agreed> {
-  const collection = collectionPath(sim.kind, sim.metadata.namespace);
-  const sent = await api.send({ method: "POST", path: collection, body: saidOf(sim) });
-  if (sent.code !== 409) return withStatus(api, sim, objectIn(sent));
-  const path = `${collection}/${sim.metadata.name}`;
+/** Creates a simulated object on the API server, or updates it if it exists. */
+export async function createReal(api: ApiClient, simulated: KubernetesObject): Promise<Agreed> {
+  const collection = collectionPath(simulated.kind, simulated.metadata.namespace);
+  const sent = await api.send({ method: "POST", path: collection, body: saidOf(simulated) });
+  if (sent.code !== 409) return withStatus(api, simulated, objectIn(sent));
+  const path = `${collection}/${simulated.metadata.name}`;
   const found = objectIn(await api.send({ method: "GET", path }));
-  return changeReal(api, sim, { sim: { ...found, kind: sim.kind }, real: found });
+  return changeReal(api, simulated, { simulated: { ...found, kind: simulated.kind }, real: found });
 }
 
 function collectionPath(kind: string, namespace: string | undefined): string {
@@ -87,22 +87,22 @@ const patchType = "application/merge-patch+json";
 
 async function withStatus(
   api: ApiClient,
-  sim: KubernetesObject,
+  simulated: KubernetesObject,
   real: KubernetesObject,
 ): Promise<Agreed> {
-  if (sim.status === undefined || !hasStatus(sim.kind)) return { sim, real };
-  const status = statusFor(sim, real);
-  const path = `${pathOf(sim)}/status`;
+  if (simulated.status === undefined || !hasStatus(simulated.kind)) return { simulated, real };
+  const status = statusFor(simulated, real);
+  const path = `${pathOf(simulated)}/status`;
   const sent = await api.send({ method: "PATCH", path, body: { status }, contentType: patchType });
-  return { sim, real: objectIn(sent) };
+  return { simulated, real: objectIn(sent) };
 }
 
-/** Generations are counted on each side; what matters is whether the last one has been seen. */
-function statusFor(sim: KubernetesObject, real: KubernetesObject): JsonObject {
-  const status = sim.status as JsonObject;
+/** Each side counts its own generations, so only the lag of `observedGeneration` is copied. */
+function statusFor(simulated: KubernetesObject, real: KubernetesObject): JsonObject {
+  const status = simulated.status as JsonObject;
   const { observedGeneration } = status;
   if (typeof observedGeneration !== "number") return status;
-  const behind = (sim.metadata.generation ?? 1) - observedGeneration;
+  const behind = (simulated.metadata.generation ?? 1) - observedGeneration;
   return { ...status, observedGeneration: Math.max(0, (real.metadata.generation ?? 1) - behind) };
 }
 
@@ -110,7 +110,7 @@ function pathOf({ kind, metadata }: KubernetesObject): string {
   return `${collectionPath(kind, metadata.namespace)}/${metadata.name}`;
 }
 
-/** Throws PushRefused for what can never be written, Error for what may be later. */
+/** @throws PushRefused for a permanent error, Error for one that can be retried. */
 function objectIn({ code, body }: ApiAnswer): KubernetesObject {
   if (code < 300) return body as KubernetesObject;
   const message = isJsonObject(body) ? String(body.message) : "";
@@ -119,34 +119,36 @@ function objectIn({ code, body }: ApiAnswer): KubernetesObject {
   throw new Error(text);
 }
 
-/** Writes what the world has changed since both sides agreed, and nothing else. */
+/** Writes only the fields that changed in the simulated cluster since the last synchronization. */
 export async function changeReal(
   api: ApiClient,
-  sim: KubernetesObject,
+  simulated: KubernetesObject,
   agreed: Agreed,
 ): Promise<Agreed> {
-  const path = pathOf(sim);
-  const patch = mergePatchOf(changeableOf(agreed.sim), changeableOf(sim));
-  const bound = await bindReal(api, sim, agreed.real);
+  const path = pathOf(simulated);
+  const patch = mergePatchOf(changeableOf(agreed.simulated), changeableOf(simulated));
+  const bound = await bindReal(api, simulated, agreed.real);
   const real =
     patch === undefined
       ? bound
       : objectIn(await api.send({ method: "PATCH", path, body: patch, contentType: patchType }));
-  const isLeaving = isTerminating(sim) && !isTerminating(real);
+  const isLeaving = isTerminating(simulated) && !isTerminating(real);
   const left = isLeaving ? objectIn(await api.send({ method: "DELETE", path })) : real;
-  return isSameStatus(sim, agreed.sim) ? { sim, real: left } : withStatus(api, sim, left);
+  return isSameStatus(simulated, agreed.simulated)
+    ? { simulated, real: left }
+    : withStatus(api, simulated, left);
 }
 
 /** A pod's `spec.nodeName` can be set only through its binding subresource. */
 async function bindReal(
   api: ApiClient,
-  sim: KubernetesObject,
+  simulated: KubernetesObject,
   real: KubernetesObject,
 ): Promise<KubernetesObject> {
-  const node = sim.kind === "Pod" ? nodeNameOf(sim) : undefined;
+  const node = simulated.kind === "Pod" ? nodeNameOf(simulated) : undefined;
   if (node === undefined || nodeNameOf(real) !== undefined) return real;
-  const path = pathOf(sim);
-  const metadata = { name: sim.metadata.name };
+  const path = pathOf(simulated);
+  const metadata = { name: simulated.metadata.name };
   const body = {
     apiVersion: "v1",
     kind: "Binding",
@@ -163,7 +165,7 @@ function isSameStatus(left: KubernetesObject, right: KubernetesObject): boolean 
   return mergePatchOf(from as JsonObject, to as JsonObject) === undefined;
 }
 
-/** Takes an object away at once, as a kubelet does with a pod that has ended. */
+/** Deletes an object immediately, as a kubelet does with a terminated pod. */
 export async function removeReal(api: ApiClient, key: ObjectKey): Promise<void> {
   const path = `${collectionPath(key.kind, key.namespace)}/${key.name}`;
   const sent = await api.send({ method: "DELETE", path, body: { gracePeriodSeconds: 0 } });
@@ -174,14 +176,14 @@ export function isTerminating({ metadata }: KubernetesObject): boolean {
   return metadata.deletionTimestamp !== undefined;
 }
 
-/** What tells an object from every other. */
+/** Identifies an object. */
 export interface ObjectKey {
   readonly kind: string;
   readonly namespace: string | undefined;
   readonly name: string;
 }
 
-/** The kinds that stand on both sides. Leases of kubelets are written by `renewLeases`. */
+/** The kinds that are synchronized. The kubelets' leases are written by `renewLeases`. */
 export const mirroredResources: readonly ApiResource[] = apiResources.filter(
   ({ kind }) => kind !== "Event" && kind !== "Endpoints",
 );
@@ -194,7 +196,7 @@ export function textOf({ kind, namespace, name }: ObjectKey): string {
   return `${kind} ${namespace ?? ""}/${name}`;
 }
 
-/** Where the objects of a kind are served; undefined for a kind that is not mirrored. */
+/** The collection path of a kind, or undefined if it is not mirrored. */
 export function collectionOf(kind: string, namespace?: string): string | undefined {
   const resource = mirroredResources.find((one) => one.kind === kind);
   if (resource === undefined) return undefined;
@@ -207,27 +209,27 @@ export function hasStatus(kind: string): boolean {
   return mirroredResources.some((one) => one.kind === kind && one.subresources.includes("status"));
 }
 
-/** What a caller says of an object: without the status and without what the API server keeps itself. */
+/** The client-specified fields of an object: without status and server-managed metadata. */
 export function saidOf(object: KubernetesObject): JsonObject {
-  const { status: _status, metadata, ...said } = object;
+  const { status: _status, metadata, ...fields } = object;
   const { name, namespace, labels, annotations, finalizers, ownerReferences } = metadata;
   // Before its Node has registered, a mirror pod has no owner.
   const owners = ownerReferences?.filter(({ uid }) => uid !== "");
   return {
-    ...said,
+    ...fields,
     metadata: { name, namespace, labels, annotations, finalizers, ownerReferences: owners },
   };
 }
 
-/** Of a pod that exists only its marks may change. */
+/** The mutable fields. For a pod, only its labels, annotations and finalizers. */
 export function changeableOf(object: KubernetesObject): JsonObject {
-  const said = saidOf(object);
-  if (object.kind !== "Pod") return said;
+  const fields = saidOf(object);
+  if (object.kind !== "Pod") return fields;
   const { labels, annotations, finalizers } = object.metadata;
   return { metadata: { labels, annotations, finalizers } };
 }
 
-/** The merge patch (RFC 7386) that leads from one object to another; undefined where they are equal. */
+/** The merge patch (RFC 7386) from one object to another, or undefined if they are equal. */
 export function mergePatchOf(from: JsonObject, to: JsonObject): JsonObject | undefined {
   const patch: Record<string, unknown> = {};
   for (const key of Object.keys(from)) if (to[key] === undefined) patch[key] = null;

@@ -18,16 +18,16 @@ export interface RealMember {
 
 export interface RealEtcd {
   readonly members: ReadonlyMap<string, RealMember>;
-  /** A further member, which the cluster must know by its peer URL, instead of a removed one of the same name. */
+  /** Creates a member to replace a removed one of the same name. The caller must add its peer URL to the cluster. */
   join(name: string): Promise<RealMember>;
   /** Kills every member. */
   stop(): Promise<void>;
 }
 
 interface RealEtcdOptions {
-  /** Path of the etcd program. */
+  /** Path of the etcd binary. */
   readonly program: string;
-  /** An empty folder for data and logs, which the caller removes. */
+  /** An empty directory for data and logs, which the caller removes. */
   readonly directory: string;
   /** Names of the members. */
   readonly names: readonly string[];
@@ -35,31 +35,32 @@ interface RealEtcdOptions {
   readonly clock: SimulatedClock;
 }
 
-/** Starts real etcd servers as one cluster and waits until each of them knows the leader. */
+/** Starts a cluster of real etcd servers and waits until each has a leader. */
 export async function startRealEtcd(options: RealEtcdOptions): Promise<RealEtcd> {
   const ports = await freePorts(2 * options.names.length);
-  const places = options.names.map((name, index) => ({
+  const configs = options.names.map((name, index) => ({
     name,
-    folder: name,
+    dataDirectory: name,
     clientUrl: `http://127.0.0.1:${String(ports[2 * index])}`,
     peerUrl: `http://127.0.0.1:${String(ports[2 * index + 1])}`,
   }));
   const members = new Map<string, RealMember>();
-  for (const place of places) members.set(place.name, await createMember(options, place, places));
+  for (const config of configs)
+    members.set(config.name, await createMember(options, config, configs));
   for (const { process } of members.values()) process.start();
   for (const { gateway } of members.values()) await untilItLeads(options.clock, gateway);
   return {
     members,
     join: async (name) => {
       const [client = 0, peer = 0] = await freePorts(2);
-      const place = {
+      const config = {
         name,
-        folder: `${name}-${String(peer)}`,
+        dataDirectory: `${name}-${String(peer)}`,
         clientUrl: `http://127.0.0.1:${String(client)}`,
         peerUrl: `http://127.0.0.1:${String(peer)}`,
       };
       const known = [...members.values()].filter((member) => member.name !== name);
-      const member = await createMember(options, place, [...known, place], "existing");
+      const member = await createMember(options, config, [...known, config], "existing");
       members.set(name, member);
       return member;
     },
@@ -69,51 +70,50 @@ export async function startRealEtcd(options: RealEtcdOptions): Promise<RealEtcd>
   };
 }
 
-interface Place {
+interface MemberConfig {
   readonly name: string;
-  /** Below the folder of all. */
-  readonly folder: string;
+  /** Relative to the directory of the cluster. */
+  readonly dataDirectory: string;
   readonly clientUrl: string;
   readonly peerUrl: string;
 }
 
-/** Heartbeats and elections as Talos leaves them: etcd's own defaults, in milliseconds. */
+/** etcd's default heartbeat interval, which Talos does not change, in milliseconds. */
 const heartbeatMs = 100;
 
 async function createMember(
   { program, directory }: RealEtcdOptions,
-  place: Place,
-  all: readonly Pick<Place, "name" | "peerUrl">[],
+  config: MemberConfig,
+  all: readonly Pick<MemberConfig, "name" | "peerUrl">[],
   state: "new" | "existing" = "new",
 ): Promise<RealMember> {
-  const folder = join(directory, place.folder);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const dataDirectory = join(directory, config.dataDirectory);
+  await mkdir(dataDirectory, { recursive: true, mode: 0o700 });
   const process = realProcess({
     program,
     arguments: [
-      ...["--name", place.name, "--data-dir", join(folder, "data")],
-      ...["--listen-client-urls", place.clientUrl, "--advertise-client-urls", place.clientUrl],
-      ...["--listen-peer-urls", place.peerUrl, "--initial-advertise-peer-urls", place.peerUrl],
+      ...["--name", config.name, "--data-dir", join(dataDirectory, "data")],
+      ...["--listen-client-urls", config.clientUrl, "--advertise-client-urls", config.clientUrl],
+      ...["--listen-peer-urls", config.peerUrl, "--initial-advertise-peer-urls", config.peerUrl],
       "--initial-cluster",
       all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
       ...["--initial-cluster-state", state],
       ...["--heartbeat-interval", String(heartbeatMs), "--election-timeout", String(electionMs)],
-      // What the kernel has been given outlives a killed process: only a machine without power needs more, and a slow
-      // disk has no say.
+      // Written data survives a killed process without fsync, and a slow disk then cannot affect the timing.
       "--unsafe-no-fsync",
       ...["--log-level", "warn"],
     ],
-    logPath: join(folder, "log"),
+    logPath: join(dataDirectory, "log"),
   });
-  const { name, clientUrl, peerUrl } = place;
+  const { name, clientUrl, peerUrl } = config;
   return { name, clientUrl, peerUrl, process, gateway: etcdGateway(clientUrl) };
 }
 
-const patienceMs = 120_000;
+const startupTimeoutMs = 120_000;
 
-/** Resolves when the member answers and knows a leader. */
+/** Resolves when the member responds and has a leader. */
 export async function untilItLeads(clock: SimulatedClock, gateway: EtcdGateway): Promise<void> {
-  const latest = clock.now() + patienceMs;
+  const latest = clock.now() + startupTimeoutMs;
   let last: unknown;
   while (clock.now() < latest) {
     try {
@@ -123,12 +123,12 @@ export async function untilItLeads(clock: SimulatedClock, gateway: EtcdGateway):
     }
     await new Promise<void>((resolve) => clock.after(50, resolve));
   }
-  throw new Error("The etcd member does not come up.", { cause: last });
+  throw new Error("The etcd member did not become ready.", { cause: last });
 }
 
 /**
- * Runs the process of each member while Talos runs the service etcd on its node. It is killed when the service stops,
- * and keeps its data. Gives the way to stop following.
+ * Runs each member's process while the etcd service runs on its node. When the service stops, the process is killed
+ * and keeps its data. Returns a stop function.
  */
 export function etcdAsService(sim: SimulatedCluster, real: RealEtcd): () => void {
   const follow = (): void => {

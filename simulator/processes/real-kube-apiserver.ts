@@ -16,18 +16,18 @@ export interface RealKubeApiserver {
 }
 
 interface RealKubeApiserverOptions {
-  /** Path of the kube-apiserver program. */
+  /** Path of the kube-apiserver binary. */
   readonly program: string;
-  /** An empty folder for keys and logs, which the caller removes. */
+  /** An empty directory for keys and logs, which the caller removes. */
   readonly directory: string;
   readonly etcdUrls: readonly string[];
-  /** Texts in PEM: its own certificate for 127.0.0.1, and the authority of its clients. */
+  /** In PEM: its serving certificate for 127.0.0.1, and the client CA. */
   readonly identity: {
     readonly authority: string;
     readonly certificate: string;
     readonly privateKey: string;
   };
-  /** Beside those that it needs to run. */
+  /** Additional flags. */
   readonly flags?: readonly string[];
   /** Real time. */
   readonly clock: SimulatedClock;
@@ -91,18 +91,18 @@ async function writeKeys({ directory, identity }: RealKubeApiserverOptions) {
   };
 }
 
-const patienceMs = 120_000;
+const startupTimeoutMs = 120_000;
 
 async function untilReady(
   { clock, identity }: RealKubeApiserverOptions,
   server: string,
 ): Promise<void> {
-  const latest = clock.now() + patienceMs;
+  const latest = clock.now() + startupTimeoutMs;
   while (clock.now() < latest) {
     if ((await statusOf(`${server}/readyz`, identity.authority)) === 200) return;
     await new Promise<void>((resolve) => clock.after(100, resolve));
   }
-  throw new Error("The API server does not come up.");
+  throw new Error("The API server did not become ready.");
 }
 
 function statusOf(url: string, authority: string): Promise<number | undefined> {
@@ -120,17 +120,17 @@ function statusOf(url: string, authority: string): Promise<number | undefined> {
 }
 
 /**
- * Runs the API server on one node at a time: it is killed with that node, and starts anew on the next. Gives the way
- * to stop following.
+ * Runs the API server on one node at a time. It is killed when that node goes down, and restarts on the next one.
+ * Returns a stop function.
  */
 export function apiserverOnNode(
   sim: SimulatedCluster,
   { process }: Pick<RealKubeApiserver, "process">,
 ): () => void {
   let holder = liveApiServers(sim)[0]?.name;
-  let isOver = false;
+  let isStopped = false;
   const follow = (): void => {
-    if (isOver) return;
+    if (isStopped) return;
     if (sim.nodes.get(holder ?? "")?.isUp !== true) {
       if (process.isRunning()) {
         void process.kill().then(follow);
@@ -142,7 +142,7 @@ export function apiserverOnNode(
   };
   sim.listeners.add(follow);
   return () => {
-    isOver = true;
+    isStopped = true;
     sim.listeners.delete(follow);
   };
 }

@@ -5,13 +5,13 @@ import { createWriteStream } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { endWithUs } from "./exit-with-parent";
 
-/** A real server process that can die and come back, as the machine that it stands for does. */
+/** A real server process that can be killed and restarted along with its simulated machine. */
 export interface RealProcess {
-  /** Starts it where it does not run. */
+  /** Starts it unless it is running. */
   readonly start: () => void;
-  /** Kills it; resolves when it is gone. */
+  /** Kills it, and resolves when it has exited. */
   readonly kill: () => Promise<void>;
-  /** Lets it stand still: it holds its connections and answers nothing. */
+  /** Suspends it with SIGSTOP. It keeps its connections but does not respond. */
   readonly freeze: () => void;
   readonly thaw: () => void;
   readonly isRunning: () => boolean;
@@ -23,7 +23,7 @@ export interface RealProcess {
 interface ProgramStart {
   readonly program: string;
   readonly arguments: readonly string[];
-  /** What it prints goes here, after what an earlier start printed. */
+  /** Its output is appended to this file. */
   readonly logPath: string;
 }
 
@@ -32,18 +32,18 @@ interface Running {
   readonly gone: Promise<void>;
 }
 
-/** Starts nothing yet. It ends with us, however we end. */
-export function realProcess(how: ProgramStart): RealProcess {
+/** Does not start the process yet. Once started, it is killed when this process exits for any reason. */
+export function realProcess(command: ProgramStart): RealProcess {
   let running: Running | undefined;
   let starts = 0;
   let isFrozen = false;
   return {
     start: () => {
       if (running !== undefined) return;
-      const child = spawnLogged(how);
+      const child = spawnLogged(command);
       starts += 1;
       isFrozen = false;
-      const started = { child, gone: untilGone(child) };
+      const started = { child, gone: untilExit(child) };
       running = started;
       void started.gone.then(() => {
         if (running === started) running = undefined;
@@ -75,30 +75,30 @@ function spawnLogged({ program, arguments: argv, logPath }: ProgramStart): Child
   return child;
 }
 
-/** Also where it could not even be started: what it would have served does not come up. */
-async function untilGone(child: ChildProcess): Promise<void> {
-  const callOff = child.pid === undefined ? undefined : endWithUs(child.pid);
+/** Also resolves if the process failed to spawn. The caller's readiness check then fails. */
+async function untilExit(child: ChildProcess): Promise<void> {
+  const cancelWatchdog = child.pid === undefined ? undefined : endWithUs(child.pid);
   try {
     await once(child, "exit");
   } catch {
     return;
   } finally {
-    callOff?.();
+    cancelWatchdog?.();
   }
 }
 
-const mostTries = 1_000;
+const maxAttempts = 1_000;
 
-/** Below the ports of outgoing connections (Linux: from 32768 on), which could take that of a stopped server. */
+/** Below the ephemeral port range (Linux: from 32768), so that no connection takes the port of a stopped server. */
 const lowest = 20_000;
 
 const beyond = 32_000;
 
-/** So many different free ports of loopback. */
+/** Finds `count` distinct free loopback ports. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const taken = new Map<number, Server>();
   for (let tries = 0; taken.size < count; tries += 1) {
-    if (tries === mostTries) throw new Error("No port of this machine is free.");
+    if (tries === maxAttempts) throw new Error("No free port was found.");
     const port = randomInt(lowest, beyond);
     const server = await listenOn(port);
     if (server !== undefined) taken.set(port, server);

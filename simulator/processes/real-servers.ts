@@ -18,19 +18,19 @@ import {
   startRealKubeApiserver,
 } from "./real-kube-apiserver";
 
-/** Paths of the programs. */
+/** Paths of the binaries. */
 export interface RealPrograms {
   readonly etcd: string;
   readonly kubeApiserver: string;
-  /** Flags of the API server, beside those that it needs. */
+  /** Additional flags for the API server. */
   readonly kubeApiserverFlags?: readonly string[];
 }
 
-/** Real servers in the place of the world's own etcd and Kubernetes API. */
+/** Real servers that replace the simulated etcd and Kubernetes API. */
 export interface RealServers {
   readonly etcd: RealEtcd;
   readonly apiserver: RealKubeApiserver;
-  /** Its address, in the form of the world's own API. Forgetting is compaction. */
+  /** The API server behind the simulated API's interface. `forgetChanges` compacts etcd. */
   readonly kubernetesApi: KubernetesApi;
   readonly members: FollowedMembers;
   readonly mirror: Mirror;
@@ -49,18 +49,18 @@ interface PemIdentity {
 interface RealServersSetting {
   readonly sim: SimulatedCluster;
   readonly programs: RealPrograms;
-  /** An empty folder for data, keys and logs. */
+  /** An empty directory for data, keys and logs. */
   readonly directory: string;
-  /** Of the API server, in PEM: its own certificate for 127.0.0.1, and the authority of its clients. */
+  /** In PEM: the API server's serving certificate for 127.0.0.1, and the client CA. */
   readonly identity: PemIdentity;
-  /** Of the kubelets and controllers, as a member of system:masters. */
+  /** The system:masters certificate of the simulated kubelets and controllers. */
   readonly client: Omit<PemIdentity, "authority">;
   /** Real time. */
   readonly clock: SimulatedClock;
   readonly calendar: (simulatedTime: number) => Date;
 }
 
-/** Starts an etcd member for every control-plane node and an API server, and fills them from the world. */
+/** Starts an etcd member per control-plane node and an API server, and copies the simulated objects into them. */
 export async function startRealServers(setting: RealServersSetting): Promise<RealServers> {
   const { sim, clock, directory } = setting;
   const etcd = await startRealEtcd({
@@ -105,21 +105,21 @@ async function startKubernetes(setting: RealServersSetting, etcd: RealEtcd) {
     etcdUrls: [...etcd.members.values()].map(({ clientUrl }) => clientUrl),
     identity: setting.identity,
     clock: setting.clock,
-    // The world's controllers would never take this taint away.
+    // The simulated controllers would never remove this taint.
     flags: [
       "--disable-admission-plugins=TaintNodesByCondition",
       ...(setting.programs.kubeApiserverFlags ?? []),
     ],
   });
   try {
-    return { apiserver, ...(await keepInStep(setting, apiserver)) };
+    return { apiserver, ...(await synchronize(setting, apiserver)) };
   } catch (error) {
     await apiserver.process.kill();
     throw error;
   }
 }
 
-async function keepInStep(setting: RealServersSetting, apiserver: RealKubeApiserver) {
+async function synchronize(setting: RealServersSetting, apiserver: RealKubeApiserver) {
   const { sim, clock } = setting;
   const { certificate, privateKey } = setting.client;
   const { authority } = setting.identity;

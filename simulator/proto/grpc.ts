@@ -11,7 +11,7 @@ import {
 } from "@bufbuild/protobuf";
 import type { CallOptions, Client, Metadata, MethodDefinition } from "@grpc/grpc-js";
 
-/** A message in the form in which it is sent. */
+/** Serializes a message. */
 export function encode<Schema extends DescMessage>(
   schema: Schema,
   message: MessageInitShape<Schema>,
@@ -21,7 +21,7 @@ export function encode<Schema extends DescMessage>(
 
 type Definition = Readonly<Record<string, MethodDefinition<unknown, unknown>>>;
 
-/** A service as gRPC for Node.js serves and calls it. */
+/** Converts a service descriptor to a grpc-js service definition. */
 export function definitionOf({ typeName, methods }: DescService): Definition {
   return Object.fromEntries(
     methods.map((method) => [
@@ -45,18 +45,18 @@ function codecs(side: "request" | "response", schema: DescMessage): object {
 }
 
 /**
- * The calls of a service. One that is answered by a stream gives all messages at its end. All reject with gRPC's
- * ServiceError.
+ * Promise-based calls of a service. A server-streaming call resolves with all messages when the stream ends. All
+ * reject with gRPC's ServiceError.
  */
 export type Calls<Service extends DescService> = {
   readonly [Name in keyof Service["method"]]: (
     request: MessageInitShape<Service["method"][Name]["input"]>,
     metadata: Metadata,
     options?: CallOptions,
-  ) => Promise<Answer<Service["method"][Name]>>;
+  ) => Promise<Result<Service["method"][Name]>>;
 };
 
-type Answer<Method extends DescMethod> = Method extends DescMethodServerStreaming
+type Result<Method extends DescMethod> = Method extends DescMethodServerStreaming
   ? MessageShape<Method["output"]>[]
   : MessageShape<Method["output"]>;
 

@@ -60,7 +60,7 @@ import { stateService } from "./resources/state-service";
 import type { NodeMethods, TalosApiSetting } from "./router/node-call";
 import { serveService } from "./router/serve-service";
 
-/** `machine.MachineService` as far as talosctl and our provider call it. */
+/** The methods of `machine.MachineService` that talosctl and the provider call. */
 export const machineService: NodeMethods<typeof MachineService> = {
   applyConfiguration,
   bootstrap,
@@ -100,7 +100,7 @@ export const lifecycleService: NodeMethods<typeof LifecycleService> = {
   upgrade: lifecycleUpgrade,
 };
 
-/** The world as Talos API servers: one endpoint a control-plane node, each routing to every node. */
+/** The simulated Talos API: one endpoint per control-plane node, each routing to every node. */
 interface TalosApi {
   /** `127.0.0.1:<port>` by the name of the control-plane node. */
   readonly endpoints: ReadonlyMap<string, string>;
@@ -128,7 +128,7 @@ export async function openTalosApi(
   };
 }
 
-/** PEM texts of a TLS server that demands client certificates. */
+/** The PEM identity of a TLS server that requires client certificates. */
 export interface ServerIdentity {
   readonly authority: string;
   readonly certificate: string;
@@ -140,18 +140,17 @@ interface TalosEndpointOptions {
   readonly setting: TalosApiSetting;
   readonly identity: ServerIdentity;
   readonly history: ResourceHistory;
-  /** Where every call passes first. */
   readonly admit: Admit;
 }
 
 /** The apid of one control-plane node on loopback. */
 interface TalosEndpoint {
-  /** `127.0.0.1:<port>`, the same for as long as the sandbox runs. */
+  /** `127.0.0.1:<port>`, constant while the simulator runs. */
   readonly address: string;
   close(): void;
 }
 
-/** Milliseconds between two attempts to get the endpoint's port back. */
+/** Milliseconds between attempts to bind the endpoint's port again. */
 const retryBind = 20;
 
 /** Listens, always on the same port, while its node is up and reachable. */
@@ -161,7 +160,7 @@ export async function openTalosEndpoint(options: TalosEndpointOptions): Promise<
   let server: Server | undefined = newServer(options);
   const port = await bind(server, 0, options.identity);
   const address = `127.0.0.1:${port}`;
-  const comeBack = async (): Promise<void> => {
+  const reopen = async (): Promise<void> => {
     const next = newServer(options);
     server = next;
     while (server === next) {
@@ -180,7 +179,7 @@ export async function openTalosEndpoint(options: TalosEndpointOptions): Promise<
       server.forceShutdown();
       server = undefined;
     }
-    if (isUsable && server === undefined && !isClosed) void comeBack();
+    if (isUsable && server === undefined && !isClosed) void reopen();
   };
   setting.sim.listeners.add(follow);
   return {
@@ -239,10 +238,10 @@ function credentialsOf({ authority, certificate, privateKey }: ServerIdentity): 
 
 type AnyCall = ServerUnaryCall<unknown, unknown> | ServerWritableStream<unknown, unknown>;
 
-// What gRPC calls: one wrapper serves unary methods, which have a callback, and streams, which have none.
+// One wrapper serves both unary methods, which have a callback, and streams, which do not.
 type AnyHandler = (call: AnyCall, callback?: sendUnaryData<unknown>) => void;
 
-/** Lets every call of a service pass `admit` before its method runs. A caller that leaves meanwhile gets no answer. */
+/** Passes every call through `admit` before its method runs. A call that is cancelled meanwhile is dropped. */
 export function admitCalls(
   definition: ServiceDefinition,
   implementation: UntypedServiceImplementation,

@@ -17,7 +17,7 @@ export interface AdmissionWebhookOptions {
   readonly failurePolicy?: "Fail" | "Ignore";
   /** Replaces the rules of the kind, for a webhook on Leases or evictions. */
   readonly rules?: readonly WebhookRule[];
-  /** Replaces the selector of the kind. With `{}` a webhook on pods blocks its own replacement. */
+  /** Replaces the selector of the kind. With `{}`, a webhook on pods blocks its own replacement pod. */
   readonly namespaceSelector?: LabelSelector;
   /** The only node that its pods can run on. */
   readonly node?: string;

@@ -26,14 +26,14 @@ export interface AutoscalerOptions {
   readonly delaySeconds?: number;
   /** 2 by default. */
   readonly minWorkers?: number;
-  /** By default as many as there are at the start, so it only replaces what it has removed. */
+  /** Defaults to the initial number of workers, so it only replaces those that it removed. */
   readonly maxWorkers?: number;
 }
 
 const namespace = "kube-system";
 const controlPlane = "node-role.kubernetes.io/control-plane";
 
-/** Where nothing removes the autoscaler's own node. */
+/** Keeps the autoscaler on a node that it never removes. */
 const onControlPlane = {
   nodeSelector: { [controlPlane]: "" },
   tolerations: [{ key: controlPlane, operator: "Exists" }],
@@ -120,7 +120,7 @@ function workersOf({ nodes }: SimulatedCluster): SimulatedNode[] {
 }
 
 interface Autoscaler extends AutoscalerOptions {
-  /** Of its Deployment, and the actor in the log. */
+  /** Name of its Deployment, and the actor in the log. */
   readonly name: string;
   /** The Node annotation that prevents removal. */
   readonly optOut: string;
@@ -177,7 +177,7 @@ function needs(sim: SimulatedCluster, pod: KubernetesObject, node: KubernetesObj
   );
 }
 
-/** Adds one worker at a time, and at most one for each pod. It runs what the last worker to boot runs. */
+/** Adds one worker at a time, at most one per pod. It copies the most recently booted worker. */
 function scalingUp(
   sim: SimulatedCluster,
   autoscaler: Autoscaler,
@@ -187,7 +187,7 @@ function scalingUp(
   let isProvisioning = false;
   return (pods) => {
     if (isProvisioning || workersOf(sim).length >= maxWorkers) return;
-    const pod = pods.find((each) => lacksRoom(each) && !served.has(each.metadata.uid));
+    const pod = pods.find((each) => lacksCapacity(each) && !served.has(each.metadata.uid));
     if (pod === undefined) return;
     served.add(pod.metadata.uid);
     isProvisioning = true;
@@ -200,7 +200,7 @@ function scalingUp(
   };
 }
 
-function lacksRoom(pod: KubernetesObject): boolean {
+function lacksCapacity(pod: KubernetesObject): boolean {
   if (nodeNameOf(pod) !== undefined || !isActive(pod)) return false;
   const { conditions = [] } = (pod.status ?? {}) as { conditions?: readonly Condition[] };
   return conditions.some(({ message = "" }) =>

@@ -7,15 +7,15 @@ import { changeAtOnce } from "../reconcile";
 import { holdBoot, startExtensionService } from "../sequences/boot";
 import type { ExtensionService, SimulatedCluster, SimulatedNode } from "../types";
 
-/** A board overlay as a schematic names it. */
+/** A board overlay, as specified in a schematic. */
 export interface Overlay {
   readonly name: string;
   readonly image: string;
 }
 
 /**
- * Makes the node a board that runs a factory image with an overlay and its present extensions, and that boots no
- * image without that overlay (siderolabs/image-factory pkg/schematic/schematic.go, Overlay).
+ * Turns the node into a board that runs a factory image with an overlay and its current extensions. It cannot boot
+ * an image without that overlay (siderolabs/image-factory pkg/schematic/schematic.go, Overlay).
  */
 export function useOverlay(
   sim: SimulatedCluster,
@@ -47,7 +47,7 @@ export const communityInstaller = "ghcr.io/talos-rpi5/installer";
 /**
  * Makes the node a Raspberry Pi 5 with a community build. The build patches Talos, so the node reports the output
  * of `git describe` while the installer is tagged with the release. The image contains the overlay `rpi5` and
- * extensions, but no schematic (talos-rpi5/talos-builder Makefile). All nodes of a world share one build.
+ * extensions, but no schematic (talos-rpi5/talos-builder Makefile). All nodes of a cluster share one build.
  */
 export function useCommunityBuild(
   sim: SimulatedCluster,
@@ -134,16 +134,16 @@ export function addExtensionService(
  * (u-boot/u-boot lib/smbios.c), and the installer replaces it. Name, address and node ID stay (siderolabs/talos
  * v1.13.0 internal/app/machined/pkg/controllers/cluster/node_identity.go).
  */
-export function changeUuidOnUpgrade(_world: SimulatedCluster, node: SimulatedNode): void {
+export function changeUuidOnUpgrade(_sim: SimulatedCluster, node: SimulatedNode): void {
   node.board.changesUuid = true;
 }
 
 /** Lengthens every boot of the node, as an SD card does. The default is an assumption, not a measurement. */
-export function bootSlowly(_world: SimulatedCluster, node: SimulatedNode, extraMs = 240_000): void {
+export function bootSlowly(_sim: SimulatedCluster, node: SimulatedNode, extraMs = 240_000): void {
   node.board.extraBootMs = extraMs;
 }
 
-/** World options of the reference cluster "boards": SD cards make pulls and installations slow. */
+/** Options of the reference cluster "boards": SD cards make pulls and installations slow. */
 export const boardsOptions: CreateClusterOptions = {
   controlPlanes: 3,
   workers: 2,
@@ -151,7 +151,7 @@ export const boardsOptions: CreateClusterOptions = {
   durations: { pullImage: 90_000, install: 120_000 },
 };
 
-/** Turns a world into the reference cluster "boards". Its last node runs the community build. */
+/** Turns a cluster into the reference cluster "boards". Its last node runs the community build. */
 export function addBoards(sim: SimulatedCluster, build: CommunityBuildOptions = {}): void {
   const nodes = [...sim.nodes.values()];
   for (const node of nodes) {

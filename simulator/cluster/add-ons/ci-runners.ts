@@ -16,7 +16,7 @@ export interface CiRunnersOptions {
   readonly concurrent?: number;
   /** 240 by default. The first jobs are already under way and end sooner. */
   readonly jobSeconds?: number;
-  /** How many jobs there are in all. 40 by default. */
+  /** Total number of jobs. 40 by default. */
   readonly jobs?: number;
   /** Each pod has a PDB with `minAvailable: 1` (gitlab-org/gitlab-runner!6331, `pod_disruption_budget`). */
   readonly hasPdb?: boolean;

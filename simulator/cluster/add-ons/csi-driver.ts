@@ -18,9 +18,9 @@ import {
 } from "./stateful-operators";
 
 export interface CsiDriverOptions {
-  /** Of the StatefulSet `queue/queue`, each with a volume. 2 by default. */
+  /** Replicas of the StatefulSet `queue/queue`, each with a volume. 2 by default. */
   readonly replicas?: number;
-  /** From the end of a pod until its volume can be attached elsewhere. 20 by default. */
+  /** Time from a pod's termination until its volume can be attached elsewhere. 20 by default. */
   readonly detachSeconds?: number;
 }
 
@@ -71,7 +71,7 @@ export function installCsiDriver(sim: SimulatedCluster, options: CsiDriverOption
 }
 
 interface Detaching {
-  /** World time at which a detach completes, by VolumeAttachment. */
+  /** Simulated time at which a detach completes, by VolumeAttachment. */
   readonly detachedAt: Map<string, number>;
   readonly detachMs: number;
   readonly requeueAt: RequeueAt;

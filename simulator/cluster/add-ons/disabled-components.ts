@@ -10,7 +10,7 @@ import type { SimulatedCluster, SimulatedNode } from "../types";
 export interface DisableOptions {
   /** Keeps the objects that Talos deployed before the component was disabled. By default they are deleted. */
   readonly leftover?: boolean;
-  /** Whose machine configuration changes; by default that of every control-plane node. */
+  /** The nodes whose machine configuration changes. Defaults to all control-plane nodes. */
   readonly nodes?: readonly SimulatedNode[];
 }
 

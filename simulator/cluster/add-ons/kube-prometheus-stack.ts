@@ -5,7 +5,7 @@ import { installObjects, serviceObject, validatingConfiguration } from "./instal
 import { definitionObject, workloadObject } from "./stateful-operators";
 
 export interface KubePrometheusStackOptions {
-  /** Of Prometheus and of Alertmanager. 1 by default, as in the chart. */
+  /** Replicas of Prometheus and of Alertmanager. 1 by default, as in the chart. */
   readonly replicas?: number;
 }
 
@@ -18,7 +18,7 @@ function labelsOf(component: string): Record<string, string> {
 
 /**
  * Installs kube-prometheus-stack without volumes, so an evicted Prometheus or Alertmanager loses its data
- * (prometheus-community/helm-charts: charts/kube-prometheus-stack). Nothing answers behind the Services.
+ * (prometheus-community/helm-charts: charts/kube-prometheus-stack). The Services do not serve requests.
  */
 export function installKubePrometheusStack(
   sim: SimulatedCluster,

@@ -12,9 +12,9 @@ import {
 import { addController, bindClaim, pdbObject, workloadObject } from "./stateful-operators";
 
 export interface LocalPathOptions {
-  /** Of the StatefulSet `notes/notes`, each with a volume on its node. 1 by default. */
+  /** Replicas of the StatefulSet `notes/notes`, each with a volume on its node. 1 by default. */
   readonly replicas?: number;
-  /** Of its PodDisruptionBudget. By default it has none. */
+  /** Creates a PodDisruptionBudget with this value. None by default. */
   readonly minAvailable?: number;
 }
 

@@ -30,7 +30,7 @@ interface Volume extends KubernetesObject {
   readonly status: {
     readonly state: "attached" | "attaching" | "detached";
     readonly robustness: "healthy" | "degraded" | "faulted" | "unknown";
-    /** Where its engine runs; empty where none does. */
+    /** The node on which its engine runs, or empty. */
     readonly currentNodeID: string;
     readonly kubernetesStatus: { readonly namespace: string; readonly pvcName: string };
   };
@@ -56,7 +56,7 @@ export function volumesOf(sim: SimulatedCluster): readonly Volume[] {
   return internalsOf(sim).store.peekAll("Volume", namespace) as readonly Volume[];
 }
 
-/** Of all volumes by default. */
+/** The replicas of one volume, or of all volumes by default. */
 export function replicasOf(sim: SimulatedCluster, volume?: string): readonly Replica[] {
   const all = internalsOf(sim).store.peekAll("Replica", namespace) as readonly Replica[];
   return volume === undefined ? all : all.filter(({ spec }) => spec.volumeName === volume);
@@ -106,7 +106,7 @@ interface Settings {
 interface Pass extends Settings {
   readonly sim: SimulatedCluster;
   readonly requeueAt: RequeueAt;
-  /** World time at which a replica's rebuild ends, or at which a failed one is replaced, by its name. */
+  /** Simulated time at which a replica's rebuild ends, or at which a failed one is replaced, by its name. */
   readonly deadlines: Map<string, number>;
 }
 

@@ -33,7 +33,7 @@ import {
 } from "./stateful-operators";
 
 export interface LonghornOptions {
-  /** Of each volume. By default three, or one per node where there are fewer nodes. */
+  /** Replicas per volume. Three by default, or one per node in smaller clusters. */
   readonly replicas?: number;
   /** Volumes in use, each by a StatefulSet `default/data-<n>` with one pod. One per node by default. */
   readonly volumes?: number;
@@ -42,7 +42,7 @@ export interface LonghornOptions {
   /** Two minutes by default. */
   readonly rebuildMs?: number;
   readonly drainPolicy?: DrainPolicy;
-  /** As in v1.11.0 alone, its fail-closed webhook also validates updates of Kubernetes Nodes. */
+  /** Its fail-closed webhook also validates updates of Kubernetes Nodes, as only v1.11.0 does. */
   readonly validatesNodes?: boolean;
 }
 

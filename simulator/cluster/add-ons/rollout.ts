@@ -4,7 +4,7 @@ import { installObjects, withBehavior } from "./install-objects";
 import { pdbObject, workloadObject } from "./stateful-operators";
 
 export interface RolloutOptions {
-  /** 3 by default. With 4 or more, a stuck rollout uses up the default PDB for good. */
+  /** 3 by default. With 4 or more, a stuck rollout permanently exhausts the default PDB. */
   readonly replicas?: number;
   /** How long each pod of the new version takes to become Ready. 90 by default. */
   readonly readySeconds?: number;

@@ -41,14 +41,14 @@ interface Ceph {
   readonly monitors: number;
   readonly osdsPerNode: number;
   readonly recoveryMs: number;
-  /** Hosts whose copies are out of date, with the world time of their recovery: Infinity while an OSD is down. */
+  /** Hosts with stale data, and the simulated time at which they recover: Infinity while an OSD is down. */
   readonly degraded: Map<string, number>;
   /** The failure domain that may be drained; empty while the default PDB applies. */
   draining: string;
   hasQuorum: boolean;
   /** The pods as last seen, to notice a change. */
   pods: readonly KubernetesObject[];
-  /** World time of the last status check, and of the next one where something has changed since. */
+  /** Simulated time of the last status check, and of the next one if something has changed since. */
   checkedAt: number;
   checkDueAt: number | undefined;
 }
@@ -229,8 +229,8 @@ function checkStatus(ceph: Ceph, time: number): void {
   );
   const error = { severity: "Urgent", message: "failed to get status" };
   const warned = { health: "HEALTH_WARN", details: Object.fromEntries(warnings) };
-  const answer = warnings.length === 0 ? { health: "HEALTH_OK" } : warned;
-  writeStatus(ceph, time, ceph.hasQuorum ? answer : { health: "HEALTH_ERR", details: { error } });
+  const reported = warnings.length === 0 ? { health: "HEALTH_OK" } : warned;
+  writeStatus(ceph, time, ceph.hasQuorum ? reported : { health: "HEALTH_ERR", details: { error } });
   ceph.checkDueAt = undefined;
   if (ceph.hasQuorum && ceph.monitors > 2)
     applyDaemonPdb(ceph.sim, "mon", Math.max(0, 1 - monitorsDown));

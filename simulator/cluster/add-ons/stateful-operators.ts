@@ -11,7 +11,7 @@ interface Named {
   readonly name: string;
 }
 
-/** Requests one more pass of a controller at a world time. */
+/** Requests another pass of a controller at a simulated time. */
 export type RequeueAt = (time: number) => void;
 
 /** Registers a controller that runs only after an object or a machine has changed, or when it is requeued. */
@@ -19,7 +19,7 @@ export function addController(
   sim: SimulatedCluster,
   control: (requeueAt: RequeueAt) => void,
 ): void {
-  const inside = internalsOf(sim);
+  const internals = internalsOf(sim);
   const timers = new Set<number>();
   let seen = -1;
   const requeueAt: RequeueAt = (time) => {
@@ -35,15 +35,15 @@ export function addController(
     if (kind === "node") seen = -1;
   });
   addOperator(sim, () => {
-    if (seen === inside.writes) return;
-    seen = inside.writes;
+    if (seen === internals.writes) return;
+    seen = internals.writes;
     control(requeueAt);
   });
 }
 
 const harms = new WeakMap<SimulatedCluster, readonly string[]>();
 
-/** Outages that the operators exist to prevent, each once, whether a caller or a fault caused them. */
+/** The distinct outages that the operators exist to prevent, whether a client or a fault caused them. */
 export function harmOf(sim: SimulatedCluster): readonly string[] {
   return harms.get(sim) ?? [];
 }

@@ -21,7 +21,7 @@ export function plantCordon(sim: SimulatedCluster, { node }: DefectOf<"human-cor
   return plantChange(sim, which, { make: set(true), undo: set(false) });
 }
 
-/** coredns was scaled up, or two kube-proxies may be away at once. */
+/** Scales coredns up, or allows two kube-proxy pods to be unavailable at once. */
 export function plantChangedObject(
   sim: SimulatedCluster,
   { object }: DefectOf<"changed-object">,
@@ -42,7 +42,7 @@ export function plantChangedObject(
   return plantChange(sim, which, { make: allow(2), undo: allow(1) });
 }
 
-/** A ConfigMap that an inline manifest once made. Nodes before 1.13 have no inventory, so it is made here. */
+/** A ConfigMap left by a removed inline manifest. Talos before 1.13 has no inventory, so one is created here. */
 export function plantStaleObject(
   sim: SimulatedCluster,
   { name }: DefectOf<"stale-inventory-object">,
@@ -74,7 +74,7 @@ export function plantStaleObject(
   };
 }
 
-/** While it is planted, the Kubernetes API serves the resource and counts calls of it. */
+/** While this defect is present, the Kubernetes API serves the resource and counts requests for it. */
 export function plantRemovedResource(
   sim: SimulatedCluster,
   { apiVersion, objectKind, name }: DefectOf<"removed-resource-in-use">,
@@ -83,7 +83,7 @@ export function plantRemovedResource(
   return plantObjects(sim, [{ apiVersion, kind: objectKind, metadata, spec: {} }]);
 }
 
-/** Options of a world with a defect of its access, which must be there at the start. */
+/** Cluster options with an access defect, which cannot be injected after the start. */
 export function withAccessDefect(
   options: CreateClusterOptions,
   defect: AccessDefect,
@@ -119,7 +119,7 @@ export function plantManager(
         deployment({ name: "tuppr", image: "ghcr.io/home-operations/tuppr:0.5.0" }),
       ]);
     case "cluster-api":
-      return plantClusterApiMarks(sim);
+      return injectClusterApiAnnotations(sim);
   }
 }
 
@@ -142,12 +142,12 @@ function tupprDefinition(kind: string): KubernetesObject {
 }
 
 /** Annotations that Cluster API writes on Nodes (cluster-api v1.7.1 api/v1beta1/common_types.go). */
-function plantClusterApiMarks(sim: SimulatedCluster): ClearFault {
+function injectClusterApiAnnotations(sim: SimulatedCluster): ClearFault {
   const prefix = "cluster.x-k8s.io/";
   const { clusterName } = sim.options;
   const clears = [...sim.nodes.values()].map(({ name, role }) => {
     const isControlPlane = role === "controlplane";
-    const marks = {
+    const annotations = {
       [`${prefix}cluster-name`]: clusterName,
       [`${prefix}cluster-namespace`]: "default",
       [`${prefix}machine`]: `${name}-machine`,
@@ -159,11 +159,13 @@ function plantClusterApiMarks(sim: SimulatedCluster): ClearFault {
       { kind: "Node", name },
       {
         make: ({ metadata }) => {
-          metadata.annotations = { ...metadata.annotations, ...marks };
+          metadata.annotations = { ...metadata.annotations, ...annotations };
         },
         undo: ({ metadata }) => {
           const entries = Object.entries(metadata.annotations ?? {});
-          metadata.annotations = Object.fromEntries(entries.filter(([key]) => !(key in marks)));
+          metadata.annotations = Object.fromEntries(
+            entries.filter(([key]) => !(key in annotations)),
+          );
         },
       },
     );

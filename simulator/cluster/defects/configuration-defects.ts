@@ -8,7 +8,7 @@ import type { SimulatedCluster, SimulatedNode } from "../types";
 import type { DefectOf } from "./defect";
 import { type ClearFault, nodeOf } from "./workload-defects";
 
-/** The kubelet runs another build of the version that it ran before. */
+/** Switches the kubelet to an image of the same version from another repository. */
 export function plantKubeletImage(
   sim: SimulatedCluster,
   { node: name, repository }: DefectOf<"overridden-kubelet-image">,
@@ -36,7 +36,7 @@ function rewrite(sim: SimulatedCluster, node: SimulatedNode, yaml: string): void
   requestReconcile(sim);
 }
 
-/** No talosctl takes an unknown field or document (run: talosctl 1.9.5 to 1.13.0). */
+/** talosctl rejects unknown fields and documents (tested with 1.9.5 to 1.13.0). */
 export function plantRejectedConfiguration(
   sim: SimulatedCluster,
   { node: name, part }: DefectOf<"rejected-configuration">,
@@ -49,7 +49,7 @@ export function plantRejectedConfiguration(
   );
 }
 
-/** Rewrites the configuration of nodes, as if they had it for a while. Lifting gives each its former one back. */
+/** Rewrites the configuration of nodes without restarting anything. Clearing restores the previous one. */
 export function plantConfiguration(
   sim: SimulatedCluster,
   nodes: readonly SimulatedNode[],
@@ -62,12 +62,12 @@ export function plantConfiguration(
   };
 }
 
-/** The documents of a configuration and more of them. */
+/** Appends documents to a configuration. */
 export function withDocuments(yaml: string, documents: readonly string[]): string {
   return [yaml, ...documents].join("---\n");
 }
 
-/** The v1alpha1 document with one field set; other documents stay as they are. */
+/** Sets one field of the v1alpha1 document. Other documents are unchanged. */
 export function withField(yaml: string, path: readonly string[], value: unknown): string {
   const documents = [...parseAllDocuments(yaml)];
   for (const document of documents)

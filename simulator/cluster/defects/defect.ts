@@ -1,58 +1,58 @@
-/** What can be wrong with a cluster before an upgrade, told by what is seen. */
+/** A problem that exists in a cluster before an upgrade starts. */
 export type Defect =
-  /** A ready pod on the node whose budget allows no disruption. */
+  /** A ready pod on the node whose PDB allows no disruptions. */
   | { readonly kind: "budget-without-disruptions"; readonly node: string }
-  /** A pod on the node that two budgets guard, each of which would let it go. */
+  /** A pod on the node that is covered by two PDBs, each of which would allow its eviction. */
   | { readonly kind: "two-budgets"; readonly node: string }
-  /** A pod that nothing would start again elsewhere. */
+  /** A pod without a controller. */
   | { readonly kind: "bare-pod"; readonly node: string }
-  /** A pod on the node whose PersistentVolume can be reached from there only. */
+  /** A pod on the node whose PersistentVolume is reachable only from that node. */
   | { readonly kind: "local-volume"; readonly node: string }
-  /** A pod on the node that may take this long to end. */
+  /** A pod on the node with this termination grace period. */
   | { readonly kind: "long-grace-period"; readonly node: string; readonly seconds: number }
-  /** Every node for workloads is so full with one workload that none could take a pod of it from another. */
+  /** One workload fills every schedulable node, so none of its pods can be rescheduled. */
   | { readonly kind: "no-room-elsewhere" }
-  /** A pod that its node selector lets run on this node only. */
+  /** A pod whose node selector matches only this node. */
   | { readonly kind: "pinned-to-node"; readonly node: string }
   /** Two workloads whose only replica runs on the node. */
   | { readonly kind: "last-replicas"; readonly node: string }
   /** The DaemonSet `network-plugin`, whose pods crash on nodes that run this Talos version. */
   | { readonly kind: "plugin-crashes"; readonly talosVersion: string }
-  /** The node has a GPU, which this Talos version does not find. */
+  /** The node has a GPU that this Talos version does not detect. */
   | { readonly kind: "gpu-not-found"; readonly node: string; readonly talosVersion: string }
   /** The node's etcd member raises NOSPACE. */
   | { readonly kind: "etcd-alarm"; readonly node: string }
   /** The node's etcd member has not been promoted to a voter. */
   | { readonly kind: "etcd-learner"; readonly node: string }
-  /** The node's etcd member knows one of the others no more. */
+  /** The node's etcd member omits another member from its member list. */
   | { readonly kind: "differing-member-list"; readonly node: string }
   /** The control-plane node has no etcd member. */
   | { readonly kind: "missing-member"; readonly node: string }
-  /** A human cordoned the node and left it so. */
+  /** An operator left the node cordoned. */
   | { readonly kind: "human-cordon"; readonly node: string }
-  /** The node's clock is ahead by so many milliseconds; behind where they are negative. */
+  /** The node's clock is ahead by `skewMs`, or behind if it is negative. */
   | { readonly kind: "clock-skew"; readonly node: string; readonly skewMs: number }
-  /** A client calls an API version that a coming Kubernetes no longer serves. */
+  /** A client requests an API version that a later Kubernetes release removes. */
   | ({ readonly kind: "deprecated-api-in-use" } & DeprecatedApi)
-  /** An object of a resource that a coming Kubernetes no longer serves, which clients also call. */
+  /** An object of a resource that a later Kubernetes release removes. Clients also request it. */
   | ({
       readonly kind: "removed-resource-in-use";
       /** Such as `PodSchedulingContext`. */
       readonly objectKind: string;
       readonly name: string;
     } & DeprecatedApi)
-  /** The node's kubelet runs an image that is not Talos' own. */
+  /** The node's kubelet runs an image other than the Talos default. */
   | {
       readonly kind: "overridden-kubelet-image";
       readonly node: string;
       /** Without its tag, such as `registry.example.org/kubelet`. */
       readonly repository: string;
     }
-  /** The partition that takes new boot assets (BOOT with GRUB, EFI with systemd-boot) has this size. */
+  /** The partition that receives new boot assets (BOOT with GRUB, EFI with systemd-boot) has this size. */
   | { readonly kind: "small-boot-partition"; readonly node: string; readonly sizeBytes: number }
-  /** Another tool that upgrades clusters has left its marks. */
+  /** The cluster shows signs of being managed by another upgrade tool. */
   | { readonly kind: "managed-elsewhere"; readonly by: "omni" | "tuppr" | "cluster-api" }
-  /** The node's machine configuration has a field or a document that no talosctl knows. */
+  /** The node's machine configuration has a field or a document that talosctl rejects as unknown. */
   | {
       readonly kind: "rejected-configuration";
       readonly node: string;
@@ -60,9 +60,9 @@ export type Defect =
     }
   /** An object that Talos wrote was changed. */
   | { readonly kind: "changed-object"; readonly object: "coredns" | "kube-proxy" }
-  /** The inventory lists an object that is there and that Talos no longer wants. */
+  /** The inventory lists an existing object that is no longer in Talos' manifests. */
   | { readonly kind: "stale-inventory-object"; readonly name: string }
-  /** Talos discovery is off or out of reach: every machine knows itself alone. */
+  /** Talos discovery is disabled or unreachable, so each machine lists only itself. */
   | { readonly kind: "discovery-away" }
   /** The machine also has a public address, behind a firewall that blocks Talos. */
   | { readonly kind: "public-address"; readonly node: string; readonly address: string }
@@ -73,11 +73,11 @@ export type Defect =
       readonly address: string;
       readonly system: string;
     }
-  /** The machine runs without a Node, as `skipNodeRegistration` in its configuration says. */
+  /** The machine has no Node, because its configuration sets `skipNodeRegistration`. */
   | { readonly kind: "never-registered"; readonly node: string }
-  /** The machine was renamed, and the Node of its former name is still there. */
+  /** The machine was renamed, and the Node with its previous name still exists. */
   | { readonly kind: "left-behind-node"; readonly node: string; readonly name: string }
-  /** The user of the kubeconfig may not do this, such as `create` on `leases`. */
+  /** The kubeconfig user lacks this permission, such as `create` on `leases`. */
   | { readonly kind: "missing-permission"; readonly verb: string; readonly resource: string }
   /** The image factory cannot build this extension, such as `siderolabs/iscsi-tools`, for a Talos version. */
   | {
@@ -86,7 +86,7 @@ export type Defect =
       readonly talosVersion: string;
     };
 
-/** An API version that goes away. */
+/** An API version that is scheduled for removal. */
 export interface DeprecatedApi {
   /** Group and version, such as `flowcontrol.apiserver.k8s.io/v1beta3`. */
   readonly apiVersion: string;
@@ -96,9 +96,9 @@ export interface DeprecatedApi {
   readonly removedIn: string;
 }
 
-/** What can be wrong with the access to a cluster from its start on. */
+/** A problem with the client's credentials, present from the start. */
 export type AccessDefect =
-  /** The client certificate of the talosconfig ends so long after the start, in milliseconds. */
+  /** The client certificate of the talosconfig expires `inMs` after the start. */
   | { readonly kind: "certificate-expires-soon"; readonly inMs: number }
   /** The talosconfig's only role is os:reader. */
   | { readonly kind: "reader-only" };

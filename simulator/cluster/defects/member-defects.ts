@@ -28,7 +28,7 @@ export function plantLearner(
   };
 }
 
-/** A voter that etcd can do without. @throws WorldError `failed-precondition` where it is the only one. */
+/** Moves leadership away from the node's member. @throws ClusterError `failed-precondition` for the only voter. */
 function withoutLeadership(sim: SimulatedCluster, node: string): SimulatedEtcdMember {
   const member = memberOn(sim, node);
   if (votersOf(sim.etcd).length < 2)
@@ -66,14 +66,14 @@ export function plantPublicAddress(
   { node: name, address }: DefectOf<"public-address">,
 ): ClearFault {
   const node = nodeOf(sim, name);
-  const give = (publicAddress: string | undefined): void => {
+  const set = (publicAddress: string | undefined): void => {
     changeAtOnce(sim, () => {
       node.publicAddress = publicAddress;
     });
   };
-  give(address);
+  set(address);
   return () => {
-    give(undefined);
+    set(undefined);
   };
 }
 
@@ -82,18 +82,18 @@ export function plantGpu(
   { node: name, talosVersion }: DefectOf<"gpu-not-found">,
 ): ClearFault {
   const node = nodeOf(sim, name);
-  const give = (version: string | undefined): void => {
+  const set = (version: string | undefined): void => {
     changeAtOnce(sim, () => {
       node.gpuUnknownTo = version;
     });
   };
-  give(talosVersion);
+  set(talosVersion);
   return () => {
-    give(undefined);
+    set(undefined);
   };
 }
 
-/** A kubelet that was joined by hand. It reports, and no Talos answers there. */
+/** A manually joined Node whose kubelet reports, but which has no Talos API. */
 export function plantAnotherSystem(
   sim: SimulatedCluster,
   { name, address, system }: DefectOf<"another-system">,
@@ -115,7 +115,7 @@ function worker(
   { name, address, ready, nodeInfo }: Worker,
   sim: SimulatedCluster,
 ): KubernetesObject {
-  const room = { cpu: "4", memory: "8000000Ki", pods: "110" };
+  const capacity = { cpu: "4", memory: "8000000Ki", pods: "110" };
   return {
     apiVersion: "v1",
     kind: "Node",
@@ -126,8 +126,8 @@ function worker(
     },
     spec: {},
     status: {
-      capacity: room,
-      allocatable: room,
+      capacity: capacity,
+      allocatable: capacity,
       addresses: [
         { type: "InternalIP", address },
         { type: "Hostname", address: name },
@@ -147,7 +147,7 @@ function worker(
   };
 }
 
-/** Its kubelet has restarted since, and its former Node was deleted. */
+/** Sets `skipNodeRegistration` and deletes the existing Node, as if the kubelet had restarted since. */
 export function plantNeverRegistered(
   sim: SimulatedCluster,
   { node: name }: DefectOf<"never-registered">,
@@ -167,7 +167,7 @@ export function plantNeverRegistered(
   };
 }
 
-/** Only an operator or a cloud controller deletes it. */
+/** The stale Node stays until an operator or a cloud controller deletes it. */
 export function plantLeftBehindNode(
   sim: SimulatedCluster,
   { node, name }: DefectOf<"left-behind-node">,

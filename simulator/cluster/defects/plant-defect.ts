@@ -33,12 +33,12 @@ import {
   plantTwoBudgets,
 } from "./workload-defects";
 
-type Planter<Kind extends Defect["kind"]> = (
+type Injector<Kind extends Defect["kind"]> = (
   sim: SimulatedCluster,
   defect: DefectOf<Kind>,
 ) => ClearFault;
 
-const planters: { readonly [Kind in Defect["kind"]]: Planter<Kind> } = {
+const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "budget-without-disruptions": plantBudget,
   "two-budgets": plantTwoBudgets,
   "bare-pod": plantBarePod,
@@ -54,43 +54,43 @@ const planters: { readonly [Kind in Defect["kind"]]: Planter<Kind> } = {
   "differing-member-list": plantDifferingMemberList,
   "missing-member": plantMissingMember,
   "human-cordon": plantCordon,
-  "clock-skew": onlySeen,
-  "deprecated-api-in-use": onlySeen,
+  "clock-skew": passive,
+  "deprecated-api-in-use": passive,
   "removed-resource-in-use": plantRemovedResource,
   "overridden-kubelet-image": plantKubeletImage,
-  "small-boot-partition": onlySeen,
+  "small-boot-partition": passive,
   "managed-elsewhere": plantManager,
   "rejected-configuration": plantRejectedConfiguration,
   "changed-object": plantChangedObject,
   "stale-inventory-object": plantStaleObject,
-  "discovery-away": onlySeen,
+  "discovery-away": passive,
   "public-address": plantPublicAddress,
   "another-system": plantAnotherSystem,
   "never-registered": plantNeverRegistered,
   "left-behind-node": plantLeftBehindNode,
-  "missing-permission": onlySeen,
-  "missing-extension": onlySeen,
+  "missing-permission": passive,
+  "missing-extension": passive,
 };
 
-/** Nothing changes: those who are asked look into `world.defects`. */
-function onlySeen(sim: SimulatedCluster, defect: Defect): ClearFault {
+/** Changes no state: the API handlers check `sim.defects`. */
+function passive(sim: SimulatedCluster, defect: Defect): ClearFault {
   if ("node" in defect) nodeOf(sim, defect.node);
   return () => undefined;
 }
 
 /** The kind of every defect. */
-export const defectKinds = Object.keys(planters) as readonly Defect["kind"][];
+export const defectKinds = Object.keys(injectors) as readonly Defect["kind"][];
 
 /**
- * Gives a world a defect until the returned function is called. It is there at once, as if it had been for a while,
- * and the log says nothing of it.
+ * Injects a defect until the returned function is called. It takes effect immediately, as if it had existed for a
+ * while, and is not logged.
  *
- * @throws WorldError `not-found` for a node, or a member, that does not exist.
+ * @throws ClusterError `not-found` for a node, or a member, that does not exist.
  */
 export function plantDefect(sim: SimulatedCluster, defect: Defect): ClearFault {
-  // The list is right for every kind; TypeScript cannot see that the key and the argument belong together.
-  const plant = planters[defect.kind] as Planter<Defect["kind"]>;
-  const clear = plant(sim, defect);
+  // TypeScript cannot correlate the key with the argument type.
+  const inject = injectors[defect.kind] as Injector<Defect["kind"]>;
+  const clear = inject(sim, defect);
   sim.defects.add(defect);
   return () => {
     if (sim.defects.delete(defect)) clear();

@@ -15,14 +15,14 @@ export function plantBudget(
 ): ClearFault {
   const name = `guarded-${node}`;
   const clears = [
-    plantObjects(sim, [budget({ name, app: name, minAvailable: 1 })]),
-    plantOn(sim, node, deployment({ name })),
+    plantObjects(sim, [pdb({ name, app: name, minAvailable: 1 })]),
+    deployOn(sim, node, deployment({ name })),
   ];
   return inReverse(clears);
 }
 
-/** A budget for the pods of the Deployment `app`. */
-function budget({
+/** A PDB for the pods of the Deployment `app`. */
+function pdb({
   name,
   app,
   minAvailable,
@@ -39,10 +39,10 @@ function budget({
   };
 }
 
-function plantOn(sim: SimulatedCluster, node: string, wanted: KubernetesObject): ClearFault {
-  const place = nodeOf(sim, node);
+function deployOn(sim: SimulatedCluster, node: string, wanted: KubernetesObject): ClearFault {
+  const target = nodeOf(sim, node);
   changeAtOnce(sim, () => {
-    placeDeployment(sim, wanted, place);
+    placeDeployment(sim, wanted, target);
   });
   return () => {
     changeAtOnce(sim, () => {
@@ -62,8 +62,8 @@ export function plantTwoBudgets(
   { node }: DefectOf<"two-budgets">,
 ): ClearFault {
   const app = `twice-guarded-${node}`;
-  const budgets = [app, `${app}-again`].map((name) => budget({ name, app, minAvailable: 0 }));
-  const clears = [plantObjects(sim, budgets), plantOn(sim, node, deployment({ name: app }))];
+  const pdbs = [app, `${app}-again`].map((name) => pdb({ name, app, minAvailable: 0 }));
+  const clears = [plantObjects(sim, pdbs), deployOn(sim, node, deployment({ name: app }))];
   return inReverse(clears);
 }
 
@@ -79,7 +79,7 @@ export function plantLocalVolume(
   const volumes = [{ name: "data", persistentVolumeClaim: { claimName: name } }];
   const clears = [
     plantObjects(sim, localVolume(name, nodeOf(sim, node).name)),
-    plantOn(sim, node, deployment({ name, pod: { volumes } })),
+    deployOn(sim, node, deployment({ name, pod: { volumes } })),
   ];
   return inReverse(clears);
 }
@@ -89,13 +89,13 @@ export function plantLongGracePeriod(
   { node, seconds }: DefectOf<"long-grace-period">,
 ): ClearFault {
   const pod = { terminationGracePeriodSeconds: seconds };
-  return plantOn(sim, node, deployment({ name: `slow-to-end-${node}`, pod }));
+  return deployOn(sim, node, deployment({ name: `slow-to-end-${node}`, pod }));
 }
 
-/** As many replicas as there are nodes for workloads, each with more than half of a node. */
+/** One replica per schedulable node, each requesting more than half of a node. */
 export function plantFullNodes(sim: SimulatedCluster): ClearFault {
   const nodes = nodesForWorkloads(sim);
-  // Allocatable are 3950m on every node, and less than 1000m of that is taken by what every world runs.
+  // Every node has 3950m allocatable, and the default pods request less than 1000m.
   const requests = { cpu: "2200m", memory: "256Mi" };
   return plantObjects(sim, [deployment({ name: "greedy", replicas: nodes.length, requests })]);
 }
@@ -116,7 +116,7 @@ export function plantPinnedPod(
 ): ClearFault {
   const { name } = nodeOf(sim, node);
   const pod = { nodeSelector: { "kubernetes.io/hostname": name } };
-  return plantOn(sim, node, deployment({ name: `pinned-${node}`, pod }));
+  return deployOn(sim, node, deployment({ name: `pinned-${node}`, pod }));
 }
 
 export function plantLastReplicas(
@@ -124,7 +124,9 @@ export function plantLastReplicas(
   { node }: DefectOf<"last-replicas">,
 ): ClearFault {
   return inReverse(
-    ["ledger", "mailer"].map((name) => plantOn(sim, node, deployment({ name: `${name}-${node}` }))),
+    ["ledger", "mailer"].map((name) =>
+      deployOn(sim, node, deployment({ name: `${name}-${node}` })),
+    ),
   );
 }
 
@@ -156,11 +158,11 @@ interface WorkloadShape {
   readonly replicas?: number;
   readonly image?: string;
   readonly requests?: Readonly<Record<string, string>>;
-  /** More of the pod's spec. */
+  /** Additional fields of the pod spec. */
   readonly pod?: Readonly<Record<string, unknown>>;
 }
 
-/** A Deployment of one replica in namespace `default`, unless the shape says otherwise. */
+/** A Deployment in namespace `default`, with one replica by default. */
 export function deployment(shape: WorkloadShape): KubernetesObject {
   const { name, replicas = 1, image = pause, requests, pod } = shape;
   const labels = { app: name };
@@ -240,10 +242,10 @@ export function localVolume(name: string, node: string): KubernetesObject[] {
   return [volume, claim];
 }
 
-/** Takes a planted defect back. */
+/** Removes an injected defect. */
 export type ClearFault = () => void;
 
-/** Puts objects into Kubernetes as if they had been there for a while; the log says nothing of it. */
+/** Creates objects as if they had existed for a while. This is not logged. */
 export function plantObjects(
   sim: SimulatedCluster,
   objects: readonly KubernetesObject[],
@@ -259,10 +261,10 @@ export function plantObjects(
   };
 }
 
-/** Changes a copy in place. */
+/** Mutates a copy of the object. */
 type Change = (object: KubernetesObject) => void;
 
-/** Changes an object as if it had been so for a while; lifting changes back what is still there. */
+/** Changes an object without logging it. Clearing reverts the change if the object still exists. */
 export function plantChange(
   sim: SimulatedCluster,
   which: { readonly kind: string; readonly namespace?: string; readonly name: string },
@@ -283,7 +285,7 @@ export function plantChange(
   };
 }
 
-/** What belongs to an object goes with it at once, instead of in its own time. */
+/** Deletes an object and its dependents immediately, without waiting for garbage collection. */
 export function removeWithPods(sim: SimulatedCluster, { kind, metadata }: KubernetesObject): void {
   const { store } = internalsOf(sim);
   const removed = store.delete(kind, metadata.namespace, metadata.name);
@@ -296,14 +298,14 @@ export function removeWithPods(sim: SimulatedCluster, { kind, metadata }: Kubern
   for (const object of owned) removeWithPods(sim, object);
 }
 
-/** The node on which a defect is planted. @throws WorldError `not-found`. */
+/** @throws ClusterError `not-found` if there is no such node. */
 export function nodeOf(sim: SimulatedCluster, name: string): SimulatedNode {
   const node = sim.nodes.get(name);
   if (node !== undefined) return node;
   throw new ClusterError("not-found", `node ${name} does not exist`);
 }
 
-/** The etcd member on which a defect is planted. @throws WorldError `not-found` for a node without one. */
+/** @throws ClusterError `not-found` if the node has no etcd member. */
 export function memberOn(sim: SimulatedCluster, name: string): SimulatedEtcdMember {
   const member = memberOf(sim, nodeOf(sim, name).name);
   if (member !== undefined) return member;

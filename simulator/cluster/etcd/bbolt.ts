@@ -1,11 +1,11 @@
 import { ClusterError } from "../cluster-error";
 
-/** The entries of each top-level bucket, found by the meta page. @throws WorldError `internal`. */
+/** Reads the entries of each top-level bucket. @throws ClusterError `internal` for a corrupt file. */
 export function readDatabase(file: Uint8Array): Map<string, { key: Buffer; value: Buffer }[]> {
   try {
     return readBuckets(file);
   } catch (error) {
-    // Offsets that lead out of a damaged file end as RangeError.
+    // Out-of-bounds offsets in a corrupt file raise a RangeError.
     if (error instanceof RangeError) throw damaged(error.message);
     throw error;
   }
@@ -60,10 +60,10 @@ function leafElements(
   id: number,
   pageSize: number,
 ): { flags: number; key: Buffer; value: Buffer }[] {
-  // What overflows from it lies behind it.
+  // Overflow pages directly follow the page.
   const page = bytes.subarray(id * pageSize);
   if (page.readBigUInt64LE(0) !== BigInt(id) || page.readUInt16LE(8) !== 2)
-    throw damaged(`page ${String(id)} is no leaf`);
+    throw damaged(`page ${String(id)} is not a leaf`);
   return Array.from({ length: page.readUInt16LE(10) }, (_, index) => {
     const element = page.subarray(16 + index * 16);
     const start = element.readUInt32LE(4);
@@ -87,7 +87,7 @@ function treeElements(
     const element = page.subarray(16 + index * 16);
     const key = element.subarray(element.readUInt32LE(0)).subarray(0, element.readUInt32LE(4));
     const below = treeElements(bytes, Number(element.readBigUInt64LE(8)), pageSize);
-    if (below[0]?.key.equals(key) !== true) throw damaged("a branch names another first key");
+    if (below[0]?.key.equals(key) !== true) throw damaged("branch key does not match its child");
     return below;
   }).flat();
 }
@@ -98,18 +98,18 @@ export interface Bucket {
   readonly entries: readonly { readonly key: Buffer; readonly value: Buffer }[];
 }
 
-/** Pages 0 and 1 are meta, 2 is the empty free list, 3 the root; those of the buckets come after that. */
+/** Pages 0 and 1 are meta pages, 2 is the empty free list and 3 the root. Bucket pages follow. */
 const fixedPages = { freelist: 2, root: 3, firstFree: 4 };
 
-/** Writes a page under the next free id, and gives the id. */
+/** Writes a page with the next free ID, and returns that ID. */
 type AddPage = (write: (id: number) => Buffer) => number;
 
 const pageSize = 4096;
 
-/** Flags of a page, and that of a leaf element which is a bucket (bbolt internal/common/page.go). */
+/** Page flags, and the flag of a leaf element that is a bucket (bbolt internal/common/page.go). */
 const flags = { branch: 0x01, leaf: 0x02, meta: 0x04, freelist: 0x10, bucketElement: 0x01 };
 
-/** A bbolt database without free pages. Numbers are little-endian (talos.md §12.9). */
+/** Writes a bbolt database without free pages. Numbers are little-endian (bbolt internal/common/page.go). */
 export function writeDatabase(buckets: readonly Bucket[]): Buffer {
   const pages: Buffer[] = [];
   let nextFree = fixedPages.firstFree;
@@ -156,7 +156,7 @@ const leafElementSize = 16;
 
 const branchElementSize = 16;
 
-/** Leaf pages, and as many levels of branch pages above them as they need. Gives the id of the root. */
+/** Writes the leaf pages and the branch pages above them. Returns the ID of the root page. */
 function writeTree(elements: readonly Element[], add: AddPage): number {
   let level = chunks(elements, ({ key, value }) => leafElementSize + key.length + value.length).map(
     (chunk) => ({
@@ -175,7 +175,7 @@ function writeTree(elements: readonly Element[], add: AddPage): number {
 
 const pageHeaderSize = 16;
 
-/** As many of them together as fit into a page, but one at least; an empty list is one empty chunk. */
+/** Groups items into pages, with at least one item per page. An empty list yields one empty chunk. */
 function chunks<Item>(items: readonly Item[], sizeOf: (item: Item) => number): Item[][] {
   let last: Item[] = [];
   const all = [last];
@@ -199,7 +199,7 @@ function leafPage(id: number, elements: readonly Element[]): Buffer {
   for (const [index, { key, value, flags: elementFlags }] of elements.entries()) {
     const header = Buffer.alloc(leafElementSize);
     header.writeUInt32LE(elementFlags, 0);
-    // Counted from the element itself.
+    // The offset is relative to the element.
     header.writeUInt32LE(offset - index * leafElementSize, 4);
     header.writeUInt32LE(key.length, 8);
     header.writeUInt32LE(value.length, 12);
@@ -253,7 +253,7 @@ function metaPage(id: number, highWater: number): Buffer {
   body.writeBigUInt64LE(BigInt(fixedPages.root), 16);
   body.writeBigUInt64LE(BigInt(fixedPages.freelist), 32);
   body.writeBigUInt64LE(BigInt(highWater), 40);
-  // The higher transaction is the current one: page 1, as a writer that alternates leaves it.
+  // The meta page with the higher transaction ID is current, here page 1.
   body.writeBigUInt64LE(transaction + BigInt(id), 48);
   body.writeBigUInt64LE(fnv1a(body.subarray(0, 56)), 56);
   return page({ id, flags: flags.meta, count: 0 }, body);

@@ -2,20 +2,20 @@ import { announce } from "../record";
 import type { Random } from "../seeded-random";
 import type { SimulatedCluster, SimulatedEtcd, SimulatedEtcdMember, SimulatedNode } from "../types";
 
-/** A member that catches up and votes again. */
+/** Starts the node's member, which catches up and votes again. */
 export function startMember(sim: SimulatedCluster, node: SimulatedNode): void {
   const member = memberOf(sim, node.name);
   if (member === undefined || member.isStarted) return;
   member.isStarted = true;
   member.name = node.name;
   const index = Math.max(...sim.etcd.members.map(({ raftIndex }) => raftIndex));
-  haveSeen(member, index);
+  commitUpTo(member, index);
   announce(sim, { kind: "etcd" });
   if (sim.etcd.leader === undefined) elect(sim);
 }
 
-/** A member that knows all entries up to this one as committed, and applies them unless its disk is stuck. */
-function haveSeen(member: SimulatedEtcdMember, index: number): void {
+/** Commits the entries up to `index`, and applies them unless the member is stuck. */
+function commitUpTo(member: SimulatedEtcdMember, index: number): void {
   member.raftIndex = index;
   if (!member.isStuck) member.raftAppliedIndex = index;
 }
@@ -35,7 +35,7 @@ function becomeLeader(sim: SimulatedCluster, member: SimulatedEtcdMember): void 
   announce(sim, { kind: "etcd" });
 }
 
-/** A member that leaves in an orderly way: as leader it hands over first (etcd v3.6.0 server.Stop). */
+/** Stops a member gracefully. A leader transfers leadership first (etcd v3.6.0 server.Stop). */
 export function stopMember(sim: SimulatedCluster, node: SimulatedNode): void {
   const member = memberOf(sim, node.name);
   if (member === undefined || !member.isStarted) return;
@@ -55,10 +55,10 @@ function settleLeadership(sim: SimulatedCluster): void {
   if (leader?.isStarted !== true) elect(sim);
 }
 
-/** How long followers miss the leader before they elect another: etcd's default election timeout, in milliseconds. */
+/** etcd's default election timeout, in milliseconds. */
 const electionTimeout = 1_000;
 
-/** A member that vanishes: the others notice after the election timeout. */
+/** Stops a member abruptly. The others notice after the election timeout. */
 export function loseMember(sim: SimulatedCluster, node: SimulatedNode): void {
   const member = memberOf(sim, node.name);
   if (member === undefined || !member.isStarted) return;
@@ -69,7 +69,7 @@ export function loseMember(sim: SimulatedCluster, node: SimulatedNode): void {
   });
 }
 
-/** Takes the member of a node out of the cluster, if it has one. A leader hands over first. */
+/** Removes the node's member, if it has one. A leader transfers leadership first. */
 export function removeMember(sim: SimulatedCluster, node: SimulatedNode): void {
   const { etcd } = sim;
   const member = memberOf(sim, node.name);
@@ -80,7 +80,7 @@ export function removeMember(sim: SimulatedCluster, node: SimulatedNode): void {
   settleLeadership(sim);
 }
 
-/** Hands leadership to another started voter; undefined when there is none. */
+/** Transfers leadership to another started voter and returns it, or undefined if there is none. */
 export function moveLeader(
   sim: SimulatedCluster,
   from: SimulatedEtcdMember,
@@ -91,7 +91,7 @@ export function moveLeader(
   return next;
 }
 
-/** Makes a member the leader; false where it already leads or cannot be elected. */
+/** Makes a member the leader. Returns false if it already is, or cannot be elected. */
 export function moveLeaderTo(sim: SimulatedCluster, member: SimulatedEtcdMember): boolean {
   const { etcd } = sim;
   if (etcd.leader === member.id || !hasQuorum(etcd)) return false;
@@ -100,23 +100,23 @@ export function moveLeaderTo(sim: SimulatedCluster, member: SimulatedEtcdMember)
   return true;
 }
 
-/** One write through raft: every started member has it. Gives the new revision. */
+/** Commits one write on every started member, and returns the new revision. */
 export function commitWrite(etcd: SimulatedEtcd): number {
   etcd.revision += 1;
   advanceRaft(etcd);
   return etcd.revision;
 }
 
-/** So many entries are written, which every member that runs has in its log at once. */
+/** Appends entries to the log of every started member. */
 export function advanceRaft(etcd: SimulatedEtcd, entries = 1): void {
   const index = Math.max(...etcd.members.map(({ raftIndex }) => raftIndex)) + entries;
   for (const member of etcd.members) {
     if (!member.isStarted) continue;
-    haveSeen(member, index);
+    commitUpTo(member, index);
   }
 }
 
-/** An etcd that has served for a while: every control-plane node a started voter, a leader drawn among them. */
+/** The initial etcd state: every control-plane node is a started voter, and a random one is the leader. */
 export function firstEtcd(nodes: readonly SimulatedNode[], random: Random): SimulatedEtcd {
   const revision = 2_000 + random.integer(8_000);
   const raftIndex = revision + 500 + random.integer(1_000);
@@ -125,7 +125,7 @@ export function firstEtcd(nodes: readonly SimulatedNode[], random: Random): Simu
   return { members, leader, term: 2 + random.integer(6), revision, upgradeMutex: undefined };
 }
 
-/** A started voter that has all entries up to this one. */
+/** A started voter that has applied all entries up to `raftIndex`. */
 export function newMember(
   node: SimulatedNode,
   raftIndex: number,
@@ -146,13 +146,13 @@ export function newMember(
   };
 }
 
-/** 64 bits, never zero: zero means no member. */
+/** A non-zero 64-bit ID. Zero means no member. */
 function memberId(random: Random): bigint {
   const high = BigInt(1 + random.integer(2 ** 32 - 1));
   return (high << 32n) | BigInt(random.integer(2 ** 32));
 }
 
-/** Members that count: learners never vote. */
+/** The members that count towards quorum. */
 export function votersOf(etcd: SimulatedEtcd): SimulatedEtcdMember[] {
   return etcd.members.filter((member) => !member.isLearner);
 }
@@ -184,7 +184,7 @@ export function memberOf(sim: SimulatedCluster, node: string): SimulatedEtcdMemb
   return sim.etcd.members.find((member) => member.node === node);
 }
 
-/** The id of a member as etcd and Talos write it. */
+/** Formats a member ID as etcd and Talos do. */
 export function hexOf(id: bigint): string {
   return id.toString(16).padStart(16, "0");
 }

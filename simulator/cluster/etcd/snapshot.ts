@@ -45,14 +45,14 @@ function numberField(field: number, value: number): Buffer {
   return Buffer.concat([varint(field << 3), varint(value)]);
 }
 
-/** Key, revision of its last write, and value of a message that `keyValue` wrote, or etcd. */
+/** Decodes the key, modification revision and value of an mvccpb.KeyValue. */
 export function readKeyValue(bytes: Buffer): Pick<KeyValue, "key" | "modRevision" | "value"> {
   const fields = fieldsOf(bytes);
   const [key, value] = [1, 5].map((field) => fields.get(field) ?? "");
   return { key: String(key), modRevision: Number(fields.get(3) ?? 0), value: String(value) };
 }
 
-/** Fields by number: texts, and numbers. Of these alone the message consists. */
+/** Decodes fields by number. The message has only string and varint fields. */
 function fieldsOf(bytes: Buffer): Map<number, string | number> {
   const fields = new Map<number, string | number>();
   let rest = bytes;
@@ -76,12 +76,12 @@ function readVarint(bytes: Buffer): { value: number; rest: Buffer } {
     scale *= 0x80;
     if (byte < 0x80) return { value, rest: bytes.subarray(index + 1) };
   }
-  throw new RangeError("a number does not end");
+  throw new RangeError("unterminated varint");
 }
 
 /**
- * The buckets that readers of a snapshot ask for. Each object stands at the revision of its last write, as after a
- * compaction. Without `meta` etcdutl 3.6 panics (talos.md §12.9).
+ * The buckets that snapshot readers need. Each object is stored at the revision of its last write, as after a
+ * compaction. etcdutl 3.6 panics without the `meta` bucket.
  */
 export function etcdBuckets(sim: SimulatedCluster): Bucket[] {
   const { term, members } = sim.etcd;
@@ -98,7 +98,7 @@ export function etcdBuckets(sim: SimulatedCluster): Bucket[] {
       entries: members
         .map(({ id, name }) => ({
           key: Buffer.from(id.toString(16)),
-          // JSON.stringify knows no numbers of 64 bits.
+          // JSON.stringify does not support 64-bit integers.
           value: Buffer.from(`{"id":${id.toString()},"name":${JSON.stringify(name)}}`),
         }))
         .sort((left, right) => Buffer.compare(left.key, right.key)),
@@ -125,9 +125,9 @@ function clusterVersion({ etcd, nodes, options }: SimulatedCluster): Buffer {
 /** What etcd holds under a key. */
 interface EtcdKey {
   readonly key: string;
-  /** Of its last write. */
+  /** The revision of its last write. */
   readonly revision: number;
-  /** Undefined for a key that is no object of the world. */
+  /** Undefined for a key that has no object in the store. */
   readonly object: KubernetesObject | undefined;
 }
 
@@ -148,7 +148,7 @@ function bigEndian(value: number): Buffer {
   return bytes;
 }
 
-/** What is written last where no object was: kubelets renew their leases all the time. */
+/** The key of the latest revision if no object has that revision. Kubelets renew their leases constantly. */
 const lastWritten = "/registry/leases/kube-node-lease/kubelet";
 
 /** Keys that etcd holds now, in the order of their revisions. */
@@ -166,7 +166,7 @@ export function etcdKeys(sim: SimulatedCluster): readonly EtcdKey[] {
   return written.sort((left, right) => left.revision - right.revision);
 }
 
-/** Kinds that do not lie under their plural (Kubernetes: pkg/registry/core/rest/storage_core.go). */
+/** Kinds that are not stored under their plural (Kubernetes: pkg/registry/core/rest/storage_core.go). */
 const exceptions: Readonly<Record<string, string>> = {
   Node: "minions",
   Service: "services/specs",
@@ -176,8 +176,7 @@ const exceptions: Readonly<Record<string, string>> = {
 /** Where the API server keeps an object in etcd, such as `/registry/<resource>/<namespace>/<name>`. */
 export function registryKey({ apiVersion, kind, metadata }: KubernetesObject): string {
   const group = apiVersion.includes("/") ? (apiVersion.split("/")[0] ?? "") : "";
-  // Groups of Kubernetes itself that end in k8s.io, and those without a dot, go without it; others, and definitions,
-  // do not.
+  // The key includes the group only for CRDs and third-party groups: those with a dot that do not end in k8s.io.
   const isForeign =
     kind === "CustomResourceDefinition" || (group.includes(".") && !group.endsWith(".k8s.io"));
   const resource = exceptions[kind] ?? pluralOf(kind);
@@ -198,13 +197,13 @@ function pluralOf(kind: string): string {
   return /(?:s|x|ch)$/.test(singular) ? `${singular}es` : `${singular}s`;
 }
 
-/** The log of a restored member (etcd v3.6.8 etcdutl/snapshot/v3_snapshot.go saveWALAndSnap). */
+/** The initial raft index of a restored member (etcd v3.6.8 etcdutl/snapshot/v3_snapshot.go saveWALAndSnap). */
 const firstIndex = 3;
 
 /**
  * Makes the node the only member of a new cluster with the contents and the revision of the snapshot.
  *
- * @throws WorldError `internal`, in etcd's words, for a missing or wrong hash and for values that are no objects.
+ * @throws ClusterError `internal` for a missing or wrong hash, with etcd's message, and for values that are not JSON.
  */
 export function restoreSnapshot(
   sim: SimulatedCluster,
@@ -224,7 +223,7 @@ export function restoreSnapshot(
 
 const hashBytes = 32;
 
-/** The hash stands behind whole blocks of 512 bytes (etcdutl/snapshot/v3_snapshot.go copyAndVerifyDB). */
+/** The hash follows a multiple of 512 bytes (etcdutl/snapshot/v3_snapshot.go copyAndVerifyDB). */
 function databaseOf(file: Uint8Array, skipHashCheck: boolean): Uint8Array {
   const hasHash = file.length % 512 === hashBytes;
   const database = hasHash ? file.subarray(0, -hashBytes) : file;
@@ -241,10 +240,10 @@ function databaseOf(file: Uint8Array, skipHashCheck: boolean): Uint8Array {
   return database;
 }
 
-/** A key of 18 bytes is the mark of a deletion (etcd v3.6.8 server/storage/mvcc/revision.go). */
-const markedLength = 18;
+/** An 18-byte revision key is a tombstone (etcd v3.6.8 server/storage/mvcc/revision.go). */
+const tombstoneLength = 18;
 
-/** The last write of every key counts; entries come in the order of their revisions. */
+/** Entries are ordered by revision, and the last write of each key wins. */
 function liveObjects(
   entries: readonly { readonly key: Buffer; readonly value: Buffer }[],
 ): KubernetesObject[] {
@@ -252,7 +251,7 @@ function liveObjects(
   for (const { key: revision, value: record } of entries) {
     const { key, value } = readKeyValue(record);
     live.delete(key);
-    if (revision.length < markedLength) live.set(key, value);
+    if (revision.length < tombstoneLength) live.set(key, value);
   }
   return [...live.values()]
     .map(parseObject)
@@ -263,6 +262,6 @@ function parseObject(text: string): Partial<KubernetesObject> {
   try {
     return JSON.parse(text) as Partial<KubernetesObject>;
   } catch {
-    throw new ClusterError("internal", "a value of the snapshot is no object of a sandbox");
+    throw new ClusterError("internal", "the snapshot was not taken from a simulated cluster");
   }
 }

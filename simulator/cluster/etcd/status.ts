@@ -2,7 +2,7 @@ import type { SimulatedCluster, SimulatedEtcd, SimulatedEtcdMember, SimulatedNod
 import { ClusterError } from "../cluster-error";
 import { advanceRaft, hasQuorum, hexOf, memberOf } from "./membership";
 
-/** How far a member says that it is. Where clients write all the time, it is always a little behind. */
+/** The raft indexes that a member reports. Under constant writes, the applied index always lags slightly. */
 export function progressOf(
   { etcd, options }: SimulatedCluster,
   member: SimulatedEtcdMember,
@@ -13,7 +13,7 @@ export function progressOf(
   return { raftIndex, raftAppliedIndex: Math.min(raftAppliedIndex, raftIndex - written) };
 }
 
-/** The started member on a node. @throws WorldError `unimplemented` on a worker, `unavailable` without one. */
+/** The started member on a node. @throws ClusterError `unimplemented` on a worker, `unavailable` without one. */
 export function localMember(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -29,19 +29,19 @@ export function localMember(
   return member;
 }
 
-/** @throws WorldError `unimplemented` on a worker, with the name of the API. */
+/** @throws ClusterError `unimplemented` on a worker, with the name of the API. */
 export function demandControlPlane({ role }: SimulatedNode, api: string): void {
   if (role !== "controlplane")
     throw new ClusterError("unimplemented", `${api} is only available on control plane nodes`);
 }
 
-/** What a learner says to most calls (etcd v3.6.8 server/etcdserver/api/v3rpc/util.go). */
+/** A learner's response to most requests (etcd v3.6.8 server/etcdserver/api/v3rpc/util.go). */
 export const learnerRefusal = "etcdserver: rpc not supported for learner";
 
 /**
  * Talos passes on the errors of its etcd client, which have no gRPC code (etcd v3.6.8 api/v3rpc/rpctypes/error.go).
  *
- * @throws WorldError `unknown` when the member is a learner. `failed` is what Talos puts in front.
+ * @throws ClusterError `unknown` if the member is a learner. `failed` is the prefix that Talos adds.
  */
 export function refuseAsLearner({ isLearner }: SimulatedEtcdMember, failed?: string): void {
   if (!isLearner) return;
@@ -70,12 +70,12 @@ export function statusErrors(
   ];
 }
 
-/** What of a real member's errors only it knows: the others are told by `statusErrors`. */
+/** Filters a real member's errors down to those that `statusErrors` does not derive from the cluster state. */
 export function ownErrors(errors: readonly string[]): readonly string[] {
   return errors.filter((error) => error !== noLeader && !/\balarm:/.test(error));
 }
 
-/** Why Talos' legacy upgrade refuses, if it does (v1.12.0 internal/pkg/etcd/etcd.go ValidateForUpgrade). */
+/** Why Talos rejects a legacy upgrade, or undefined (v1.12.0 internal/pkg/etcd/etcd.go ValidateForUpgrade). */
 export function validateForUpgrade(etcd: SimulatedEtcd): string | undefined {
   const { members } = etcd;
   if (!hasQuorum(etcd)) return "context deadline exceeded";
@@ -87,7 +87,7 @@ export function validateForUpgrade(etcd: SimulatedEtcd): string | undefined {
   const unhealthy = members.find(({ isStarted }) => !isStarted);
   if (unhealthy !== undefined)
     return `etcd member ${hexOf(unhealthy.id)} is not healthy; all members must be healthy to perform an upgrade: context deadline exceeded`;
-  // It asks each member for a linearizable read.
+  // Talos sends each member a linearizable read, which a learner rejects.
   const learner = members.find(({ isLearner }) => isLearner);
   if (learner !== undefined)
     return `etcd member ${hexOf(learner.id)} is not healthy; all members must be healthy to perform an upgrade: ${learnerRefusal}`;

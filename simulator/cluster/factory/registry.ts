@@ -16,29 +16,26 @@ export function isFactoryRepository(repository: string): boolean {
   return /^(?:[A-Za-z-]+-)?installer(?:-secureboot)?\/[0-9a-f]{64}$/.test(repository);
 }
 
-/** An image as a registry is asked for it. */
-interface PublishedQuestion {
+/** An image lookup in a registry. */
+interface ImageQuery {
   /** Such as `metal-installer/3765…` or `siderolabs/installer`. */
   readonly repository: string;
   readonly tag: string;
-  /** The registry that the image's name tells; undefined where any will do. */
+  /** The registry in the image reference. Undefined matches any registry. */
   readonly registry: string | undefined;
 }
 
-/** Whether one of the world's registries has it, and no fault hides it. */
-export function isPublished(sim: SimulatedCluster, question: PublishedQuestion): boolean {
-  const references = registriesFor(sim, question).map(
-    (host) => `${host}/${question.repository}:${question.tag}`,
+/** Whether a simulated registry has the image, and no fault hides it. */
+export function isPublished(sim: SimulatedCluster, query: ImageQuery): boolean {
+  const references = registriesFor(sim, query).map(
+    (host) => `${host}/${query.repository}:${query.tag}`,
   );
   if (references.some((reference) => isImageMissing(sim, reference))) return false;
   return references.some((reference) => findImage(sim, reference) !== undefined);
 }
 
-/** By default the repository tells the registry. The factory answers for all its hosts. */
-function registriesFor(
-  sim: SimulatedCluster,
-  { repository, registry }: PublishedQuestion,
-): string[] {
+/** The registry defaults to the one implied by the repository. The factory serves all of its hosts. */
+function registriesFor(sim: SimulatedCluster, { repository, registry }: ImageQuery): string[] {
   const factories = [...factoryHosts(sim)];
   if (isFactoryRepository(repository)) {
     return registry === undefined || factories.includes(registry) ? factories : [registry];
@@ -46,7 +43,7 @@ function registriesFor(
   return [registry ?? (repository.startsWith("siderolabs/") ? "ghcr.io" : "registry.k8s.io")];
 }
 
-/** What a reference leads to. */
+/** The image that a reference resolves to. */
 export type RegistryImage =
   | {
       readonly kind: "installer";
@@ -63,7 +60,7 @@ const kubernetesComponents = new Set(
   "kube-apiserver kube-controller-manager kube-scheduler kube-proxy".split(" "),
 );
 
-/** What the reference leads to; undefined where the registry has no such image. */
+/** Resolves a reference. Returns undefined if the registry has no such image. */
 export function findImage(sim: SimulatedCluster, reference: string): RegistryImage | undefined {
   const parts = /^([^/]+)\/([^:@]+):([^:@/]+)(?:@sha256:[0-9a-f]{64})?$/.exec(reference);
   const [, host, path, tag] = parts ?? [];
@@ -74,7 +71,7 @@ export function findImage(sim: SimulatedCluster, reference: string): RegistryIma
   if (host === "ghcr.io") return findInGithub(sim, { path, tag, image: reference });
   if (host === "registry.k8s.io") return findInKubernetes(sim, path, tag);
   if (host === "quay.io" || host === "docker.io") return { kind: "other" };
-  // A registry of the house has Kubernetes in a folder that its people chose.
+  // A private registry can hold the Kubernetes images under any path.
   const component = path.split("/").at(-1) ?? "";
   if (kubernetesComponents.has(component) || component === "kubelet")
     return findInKubernetes(sim, component, tag);
@@ -119,7 +116,7 @@ function findInGithub(
   if (version === undefined) return undefined;
   if (path === "siderolabs/kubelet" && isKubernetesRelease(sim, version))
     return { kind: "kubernetes", component: "kubelet", version };
-  // From 1.14 on this image is no longer published (v1.14.0-rc.1 hack/release.toml).
+  // This image is no longer published since 1.14 (v1.14.0-rc.1 hack/release.toml).
   if (
     path !== "siderolabs/installer" ||
     !isAmong(talosReleases(sim), version) ||
@@ -189,7 +186,7 @@ function findInFactory(
   return { kind: "installer", system, secureBoot: secureBoot !== undefined };
 }
 
-/** The extensions of a schematic; undefined where the factory lacks one for this version. */
+/** The extensions of a schematic, or undefined if the factory lacks one of them for this version. */
 function extensionsOf(
   sim: SimulatedCluster,
   { host, schematicId, version }: { host: string; schematicId: string; version: string },
@@ -206,7 +203,7 @@ function extensionsOf(
   return first?.some(({ name }) => lacks(name)) === true ? undefined : first;
 }
 
-/** The repository with the digest in place of the tag, as a pull names it. */
+/** Replaces the tag with the digest, as in the result of a pull. */
 export function pinned(reference: string): string {
   const tagged = withoutDigest(reference);
   return `${tagged.replace(/:[^:/]*$/, "")}@sha256:${createHash("sha256").update(tagged).digest("hex")}`;

@@ -4,7 +4,7 @@ import type { SimulatedCluster } from "../types";
 
 /** How the image factory differs from one that offers every release. */
 export interface FactoryState {
-  /** Releases that appeared after the world was created. */
+  /** Releases published after the cluster was created. */
   readonly published?: readonly string[];
   /** Releases that it lacks, like a self-hosted factory on a partial mirror. */
   readonly missing?: readonly string[];
@@ -37,7 +37,7 @@ const withEarlierPatches = remembered(100, (versions): readonly string[] => {
   return semver.sort([...new Set(all)]);
 });
 
-/** Every Talos release that the registries have, ascending. Without a world, those built in. */
+/** Every Talos release in the registries, ascending. Without a cluster, only the built-in ones. */
 export function talosReleases(sim?: SimulatedCluster): readonly string[] {
   const added = sim?.options.releases?.talos ?? [];
   const published = (sim && factoryStates.get(sim)?.published) ?? [];

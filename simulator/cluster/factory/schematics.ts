@@ -9,7 +9,7 @@ import { ClusterError } from "../cluster-error";
 const always = [7, 99] as const;
 
 interface OfficialExtension extends SimulatedExtension {
-  /** Talos minors that have it, from 1.x to 1.x; the sandbox's own choice, so that some come and go. */
+  /** The range of Talos minors that have it. Chosen arbitrarily, so that some extensions are added and removed. */
   readonly minors: readonly [number, number];
 }
 
@@ -31,7 +31,7 @@ const official: readonly OfficialExtension[] = [
   { name: "siderolabs/zfs", version: "2.3.3", minors: always },
 ];
 
-/** What a factory can build for a Talos version, sorted by name: the official ones and those of the first nodes. */
+/** The extensions available for a Talos version, sorted by name: the official ones and those of the initial nodes. */
 export function officialExtensions(
   sim: SimulatedCluster,
   talosVersion: string,
@@ -60,13 +60,13 @@ function byName(left: SimulatedExtension, right: SimulatedExtension): number {
   return left.name < right.name ? -1 : 1;
 }
 
-/** Other names under which an image is found (image-factory internal/profile/profile.go, ExtensionNameAlias). */
+/** Former names of extension images (image-factory internal/profile/profile.go, ExtensionNameAlias). */
 const aliases: Readonly<Record<string, string>> = {
   "siderolabs/i915-ucode": "siderolabs/i915",
   "siderolabs/amdgpu-firmware": "siderolabs/amdgpu",
 };
 
-/** The extensions of a schematic as a node of that version reports them; undefined where one cannot be built. */
+/** The extensions of a schematic as a node of that version reports them, or undefined if one cannot be built. */
 export function builtExtensions(
   sim: SimulatedCluster,
   extensions: readonly string[],
@@ -83,7 +83,7 @@ export function builtExtensions(
   return built.map(({ name, version }) => ({ name: name.replace("siderolabs/", ""), version }));
 }
 
-/** The name under which a node reports today what it once reported under this one. */
+/** The current name of an extension that may have been renamed. */
 export function presentName(name: string): string {
   const owned = officialName(name);
   return (aliases[owned] ?? owned).replace("siderolabs/", "");
@@ -94,7 +94,7 @@ export function officialName(name: string): string {
   return name.includes("/") ? name : `siderolabs/${name}`;
 }
 
-/** `POST /schematics`: makes it known to the factory. @throws WorldError `invalid-argument`. */
+/** `POST /schematics`: registers a schematic. @throws ClusterError `invalid-argument`. */
 export function createSchematic(sim: SimulatedCluster, text: string): { id: string; yaml: string } {
   const { id, ...stored } = canonicalSchematic(text);
   const { yaml, extensions } = stored;
@@ -109,7 +109,7 @@ export function createSchematic(sim: SimulatedCluster, text: string): { id: stri
   return { id, yaml };
 }
 
-/** `GET /schematics/<id>`: undefined where the factory does not know it. */
+/** `GET /schematics/<id>`. Returns undefined for an unknown ID. */
 export function schematicText(sim: SimulatedCluster, id: string): string | undefined {
   const stored = storedSchematics(sim).get(id);
   if (stored !== undefined) return stored.yaml;
@@ -117,7 +117,7 @@ export function schematicText(sim: SimulatedCluster, id: string): string | undef
   return extensions === undefined ? undefined : textOf(extensions.map(({ name }) => name));
 }
 
-/** Those that the world begins with are told by their extensions alone. */
+/** The initial schematics are defined by their extensions only. */
 function textOf(extensions: readonly string[]): string {
   const names = extensions.map(officialName);
   const systemExtensions =
@@ -146,12 +146,12 @@ const order = {
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * A schematic as the factory stores it. Written here once more and never shared with the provider: a common mistake
- * would hide itself. Values of several lines are not known here. Throws WorldError `invalid-argument`.
+ * A schematic as the factory stores it. Deliberately not shared with the provider, so that a bug there is detected.
+ * Multi-line values are not supported. Throws ClusterError `invalid-argument`.
  */
 export function canonicalSchematic(text: string): CanonicalSchematic {
   const document = parseDocument(text, { version: "1.1", merge: false });
-  if (document.errors.length > 0 || document.contents === null) throw invalid("it is no YAML");
+  if (document.errors.length > 0 || document.contents === null) throw invalid("not valid YAML");
   const given = document.toJS() as unknown;
   const schematic = { customization: {}, ...inOrder(given, order, "") };
   const { overlay, ...rest } = schematic as { overlay?: Fields };
@@ -171,10 +171,10 @@ function invalid(problem: string): ClusterError {
   return new ClusterError("invalid-argument", `invalid schematic: ${problem}`);
 }
 
-/** Known fields in their order; those that are empty are left out. */
+/** The known fields in canonical order, without empty ones. */
 function inOrder(value: unknown, known: object, path: string): Fields {
   if (value === null || value === undefined) return {};
-  if (typeof value !== "object" || Array.isArray(value)) throw invalid(`${path} holds no fields`);
+  if (typeof value !== "object" || Array.isArray(value)) throw invalid(`${path} is not a mapping`);
   const fields = new Map<string, unknown>(Object.entries(value));
   for (const name of fields.keys())
     if (!(name in known)) throw invalid(`field ${name} not found in type schematic`);
@@ -192,20 +192,21 @@ function isEmpty(value: unknown): boolean {
   return typeof value === "object" && Object.keys(value).length === 0;
 }
 
-/** Plain; double quotes for what YAML 1.1 takes for something else, single ones for what only its form forbids. */
+/** Uses plain scalars, double quotes for strings that YAML 1.1 reads as another type, and else single quotes. */
 function write(schematic: Fields): string {
   const document = new Document(schematic, { version: "1.1", sortMapEntries: false });
   visit(document, {
     Scalar: (_, node) => {
       if (typeof node.value !== "string") return;
-      if (node.value.includes("\n")) throw invalid("the sandbox knows no values of several lines");
-      if (isQuotedForItsForm(node)) node.type = Scalar.QUOTE_SINGLE;
+      if (node.value.includes("\n"))
+        throw invalid("the simulator does not support multi-line values");
+      if (needsSingleQuotes(node)) node.type = Scalar.QUOTE_SINGLE;
     },
   });
   return document.toString({ indent: 4, lineWidth: 0 });
 }
 
-function isQuotedForItsForm({ value }: Scalar): boolean {
+function needsSingleQuotes({ value }: Scalar): boolean {
   const text = String(value);
   if (text === "") return false;
   const written = new Document(text, { version: "1.1" }).toString({ lineWidth: 0 }).trim();
@@ -224,11 +225,11 @@ function extensionsOf(schematic: Fields): string[] {
   };
   const names = customization.systemExtensions?.officialExtensions ?? [];
   if (!Array.isArray(names) || names.some((name) => typeof name !== "string"))
-    throw invalid("officialExtensions is no list of names");
+    throw invalid("officialExtensions is not a list of names");
   return names as string[];
 }
 
-/** What was posted to the world's factory. */
+/** A schematic that was posted to the factory. */
 interface StoredSchematic {
   readonly yaml: string;
   /** Such as `siderolabs/iscsi-tools`. */
@@ -237,7 +238,7 @@ interface StoredSchematic {
   readonly overlay?: string;
 }
 
-/** Posted schematics by id; those that the world began with are not among them. */
+/** Posted schematics by ID. Excludes the initial ones. */
 export function storedSchematics(sim: SimulatedCluster): Map<string, StoredSchematic> {
   return stateOf(sim).schematics;
 }
@@ -255,13 +256,13 @@ function stateOf(sim: SimulatedCluster): FactoryState {
   return state;
 }
 
-/** Every host under which the world's one factory is known. */
+/** All host names of the simulated factory. */
 export function factoryHosts(sim: SimulatedCluster): ReadonlySet<string> {
   const own = sim.options.schematic?.factory;
   return new Set(["factory.talos.dev", ...(own === undefined ? [] : [own]), ...stateOf(sim).hosts]);
 }
 
-/** Makes the factory known under one more host, until the returned function is called. */
+/** Adds a host name for the factory until the returned function is called. */
 export function addFactoryHost(sim: SimulatedCluster, host: string): () => void {
   const { hosts } = stateOf(sim);
   hosts.add(host);

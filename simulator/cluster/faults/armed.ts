@@ -18,7 +18,7 @@ export function armedOf<Kind extends FaultKind>(
   kind: Kind,
 ): ReadonlySet<FaultOf<Kind>> {
   if (sim.faults.size === 0) return none;
-  // A fault stands under its own kind only.
+  // Each set holds only faults of its own kind.
   return (sim.faultsByKind.get(kind) ?? none) as ReadonlySet<FaultOf<Kind>>;
 }
 
@@ -38,12 +38,12 @@ export function armedOn<Kind extends KindOnNode>(
   node: string,
 ): FaultOf<Kind> | undefined {
   for (const fault of armedOf(sim, kind))
-    // Every kind of KindOnNode has this field, which TypeScript cannot see of a type parameter.
+    // Every KindOnNode has this field, but TypeScript cannot narrow a type parameter.
     if ((fault as { readonly node: string }).node === node) return fault;
   return undefined;
 }
 
-/** The armed fault of a kind on a node, which changes what happens now. */
+/** Returns the armed fault of a kind on a node, and counts it as fired. */
 export function strikes<Kind extends KindOnNode>(
   sim: SimulatedCluster,
   kind: Kind,
@@ -54,7 +54,7 @@ export function strikes<Kind extends KindOnNode>(
   return fault;
 }
 
-/** An armed fault of a kind, which changes what happens now. */
+/** Returns an armed fault of a kind, and counts it as fired. */
 export function strikesAnywhere<Kind extends FaultKind>(
   sim: SimulatedCluster,
   kind: Kind,
@@ -64,14 +64,14 @@ export function strikesAnywhere<Kind extends FaultKind>(
   return fault;
 }
 
-/** Counts a fault that changes what happens now. */
+/** Counts a fault as having taken effect. */
 export function noteFired(sim: SimulatedCluster, { kind }: Fault): void {
   sim.fired.set(kind, (sim.fired.get(kind) ?? 0) + 1);
 }
 
 const fired = new WeakSet<Fault>();
 
-/** Counts a fault that is a state of the cluster: once, when a caller first meets it. */
+/** Counts a persistent fault once, when a client first observes it. */
 export function noteFiredOnce(sim: SimulatedCluster, fault: Fault): void {
   if (fired.has(fault)) return;
   fired.add(fault);
@@ -81,22 +81,22 @@ export function noteFiredOnce(sim: SimulatedCluster, fault: Fault): void {
 /** One kind of fault. */
 interface FaultEntryOf<Kind extends FaultKind> {
   readonly kind: Kind;
-  /** What goes wrong, a sentence without full stop. */
+  /** A one-line description without a final period. */
   readonly title: string;
-  /** A fault of this kind that makes sense in this world, or undefined. */
+  /** Generates a random fault of this kind, or undefined if none applies to this cluster. */
   readonly draw: (random: Random, sim: SimulatedCluster) => FaultOf<Kind> | undefined;
-  /** What changes at once when it is armed; gives what changes back when it is lifted. */
+  /** Applies the fault's immediate effect. Returns a function that reverts it. */
   readonly arm?: (sim: SimulatedCluster, fault: FaultOf<Kind>) => () => void;
 }
 
-/** A kind of fault, as the catalogue lists it. */
+/** An entry of the fault catalogue. */
 export type FaultEntry = { readonly [Kind in FaultKind]: FaultEntryOf<Kind> }[FaultKind];
 
 export function oneOf<T>(random: Random, list: readonly T[]): T | undefined {
   return list[random.integer(Math.max(1, list.length))];
 }
 
-/** The name of a node; of a role, where one is given. */
+/** The name of a random node, optionally with the given role. */
 export function drawNode(random: Random, sim: SimulatedCluster, role?: Role): string | undefined {
   const nodes = [...sim.nodes.values()].filter((node) => role === undefined || node.role === role);
   return oneOf(random, nodes)?.name;
@@ -108,18 +108,18 @@ export function drawMember(random: Random, sim: SimulatedCluster): string | unde
   return members.length < 2 ? undefined : oneOf(random, members)?.node;
 }
 
-/** A fault that says nothing but its kind. */
+/** A fault without parameters. */
 export function plainFault<Kind extends PlainFaultKind>(
   kind: Kind,
   title: string,
 ): FaultEntryOf<Kind> {
-  // Such a kind has no other field, which TypeScript cannot see of a type parameter.
+  // Such a kind has no other field, but TypeScript cannot narrow a type parameter.
   return { kind, title, draw: () => ({ kind }) as FaultOf<Kind> };
 }
 
 type DrawNode = (random: Random, sim: SimulatedCluster) => string | undefined;
 
-/** A fault that says nothing but its node; `draw` chooses that among all nodes by default. */
+/** A fault whose only parameter is the node. By default, `draw` picks from all nodes. */
 export function nodeFault<Kind extends NodeFaultKind>(
   kind: Kind,
   title: string,

@@ -22,13 +22,12 @@ import {
   strikes,
 } from "./armed";
 
-/** What goes wrong with a member of etcd. */
+/** Faults of etcd members. */
 export const etcdFaults: readonly FaultEntry[] = [
-  // A disk that is stuck: entries are committed and not applied (etcd v3.6.0 server/etcdserver/server.go, applied
-  // index).
+  // A stalled disk: entries are committed but not applied (etcd v3.6.0 server/etcdserver/server.go, applied index).
   {
     kind: "etcd-lagging",
-    title: "An etcd member lags behind with applying",
+    title: "An etcd member lags in applying entries",
     draw: (random, sim) => {
       const node = drawMember(random, sim);
       if (node === undefined) return undefined;
@@ -56,8 +55,8 @@ export const etcdFaults: readonly FaultEntry[] = [
     draw: drawControlPlane,
     arm: (sim, { node }) => armAlarm(sim, node, "CORRUPT"),
   }),
-  // A member that was cut off while the others changed the list; talos.md §5.3 wants all lists equal.
-  nodeFault("etcd-lists-differ", "An etcd member knows one of the others no more", {
+  // A member that was partitioned while the membership changed.
+  nodeFault("etcd-lists-differ", "An etcd member omits another from its member list", {
     draw: drawMember,
     arm: (sim) => {
       announce(sim, { kind: "etcd" });
@@ -66,11 +65,11 @@ export const etcdFaults: readonly FaultEntry[] = [
       };
     },
   }),
-  // An election between the last look at etcd and the upgrade (etcd v3.6.0: any lost heartbeat may start one).
-  nodeFault("etcd-leader-moves", "Leadership moves to the node that is just being upgraded", {
+  // An election between the last etcd check and the upgrade (etcd v3.6.0: any lost heartbeat may start one).
+  nodeFault("etcd-leader-moves", "Leadership moves to the node that is being upgraded", {
     draw: drawMember,
   }),
-  // A member whose data directory is damaged, or that waits for its peers for ever.
+  // A member whose data directory is corrupt, or that waits for its peers indefinitely.
   nodeFault("etcd-stays-down", "The etcd member does not start after a boot", {
     draw: drawControlPlane,
     arm:
@@ -84,7 +83,7 @@ export const etcdFaults: readonly FaultEntry[] = [
   }),
 ];
 
-/** What it lags behind with is written now: no log is shorter than what of it is not applied. */
+/** Also appends the entries that the member lags by, since its log must contain the unapplied ones. */
 function setStuck(
   sim: SimulatedCluster,
   change: { readonly node: string; readonly isStuck: boolean; readonly written: number },
@@ -96,7 +95,7 @@ function setStuck(
   announce(sim, { kind: "etcd" });
 }
 
-/** Nothing happens where the others could not elect a leader, or where it is a learner already. */
+/** Does nothing if the member is already a learner, or if the others could not elect a leader. */
 function makeLearner(sim: SimulatedCluster, { node }: FaultOf<"etcd-learner">): () => void {
   const member = memberOf(sim, node);
   const others = startedVotersOf(sim.etcd).filter((voter) => voter !== member);
@@ -113,15 +112,15 @@ function makeLearner(sim: SimulatedCluster, { node }: FaultOf<"etcd-learner">): 
 
 type Alarm = SimulatedEtcdMember["alarms"][number];
 
-/** Raises an alarm of a node's member; gives what takes it back. */
+/** Raises an alarm on a node's member. Returns a function that clears it. */
 export function armAlarm(sim: SimulatedCluster, node: string, alarm: Alarm): () => void {
   const member = memberOf(sim, node);
   if (member === undefined) return () => undefined;
   member.alarms = [...member.alarms, alarm];
   announce(sim, { kind: "etcd" });
   return () => {
-    const place = member.alarms.indexOf(alarm);
-    member.alarms = member.alarms.filter((_alarm, index) => index !== place);
+    const position = member.alarms.indexOf(alarm);
+    member.alarms = member.alarms.filter((_alarm, index) => index !== position);
     announce(sim, { kind: "etcd" });
   };
 }
@@ -134,7 +133,7 @@ export function moveLeaderAtWorst(sim: SimulatedCluster, node: SimulatedNode): v
   if (moveLeaderTo(sim, member)) noteFired(sim, fault);
 }
 
-/** The list as the member of this node tells it; the same list where it tells the truth. */
+/** The member list that this node reports, which is incomplete while `etcd-lists-differ` is armed on it. */
 export function listToldBy(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -148,7 +147,7 @@ export function listToldBy(
 
 const states = ["etcd-lagging", "etcd-learner", "etcd-alarm", "etcd-corrupt"] as const;
 
-/** Counts the states of etcd that a caller sees who asks its members now. A skin tells of each such read. */
+/** Counts the persistent etcd faults as observed. The API servers call this on every read of etcd state. */
 export function noteEtcdSeen(sim: SimulatedCluster): void {
   if (sim.faults.size === 0) return;
   for (const kind of states) for (const fault of armedOf(sim, kind)) noteFiredOnce(sim, fault);

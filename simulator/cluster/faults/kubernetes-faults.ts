@@ -19,9 +19,9 @@ import {
   strikesAnywhere,
 } from "./armed";
 
-/** What goes wrong with kubelets, the Kubernetes API and pods. */
+/** Faults of kubelets, the Kubernetes API and pods. */
 export const kubernetesFaults: readonly FaultEntry[] = [
-  // A network plugin that is not ready keeps the Node so (Kubernetes: pkg/kubelet/nodestatus/setters.go).
+  // A network plugin that is not ready keeps the Node NotReady (Kubernetes: pkg/kubelet/nodestatus/setters.go).
   nodeFault("kubelet-not-ready", "kubelet runs but its Node is not Ready", {
     arm: (sim, { node }) => {
       announce(sim, { kind: "node", node });
@@ -30,10 +30,10 @@ export const kubernetesFaults: readonly FaultEntry[] = [
       };
     },
   }),
-  // A mirror that serves another kubelet under the same name: the Node tells the version of the binary.
+  // A mirror that serves a different kubelet under the same name. The Node reports the version of the binary.
   {
     kind: "kubelet-other-version",
-    title: "kubelet comes up with another version",
+    title: "kubelet starts with a different version",
     draw: (random, sim) => {
       const node = drawNode(random, sim);
       if (node === undefined) return undefined;
@@ -46,12 +46,12 @@ export const kubernetesFaults: readonly FaultEntry[] = [
       restoreKubelet(sim, fault);
     },
   },
-  // The load balancer before the API servers is down.
-  plainFault("kubernetes-api-away", "No API server answers"),
-  // Priority and fairness rejects what waits too long (Kubernetes: apiserver/pkg/util/flowcontrol).
+  // The load balancer in front of the API servers is down.
+  plainFault("kubernetes-api-away", "The Kubernetes API is unreachable"),
+  // API Priority and Fairness rejects requests that wait too long (Kubernetes: apiserver/pkg/util/flowcontrol).
   {
     kind: "kubernetes-api-overloaded",
-    title: "The API server answers 429 to some calls",
+    title: "The API server responds with 429 to some requests",
     draw: (random) => ({ kind: "kubernetes-api-overloaded", oneOf: 1 + random.integer(5) }),
   },
   // An etcd with a slow disk makes every call slow.
@@ -60,12 +60,12 @@ export const kubernetesFaults: readonly FaultEntry[] = [
     title: "The Kubernetes API is slow",
     draw: (random) => ({ kind: "kubernetes-api-slow", ms: 250 * (1 + random.integer(40)) }),
   },
-  // Something else writes the Node all the time (Kubernetes: 409, "the object has been modified").
-  nodeFault("patch-conflicts", "Patches of a Node meet conflicts"),
-  // An admission webhook that refuses (Kubernetes: pkg/registry/core/pod/storage/eviction.go).
-  nodeFault("eviction-refused", "No pod of the node may be evicted"),
-  // A finalizer whose controller is gone: the pod stays, marked for deletion (Kubernetes: docs, finalizers).
-  nodeFault("pod-stuck-terminating", "A pod that is deleted keeps a finalizer", {
+  // Another client constantly updates the Node (Kubernetes: 409, "the object has been modified").
+  nodeFault("patch-conflicts", "Patches of a Node fail with conflicts"),
+  // An admission webhook that denies evictions (Kubernetes: pkg/registry/core/pod/storage/eviction.go).
+  nodeFault("eviction-refused", "Every eviction from the node is rejected"),
+  // A finalizer whose controller is gone leaves the pod Terminating.
+  nodeFault("pod-stuck-terminating", "A deleted pod keeps a finalizer", {
     arm: (sim) => () => {
       releasePods(sim);
     },
@@ -94,7 +94,7 @@ function releasePods(sim: SimulatedCluster): void {
   requestReconcile(sim);
 }
 
-/** The image that kubelet of this node really starts. */
+/** The image that the node's kubelet actually starts. */
 export function startedKubeletImage(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -106,16 +106,16 @@ export function startedKubeletImage(
   return image.replace(/:v[^:]+$/, `:v${fault.version}`);
 }
 
-/** A call from outside. @throws WorldError `unavailable` while the fault is armed. */
+/** Called for client requests. @throws ClusterError `unavailable` while the fault is armed. */
 export function demandApiServer(sim: SimulatedCluster): void {
   if (strikesAnywhere(sim, "kubernetes-api-away") !== undefined)
     throw new ClusterError("unavailable", "the Kubernetes API does not answer");
 }
 
 /**
- * A call from outside; the world's chance says which are rejected. A skin asks once a call.
+ * Rejects client requests at random. Call it once per request.
  *
- * @throws WorldError `too-many-requests` for one of so many while the fault is armed.
+ * @throws ClusterError `too-many-requests` for one in `oneOf` requests while the fault is armed.
  */
 export function demandCapacity(sim: SimulatedCluster): void {
   const fault = armedAnywhere(sim, "kubernetes-api-overloaded");
@@ -124,12 +124,12 @@ export function demandCapacity(sim: SimulatedCluster): void {
   throw new ClusterError("too-many-requests", "Too many requests, please try again later.");
 }
 
-/** How much longer the answer to this call takes, in milliseconds. A skin asks once a call. */
+/** The extra latency of a request, in milliseconds. Call it once per request. */
 export function kubernetesDelay(sim: SimulatedCluster): number {
   return strikesAnywhere(sim, "kubernetes-api-slow")?.ms ?? 0;
 }
 
-/** A patch of the Node. @throws WorldError `conflict` while the fault is armed there. */
+/** Called for Node updates. @throws ClusterError `conflict` while the fault is armed on the node. */
 export function demandNoConflict(sim: SimulatedCluster, node: string): void {
   if (strikes(sim, "patch-conflicts", node) === undefined) return;
   throw new ClusterError(
@@ -138,7 +138,7 @@ export function demandNoConflict(sim: SimulatedCluster, node: string): void {
   );
 }
 
-/** What the API answers to an eviction on this node, if the fault is armed there. */
+/** The API's error message for an eviction from this node, if the fault is armed on it. */
 export function refusalOfEviction(
   sim: SimulatedCluster,
   node: string | undefined,
@@ -147,7 +147,7 @@ export function refusalOfEviction(
   return "Cannot evict pod as it would violate the pod's disruption budget.";
 }
 
-/** A pod on this node is being deleted: gives it the finalizer where the fault is armed. */
+/** Adds the finalizer to a pod that is being deleted, if the fault is armed on its node. */
 export function keepFinalizer(
   sim: SimulatedCluster,
   pod: KubernetesObject,
@@ -157,7 +157,7 @@ export function keepFinalizer(
   pod.metadata.finalizers = [...(pod.metadata.finalizers ?? []), finalizer];
 }
 
-/** True for a pod that the fault keeps. */
+/** Whether the fault's finalizer blocks the pod's deletion. */
 export function isStuck({ metadata }: KubernetesObject): boolean {
   return metadata.finalizers?.includes(finalizer) === true;
 }

@@ -9,18 +9,18 @@ import type { SimulatedCluster, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
 import { drawNode, drawWorker, type FaultEntry, nodeFault, noteFired } from "./armed";
 
-/** What others do to the cluster meanwhile. It stays done when the fault is lifted. */
+/** Concurrent changes by other actors. Clearing the fault does not revert them. */
 export const operatorFaults: readonly FaultEntry[] = [
-  // Another tool, or a colleague's pipeline, that knows nothing of us.
+  // Another tool or pipeline that is unaware of this upgrade.
   {
     kind: "second-upgrader",
-    title: "A second upgrader is at work",
+    title: "A second upgrader is running",
     draw: (random, sim) => {
       const node = drawNode(random, sim);
       if (node === undefined) return undefined;
       return { kind: "second-upgrader", node, act: random.integer(2) === 0 ? "upgrade" : "reboot" };
     },
-    arm: lasting((sim, { node: name, act }) => {
+    arm: permanent((sim, { node: name, act }) => {
       const node = idleNode(sim, name);
       if (node === undefined) return false;
       actAs(sim, "second-upgrader", () => {
@@ -31,21 +31,21 @@ export const operatorFaults: readonly FaultEntry[] = [
     }),
   },
   nodeFault("operator-cordons", "An operator cordons a node", {
-    arm: lasting((sim, { node }) => setCordon(sim, node, true)),
+    arm: permanent((sim, { node }) => setCordon(sim, node, true)),
   }),
   nodeFault("operator-uncordons", "An operator uncordons a node", {
-    arm: lasting((sim, { node }) => setCordon(sim, node, false)),
+    arm: permanent((sim, { node }) => setCordon(sim, node, false)),
   }),
-  // By `talosctl upgrade`, to help along.
+  // With `talosctl upgrade`.
   {
     kind: "operator-upgrades",
-    title: "An operator upgrades a node by hand",
+    title: "An operator upgrades a node manually",
     draw: (random, sim) => {
       const node = sim.nodes.get(drawNode(random, sim) ?? "");
       if (node === undefined) return undefined;
       return { kind: "operator-upgrades", node: node.name, talosVersion: nextPatch(sim, node) };
     },
-    arm: lasting((sim, { node: name, talosVersion }) => {
+    arm: permanent((sim, { node: name, talosVersion }) => {
       const node = idleNode(sim, name);
       if (node === undefined) return false;
       actAs(sim, operator, () => {
@@ -54,7 +54,7 @@ export const operatorFaults: readonly FaultEntry[] = [
       return true;
     }),
   },
-  // A machine that an autoscaler or a person adds, as the workers run just now.
+  // An autoscaler or a person adds a machine that runs the same versions as the existing workers.
   {
     kind: "operator-adds-worker",
     title: "An operator adds a worker",
@@ -62,28 +62,28 @@ export const operatorFaults: readonly FaultEntry[] = [
       const name = `${sim.options.clusterName}-added-${String(1 + random.integer(1_000))}`;
       return anyWorker(sim) && { kind: "operator-adds-worker", name };
     },
-    arm: lasting((sim, { name }) =>
+    arm: permanent((sim, { name }) =>
       actAs(sim, operator, () => joinWorker(sim, name, anyWorker(sim))),
     ),
   },
-  // A machine that an autoscaler or a person takes away with its Node.
-  nodeFault("operator-removes-worker", "An operator takes a worker away", {
+  // An autoscaler or a person removes a machine and its Node.
+  nodeFault("operator-removes-worker", "An operator removes a worker", {
     draw: drawWorker,
-    arm: lasting((sim, { node }) => takeAway(sim, node) !== undefined),
+    arm: permanent((sim, { node }) => removeWorker(sim, node) !== undefined),
   }),
-  // New hardware under an old name: another system UUID and address, and what the worker ran before.
-  nodeFault("operator-replaces-worker", "An operator puts a new machine in a worker's place", {
+  // New hardware with the same name and versions, but a different system UUID and address.
+  nodeFault("operator-replaces-worker", "An operator replaces a worker with a new machine", {
     draw: drawWorker,
-    arm: lasting((sim, { node }) => {
-      const former = takeAway(sim, node);
+    arm: permanent((sim, { node }) => {
+      const former = removeWorker(sim, node);
       if (former !== undefined) actAs(sim, operator, () => joinWorker(sim, node, former));
       return former !== undefined;
     }),
   }),
 ];
 
-/** Does what an operator does, and counts it where there was something to do. */
-function lasting<F extends Fault>(act: (sim: SimulatedCluster, fault: F) => boolean) {
+/** Performs an action that is never reverted, and counts the fault as fired if the action had an effect. */
+function permanent<F extends Fault>(act: (sim: SimulatedCluster, fault: F) => boolean) {
   return (sim: SimulatedCluster, fault: F): (() => void) => {
     if (act(sim, fault)) noteFired(sim, fault);
     return () => undefined;
@@ -99,7 +99,7 @@ function anyWorker({ nodes }: SimulatedCluster): SimulatedNode | undefined {
   return [...nodes.values()].find(({ role }) => role === "worker");
 }
 
-function takeAway(sim: SimulatedCluster, name: string): SimulatedNode | undefined {
+function removeWorker(sim: SimulatedCluster, name: string): SimulatedNode | undefined {
   const node = sim.nodes.get(name);
   if (node?.role !== "worker") return undefined;
   actAs(sim, operator, () => {
@@ -108,10 +108,10 @@ function takeAway(sim: SimulatedCluster, name: string): SimulatedNode | undefine
   return node;
 }
 
-/** The name under which the log tells of what an operator does. */
+/** The actor name of an operator in the log. */
 export const operator = "operator";
 
-/** Cordons or uncordons a Node as `kubectl` does; false where nothing changed. */
+/** Cordons or uncordons a Node as `kubectl` does. Returns false if nothing changed. */
 export function setCordon(sim: SimulatedCluster, node: string, unschedulable: boolean): boolean {
   const found = internalsOf(sim).store.get("Node", undefined, node);
   const spec = (found?.spec ?? {}) as { unschedulable?: boolean };
@@ -127,7 +127,7 @@ export function setCordon(sim: SimulatedCluster, node: string, unschedulable: bo
   }
 }
 
-/** The next patch of what a node runs, or the same version where there is none. */
+/** The next patch of the node's Talos version, or the same version if there is none. */
 export function nextPatch(sim: SimulatedCluster, node: SimulatedNode): string {
   const { talosVersion, image } = node.running;
   const [major = "1", minor = "0", patch = "0"] = talosVersion.split(".");
@@ -139,7 +139,7 @@ function imageOf(image: string, talosVersion: string): string {
   return image.replace(/:v[^:]+$/, `:v${talosVersion}`);
 }
 
-/** `talosctl upgrade --legacy` to another version of the node's image. A refusal stands in the log. */
+/** `talosctl upgrade --legacy` to another version of the node's image. A rejection is only logged. */
 export function upgradeByHand(
   sim: SimulatedCluster,
   node: SimulatedNode,

@@ -13,26 +13,26 @@ import {
   strikesAnywhere,
 } from "./armed";
 
-const leftIn = new WeakMap<SimulatedCluster, Map<string, Fault>>();
+const formerAddressesBySim = new WeakMap<SimulatedCluster, Map<string, Fault>>();
 
-/** What goes wrong on the way to the Talos API and in it. */
+/** Faults of the Talos API and the network path to it. */
 export const talosApiFaults: readonly FaultEntry[] = [
-  // v1.13.0 internal/app/lifecycle/container.go: the installer goes on when the call ends.
-  nodeFault("apid-stream-dies", "apid breaks off the stream of every installer"),
+  // v1.13.0 internal/app/lifecycle/container.go: the installer continues after the call ends.
+  nodeFault("apid-stream-dies", "apid aborts every installer stream"),
   // A node whose disk or CPU is busy.
   {
     kind: "apid-answers-late",
-    title: "apid answers late",
+    title: "apid responds slowly",
     draw: (random, sim) => {
       const node = drawNode(random, sim);
       if (node === undefined) return undefined;
       return { kind: "apid-answers-late", node, ms: 500 * (1 + random.integer(60)) };
     },
   },
-  // Two machines with one address, or a load balancer where a node was named (talos.md §6.1: apid routes by address).
+  // A duplicate address, or a load balancer used as a node: apid routes by address (internal/app/apid/pkg/director).
   {
     kind: "apid-answers-for-another",
-    title: "Another node answers what a node is asked",
+    title: "Another node responds to requests for a node",
     draw: (random, sim) => {
       const node = drawNode(random, sim);
       const instead = drawNode(random, sim);
@@ -40,17 +40,17 @@ export const talosApiFaults: readonly FaultEntry[] = [
       return { kind: "apid-answers-for-another", node, instead };
     },
   },
-  // A route or a firewall between us and one control-plane node; the nodes still reach each other.
+  // A route or firewall blocks the client from one control-plane node. The nodes still reach each other.
   nodeFault("endpoint-dead", "A control-plane node cannot be reached as an endpoint", {
     draw: (random, sim) => {
       const node = drawNode(random, sim, "controlplane");
       return controlPlanesOf(sim).length < 2 ? undefined : node;
     },
   }),
-  // A new lease of DHCP. Kubelet and discovery tell the new address (v1.12.0 …/controllers/k8s/nodeip.go).
+  // A new DHCP lease. The kubelet and discovery report the new address (v1.12.0 …/controllers/k8s/nodeip.go).
   {
     kind: "endpoint-moves",
-    title: "A node gets another address",
+    title: "A node's address changes",
     draw: (random, sim) => {
       const node = drawNode(random, sim);
       if (node === undefined) return undefined;
@@ -59,14 +59,14 @@ export const talosApiFaults: readonly FaultEntry[] = [
     },
     arm: moveEndpoint,
   },
-  // A session that died keeps it until its lease ends (v1.12.0 …/v1alpha1/v1alpha1_server.go tryLockUpgradeMutex).
+  // A dead session holds it until its lease expires (v1.12.0 …/v1alpha1/v1alpha1_server.go tryLockUpgradeMutex).
   plainFault("upgrade-mutex-held", "Another session holds the etcd upgrade mutex"),
 ];
 
 function moveEndpoint(sim: SimulatedCluster, fault: FaultOf<"endpoint-moves">): () => void {
   const former = sim.nodes.get(fault.node)?.address;
   if (former === undefined || isTaken(sim, fault.address)) return () => undefined;
-  const left = leftAddresses(sim);
+  const left = formerAddresses(sim);
   left.set(former, fault);
   move(sim, fault.node, fault.address);
   return () => {
@@ -79,10 +79,10 @@ function isTaken(sim: SimulatedCluster, address: string): boolean {
   return [...sim.nodes.values()].some((node) => node.address === address);
 }
 
-/** Addresses that a node has left, on its way there or back. */
-function leftAddresses(sim: SimulatedCluster): Map<string, Fault> {
-  const left = leftIn.get(sim) ?? new Map<string, Fault>();
-  leftIn.set(sim, left);
+/** Addresses that nodes no longer have, because the fault was armed or cleared. */
+function formerAddresses(sim: SimulatedCluster): Map<string, Fault> {
+  const left = formerAddressesBySim.get(sim) ?? new Map<string, Fault>();
+  formerAddressesBySim.set(sim, left);
   return left;
 }
 
@@ -93,32 +93,32 @@ function move(sim: SimulatedCluster, name: string, address: string): void {
   announce(sim, { kind: "node", node: name });
 }
 
-/** True when the legacy upgrade that asks for the mutex now does not get it. */
+/** Whether a legacy upgrade fails to acquire the mutex now. */
 export function isMutexHeldElsewhere(sim: SimulatedCluster): boolean {
   return strikesAnywhere(sim, "upgrade-mutex-held") !== undefined;
 }
 
-/** The node that answers a read of this one. A skin asks once a call. */
+/** The node that responds to a read addressed to this one. Call it once per request. */
 export function answererFor(sim: SimulatedCluster, node: SimulatedNode): SimulatedNode {
   const fault = strikes(sim, "apid-answers-for-another", node.name);
   const instead = fault === undefined ? undefined : sim.nodes.get(fault.instead);
   return instead?.isUp === true ? instead : node;
 }
 
-/** How much longer the answer to this call takes, in milliseconds. A skin asks once a call. */
+/** The extra latency of a request, in milliseconds. Call it once per request. */
 export function apidDelayOf(sim: SimulatedCluster, node: string): number {
   return strikes(sim, "apid-answers-late", node)?.ms ?? 0;
 }
 
-/** True for a control-plane node through which a caller gets to the cluster now. */
+/** Whether a client can currently use this node as an endpoint. */
 export function isUsableEndpoint(sim: SimulatedCluster, node: SimulatedNode): boolean {
   if (node.role !== "controlplane" || !node.isUp) return false;
   if (armedOf(sim, "endpoint-dead").size === 0) return true;
   return strikes(sim, "endpoint-dead", node.name) === undefined;
 }
 
-/** Counts a caller who asks for a node where it no longer is. A skin tells of each address that leads nowhere. */
+/** Counts a request to a node's former address. The API servers call this for every address without a node. */
 export function noteFormerAddress(sim: SimulatedCluster, address: string): void {
-  const fault = leftIn.get(sim)?.get(address);
+  const fault = formerAddressesBySim.get(sim)?.get(address);
   if (fault !== undefined) noteFired(sim, fault);
 }

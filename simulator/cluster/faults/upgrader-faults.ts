@@ -5,51 +5,51 @@ import { armedOf, type FaultEntry, noteFired, oneOf, plainFault, strikesAnywhere
 
 const hour = 3_600_000;
 
-/** What goes wrong where the upgrader runs, and what its talosctl says wrongly. */
+/** Faults of the machine that runs the upgrade, and of its talosctl. */
 export const upgraderFaults: readonly FaultEntry[] = [
-  // NTP that sets a clock right, or a machine that slept. A process counts on from what its clock said when it began
-  // (provider/adapters/system/clock.ts), so only those are wrong that begin meanwhile.
+  // An NTP correction, or a machine that was suspended. A process measures time from the wall clock at its start
+  // (provider/adapters/system/clock.ts), so this affects only processes that start while the fault is armed.
   {
     kind: "clock-jumps",
-    title: "Our clock is wrong when we begin",
+    title: "The upgrader's clock is wrong at startup",
     draw: (random) => ({ kind: "clock-jumps", ms: random.integer(4 * hour) - 2 * hour }),
   },
   plainFault("disk-full", "The disk of the upgrader is full"),
-  // talos.md §0.5: a signalled `talosctl upgrade` may exit with 0.
+  // A signalled `talosctl upgrade` may exit with 0 (v1.9.6 cmd/talosctl/pkg/talos/action/tracker.go, Run).
   {
     kind: "talosctl-exits-without-doing",
-    title: "talosctl exits with 0 and has done nothing",
+    title: "talosctl exits with 0 without doing anything",
     draw: (random) => ({ kind: "talosctl-exits-without-doing", command: drawCommand(random) }),
   },
-  // talos.md §2.2: what follows after the node is back may fail for itself.
+  // The steps after the node is back, such as the uncordon, can fail (v1.13.9 cmd/talosctl/cmd/talos/upgrade.go).
   {
     kind: "talosctl-fails-after-success",
-    title: "talosctl exits with 1 after a good end",
+    title: "talosctl exits with 1 after the operation succeeded",
     draw: (random) => ({ kind: "talosctl-fails-after-success", command: drawCommand(random) }),
   },
-  // talos.md §2.3: its stream of events may stay silent for ever.
+  // Its event stream can stay silent indefinitely.
   {
     kind: "talosctl-hangs-after-success",
-    title: "talosctl hangs although all is done",
+    title: "talosctl hangs after the operation succeeded",
     draw: (random) => ({ kind: "talosctl-hangs-after-success", command: drawCommand(random) }),
   },
-  // talos.md §0.5: what it has asked for goes on in the cluster.
+  // The requested operation continues in the cluster.
   {
     kind: "talosctl-killed",
     title: "A signal kills talosctl",
     draw: (random) => ({ kind: "talosctl-killed", ...drawMoment(random) }),
   },
-  // talos.md §1.6: Unavailable while the node works on.
+  // The stream ends with Unavailable while the node continues.
   {
     kind: "talosctl-stream-dies",
-    title: "The stream of talosctl dies",
+    title: "talosctl's stream breaks",
     draw: (random) => ({ kind: "talosctl-stream-dies", ...drawMoment(random) }),
   },
-  // talosctl does not compare the sum that etcd sends with a snapshot (talos.md §0.10).
-  plainFault("talosctl-damages-file", "An etcd snapshot is damaged on its way to the disk"),
+  // talosctl does not verify the checksum that etcd appends to a snapshot (v1.9.6 cmd/talosctl/cmd/talos/etcd.go).
+  plainFault("talosctl-damages-file", "An etcd snapshot is corrupted while it is written to disk"),
 ];
 
-/** Mostly one that changes the cluster: its word counts most. */
+/** Favors commands that change the cluster, where a wrong result matters most. */
 function drawCommand(random: Random): TalosctlCommand {
   return oneOf(random, ["upgrade", "upgrade", "upgrade-k8s", "image-pull"]) ?? "upgrade";
 }
@@ -58,7 +58,7 @@ function drawMoment(random: Random): { afterMs: number; command: TalosctlCommand
   return { afterMs: 1_000 * (1 + random.integer(120)), command: drawCommand(random) };
 }
 
-/** How far our clock is ahead of the world's, in milliseconds. */
+/** How far the upgrader's clock is ahead of the cluster's, in milliseconds. */
 export function clockOffset(sim: SimulatedCluster): number {
   let offset = 0;
   for (const fault of armedOf(sim, "clock-jumps")) {
@@ -68,19 +68,19 @@ export function clockOffset(sim: SimulatedCluster): number {
   return offset;
 }
 
-/** True when what is written now fails. */
+/** Whether a write fails now. */
 export function isDiskFull(sim: SimulatedCluster): boolean {
   return strikesAnywhere(sim, "disk-full") !== undefined;
 }
 
-/** The armed fault of a kind that strikes a command. */
+/** The armed fault of a kind that affects a command. */
 export function talosctlFault<Kind extends TalosctlFaultKind>(
   sim: SimulatedCluster,
   kind: Kind,
   command: TalosctlCommand,
 ): FaultOf<Kind> | undefined {
   for (const fault of armedOf(sim, kind))
-    // Every kind of TalosctlFaultKind has this field, which TypeScript cannot see of a type parameter.
+    // Every TalosctlFaultKind has this field, but TypeScript cannot narrow a type parameter.
     if ((fault as { readonly command: TalosctlCommand }).command === command) return fault;
   return undefined;
 }

@@ -37,7 +37,7 @@ interface AdmissionRequest {
   readonly subresource?: string;
 }
 
-/** @throws WorldError `internal` while a fail-closed webhook that matches the request is unavailable. */
+/** @throws ClusterError `internal` while a fail-closed webhook that matches the request is unavailable. */
 export function demandAdmission(sim: SimulatedCluster, request: AdmissionRequest): void {
   const failure = admissionFailure(sim, request);
   if (failure !== undefined) throw new ClusterError("internal", failure);
@@ -75,7 +75,7 @@ export function hasUnavailableWebhook(sim: SimulatedCluster): boolean {
 
 function unavailableWebhooks(sim: SimulatedCluster): readonly Webhook[] {
   const { store, isBeginning } = internalsOf(sim);
-  // What exists from the beginning is older than the webhooks.
+  // The initial objects predate the webhooks.
   if (isBeginning) return [];
   return ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"]
     .flatMap((kind) => store.peekAll(kind))

@@ -23,7 +23,7 @@ export function bootstrapManifests(
   ];
 }
 
-/** With what kubelets join, and may do from then on. */
+/** The bootstrap token and RBAC objects that kubelets need to join. */
 function nodeAccess(token: string): KubernetesObject[] {
   const [id = "", secret = ""] = token.split(".");
   const requests = "system:certificates.k8s.io:certificatesigningrequests";
@@ -181,15 +181,15 @@ function coreDns(): KubernetesObject {
   };
 }
 
-/** Where Talos from 1.13 on keeps what it applied (v1.13.0 pkg/machinery/constants). */
+/** The ConfigMap in which Talos 1.13 and later list the objects they applied (v1.13.0 pkg/machinery/constants). */
 export const inventoryName = "talos-bootstrap-manifests-inventory";
 
 /** The annotation that an applied object carries (siderolabs/go-kubernetes v0.2.36 kubernetes/ssa/inventory.go). */
-const inventoryMark = "config.k8s.io/owning-inventory";
+const inventoryAnnotation = "config.k8s.io/owning-inventory";
 
 export function withInventoryMark(object: KubernetesObject): KubernetesObject {
   const { metadata } = object;
-  const annotations = { ...metadata.annotations, [inventoryMark]: inventoryName };
+  const annotations = { ...metadata.annotations, [inventoryAnnotation]: inventoryName };
   return { ...object, metadata: { ...metadata, annotations } };
 }
 

@@ -26,23 +26,23 @@ import { type LabelSelector, matchesSelector } from "./selectors";
 export function reconcileBudgets(sim: SimulatedCluster): void {
   const { store, changes } = internalsOf(sim);
   const definitions = store.peekAll("CustomResourceDefinition");
-  for (const budget of store.peekAll("PodDisruptionBudget")) {
-    const seen = [changes.within(budget.metadata.namespace), definitions];
-    unlessSettled(sim, { object: budget, seen }, () => {
-      writeStatus(sim, budget);
+  for (const pdb of store.peekAll("PodDisruptionBudget")) {
+    const seen = [changes.within(pdb.metadata.namespace), definitions];
+    unlessSettled(sim, { object: pdb, seen }, () => {
+      writeStatus(sim, pdb);
     });
   }
 }
 
-function writeStatus(sim: SimulatedCluster, budget: KubernetesObject): void {
-  const { syncFailure, ...numbers } = budgetNumbers(sim, budget);
-  const before = (budget.status ?? {}) as { conditions?: Condition[] };
+function writeStatus(sim: SimulatedCluster, pdb: KubernetesObject): void {
+  const { syncFailure, ...numbers } = budgetNumbers(sim, pdb);
+  const before = (pdb.status ?? {}) as { conditions?: Condition[] };
   const allowed = numbers.disruptionsAllowed > 0;
   const isSynced = syncFailure === undefined;
   const status = {
     ...before,
     ...numbers,
-    ...(isSynced ? { observedGeneration: budget.metadata.generation ?? 1 } : {}),
+    ...(isSynced ? { observedGeneration: pdb.metadata.generation ?? 1 } : {}),
     conditions: withCondition(sim, before.conditions, {
       type: "DisruptionAllowed",
       status: allowed ? "True" : "False",
@@ -50,69 +50,69 @@ function writeStatus(sim: SimulatedCluster, budget: KubernetesObject): void {
       ...(isSynced ? {} : { reason: "SyncFailed", message: syncFailure }),
     }),
   };
-  internalsOf(sim).store.write({ ...budget, status });
+  internalsOf(sim).store.write({ ...pdb, status });
 }
 
 /**
- * The first budget that lets this pod not be evicted now. One that runs and is not Ready is let go where the others
- * are as many as the budget wants, or where it says so (Kubernetes: pkg/registry/core/pod/storage/eviction.go).
+ * The first PDB that blocks the pod's eviction. A running pod that is not Ready can be evicted if the PDB has enough
+ * healthy pods, or if its policy is AlwaysAllow (Kubernetes: pkg/registry/core/pod/storage/eviction.go).
  */
 export function budgetThatForbids(
   sim: SimulatedCluster,
   pod: KubernetesObject,
 ): KubernetesObject | undefined {
-  if (isUnguarded(pod)) return undefined;
+  if (canIgnorePdb(pod)) return undefined;
   const isReady = isPodReady(pod);
   return internalsOf(sim)
     .store.peekAll("PodDisruptionBudget", pod.metadata.namespace)
-    .filter((budget) => guards(budget, pod))
-    .filter((budget) => isReady || !letsUnreadyGo(sim, budget))
-    .find((budget) => budgetNumbers(sim, budget).disruptionsAllowed === 0);
+    .filter((pdb) => covers(pdb, pod))
+    .filter((pdb) => isReady || !allowsUnhealthyEviction(sim, pdb))
+    .find((pdb) => budgetNumbers(sim, pdb).disruptionsAllowed === 0);
 }
 
-/** A pod that is pending, has ended or is being deleted (Kubernetes: eviction.go, canIgnorePDB). */
-function isUnguarded(pod: KubernetesObject): boolean {
+/** PDBs do not apply to pending, finished or terminating pods (Kubernetes: eviction.go, canIgnorePDB). */
+function canIgnorePdb(pod: KubernetesObject): boolean {
   return phaseOf(pod) === "Pending" || isFinished(pod) || isTerminating(pod);
 }
 
-interface BudgetSpec {
+interface PdbSpec {
   readonly selector?: LabelSelector;
   readonly minAvailable?: number | string;
   readonly maxUnavailable?: number | string;
   readonly unhealthyPodEvictionPolicy?: "IfHealthyBudget" | "AlwaysAllow";
 }
 
-function guards(budget: KubernetesObject, pod: KubernetesObject): boolean {
-  const { selector } = (budget.spec ?? {}) as BudgetSpec;
+function covers(pdb: KubernetesObject, pod: KubernetesObject): boolean {
+  const { selector } = (pdb.spec ?? {}) as PdbSpec;
   return selector !== undefined && matchesSelector(selector, pod.metadata.labels ?? {});
 }
 
-function letsUnreadyGo(sim: SimulatedCluster, budget: KubernetesObject): boolean {
-  const { unhealthyPodEvictionPolicy } = (budget.spec ?? {}) as BudgetSpec;
+function allowsUnhealthyEviction(sim: SimulatedCluster, pdb: KubernetesObject): boolean {
+  const { unhealthyPodEvictionPolicy } = (pdb.spec ?? {}) as PdbSpec;
   if (unhealthyPodEvictionPolicy === "AlwaysAllow") return true;
-  const { currentHealthy, desiredHealthy } = budgetNumbers(sim, budget);
+  const { currentHealthy, desiredHealthy } = budgetNumbers(sim, pdb);
   return desiredHealthy > 0 && currentHealthy >= desiredHealthy;
 }
 
-/** What a budget grants now. */
-interface BudgetNumbers {
+/** The computed status of a PDB. */
+interface PdbStatus {
   readonly expectedPods: number;
   readonly currentHealthy: number;
   readonly desiredHealthy: number;
   readonly disruptionsAllowed: number;
-  /** Why the numbers could not be computed. They then stay as they were, and no disruption is allowed. */
+  /** Why the counts could not be computed. The previous counts are kept, and no disruption is allowed. */
   readonly syncFailure?: string;
 }
 
-export function budgetNumbers(sim: SimulatedCluster, budget: KubernetesObject): BudgetNumbers {
-  const { minAvailable, maxUnavailable } = (budget.spec ?? {}) as BudgetSpec;
+export function budgetNumbers(sim: SimulatedCluster, pdb: KubernetesObject): PdbStatus {
+  const { minAvailable, maxUnavailable } = (pdb.spec ?? {}) as PdbSpec;
   const pods = internalsOf(sim)
-    .store.peekAll("Pod", budget.metadata.namespace)
-    .filter((pod) => guards(budget, pod));
+    .store.peekAll("Pod", pdb.metadata.namespace)
+    .filter((pod) => covers(pdb, pod));
   const usesScale = maxUnavailable !== undefined || typeof minAvailable === "string";
   const countedPods = minAvailable === undefined ? 0 : pods.length;
   const expectedPods = usesScale ? expectedScale(sim, pods) : countedPods;
-  if (typeof expectedPods === "string") return failSafe(budget, expectedPods);
+  if (typeof expectedPods === "string") return failSafe(pdb, expectedPods);
   const currentHealthy = pods.filter((pod) => isPodReady(pod) && !isTerminating(pod)).length;
   const desiredHealthy =
     maxUnavailable === undefined
@@ -122,13 +122,13 @@ export function budgetNumbers(sim: SimulatedCluster, budget: KubernetesObject): 
   return { expectedPods, currentHealthy, desiredHealthy, disruptionsAllowed };
 }
 
-function failSafe({ status }: KubernetesObject, syncFailure: string): BudgetNumbers {
-  const before = (status ?? {}) as Partial<BudgetNumbers>;
+function failSafe({ status }: KubernetesObject, syncFailure: string): PdbStatus {
+  const before = (status ?? {}) as Partial<PdbStatus>;
   const { expectedPods = 0, currentHealthy = 0, desiredHealthy = 0 } = before;
   return { expectedPods, currentHealthy, desiredHealthy, disruptionsAllowed: 0, syncFailure };
 }
 
-/** The sum of the scales of the pods' controllers, or why there is none. Pods without a controller add nothing. */
+/** The total scale of the pods' controllers, or an error message. Pods without a controller are not counted. */
 function expectedScale(sim: SimulatedCluster, pods: readonly KubernetesObject[]): number | string {
   const scales = new Map<string | undefined, number>();
   for (const pod of pods) {
@@ -143,7 +143,7 @@ function expectedScale(sim: SimulatedCluster, pods: readonly KubernetesObject[])
   return [...scales.values()].reduce((sum, scale) => sum + scale, 0);
 }
 
-/** A Deployment stands for all its ReplicaSets. */
+/** The owner whose scale counts: for a ReplicaSet, its Deployment. */
 function scaledOwner(
   sim: SimulatedCluster,
   { metadata }: KubernetesObject,
@@ -175,7 +175,7 @@ function scaleOf(sim: SimulatedCluster, owner: KubernetesObject): number | undef
 }
 
 /** Kubernetes: pkg/registry/core/pod/storage/eviction.go. */
-const manyBudgets =
+const multiplePdbsMessage =
   "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
 
 interface Eviction {
@@ -184,7 +184,7 @@ interface Eviction {
   readonly uid?: string;
 }
 
-/** Evicts a pod (policy/v1). @throws WorldError as `checkEviction` does. */
+/** Evicts a pod (policy/v1). @throws ClusterError as `checkEviction` does. */
 export function evictPod(sim: SimulatedCluster, eviction: Eviction): void {
   const pod = checkEviction(sim, eviction);
   const detail = `${eviction.namespace}/${eviction.name}`;
@@ -193,10 +193,10 @@ export function evictPod(sim: SimulatedCluster, eviction: Eviction): void {
 }
 
 /**
- * The dry run of an eviction; returns the pod. A `uid` is compared after the budgets were evaluated.
+ * Dry-runs an eviction and returns the pod. The `uid` precondition is checked after the PDBs.
  *
- * @throws WorldError `conflict` for another uid, `too-many-requests` naming the budget that forbids it, `internal`
- * for a pod of several budgets or an unavailable webhook, `not-found`, `unavailable` without quorum.
+ * @throws ClusterError `conflict` for a different uid, `too-many-requests` naming the blocking PDB, `internal`
+ * for a pod with several PDBs or an unavailable webhook, `not-found`, `unavailable` without quorum.
  */
 export function checkEviction(
   sim: SimulatedCluster,
@@ -210,31 +210,30 @@ export function checkEviction(
   if (pod === undefined) throw new ClusterError("not-found", `pods "${name}" not found`);
   const refused = refusalOfEviction(sim, nodeNameOf(pod));
   if (refused !== undefined) throw new ClusterError("too-many-requests", refused);
-  if (hasManyBudgets(sim, pod)) throw new ClusterError("internal", manyBudgets);
-  const budget = budgetThatForbids(sim, pod);
-  if (budget !== undefined) throw refusal(sim, budget);
-  if (uid !== undefined && uid !== pod.metadata.uid) throw anotherPod(uid, pod);
+  if (hasMultiplePdbs(sim, pod)) throw new ClusterError("internal", multiplePdbsMessage);
+  const pdb = budgetThatForbids(sim, pod);
+  if (pdb !== undefined) throw pdbViolation(sim, pdb);
+  if (uid !== undefined && uid !== pod.metadata.uid) throw uidConflict(uid, pod);
   return pod;
 }
 
-/** Whether more than one budget guards the pod. */
-function hasManyBudgets(sim: SimulatedCluster, pod: KubernetesObject): boolean {
-  if (isUnguarded(pod)) return false;
-  const budgets = internalsOf(sim).store.peekAll("PodDisruptionBudget", pod.metadata.namespace);
-  return budgets.filter((budget) => guards(budget, pod)).length > 1;
+function hasMultiplePdbs(sim: SimulatedCluster, pod: KubernetesObject): boolean {
+  if (canIgnorePdb(pod)) return false;
+  const pdbs = internalsOf(sim).store.peekAll("PodDisruptionBudget", pod.metadata.namespace);
+  return pdbs.filter((pdb) => covers(pdb, pod)).length > 1;
 }
 
-function refusal(sim: SimulatedCluster, budget: KubernetesObject): ClusterError {
-  const { desiredHealthy, currentHealthy } = budgetNumbers(sim, budget);
+function pdbViolation(sim: SimulatedCluster, pdb: KubernetesObject): ClusterError {
+  const { desiredHealthy, currentHealthy } = budgetNumbers(sim, pdb);
   return new ClusterError(
     "too-many-requests",
     "Cannot evict pod as it would violate the pod's disruption budget. " +
-      `The disruption budget ${budget.metadata.name} needs ${String(desiredHealthy)} healthy pods and has ${String(currentHealthy)} currently`,
+      `The disruption budget ${pdb.metadata.name} needs ${String(desiredHealthy)} healthy pods and has ${String(currentHealthy)} currently`,
   );
 }
 
 /** Kubernetes: apiserver pkg/storage/interfaces.go, Preconditions.Check. */
-function anotherPod(uid: string, { metadata }: KubernetesObject): ClusterError {
+function uidConflict(uid: string, { metadata }: KubernetesObject): ClusterError {
   return new ClusterError(
     "conflict",
     `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${metadata.uid ?? ""}`,

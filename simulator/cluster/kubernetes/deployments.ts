@@ -25,7 +25,7 @@ import { chooseNode } from "./schedule";
 
 export { ownedBy };
 
-/** Plays the Deployment and ReplicaSet controllers. */
+/** Simulates the Deployment and ReplicaSet controllers. */
 export function reconcileDeployments(sim: SimulatedCluster): void {
   const { store, changes } = internalsOf(sim);
   for (const deployment of store.peekAll("Deployment")) {
@@ -80,7 +80,7 @@ export function replicasOf(workload: KubernetesObject): number {
   return (workload.spec as DeploymentSpec | undefined)?.replicas ?? 1;
 }
 
-/** Resolves a whole number or a percentage of `total`. */
+/** Resolves an integer or a percentage of `total`. */
 export function scaledValue(value: number | string, total: number, round = Math.ceil): number {
   if (typeof value === "number") return value;
   const number = Number.parseInt(value, 10);
@@ -243,7 +243,7 @@ export function placeReplicas(
   for (const node of nodes) startReplica(sim, set, node);
 }
 
-/** Plays the garbage collector: what a deleted DaemonSet or Deployment owned goes too. */
+/** Simulates the garbage collector: deletes the dependents of deleted DaemonSets and Deployments. */
 export function reconcileOrphans(sim: SimulatedCluster): void {
   const { store } = internalsOf(sim);
   for (const set of store.peekAll("ReplicaSet"))
@@ -251,10 +251,10 @@ export function reconcileOrphans(sim: SimulatedCluster): void {
   for (const pod of store.peekAll("Pod")) if (isOrphan(store, pod)) terminatePod(sim, pod);
 }
 
-/** What a controller looked at when it last found nothing to do, by its own object, which a write replaces. */
+/** The inputs of a controller's last no-op pass, keyed by its object. A write replaces the object. */
 const settled = new WeakMap<object, readonly unknown[]>();
 
-/** Lets a controller work on an object, unless it found nothing to write for the same things before. */
+/** Runs a controller for an object, unless its last pass had the same inputs and wrote nothing. */
 export function unlessSettled(
   sim: SimulatedCluster,
   { object, seen }: { readonly object: object; readonly seen: readonly unknown[] },

@@ -8,7 +8,7 @@ import { freshPodName, startPod, templateOf } from "./pods";
 import { hasCondition, isActive, phaseOf, referenceTo, withCondition } from "./read-objects";
 
 /**
- * Plays the Job controller for one completion: a pod that is evicted or fails is replaced until one succeeds. Jobs
+ * Simulates the Job controller for one completion: an evicted or failed pod is replaced until one succeeds. Jobs
  * whose template has no `runSeconds` are left alone.
  */
 export function reconcileJobs(sim: SimulatedCluster): void {

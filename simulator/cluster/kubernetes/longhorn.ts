@@ -4,8 +4,8 @@ import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
 
-/** A copy of a volume: good from `healthyAt` until `failedAt` (Longhorn: k8s/pkg/apis/longhorn/v1beta2/replica.go). */
-interface CopySpec {
+/** A volume replica, healthy from `healthyAt` until `failedAt` (Longhorn: k8s/pkg/apis/longhorn/v1beta2/replica.go). */
+interface ReplicaSpec {
   readonly volumeName: string;
   readonly nodeID: string;
   readonly healthyAt: string;
@@ -13,9 +13,9 @@ interface CopySpec {
 }
 
 /**
- * Installs only Longhorn's volumes, one for each worker with a second copy on the next one. A copy fails with its node
- * and is good again `rebuildMs` after the node is back. Copies on removed nodes are given up. For its pods and PDBs too,
- * see add-ons/longhorn.ts.
+ * Installs only Longhorn's volumes: one per worker, with a second replica on the next worker. A replica fails with its
+ * node and is healthy again `rebuildMs` after the node is back. Replicas on removed nodes are deleted. See
+ * add-ons/longhorn.ts for a version with pods and PDBs.
  */
 export function installLonghorn(
   sim: SimulatedCluster,
@@ -31,20 +31,20 @@ export function installLonghorn(
     const nodes = new Set([first, workers[(index + 1) % workers.length] ?? first]);
     store.create(longhornObject("Volume", volumeName, { spec: { numberOfReplicas: nodes.size } }));
     for (const nodeID of nodes) {
-      const spec: CopySpec = { volumeName, nodeID, healthyAt: timeOf(sim), failedAt: "" };
+      const spec: ReplicaSpec = { volumeName, nodeID, healthyAt: timeOf(sim), failedAt: "" };
       store.create(longhornObject("Replica", `${volumeName}-${nodeID}`, { spec }));
     }
   }
   sim.listeners.add((change) => {
     if (change.kind !== "log" || change.entry.node === undefined) return;
     const { action, node } = change.entry;
-    if (action === "down") changeCopies(sim, node, { healthyAt: "", failedAt: timeOf(sim) });
-    if (action === "left") giveUp(sim, node);
+    if (action === "down") updateReplicas(sim, node, { healthyAt: "", failedAt: timeOf(sim) });
+    if (action === "left") deleteReplicas(sim, node);
     if (action !== "ready") return;
     const bootId = sim.nodes.get(node)?.bootId;
     sim.clock.after(rebuildMs, () => {
       if (sim.nodes.get(node)?.bootId !== bootId) return;
-      changeCopies(sim, node, { healthyAt: timeOf(sim), failedAt: "" });
+      updateReplicas(sim, node, { healthyAt: timeOf(sim), failedAt: "" });
     });
   });
 }
@@ -53,43 +53,43 @@ function timeOf({ clock }: SimulatedCluster): string {
   return new Date(clock.now()).toISOString();
 }
 
-function changeCopies(sim: SimulatedCluster, node: string, change: Partial<CopySpec>): void {
+function updateReplicas(sim: SimulatedCluster, node: string, change: Partial<ReplicaSpec>): void {
   const { store } = internalsOf(sim);
-  for (const object of copiesOn(sim, node))
+  for (const object of replicasOn(sim, node))
     store.update({
       ...structuredClone(object),
-      spec: { ...(object.spec as unknown as CopySpec), ...change },
+      spec: { ...(object.spec as unknown as ReplicaSpec), ...change },
     });
 }
 
-function copiesOn(sim: SimulatedCluster, node: string): readonly KubernetesObject[] {
+function replicasOn(sim: SimulatedCluster, node: string): readonly KubernetesObject[] {
   return internalsOf(sim)
     .store.peekAll("Replica")
-    .filter(({ spec }) => (spec as unknown as CopySpec).nodeID === node);
+    .filter(({ spec }) => (spec as unknown as ReplicaSpec).nodeID === node);
 }
 
-function giveUp(sim: SimulatedCluster, node: string): void {
+function deleteReplicas(sim: SimulatedCluster, node: string): void {
   const { store } = internalsOf(sim);
-  for (const { spec, metadata } of copiesOn(sim, node)) {
+  for (const { spec, metadata } of replicasOn(sim, node)) {
     store.delete("Replica", namespace, metadata.name);
-    const { volumeName } = spec as unknown as CopySpec;
+    const { volumeName } = spec as unknown as ReplicaSpec;
     const volume = store.get("Volume", namespace, volumeName);
     if (volume !== undefined) store.update({ ...volume, spec: { numberOfReplicas: 1 } });
   }
 }
 
-interface VolumeCopy extends CopySpec {
-  /** How many the volume is to have. */
+interface VolumeReplica extends ReplicaSpec {
+  /** The volume's desired number of replicas. */
   readonly wanted: number;
 }
 
-/** All copies of all volumes; none where there is no Longhorn. */
-export function volumeCopies(sim: SimulatedCluster): readonly VolumeCopy[] {
+/** The replicas of all volumes. Empty without Longhorn. */
+export function volumeCopies(sim: SimulatedCluster): readonly VolumeReplica[] {
   const { store } = internalsOf(sim);
   return store.peekAll("Replica").flatMap(({ spec }) => {
-    const copy = spec as unknown as CopySpec;
-    const volume = store.peek("Volume", namespace, copy.volumeName);
+    const replica = spec as unknown as ReplicaSpec;
+    const volume = store.peek("Volume", namespace, replica.volumeName);
     const { numberOfReplicas: wanted } = (volume?.spec ?? {}) as { numberOfReplicas?: number };
-    return wanted === undefined ? [] : [{ ...copy, wanted }];
+    return wanted === undefined ? [] : [{ ...replica, wanted }];
   });
 }

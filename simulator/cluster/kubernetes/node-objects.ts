@@ -17,7 +17,7 @@ import {
   withCondition,
 } from "./read-objects";
 
-/** Plays Talos' own cordon while the machine upgrades (v1.12.0 …/controllers/k8s/node_cordoned_spec.go). */
+/** Simulates Talos' own cordon during an upgrade (v1.12.0 …/controllers/k8s/node_cordoned_spec.go). */
 export function reconcileCordons(sim: SimulatedCluster): void {
   for (const node of sim.nodes.values()) {
     const object = internalsOf(sim).store.peek("Node", undefined, node.name);
@@ -27,7 +27,7 @@ export function reconcileCordons(sim: SimulatedCluster): void {
   }
 }
 
-/** The mark by which Talos knows a cordon of its own. */
+/** The annotation by which Talos recognizes its own cordon. */
 const talosCordon = "talos.dev/cordoned";
 
 function cordon(sim: SimulatedCluster, node: SimulatedNode, object: KubernetesObject): void {
@@ -43,8 +43,8 @@ function cordon(sim: SimulatedCluster, node: SimulatedNode, object: KubernetesOb
 
 /** The node writes with its kubelet's credentials, so it waits for kubelet after a boot. */
 function uncordon(sim: SimulatedCluster, node: SimulatedNode, object: KubernetesObject): void {
-  const isMarked = object.metadata.annotations?.[talosCordon] !== undefined;
-  if (!isMarked || !isCordoned(object) || !node.kubelet.isReporting) return;
+  const isAnnotated = object.metadata.annotations?.[talosCordon] !== undefined;
+  if (!isAnnotated || !isCordoned(object) || !node.kubelet.isReporting) return;
   if (!mayUpdate(sim, object)) return;
   const annotations = without(object.metadata.annotations ?? {}, talosCordon);
   internalsOf(sim).store.write({
@@ -59,7 +59,7 @@ function mayUpdate(sim: SimulatedCluster, object: KubernetesObject): boolean {
   return admissionFailure(sim, { operation: "UPDATE", object }) === undefined;
 }
 
-/** Plays the node lifecycle controller, which mirrors `spec.unschedulable` in a taint. */
+/** Simulates the node lifecycle controller, which mirrors `spec.unschedulable` in a taint. */
 export function reconcileTaints(sim: SimulatedCluster): void {
   const { store } = internalsOf(sim);
   for (const object of store.peekAll("Node")) {
@@ -75,12 +75,12 @@ function without<T>(record: Record<string, T>, key: string): Record<string, T> {
   return Object.fromEntries(Object.entries(record).filter(([one]) => one !== key));
 }
 
-/** Keeps the Node object of every machine as its kubelet, or the silence of it, tells. */
+/** Updates each machine's Node from its kubelet's status, or from the lack of one. */
 export function reconcileNodes(sim: SimulatedCluster): void {
   for (const node of sim.nodes.values()) reconcileNode(sim, node);
 }
 
-/** What was told of a node last, and the Node as it then stood. While both are the same, there is nothing to write. */
+/** The last reported facts of a node and the resulting Node. While both are unchanged, nothing is written. */
 const reports = new WeakMap<
   SimulatedNode,
   { readonly object: KubernetesObject; readonly facts: readonly unknown[] }
@@ -145,12 +145,12 @@ function withStatus(
   return withReady(sim, { ...object, status }, readyCondition(sim, node));
 }
 
-/** Undefined where it has none. */
+/** Undefined for a node without a GPU. */
 function gpusOf({ gpuUnknownTo, running }: SimulatedNode): string | undefined {
   return gpuUnknownTo && (gpuUnknownTo === running.talosVersion ? "0" : "1");
 }
 
-/** Without what Talos reserves (v1.13.0 pkg/machinery/constants) and below which kubelet evicts, 100Mi. */
+/** Capacity minus Talos' reservation (v1.13.0 pkg/machinery/constants) and the 100Mi eviction threshold. */
 function allocatableKiB({ memoryKiB, role }: SimulatedNode): number {
   const reservedMiB = (role === "controlplane" ? 512 : 384) + 100;
   return memoryKiB - reservedMiB * 1024;
@@ -232,7 +232,7 @@ const statusReportInterval = 300_000;
 
 const heartbeats = new WeakMap<KubernetesObject, { at: number; view: KubernetesObject }>();
 
-/** A Node with the heartbeat of its Ready condition, computed on demand so that an idle world writes nothing. */
+/** A Node with the heartbeat of its Ready condition, computed on demand so that an idle cluster writes nothing. */
 export function withHeartbeat(sim: SimulatedCluster, object: KubernetesObject): KubernetesObject {
   const node = sim.nodes.get(object.metadata.name);
   const status = object.status as NodeStatus | undefined;
@@ -276,7 +276,7 @@ function newNode(sim: SimulatedCluster, node: SimulatedNode): KubernetesObject {
   };
 }
 
-/** All that the status of a Node follows from and that can change. */
+/** All mutable inputs of a Node's status. */
 function factsOf(sim: SimulatedCluster, node: SimulatedNode): readonly unknown[] {
   const { bootId, uuid, address, publicAddress, memoryKiB, running, kubelet } = node;
   const { reason = "" } = readyCondition(sim, node);
@@ -295,10 +295,10 @@ function factsOf(sim: SimulatedCluster, node: SimulatedNode): readonly unknown[]
   ];
 }
 
-/** How long pods stay on a node that fell silent: the default toleration of `unreachable`, in milliseconds. */
+/** How long pods stay on an unreachable node: the default `unreachable` toleration, in milliseconds. */
 export const unreachableToleration = 300_000;
 
-/** What the control plane knows of a node: its kubelet speaks, is silent for a moment, or has been for too long. */
+/** The kubelet is reporting, has stopped within the grace period, or has stopped for longer than that. */
 type Silence = "reporting" | "unnoticed" | "noticed";
 
 export function silenceOf(sim: SimulatedCluster, node: SimulatedNode): Silence {
@@ -306,13 +306,13 @@ export function silenceOf(sim: SimulatedCluster, node: SimulatedNode): Silence {
   return silentFor(sim, node) >= sim.options.durations.nodeMonitorGrace ? "noticed" : "unnoticed";
 }
 
-/** Milliseconds since the kubelet of a node was last heard. */
+/** Milliseconds since the node's kubelet last reported. */
 export function silentFor(sim: SimulatedCluster, node: SimulatedNode): number {
   const since = node.kubelet.silentSince ?? sim.clock.now();
   return sim.clock.now() - since;
 }
 
-/** From here on the Node is not heard of; after its grace the control plane notices. */
+/** Stops the kubelet's status reports. The control plane notices after the grace period. */
 export function silenceKubelet(sim: SimulatedCluster, node: SimulatedNode): void {
   if (!node.kubelet.isReporting) return;
   node.kubelet.isReporting = false;

@@ -2,10 +2,10 @@ import type { KubernetesObject } from "../object-store";
 
 type ByOwner = ReadonlyMap<string, readonly KubernetesObject[]>;
 
-/** By list: one that the store has given never changes. */
+/** Cached by list, since the store's lists are immutable. */
 const known = new WeakMap<readonly KubernetesObject[], ByOwner>();
 
-/** The objects of a list of the store that name this one among their owners, in their order. */
+/** The objects in a store list that have this owner, in list order. */
 export function ownedBy(
   objects: readonly KubernetesObject[],
   { metadata: { uid } }: { readonly metadata: { readonly uid?: string } },

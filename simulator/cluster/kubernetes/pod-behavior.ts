@@ -2,7 +2,7 @@
 export interface PodBehavior {
   /** The pod succeeds this long after it became Ready. By default it runs until it is deleted. */
   readonly runSeconds?: number;
-  /** How long it takes to shut down, at most its grace period. By default the world's `podTermination`. */
+  /** How long it takes to shut down, at most its grace period. Defaults to the `podTermination` duration. */
   readonly terminationSeconds?: number;
   /** It runs, but its readiness probe never passes. */
   readonly isNeverReady?: boolean;

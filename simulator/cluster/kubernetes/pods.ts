@@ -60,7 +60,7 @@ function startTimeOf(sim: SimulatedCluster, { spec }: KubernetesObject): number 
   return Math.max(sim.options.durations.podStart, ...delays);
 }
 
-/** Marks a pod for deletion; it is gone after its grace, as far as its kubelet is there to see to it. */
+/** Marks a pod for deletion. It is removed after it terminates, provided that its kubelet is running. */
 export function terminatePod(sim: SimulatedCluster, { metadata }: KubernetesObject): void {
   const { store, podGoneAt } = internalsOf(sim);
   const pod = store.peek("Pod", metadata.namespace, metadata.name);
@@ -86,12 +86,11 @@ interface PodSpec {
   readonly containers?: readonly { readonly name: string; readonly image: string }[];
 }
 
-/** Seconds that a pod may take to end. */
 function gracePeriodOf(pod: KubernetesObject): number {
   return (pod.spec as PodSpec | undefined)?.terminationGracePeriodSeconds ?? 30;
 }
 
-/** Keeps the status of every pod as its kubelet tells, and removes those that have ended. */
+/** Updates the status of every pod as its kubelet would, and removes terminated pods. */
 export function reconcilePods(sim: SimulatedCluster): void {
   for (const node of sim.nodes.values()) if (isShuttingDown(node)) shutDownPods(sim, node);
   for (const pod of internalsOf(sim).store.peekAll("Pod")) {
@@ -154,8 +153,8 @@ function asFinished(
 }
 
 /**
- * Stands in for operators, which delete a pod that failed in a shutdown before they recreate it. Those of ReplicaSets
- * and Jobs, and bare ones, stay.
+ * Simulates operators, which delete a pod that failed in a shutdown before they recreate it. Bare pods and those of
+ * ReplicaSets and Jobs stay.
  */
 function isClearedByOperator(pod: KubernetesObject): boolean {
   const owner = controllerOf(pod);
@@ -165,14 +164,14 @@ function isClearedByOperator(pod: KubernetesObject): boolean {
 
 function removePod(sim: SimulatedCluster, pod: KubernetesObject): void {
   if (isStuck(pod)) return;
-  const inside = internalsOf(sim);
-  inside.podReadyAt.delete(pod.metadata.uid ?? "");
-  inside.podGoneAt.delete(pod.metadata.uid ?? "");
-  inside.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
+  const internals = internalsOf(sim);
+  internals.podReadyAt.delete(pod.metadata.uid ?? "");
+  internals.podGoneAt.delete(pod.metadata.uid ?? "");
+  internals.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
 }
 
 function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: KubernetesObject): void {
-  const inside = internalsOf(sim);
+  const internals = internalsOf(sim);
   const uid = pod.metadata.uid ?? "";
   const now = sim.clock.now();
   const silence = silenceOf(sim, node);
@@ -186,17 +185,17 @@ function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: Kubernete
     if (silentFor(sim, node) >= unreachableToleration && mayMove(pod)) terminatePod(sim, pod);
     return;
   }
-  if (isTerminating(pod) && now >= (inside.podGoneAt.get(uid) ?? 0)) {
+  if (isTerminating(pod) && now >= (internals.podGoneAt.get(uid) ?? 0)) {
     removePod(sim, pod);
     return;
   }
   if (isMirrorPod(pod)) return;
   if (isTerminating(pod)) return;
   const { runSeconds = Infinity, isNeverReady = false } = behaviorOf(pod);
-  const readyAt = inside.podReadyAt.get(uid) ?? 0;
+  const readyAt = internals.podReadyAt.get(uid) ?? 0;
   const isCrashed = isNeverReady || isCrashing(sim, pod.metadata.labels?.app, node);
   if (now >= readyAt + runSeconds * 1000)
-    inside.store.write(asFinished(sim, pod, { phase: "Succeeded" }));
+    internals.store.write(asFinished(sim, pod, { phase: "Succeeded" }));
   else reportReadiness(sim, pod, !isCrashed && now >= readyAt);
 }
 
@@ -220,11 +219,11 @@ export interface PodOptions {
   /** Undefined for a bare pod. */
   readonly owner: { apiVersion: string; kind: string; name: string; uid: string } | undefined;
   readonly template: PodTemplate;
-  /** Undefined while no node has room. */
+  /** Undefined while the pod is unschedulable. */
   readonly node: { name: string; address: string } | undefined;
 }
 
-/** A pod that has been accepted and does not run yet. */
+/** Builds a Pending pod. */
 export function buildPod(options: PodOptions): KubernetesObject {
   const { node, owner, template } = options;
   return {
@@ -264,10 +263,10 @@ export function templateOf(workload: KubernetesObject): PodTemplate {
   return (workload.spec as { template?: PodTemplate } | undefined)?.template ?? {};
 }
 
-/** By template: stored objects never change, and one that is replaced shares its template with the next. */
+/** Cached by template. Stored objects are immutable, and share an unchanged template with their next version. */
 const knownHashes = new WeakMap<PodTemplate, string>();
 
-/** Ten letters that change with the template. */
+/** A ten-character hash of the pod template. */
 export function templateHash(workload: KubernetesObject): string {
   const template = templateOf(workload);
   const hash = knownHashes.get(template) ?? hashOf(template);
@@ -279,7 +278,7 @@ function hashOf(template: PodTemplate): string {
   return createHash("sha256").update(JSON.stringify(template)).digest("hex").slice(0, 10);
 }
 
-/** A free name with five random letters, as the API server makes it of `generateName`. */
+/** An unused name with five random characters, as the API server derives from `generateName`. */
 export function freshPodName(
   sim: SimulatedCluster,
   { namespace, prefix }: { readonly namespace: string; readonly prefix: string },
@@ -301,7 +300,7 @@ interface PodStatus {
   readonly [key: string]: unknown;
 }
 
-/** Writes the pod's readiness where it is not yet what is written. */
+/** Writes the pod's readiness if it changed. */
 export function reportReadiness(
   sim: SimulatedCluster,
   pod: KubernetesObject,
@@ -343,7 +342,7 @@ export function withPodReadiness(
   return { ...pod, status };
 }
 
-/** The content of `/var/run/secrets/kubernetes.io/serviceaccount/token`, unsigned: no API server takes it. */
+/** The content of `/var/run/secrets/kubernetes.io/serviceaccount/token`. Unsigned, so no API server accepts it. */
 export function podToken({ metadata, spec }: KubernetesObject): string {
   const { name, namespace, uid } = metadata;
   const { nodeName, serviceAccountName = "default" } = (spec ?? {}) as {

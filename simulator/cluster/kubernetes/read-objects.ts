@@ -16,7 +16,7 @@ export interface Condition {
   readonly lastTransitionTime?: string;
 }
 
-/** The conditions with one of them replaced; its transition time moves only when its status does. */
+/** Replaces one condition. Its transition time changes only if its status does. */
 export function withCondition(
   sim: SimulatedCluster,
   conditions: readonly Condition[] | undefined,
@@ -49,7 +49,7 @@ export function isSchedulable(node: KubernetesObject): boolean {
   return spec?.unschedulable !== true && hasCondition(node, "Ready");
 }
 
-/** What Talos says unless machines and Nodes match by address (v1.13.0 pkg/cluster/cluster.go, NodesMatch). */
+/** Talos' error if machines and Nodes do not match by address (v1.13.0 pkg/cluster/cluster.go, NodesMatch). */
 export function nodeMismatch(
   machines: readonly Pick<SimulatedNode, "address">[],
   nodes: readonly KubernetesObject[],
@@ -64,7 +64,7 @@ export function nodeMismatch(
   return `unexpected nodes with IPs ["${left.flat().sort().join('" "')}"]`;
 }
 
-/** Of a Node, the internal one first. */
+/** The IP addresses of a Node, the internal one first. */
 export function addressesIn({ status }: KubernetesObject): readonly string[] {
   const { addresses = [] } = (status ?? {}) as {
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
@@ -76,12 +76,12 @@ export function isPodReady(pod: KubernetesObject): boolean {
   return hasCondition(pod, "Ready");
 }
 
-/** A static pod: its kubelet alone decides on it. */
+/** The mirror of a static pod, which only its kubelet manages. */
 export function isMirrorPod(pod: KubernetesObject): boolean {
   return pod.metadata.annotations?.["kubernetes.io/config.mirror"] !== undefined;
 }
 
-/** DaemonSet pods and static pods tolerate an unreachable node for ever. */
+/** False for DaemonSet pods and static pods, which tolerate an unreachable node indefinitely. */
 export function mayMove(pod: KubernetesObject): boolean {
   return !isMirrorPod(pod) && controllerOf(pod)?.kind !== "DaemonSet";
 }
@@ -140,7 +140,7 @@ export function isShuttingDown({ isUp, kubelet, stage }: SimulatedNode): boolean
   return isUp && !kubelet.isReporting && stage !== "running" && stage !== "booting";
 }
 
-/** A moment of the world, in milliseconds, as Kubernetes writes it. */
+/** Formats a simulated time in milliseconds as a Kubernetes timestamp. */
 export function timestampAt(simulatedTime: number): string {
   return new Date(beginning + simulatedTime).toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -9,7 +9,7 @@ import { demandAdmission } from "./admission";
 import { terminatePod } from "./pods";
 import { isCordoned } from "./read-objects";
 
-/** Kubernetes as callers see it: only while etcd has quorum, and every change stands in the log. */
+/** The clients' view of Kubernetes: it requires etcd quorum, and logs every change. */
 export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore): ObjectStore {
   const guarded = <T>(call: () => T): T => {
     demandQuorum(sim);
@@ -36,7 +36,7 @@ export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore):
         if (existing === undefined) return undefined;
         demandAdmission(sim, { operation: "DELETE", object: existing });
         recordWrite(sim, "delete", existing);
-        return deleteGently(sim, store, existing);
+        return deleteGracefully(sim, store, existing);
       }),
   };
 }
@@ -79,13 +79,13 @@ function cordonChange(before: KubernetesObject, after: KubernetesObject): string
   return is ? "cordon" : "uncordon";
 }
 
-/** Who cordoned, as far as the Node says. */
+/** Describes who cordoned the Node, based on its annotations. */
 function callerOf(node: KubernetesObject): string {
-  const marks = Object.keys(node.metadata.annotations ?? {}).filter((key) => /cordon/.test(key));
-  return marks.length === 0 ? "a caller" : `a caller, annotations ${marks.sort().join(", ")}`;
+  const keys = Object.keys(node.metadata.annotations ?? {}).filter((key) => /cordon/.test(key));
+  return keys.length === 0 ? "a caller" : `a caller, annotations ${keys.sort().join(", ")}`;
 }
 
-function deleteGently(
+function deleteGracefully(
   sim: SimulatedCluster,
   store: MemoryObjectStore,
   object: KubernetesObject,
@@ -101,7 +101,7 @@ function deleteGently(
   return store.update(object);
 }
 
-/** @throws WorldError `unavailable` while no API server answers or etcd has no quorum. */
+/** @throws ClusterError `unavailable` while the API server is unreachable or etcd has no quorum. */
 export function demandQuorum(sim: SimulatedCluster): void {
   demandApiServer(sim);
   if (!hasQuorum(sim.etcd)) throw new ClusterError("unavailable", "etcdserver: no leader");

@@ -20,7 +20,7 @@ import { type LabelSelector, matchesNode, matchesSelector, type NodeSelector } f
 
 export { type LabelSelector, matchesSelector };
 
-/** Plays the scheduler: binds each pending pod, or records in its status why no node takes it. */
+/** Simulates the scheduler: binds each pending pod, or records in its status why it is unschedulable. */
 export function reconcileScheduling(sim: SimulatedCluster): void {
   const { store } = internalsOf(sim);
   for (const pod of store.peekAll("Pod")) {
@@ -49,8 +49,7 @@ function asUnschedulable(sim: SimulatedCluster, pod: KubernetesObject): Kubernet
 }
 
 /**
- * The node for the next pod of a workload: one that accepts it and has room, with the fewest pods of that workload.
- * Undefined when there is none.
+ * The node for the next pod of a workload: the feasible node with the fewest pods of that workload, or undefined.
  */
 export function chooseNode(
   sim: SimulatedCluster,
@@ -103,7 +102,7 @@ interface SchedulingSpec {
   }[];
 }
 
-/** Returns why a node rejects the pod, in the scheduler's words; undefined if it does not. */
+/** Returns a function that gives the scheduler's reason why a node rejects the pod, or undefined if it fits. */
 function filterFor(
   sim: SimulatedCluster,
   pod: KubernetesObject,
@@ -114,7 +113,7 @@ function filterFor(
   const ports = hostPortsOf(pod);
   const wanted = requestsOf(spec);
   const all = internalsOf(sim).store.peekAll("Pod");
-  // Most pods do not depend on their neighbors, which saves looking at all of them.
+  // Most pods do not depend on their neighbors, so most neighbors can be skipped.
   const isDemanding =
     ports.length > 0 || wanted.cpuMillis > 0 || wanted.memoryBytes > 0 || hasAffinity(pod);
   const others = all.filter(
@@ -191,9 +190,9 @@ function repels(pod: KubernetesObject, { metadata }: KubernetesObject): boolean 
 function shortageOn(
   node: KubernetesObject,
   pods: readonly KubernetesObject[],
-  wanted: Room,
+  wanted: Resources,
 ): string | undefined {
-  // Most workloads request nothing, which saves the counting.
+  // Fast path: most workloads request nothing.
   if (wanted.cpuMillis === 0 && wanted.memoryBytes === 0) return undefined;
   const taken = pods
     .map(({ spec }) => requestsOf(spec as PodTemplate["spec"]))
@@ -204,20 +203,20 @@ function shortageOn(
 }
 
 /** CPU in thousandths and memory in bytes. */
-interface Room {
+interface Resources {
   readonly cpuMillis: number;
   readonly memoryBytes: number;
 }
 
-/** What the containers of a pod or of a pod template ask for together. */
-export function requestsOf(spec: PodTemplate["spec"]): Room {
+/** The total resource requests of a pod or pod template. */
+export function requestsOf(spec: PodTemplate["spec"]): Resources {
   const lists = (spec?.containers ?? []).map(({ resources }) => resources?.requests);
-  return roomOf(lists);
+  return resourcesOf(lists);
 }
 
-const nothing: Room = { cpuMillis: 0, memoryBytes: 0 };
+const nothing: Resources = { cpuMillis: 0, memoryBytes: 0 };
 
-function roomOf(lists: readonly (Readonly<Record<string, string>> | undefined)[]): Room {
+function resourcesOf(lists: readonly (Readonly<Record<string, string>> | undefined)[]): Resources {
   return lists
     .map((list) => ({
       cpuMillis: quantityOf(list?.cpu) * 1000,
@@ -226,22 +225,21 @@ function roomOf(lists: readonly (Readonly<Record<string, string>> | undefined)[]
     .reduce(sum, nothing);
 }
 
-function sum(left: Room, right: Room): Room {
+function sum(left: Resources, right: Resources): Resources {
   return {
     cpuMillis: left.cpuMillis + right.cpuMillis,
     memoryBytes: left.memoryBytes + right.memoryBytes,
   };
 }
 
-/** What a Node has to give to pods. */
-export function allocatableOf(node: KubernetesObject): Room {
+export function allocatableOf(node: KubernetesObject): Resources {
   const status = node.status as { allocatable?: Readonly<Record<string, string>> } | undefined;
-  return roomOf([status?.allocatable]);
+  return resourcesOf([status?.allocatable]);
 }
 
-/** What the pods of every node ask for, by the node's name. Pods on their way out count until they are gone. */
-export function requestedByNode(sim: SimulatedCluster): ReadonlyMap<string, Room> {
-  const requested = new Map<string, Room>();
+/** The total requests of each node's pods, by node name. Terminating pods count until they are removed. */
+export function requestedByNode(sim: SimulatedCluster): ReadonlyMap<string, Resources> {
+  const requested = new Map<string, Resources>();
   for (const pod of internalsOf(sim).store.peekAll("Pod")) {
     const node = nodeNameOf(pod);
     if (node === undefined || isFinished(pod)) continue;
@@ -251,7 +249,11 @@ export function requestedByNode(sim: SimulatedCluster): ReadonlyMap<string, Room
   return requested;
 }
 
-export function hasRoom(allocatable: Room, taken: Room | undefined, wanted: Room): boolean {
+export function hasRoom(
+  allocatable: Resources,
+  taken: Resources | undefined,
+  wanted: Resources,
+): boolean {
   const after = sum(taken ?? nothing, wanted);
   return after.cpuMillis <= allocatable.cpuMillis && after.memoryBytes <= allocatable.memoryBytes;
 }
@@ -264,7 +266,7 @@ const factors: Readonly<Record<string, number>> = {
   Gi: 2 ** 30,
 };
 
-/** Reads a whole number with `m`, `Ki`, `Mi`, `Gi` or nothing behind it; 0 for anything else. */
+/** Parses an integer with an optional `m`, `Ki`, `Mi` or `Gi` suffix. Returns 0 for anything else. */
 export function quantityOf(text: string | undefined): number {
   const [, digits = "0", suffix = ""] = /^(\d+)(m|[KMG]i)?$/.exec(text ?? "") ?? [];
   return Number(digits) * (factors[suffix] ?? 0);
@@ -274,7 +276,7 @@ interface VolumeSpec {
   readonly nodeAffinity?: { readonly required?: NodeSelector };
 }
 
-/** The only nodes that reach a PersistentVolume; undefined where any can. */
+/** The nodes that a PersistentVolume is restricted to, or undefined if it is unrestricted. */
 export function nodesOfVolume(volume: KubernetesObject): readonly string[] | undefined {
   const terms = (volume.spec as VolumeSpec | undefined)?.nodeAffinity?.required?.nodeSelectorTerms;
   if (terms === undefined) return undefined;

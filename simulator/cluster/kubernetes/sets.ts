@@ -14,7 +14,7 @@ import {
 import { isFinished, isPodReady, isTerminating, nodeNameOf, referenceTo } from "./read-objects";
 import { chooseNode, placementMismatch } from "./schedule";
 
-/** Plays the DaemonSet controller: one pod a node, rolled one at a time, with its numbers in the status. */
+/** Simulates the DaemonSet controller: one pod per node, updated one at a time. */
 export function reconcileDaemonSets(sim: SimulatedCluster): void {
   const { store } = internalsOf(sim);
   for (const set of store.peekAll("DaemonSet")) {
@@ -22,7 +22,7 @@ export function reconcileDaemonSets(sim: SimulatedCluster): void {
     unlessSettled(sim, { object: set, seen }, () => {
       createMissing(sim, set);
       replaceOutdated(sim, set);
-      store.write(withNumbers(sim, set));
+      store.write(withStatus(sim, set));
     });
   }
 }
@@ -61,7 +61,7 @@ function createMissing(sim: SimulatedCluster, set: KubernetesObject): void {
   }
 }
 
-/** maxUnavailable is 1: an outdated pod goes only while every other pod is Ready, the unready ones first. */
+/** maxUnavailable is 1: an outdated pod is deleted only while all others are Ready. Unready pods go first. */
 function replaceOutdated(sim: SimulatedCluster, set: KubernetesObject): void {
   const pods = podsOf(sim, set);
   const outdated = pods.filter((pod) => !isUpdated(set, pod) && !isTerminating(pod));
@@ -80,7 +80,7 @@ function rank(pod: KubernetesObject): number {
   return isPodReady(pod) ? 1 : 0;
 }
 
-function withNumbers(sim: SimulatedCluster, set: KubernetesObject): KubernetesObject {
+function withStatus(sim: SimulatedCluster, set: KubernetesObject): KubernetesObject {
   const pods = podsOf(sim, set);
   const live = pods.filter((pod) => !isTerminating(pod));
   const desired = eligibleNodes(sim, set).length;
@@ -99,8 +99,8 @@ function withNumbers(sim: SimulatedCluster, set: KubernetesObject): KubernetesOb
 }
 
 /**
- * Plays the StatefulSet controller with `podManagementPolicy: Parallel`. A pod is started anew only when the one of
- * its name has gone; one that is ending still counts as ready (Kubernetes:
+ * Simulates the StatefulSet controller with `podManagementPolicy: Parallel`. A pod is recreated only after its
+ * predecessor is removed, and a terminating pod still counts as ready (Kubernetes:
  * pkg/controller/statefulset/stateful_set_control.go).
  */
 export function reconcileStatefulSets(sim: SimulatedCluster): void {
@@ -109,7 +109,7 @@ export function reconcileStatefulSets(sim: SimulatedCluster): void {
     unlessSettled(sim, { object: set, seen: [changes.within(set.metadata.namespace)] }, () => {
       const { replicas = 1 } = (set.spec ?? {}) as { replicas?: number };
       for (let ordinal = 0; ordinal < replicas; ordinal += 1) ensurePod(sim, set, { ordinal });
-      writeNumbers(sim, set);
+      writeStatus(sim, set);
     });
 }
 
@@ -172,7 +172,7 @@ function withClaims(sim: SimulatedCluster, set: KubernetesObject, pod: string): 
   return { ...template, spec: { ...template.spec, volumes: [...volumes, ...others] } };
 }
 
-function writeNumbers(sim: SimulatedCluster, set: KubernetesObject): void {
+function writeStatus(sim: SimulatedCluster, set: KubernetesObject): void {
   const pods = podsOf(sim, set);
   const ready = pods.filter(isPodReady).length;
   const status = {

@@ -13,7 +13,7 @@ import type {
 import { silenceOf } from "./node-objects";
 import { buildPod, reportReadiness, withPodReadiness } from "./pods";
 
-/** Keeps the mirror pods of the control plane as the kubelets tell. */
+/** Updates the mirror pods of the control plane as the kubelets would. */
 export function reconcileStaticPods(sim: SimulatedCluster): void {
   for (const node of sim.nodes.values()) {
     if (configurationOf(node).skipsRegistration) continue;
@@ -63,14 +63,14 @@ function reconcileStaticPod(sim: SimulatedCluster, identity: StaticPodIdentity):
     reportReadiness(sim, existing, pod.isReady);
     return;
   }
-  // The kubelet replaces a mirror pod whose manifest changed: another uid.
+  // When the manifest changes, the kubelet replaces the mirror pod, which gets a new uid.
   if (existing !== undefined) store.delete("Pod", "kube-system", name);
   store.create(withPodReadiness(sim, mirrorPod(sim, identity), pod.isReady));
 }
 
 const names = new WeakMap<SimulatedStaticPod, string>();
 
-/** Looked up at every look of the kubelets: one string for each pod. */
+/** Cached, because it is needed on every reconciliation. */
 function nameOf({ node, component, pod }: StaticPodIdentity): string {
   const known = names.get(pod);
   if (known !== undefined) return known;

@@ -18,15 +18,15 @@ export const disablingSettings = {
 
 export type OptionalComponent = keyof typeof disablingSettings;
 
-/** The parts of a v1alpha1 document that the world acts on. */
+/** The parts of a v1alpha1 document that the simulator uses. */
 export interface Configuration {
   readonly machine: JsonObject;
   readonly cluster: JsonObject;
   readonly type: string | undefined;
   readonly kubeletImage: string | undefined;
-  /** Its kubelet runs static pods, and Kubernetes has no Node of it. */
+  /** The kubelet runs static pods, but does not register a Node. */
   readonly skipsRegistration: boolean;
-  /** Undefined on workers, whose configuration names none. */
+  /** Undefined on workers. */
   readonly componentImages: Readonly<Record<ControlPlaneComponentName, string | undefined>>;
   readonly proxyImage: string | undefined;
   /** Components that Talos does not deploy. */
@@ -40,29 +40,29 @@ export function configurationOf(node: SimulatedNode): Configuration {
   return readConfiguration(node.machineConfig);
 }
 
-/** By text: configurations are asked for far more often than they change, and nodes share them. */
+/** Cached by text: configurations are read far more often than they change, and nodes share them. */
 const known = new Map<string, Configuration>();
 
-/** Throws WorldError `invalid-argument` for what is no v1alpha1 configuration. */
+/** @throws ClusterError `invalid-argument` if the text is not a v1alpha1 configuration. */
 export function readConfiguration(yaml: string): Configuration {
-  return known.get(yaml) ?? remember(yaml, parseConfiguration(yaml));
+  return known.get(yaml) ?? addToCache(yaml, parseConfiguration(yaml));
 }
 
-/** More than the versions of all configurations that one cluster has at a time. */
-const configurationsKept = 64;
+/** More than the number of distinct configurations that one cluster has at a time. */
+const cacheSize = 64;
 
-function remember(yaml: string, configuration: Configuration): Configuration {
-  if (known.size >= configurationsKept) known.delete(known.keys().next().value ?? yaml);
+function addToCache(yaml: string, configuration: Configuration): Configuration {
+  if (known.size >= cacheSize) known.delete(known.keys().next().value ?? yaml);
   known.set(yaml, configuration);
   return configuration;
 }
 
-/** Remembers the contents of a text that the world has written itself, which saves the parsing. */
+/** Caches a configuration that the simulator rendered itself, to avoid parsing it. */
 export function noteConfiguration(
   yaml: string,
   sections: Pick<Configuration, "machine" | "cluster">,
 ): void {
-  remember(yaml, configurationWith(sections));
+  addToCache(yaml, configurationWith(sections));
 }
 
 function configurationWith({
@@ -110,7 +110,7 @@ function listOf(value: unknown): string[] {
   return Array.isArray(value) ? value.filter((one) => typeof one === "string") : [];
 }
 
-/** As `readConfiguration`, without what was remembered. */
+/** Like `readConfiguration`, but bypasses the cache. */
 export function parseConfiguration(yaml: string): Configuration {
   const document = findV1Alpha1(yaml);
   return configurationWith({
@@ -139,7 +139,7 @@ export function sectionOf(parent: JsonObject, key: string): JsonObject {
   return isJsonObject(value) ? value : {};
 }
 
-/** Why a node refuses a configuration; empty when it does not. */
+/** The node's validation errors for a configuration. */
 export function configurationProblems(
   node: SimulatedNode,
   wanted: Configuration,
@@ -163,7 +163,7 @@ function argumentProblems({ extraKernelArgs, grubUseUkiCmdline }: Configuration)
   return ["install.extraKernelArgs and install.grubUseUKICmdline can't be used together"];
 }
 
-/** Every Kubernetes image must fit the Talos that runs, from 1.11 on (talos.md §2.5). */
+/** Since 1.11, every Kubernetes image must be compatible with the running Talos (…/v1alpha1_validation.go). */
 function imageProblems(
   node: SimulatedNode,
   wanted: Configuration,
@@ -198,7 +198,7 @@ function imageProblem(
 
 /** True when the change needs no reboot. */
 export function appliesImmediately(node: SimulatedNode, wanted: Configuration): boolean {
-  return isSameJson(lasting(configurationOf(node)), lasting(wanted));
+  return isSameJson(rebootOnlySettings(configurationOf(node)), rebootOnlySettings(wanted));
 }
 
 /** Keys of `machine` that apply without a reboot (v1.12.0 …/v1alpha1_runtime.go CanApplyImmediate). */
@@ -209,6 +209,6 @@ const immediateKeys = new Set(
   ).split(" "),
 );
 
-function lasting({ machine }: Configuration): Record<string, unknown> {
+function rebootOnlySettings({ machine }: Configuration): Record<string, unknown> {
   return Object.fromEntries(Object.entries(machine).filter(([key]) => !immediateKeys.has(key)));
 }

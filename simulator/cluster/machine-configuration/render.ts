@@ -60,8 +60,8 @@ function installSection({ sim, installImage }: ConfigurationOptions): object {
     image: installImage,
     wipe: false,
     ...(sim.extraKernelArgs.length > 0 ? { extraKernelArgs: [...sim.extraKernelArgs] } : {}),
-    // New in 1.12 and true for configurations made since; those with extra arguments are older, and their nodes were
-    // upgraded (v1.12.0 hack/release.toml).
+    // Added in 1.12 and true in configurations generated since. Those with extra kernel arguments are assumed to
+    // predate it (v1.12.0 hack/release.toml).
     ...(isAtLeastMinor(sim.talosVersion, 12)
       ? { grubUseUKICmdline: sim.extraKernelArgs.length === 0 }
       : {}),
@@ -106,13 +106,13 @@ function clusterSection({ sim, endpoint, secrets }: ConfigurationOptions): Secti
   };
 }
 
-/** An image of Kubernetes as the nodes have it from the start. */
+/** The initial reference of a Kubernetes image. */
 export function kubernetesImage(sim: ClusterOptions, repository: string): string {
   const digest = sim.kubernetesDigest === undefined ? "" : `@${sim.kubernetesDigest}`;
   return `${repository}:v${sim.kubernetesVersion}${digest}`;
 }
 
-/** Stand-ins for what a machine configuration hides: random, of no use, and easy to find where they must not be. */
+/** Fake machine configuration secrets: random, unusable, and easy to search for in leak tests. */
 export interface ClusterSecrets {
   readonly machineToken: string;
   readonly machineCertificate: string;

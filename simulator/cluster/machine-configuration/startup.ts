@@ -5,7 +5,7 @@ import type { JsonObject } from "../json";
 import type { ControlPlaneComponentName, SimulatedCluster, SimulatedNode } from "../types";
 import { configurationOf, sectionOf } from "./read";
 
-// Settings that pass Talos' validation, and keep a component from starting.
+// Settings that pass Talos' validation but prevent a component from starting.
 
 /** v1.14.0-rc.1 …/system/services/etcd.go, denyListArgs. */
 const etcdFlagsOfTalos114 =
@@ -20,7 +20,7 @@ const removedEtcdFlags = [
 export function acceptsEtcdArguments({ options }: SimulatedCluster, node: SimulatedNode): boolean {
   const { talosVersion } = node.running;
   return Object.keys(extraArgsOf(configurationOf(node).cluster, "etcd")).every((flag) => {
-    // Talos 1.14 asks for TLS 1.3, with which etcd takes no cipher suites (etcd v3.7.1 server/embed/config.go).
+    // Talos 1.14 requires TLS 1.3, with which etcd rejects cipher suites (etcd v3.7.1 server/embed/config.go).
     const isDenied = etcdFlagsOfTalos114.test(flag) || flag === "cipher-suites";
     if (isDenied && isAtLeastMinor(talosVersion, 14)) return false;
     const { server } = etcdVersion(talosVersion, options);
@@ -51,13 +51,13 @@ function hasInteger(value: unknown): boolean {
   return value instanceof Object ? Object.values(value).some(hasInteger) : Number.isInteger(value);
 }
 
-/** A sample, with the Kubernetes minor that no longer knows each (test/compatibility_lifecycle/reference). */
+/** A sample of feature gates, with the Kubernetes minor that removes each (test/compatibility_lifecycle/reference). */
 const removedGates = new Map([
   ["SidecarContainers", 37],
   ["NodeSwap", 38],
 ]);
 
-/** kubelet exits on a feature gate that it does not know. */
+/** kubelet exits on an unknown feature gate. */
 export function startsKubelet(node: SimulatedNode, image: string): boolean {
   const config = sectionOf(sectionOf(configurationOf(node).machine, "kubelet"), "extraConfig");
   return Object.keys(sectionOf(config, "featureGates")).every((gate) => {

@@ -25,11 +25,11 @@ interface NodeOptions {
   readonly secrets: ClusterSecrets;
 }
 
-/** A machine that runs and is ready at the beginning of time. */
+/** Creates a machine that is running and ready. */
 export function createNode(options: NodeOptions, random: Random): SimulatedNode {
   const { sim, role } = options;
   const bootId = random.uuid();
-  const running = firstSystem(sim);
+  const running = initialSystem(sim);
   const node: SimulatedNode = {
     name: options.name,
     address: options.address,
@@ -66,7 +66,7 @@ export function createNode(options: NodeOptions, random: Random): SimulatedNode 
       isReporting: true,
       silentSince: undefined,
     },
-    staticPods: firstStaticPods(sim, role),
+    staticPods: initialStaticPods(sim, role),
     stagedImage: undefined,
     services: new Map(),
     events: [],
@@ -77,7 +77,7 @@ export function createNode(options: NodeOptions, random: Random): SimulatedNode 
   return node;
 }
 
-function firstSystem(sim: ClusterOptions): InstalledSystem {
+function initialSystem(sim: ClusterOptions): InstalledSystem {
   return {
     image: firstInstallerImage(sim),
     talosVersion: sim.talosVersion,
@@ -94,7 +94,7 @@ function base62(random: Random, length: number): string {
   return Array.from({ length }, () => letters.charAt(random.integer(letters.length))).join("");
 }
 
-function firstStaticPods(
+function initialStaticPods(
   sim: ClusterOptions,
   role: Role,
 ): Map<ControlPlaneComponentName, SimulatedStaticPod> {
@@ -111,7 +111,7 @@ function firstStaticPods(
   );
 }
 
-/** The first image of a node. From 1.10 on it is named by platform (v1.10.0 hack/release.toml). */
+/** A node's initial installer image. Since 1.10 its name includes the platform (v1.10.0 hack/release.toml). */
 export function firstInstallerImage(options: ClusterOptions): string {
   const { schematic, talosVersion, platform, secureBoot } = options;
   if (schematic === undefined) return `ghcr.io/siderolabs/installer:v${talosVersion}`;

@@ -9,7 +9,7 @@ import { firstInstallerImage } from "./create-node";
 export interface Partition {
   /** `EFI`, `BIOS`, `BOOT`, `META`, `STATE` or `EPHEMERAL`. */
   readonly label: string;
-  /** From 1. */
+  /** Starts at 1. */
   readonly index: number;
   readonly offsetBytes: number;
   readonly sizeBytes: number;
@@ -19,24 +19,24 @@ export interface Partition {
 
 const mebibyte = 1024 ** 2;
 
-/** What the world gives to data on every node. */
+/** Size of the EPHEMERAL partition on every node. */
 const ephemeralBytes = 40 * 1024 * mebibyte;
 
 /**
- * The partitions as the first Talos of the node made them; upgrades keep them. Sizes: v1.9.5
+ * The partitions that the node's initial Talos version created. Upgrades keep them. Sizes: v1.9.5
  * internal/pkg/partition/constants.go, v1.13.0 pkg/machinery/imager/quirks (PartitionSizes).
  */
 export function partitionsOf(sim: SimulatedCluster, node: SimulatedNode): Partition[] {
   const { talosVersion } = sim.options;
   const usualBoot = (isAtLeastMinor(talosVersion, 11) ? 2000 : 1000) * mebibyte;
-  const planted = bootPartitionBytesOf(sim, node.name);
+  const override = bootPartitionBytesOf(sim, node.name);
   const boot =
     sim.options.bootloader === "systemd-boot"
-      ? [{ label: "EFI", sizeBytes: planted ?? usualBoot + 101 * mebibyte, content: "vfat" }]
+      ? [{ label: "EFI", sizeBytes: override ?? usualBoot + 101 * mebibyte, content: "vfat" }]
       : [
           { label: "EFI", sizeBytes: 100 * mebibyte, content: "vfat" },
           { label: "BIOS", sizeBytes: mebibyte, content: "" },
-          { label: "BOOT", sizeBytes: planted ?? usualBoot, content: "xfs" },
+          { label: "BOOT", sizeBytes: override ?? usualBoot, content: "xfs" },
         ];
   const data = [
     { label: "META", sizeBytes: mebibyte, content: "talosmeta" },
@@ -46,7 +46,7 @@ export function partitionsOf(sim: SimulatedCluster, node: SimulatedNode): Partit
   return inOrder([...boot, ...data]);
 }
 
-/** One after the other, behind the partition table. */
+/** Lays the partitions out consecutively after the partition table. */
 function inOrder(
   partitions: readonly Pick<Partition, "label" | "sizeBytes" | "content">[],
 ): Partition[] {
@@ -59,9 +59,9 @@ function inOrder(
 }
 
 /**
- * The platform as which a node has booted. From Talos 1.10 on a unified kernel image brings it along: `metal` for the
- * public installer and the factory's short name (v1.10.0 pkg/imager/profile/default.go). With the first disk
- * image it stays, and with GRUB unless that was given the image's command line.
+ * The platform that a node booted as. Since Talos 1.10, a unified kernel image determines it: `metal` for the
+ * public installer and the factory's short name (v1.10.0 pkg/imager/profile/default.go). It is unchanged on the
+ * initial disk image, and with GRUB unless GRUB uses the image's command line.
  */
 export function platformOf(
   { options }: Pick<SimulatedCluster, "options">,
@@ -88,17 +88,17 @@ function hasNoLegacyInstall(yaml: string): boolean {
   );
 }
 
-/** What Talos tells of how a node has booted. */
+/** What Talos reports about how a node booted. */
 interface SimulatedSecurityState {
   /** The firmware starts only signed images: false in setup mode. */
   readonly secureBoot: boolean;
-  /** Undefined where Talos does not tell yet. */
+  /** Undefined on Talos versions that do not report it. */
   readonly bootedWithUki: boolean | undefined;
   /** Empty unless a signed unified kernel image has booted. */
   readonly pcrSigningKeyFingerprint: string;
 }
 
-/** `bootedWithUKI` came with Talos 1.10; the key of a signed image is there in every version. */
+/** `bootedWithUKI` was added in Talos 1.10. Every version reports the key of a signed image. */
 export function securityStateOf(
   { options }: Pick<SimulatedCluster, "options">,
   { running }: Pick<SimulatedNode, "running">,

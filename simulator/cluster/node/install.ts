@@ -21,7 +21,7 @@ interface InstallRequest {
   readonly path: "legacy" | "lifecycle";
 }
 
-/** Runs an installer and gives its exit code (v1.13.0 cmd/installer/pkg/install/{preflight,install}.go). */
+/** Runs an installer and returns its exit code (v1.13.0 cmd/installer/pkg/install/{preflight,install}.go). */
 export function* runInstaller(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -68,11 +68,11 @@ export function prepareInstall(
 ): PreparedInstall {
   const found = findImage(sim, image);
   if (found?.kind !== "installer")
-    return { kind: "refused", line: `${image} holds no installer`, exitCode: 1 };
+    return { kind: "refused", line: `${image} is not an installer image`, exitCode: 1 };
   const target = found.system.talosVersion;
   const problem =
     hostProblem(node.running.talosVersion, target, sim.options.releases) ??
-    kubernetesOldInstallersRefuse(node, target);
+    oldInstallerKubernetesProblem(node, target);
   if (problem !== undefined)
     return {
       kind: "refused",
@@ -84,8 +84,8 @@ export function prepareInstall(
   return { kind: "ready", system: { ...found.system, extraKernelArgs } };
 }
 
-/** Installers up to 1.10 look at the images of kubelet and of the control plane (v1.10.0 …/preflight.go). */
-function kubernetesOldInstallersRefuse(node: SimulatedNode, target: string): string | undefined {
+/** Installers up to 1.10 check the kubelet and control-plane image versions (v1.10.0 …/preflight.go). */
+function oldInstallerKubernetesProblem(node: SimulatedNode, target: string): string | undefined {
   if (judgesKubernetesInConfiguration(target)) return undefined;
   const components = [...node.staticPods].map(([name, { image }]) => ({ name, image }));
   for (const { name, image } of [{ name: "kubelet", image: node.kubelet.image }, ...components]) {
@@ -153,8 +153,8 @@ export interface PullProgress {
 }
 
 /**
- * `ImageService.Pull` and `MachineService.ImagePull`. Resolves with the digest-pinned reference. WorldErrors:
- * `unavailable`, `invalid-argument` for a namespace that this Talos does not know, `not-found` for a missing image.
+ * `ImageService.Pull` and `MachineService.ImagePull`. Resolves with the digest-pinned reference. ClusterErrors:
+ * `unavailable`, `invalid-argument` for a namespace that this Talos lacks, `not-found` for a missing image.
  */
 export function pullImage(
   sim: SimulatedCluster,
@@ -165,7 +165,7 @@ export function pullImage(
   return answer(sim, node, pull(sim, node, request, onProgress));
 }
 
-/** Pulls within another story, unless the image is there. */
+/** Pulls an image unless it is already present. */
 function* pull(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -173,12 +173,12 @@ function* pull(
   onProgress: (progress: PullProgress) => void,
 ): Procedure<{ name: string }> {
   demandUp(node);
-  // `inmem` came with 1.13 (talos.md §1.3).
+  // `inmem` was added in 1.13.
   if (namespace === "inmem" && !isAtLeastMinor(node.running.talosVersion, 13))
     throw new ClusterError("invalid-argument", `unsupported containerd namespace inmem`);
   const stored = () => storedImage(node, { namespace, image });
   if (stored() === undefined) yield* download(sim, node, image, onProgress);
-  if (stored() === undefined) keep(sim, node, { namespace, image });
+  if (stored() === undefined) storeImage(sim, node, { namespace, image });
   return { name: pinned(stored() ?? image) };
 }
 
@@ -196,7 +196,7 @@ function* download(
 ): Procedure {
   const { pullImage: duration } = sim.options.durations;
   if (findImage(sim, image) === undefined) {
-    // The registry answers soon that there is nothing.
+    // The registry reports a missing image quickly.
     yield duration / 20;
     throw new ClusterError(
       "not-found",
@@ -217,10 +217,10 @@ function* download(
   if (!node.isUp) demandUp(node);
 }
 
-/** In steps in which it looks whether bytes come again, in milliseconds. */
+/** How often a stalled pull checks whether it can continue, in milliseconds. */
 const stallStep = 5_000;
 
-/** Nothing comes while the fault is armed, until Talos gives up. */
+/** Makes no progress while the fault is armed, until the pull times out. */
 function* stall(sim: SimulatedCluster, node: SimulatedNode, image: string): Procedure {
   for (let waited = 0; waited < pullTimeout; waited += stallStep) {
     const fault = armedOn(sim, "pull-stalls", node.name);
@@ -231,13 +231,17 @@ function* stall(sim: SimulatedCluster, node: SimulatedNode, image: string): Proc
   throw new ClusterError("unknown", `failed to pull image "${image}": context deadline exceeded`);
 }
 
-function keep(sim: SimulatedCluster, node: SimulatedNode, { namespace, image }: PullRequest): void {
+function storeImage(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  { namespace, image }: PullRequest,
+): void {
   node.images[namespace].add(withoutDigest(image));
   recordMutation(sim, { node: node.name, action: "pull-image", detail: `${namespace} ${image}` });
   announce(sim, { kind: "node", node: node.name });
 }
 
-/** The image with its tag, if it lies in that containerd namespace of the node: by tag, by digest or by both. */
+/** The tagged reference, if the image is in that containerd namespace. Matches by tag, digest or both. */
 export function storedImage(
   node: SimulatedNode,
   { namespace, image }: PullRequest,

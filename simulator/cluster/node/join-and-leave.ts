@@ -8,7 +8,7 @@ import { announce, recordFact } from "../record";
 import type { InstalledSystem, SimulatedCluster, SimulatedNode } from "../types";
 import { createNode } from "./create-node";
 
-/** Lets a machine join that runs what `model` runs. False where the name is taken or there is no model. */
+/** Joins a worker that runs the same versions as `model`. Returns false if the name is taken or there is no model. */
 export function joinWorker(
   sim: SimulatedCluster,
   name: string,
@@ -36,7 +36,7 @@ export function joinWorker(
   return true;
 }
 
-/** Beyond every address that the world has given so far. */
+/** The address after the highest one in use. */
 function freeAddress(sim: SimulatedCluster): string {
   const hosts = [...sim.nodes.values()].map(({ address }) => {
     const [, , high = "0", low = "0"] = address.split(".");
@@ -46,37 +46,37 @@ function freeAddress(sim: SimulatedCluster): string {
   return `10.5.${String(Math.floor(next / 256))}.${String(next % 256)}`;
 }
 
-/** The contents of the image by the registry: the model may have been served something else. */
+/** The image contents according to the registry. A fault may have served the model something else. */
 function asBuilt(sim: SimulatedCluster, running: InstalledSystem): InstalledSystem {
   const found = findImage(sim, running.image);
   if (found?.kind !== "installer") return running;
   return { ...found.system, extraKernelArgs: running.extraKernelArgs };
 }
 
-/** Takes a worker away for good: the machine is off, its Node is deleted, and its pods start elsewhere. */
+/** Permanently removes a worker: the machine is off, its Node is deleted, and its pods are rescheduled. */
 export function leaveCluster(sim: SimulatedCluster, node: SimulatedNode): void {
-  const inside = internalsOf(sim);
+  const internals = internalsOf(sim);
   silenceKubelet(sim, node);
   node.isUp = false;
   node.ready = false;
   sim.nodes.delete(node.name);
-  inside.departed.set(node, sim.clock.now());
-  inside.heldBoots.delete(node.name);
-  inside.stagedConfigurations.delete(node.name);
-  recordFact(sim, { node: node.name, action: "left", detail: "taken away" });
-  for (const pod of inside.store.peekAll("Pod"))
+  internals.departed.set(node, sim.clock.now());
+  internals.heldBoots.delete(node.name);
+  internals.stagedConfigurations.delete(node.name);
+  recordFact(sim, { node: node.name, action: "left", detail: "removed" });
+  for (const pod of internals.store.peekAll("Pod"))
     if (nodeNameOf(pod) === node.name)
-      inside.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
-  inside.store.delete("Node", undefined, node.name);
+      internals.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
+  internals.store.delete("Node", undefined, node.name);
   announce(sim, { kind: "node", node: node.name });
 }
 
 /** v1.13.0 internal/app/machined/pkg/controllers/cluster/discovery_service.go, defaultDiscoveryTTL. */
-const rememberedMs = 1_800_000;
+const discoveryTtlMs = 1_800_000;
 
 /**
- * The machines that a member's Talos discovery names: all present ones, and those that left less than half an hour
- * ago. While discovery is away, only the member itself.
+ * The machines that a member's Talos discovery lists: all current ones, and those that left less than half an hour
+ * ago. While discovery is unavailable, only the member itself.
  */
 export function discoveredNodes(
   sim: SimulatedCluster,
@@ -85,12 +85,12 @@ export function discoveredNodes(
   if ([...sim.defects].some(({ kind }) => kind === "discovery-away")) return [member];
   const now = sim.clock.now();
   const departed = [...internalsOf(sim).departed]
-    .filter(([{ name }, at]) => now - at < rememberedMs && !sim.nodes.has(name))
+    .filter(([{ name }, at]) => now - at < discoveryTtlMs && !sim.nodes.has(name))
     .map(([node]) => node);
   return [...sim.nodes.values(), ...departed];
 }
 
-/** All addresses of a machine in the order in which Talos tells them: by number. */
+/** All addresses of a machine in numeric order, as Talos reports them. */
 export function addressesOf({ address, publicAddress }: SimulatedNode): readonly string[] {
   if (publicAddress === undefined) return [address];
   return [address, publicAddress].sort((left, right) => numberOf(left) - numberOf(right));

@@ -35,23 +35,23 @@ export function runningService(id: string, at: number): SimulatedService {
 interface ServiceChange {
   readonly id: string;
   readonly state: SimulatedService["state"];
-  /** Only counts while it runs; false by default. */
+  /** Applies only to the Running state. False by default. */
   readonly healthy?: boolean;
-  /** By default what Talos says of the state. */
+  /** Defaults to Talos' message for the state. */
   readonly message?: string;
 }
 
-/** Moves a service to a state, tells it, and judges the machine anew. */
+/** Changes a service's state, emits the event, and updates the machine status. */
 export function setService(
   sim: SimulatedCluster,
   node: SimulatedNode,
   change: ServiceChange,
 ): void {
-  tellService(sim, node, change);
+  publishService(sim, node, change);
   judgeMachine(sim, node);
 }
 
-function tellService(sim: SimulatedCluster, node: SimulatedNode, change: ServiceChange): void {
+function publishService(sim: SimulatedCluster, node: SimulatedNode, change: ServiceChange): void {
   const healthy = change.state === "Running" && change.healthy === true;
   const message = change.message ?? messageFor(change.state, healthy);
   node.services.set(change.id, {
@@ -94,17 +94,17 @@ interface SlowServices {
   readonly waiting: readonly string[];
 }
 
-/** Starts services in their order; the machine is judged once, when all have been told. */
+/** Starts services in order, then updates the machine status once. */
 export function startServices(
   sim: SimulatedCluster,
   node: SimulatedNode,
   { slow, waiting }: SlowServices,
 ): void {
   for (const id of serviceIdsOf(node)) {
-    tellService(sim, node, { id, state: "Preparing" });
+    publishService(sim, node, { id, state: "Preparing" });
     if (waiting.includes(id)) continue;
-    tellService(sim, node, { id, state: "Running" });
-    if (!slow.includes(id)) tellService(sim, node, { id, state: "Running", healthy: true });
+    publishService(sim, node, { id, state: "Running" });
+    if (!slow.includes(id)) publishService(sim, node, { id, state: "Running", healthy: true });
   }
   judgeMachine(sim, node);
 }
@@ -119,7 +119,7 @@ export function stopService(sim: SimulatedCluster, node: SimulatedNode, id: stri
 /** Services that depend on `cri`, and trustd: stopped before volumes are unmounted. */
 const ephemeralServices = ["kubelet", "etcd", "trustd", "cri"];
 
-/** What hangs on `cri`, and trustd (v1.12.0 StopServicesEphemeral). */
+/** The node's ephemeral services (v1.12.0 StopServicesEphemeral). */
 export function ephemeralServicesOf(node: SimulatedNode): string[] {
   return ephemeralServices.filter((id) => node.services.has(id));
 }
@@ -144,7 +144,7 @@ function publish(sim: SimulatedCluster, node: SimulatedNode, unmet: UnmetConditi
   if (node.stage === "running" && node.ready) commitUpgrade(sim, node);
 }
 
-/** The upgrade counts from here on: META tag 6 goes (v1.14 …/runtime/drop_upgrade_fallback.go). */
+/** Commits the upgrade by removing META tag 6 (v1.14 …/runtime/drop_upgrade_fallback.go). */
 function commitUpgrade(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.upgradeTag) {
     node.upgradeTag = false;
@@ -201,8 +201,8 @@ function nodeProblem(sim: SimulatedCluster, node: SimulatedNode): string {
 }
 
 /**
- * Judges readiness and tells when it changed. Conditions count while booting and running only; `upgrading` and
- * `rebooting` say ready=true (v1.12.0 internal/app/machined/pkg/controllers/runtime/machine_status.go).
+ * Evaluates readiness and publishes any change. Conditions apply only while booting and running; `upgrading` and
+ * `rebooting` report ready=true (v1.12.0 internal/app/machined/pkg/controllers/runtime/machine_status.go).
  */
 export function judgeMachine(sim: SimulatedCluster, node: SimulatedNode): void {
   if (!node.isUp) return;
@@ -213,10 +213,10 @@ export function judgeMachine(sim: SimulatedCluster, node: SimulatedNode): void {
 
 type WithoutIdentity<T> = T extends unknown ? Omit<T, "id" | "actorId" | "at"> : never;
 
-/** An event before it has its number, its actor and its time. */
+/** An event without its ID, actor and time. */
 type EventBody = WithoutIdentity<NodeEvent>;
 
-/** Publishes an event on a node. `actorId` is that of the request which caused it, else empty. */
+/** Publishes an event on a node. `actorId` identifies the request that caused it, if any. */
 export function emitEvent(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -231,7 +231,7 @@ export function emitEvent(
 /** 12 bytes as 20 characters of base32hex: the form of every Talos event id. */
 function xid(random: Random): string {
   const [high, middle, low] = [word(random), word(random), word(random)];
-  // 32 + 32 + 32 bits, and four that are 0, in groups of five times five bits each.
+  // 96 random bits and four zero bits, in four groups of 25 bits.
   return (
     digits(high >>> 7) +
     digits(((high & 0x7f) << 18) | (middle >>> 14)) +

@@ -31,7 +31,7 @@ export interface ApplyRequest {
 
 interface ApplyResult {
   readonly warnings: string[];
-  /** The mode that was taken: what `auto` came to, else the one asked for. */
+  /** The effective mode, with `auto` resolved. */
   readonly mode: string;
   readonly modeDetails: string;
 }
@@ -46,10 +46,9 @@ const details: Readonly<Record<Mode, string>> = {
 };
 
 /**
- * `MachineService.ApplyConfiguration` (v1.12.0 …/v1alpha1_server.go). kubelet and static pods follow in their own
- * time.
+ * `MachineService.ApplyConfiguration` (v1.12.0 …/v1alpha1_server.go). kubelet and static pods restart asynchronously.
  *
- * @throws WorldError `unavailable`, or `invalid-argument` for what this Talos would refuse.
+ * @throws ClusterError `unavailable`, or `invalid-argument` for a configuration that this Talos version rejects.
  */
 export function applyConfiguration(
   sim: SimulatedCluster,
@@ -73,7 +72,7 @@ export function applyConfiguration(
   return { warnings: [], mode, modeDetails: details[mode] };
 }
 
-/** EtcFileConfig came with Talos 1.14 (v1.13.9 pkg/machinery/config/internal/registry). */
+/** EtcFileConfig was added in Talos 1.14 (v1.13.9 pkg/machinery/config/internal/registry). */
 function requireKnownKinds({ running }: SimulatedNode, yaml: string): void {
   if (isAtLeastMinor(running.talosVersion, 14)) return;
   if (documentsOfKind(yaml, "EtcFileConfig").length > 0)
@@ -97,7 +96,7 @@ function chooseMode(node: SimulatedNode, { mode }: ApplyRequest, wanted: Configu
   return mode;
 }
 
-/** The same configuration once more is told, but changes nothing. */
+/** Reapplying the same configuration is logged, but not as a mutation. */
 function record(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -168,7 +167,7 @@ const pastTense = { start: "started", stop: "stopped", restart: "restarted" };
 
 /**
  * `ServiceStart`, `ServiceStop`, `ServiceRestart`. Of Talos' own services only kubelet may be started and restarted,
- * and none stopped (v1.12.0 internal/app/machined/pkg/system/services). WorldErrors: `unavailable`, `unknown`.
+ * and none stopped (v1.12.0 internal/app/machined/pkg/system/services). ClusterErrors: `unavailable`, `unknown`.
  */
 export function changeService(
   sim: SimulatedCluster,

@@ -16,11 +16,11 @@ interface BootstrapRequest {
 }
 
 /**
- * `MachineService.Bootstrap` from an uploaded snapshot: answers at once, then etcd of this node starts as the only
- * member of a new cluster, or its service says why not (v1.13.0 …/v1alpha1_server.go Bootstrap, …/services/etcd.go
+ * `MachineService.Bootstrap` from an uploaded snapshot. Returns immediately. The node's etcd then starts as the only
+ * member of a new cluster, or its service reports the failure (v1.13.0 …/v1alpha1_server.go Bootstrap, …/services/etcd.go
  * recoverFromSnapshot).
  *
- * @throws WorldError `unavailable`; `already-exists` while there is data or a cluster to join; `failed-precondition`
+ * @throws ClusterError `unavailable`; `already-exists` while there is data or a cluster to join; `failed-precondition`
  * before etcd waits; `unimplemented` on workers, and without a snapshot.
  */
 export function bootstrapEtcd(
@@ -40,7 +40,7 @@ export function bootstrapEtcd(
   if (!request.recoverEtcd)
     throw new ClusterError(
       "unimplemented",
-      "this cluster is there already: it can only be recovered",
+      "the simulator supports bootstrap only for recovery from a snapshot",
     );
   recordMutation(sim, { node: node.name, action: "bootstrap", detail: "from a snapshot" });
   setEtcdData(sim, node, "recovering");
@@ -70,7 +70,7 @@ function* recovery(
     restoreSnapshot(sim, node, { file, skipHashCheck: request.recoverSkipHashCheck });
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
-    // The hash is compared when the file has been copied, and the copy stays.
+    // The hash is verified after the file is copied, and the copy is left behind.
     setEtcdData(sim, node, "damaged");
     fail(sim, node, `error recovering from the snapshot: ${error.message}`);
     return;
@@ -89,10 +89,10 @@ function fail(sim: SimulatedCluster, node: SimulatedNode, reason: string): void 
 }
 
 /**
- * `MachineService.EtcdForfeitLeadership`: gives the new leader, empty when this member does not lead (v1.12.0
+ * `MachineService.EtcdForfeitLeadership`: returns the new leader, or empty if this member is not the leader (v1.12.0
  * internal/pkg/etcd/etcd.go).
  *
- * @throws WorldError `unavailable`, `unimplemented` on workers, `unknown` when no other member can lead.
+ * @throws ClusterError `unavailable`, `unimplemented` on workers, `unknown` when no other member can lead.
  */
 export function forfeitLeadership(sim: SimulatedCluster, node: SimulatedNode): { member: string } {
   demandUp(node);
@@ -113,11 +113,11 @@ export function forfeitLeadership(sim: SimulatedCluster, node: SimulatedNode): {
   return { member: next.name };
 }
 
-/** The disaster: the data directory of this node's etcd is damaged, and its member does not start again. */
+/** Corrupts the data directory of this node's etcd, so that its member cannot start again. */
 export function loseEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.role !== "controlplane") return;
   setEtcdData(sim, node, "damaged");
-  recordFact(sim, { node: node.name, action: "etcd-lost", detail: "its data are gone" });
+  recordFact(sim, { node: node.name, action: "etcd-lost", detail: "data directory corrupted" });
   if (!node.isUp) return;
   stopMember(sim, node);
   setService(sim, node, { id: "etcd", state: "Failed" });
@@ -127,7 +127,7 @@ export function loseEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
  * `MachineService.EtcdSnapshot`: a bbolt database followed by its SHA-256. It is a local read, without quorum (etcd
  * v3.6.0 server/etcdserver/api/v3rpc/maintenance.go).
  *
- * @throws WorldError `unavailable`, or `unimplemented` on workers.
+ * @throws ClusterError `unavailable`, or `unimplemented` on workers.
  */
 export function snapshotEtcd(sim: SimulatedCluster, node: SimulatedNode): Uint8Array {
   demandUp(node);
@@ -149,10 +149,10 @@ export function snapshotEtcd(sim: SimulatedCluster, node: SimulatedNode): Uint8A
 }
 
 /**
- * `MachineService.EtcdRecover`: keeps the file for the bootstrap that follows, unchecked (v1.13.0
+ * `MachineService.EtcdRecover`: stores the file for the next bootstrap, without validating it (v1.13.0
  * …/v1alpha1_server.go EtcdRecover).
  *
- * @throws WorldError `unavailable`, or `unimplemented` on workers.
+ * @throws ClusterError `unavailable`, or `unimplemented` on workers.
  */
 export function uploadSnapshot(sim: SimulatedCluster, node: SimulatedNode, file: Uint8Array): void {
   demandUp(node);

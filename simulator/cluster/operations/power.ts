@@ -10,7 +10,7 @@ import { ClusterError } from "../cluster-error";
 
 type RebootMode = "default" | "powercycle" | "force";
 
-/** `MachineService.Reboot`, without a drain. @throws WorldError `unavailable`, `invalid-argument`. */
+/** `MachineService.Reboot`, without a drain. @throws ClusterError `unavailable`, `invalid-argument`. */
 export function reboot(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -49,11 +49,11 @@ interface ResetRequest {
 }
 
 /**
- * `MachineService.Reset` of EPHEMERAL, and of ETCD where there is such a partition: answers at once, wipes etcd's
+ * `MachineService.Reset` of EPHEMERAL, and of ETCD if that partition exists. Returns immediately, then wipes etcd's
  * data, images and an uploaded snapshot, and boots with the same configuration (v1.13.0 …/v1alpha1_sequencer.go
  * Reset).
  *
- * @throws WorldError `unavailable`; `unimplemented` for what would leave a machine off or without configuration.
+ * @throws ClusterError `unavailable`; `unimplemented` for what would leave a machine off or without configuration.
  */
 export function resetNode(
   sim: SimulatedCluster,
@@ -64,7 +64,7 @@ export function resetNode(
   if (!reboot || !systemPartitions.includes("EPHEMERAL"))
     throw new ClusterError("unimplemented", "only EPHEMERAL can be reset here, with a reboot");
   const wipesEtcdVolume = systemPartitions.includes("ETCD");
-  // A directory has no place on a disk; from 1.14 on it goes with its partition, and may be named beside it.
+  // Without its own partition, ETCD is a directory. Since 1.14 it may still be listed next to EPHEMERAL.
   if (
     wipesEtcdVolume &&
     !sim.options.hasEtcdVolume &&
@@ -116,9 +116,9 @@ function* wipe(
 }
 
 /**
- * `MachineService.Rollback`: reboots into the other slot at once, even while another sequence runs.
+ * `MachineService.Rollback`: reboots into the other slot immediately, even while another sequence runs.
  *
- * @throws WorldError `unavailable`, or `unknown` when there is no other slot.
+ * @throws ClusterError `unavailable`, or `unknown` when there is no other slot.
  */
 export function rollback(sim: SimulatedCluster, node: SimulatedNode): void {
   demandUp(node);

@@ -27,10 +27,10 @@ export interface LegacyUpgradeRequest {
 }
 
 /**
- * Legacy `MachineService.Upgrade` (v1.12.0 …/v1alpha1_server.go): pulls and checks the image, asks etcd under the
- * mutex, and answers when the sequence begins.
+ * Legacy `MachineService.Upgrade` (v1.12.0 …/v1alpha1_server.go): pulls and validates the image, checks etcd under
+ * the mutex, and returns when the sequence starts.
  *
- * @throws WorldError `unavailable`, or `unknown` for every refusal.
+ * @throws ClusterError `unavailable`, or `unknown` for every refusal.
  */
 export function upgradeLegacy(
   sim: SimulatedCluster,
@@ -49,7 +49,7 @@ function* accept(
   moveLeaderAtWorst(sim, node);
   try {
     yield* validateImage(sim, node, request.image);
-    if (asksEtcd(node, request)) yield* checkUnderMutex(sim, node);
+    if (checksEtcd(node, request)) yield* checkUnderMutex(sim, node);
   } catch (error) {
     if (error instanceof ClusterError)
       recordFact(sim, { node: node.name, action: "upgrade-refused", detail: error.message });
@@ -62,7 +62,7 @@ function* accept(
   return { actorId };
 }
 
-/** The installer image is started once with `--help` to see that it is one. */
+/** Talos validates the installer image by running it with `--help`. */
 const validationTime = 500;
 
 function* validateImage(sim: SimulatedCluster, node: SimulatedNode, image: string): Procedure {
@@ -79,7 +79,7 @@ function* validateImage(sim: SimulatedCluster, node: SimulatedNode, image: strin
     throw refuse("installer help returned non-zero exit code: 127");
 }
 
-function asksEtcd(node: SimulatedNode, { force, preserve }: LegacyUpgradeRequest): boolean {
+function checksEtcd(node: SimulatedNode, { force, preserve }: LegacyUpgradeRequest): boolean {
   if (node.role !== "controlplane" || force) return false;
   return !(preserve && preserveSkipsEtcdCheck(node.running.talosVersion));
 }
@@ -87,7 +87,7 @@ function asksEtcd(node: SimulatedNode, { force, preserve }: LegacyUpgradeRequest
 /** How long the quorum reads of all members take together. */
 const etcdCheckTime = 500;
 
-/** The mutex guards the check alone: it is free again before the node goes down (talos.md §2.1). */
+/** The mutex covers only the check, and is released before the node goes down (v1.12.0 …/v1alpha1_server.go). */
 function* checkUnderMutex(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   const { etcd } = sim;
   if (etcd.upgradeMutex !== undefined || isMutexHeldElsewhere(sim))
@@ -147,10 +147,10 @@ function* install(sim: SimulatedCluster, node: SimulatedNode, image: string): Pr
 }
 
 /**
- * `LifecycleService.Upgrade`: runs the installer on the live node and gives its exit code, without etcd check, drain
+ * `LifecycleService.Upgrade`: runs the installer on the live node and returns its exit code, without etcd check, drain
  * or reboot (v1.13.0 internal/app/lifecycle/lifecycle.go).
  *
- * @throws WorldError `unavailable`, `unimplemented` before 1.13, `failed-precondition` while another install runs,
+ * @throws ClusterError `unavailable`, `unimplemented` before 1.13, `failed-precondition` while another install runs,
  * `invalid-argument` without an image, `internal` for an image that was not pulled into that namespace.
  */
 export function upgradeLifecycle(
@@ -162,7 +162,7 @@ export function upgradeLifecycle(
   const installation = answer(sim, node, installInNamespace(sim, node, request, onLine));
   return strikes(sim, "apid-stream-dies", node.name) === undefined
     ? installation
-    : breakOff(sim, installation);
+    : abortStream(sim, installation);
 }
 
 function* installInNamespace(
@@ -205,8 +205,8 @@ function setInstalling(sim: SimulatedCluster, node: SimulatedNode, isInstalling:
   announce(sim, { kind: "node", node: node.name });
 }
 
-/** The stream dies while the installer works, which goes on (v1.13.0 internal/app/lifecycle/container.go). */
-function breakOff<T>(sim: SimulatedCluster, installation: Promise<T>): Promise<T> {
+/** Breaks the stream while the installer continues (v1.13.0 internal/app/lifecycle/container.go). */
+function abortStream<T>(sim: SimulatedCluster, installation: Promise<T>): Promise<T> {
   installation.catch(() => undefined);
   return new Promise((_resolve, reject) => {
     installation.catch(reject);
@@ -216,7 +216,7 @@ function breakOff<T>(sim: SimulatedCluster, installation: Promise<T>): Promise<T
   });
 }
 
-/** Gives a node another Talos version at once, with a new boot, as if another tool had upgraded it meanwhile. */
+/** Immediately switches a node to another Talos version and boot ID, as if another tool had upgraded it. */
 export function upgradeOutOfBand(
   sim: SimulatedCluster,
   node: SimulatedNode,

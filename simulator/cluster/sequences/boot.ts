@@ -14,7 +14,7 @@ import type { ExtensionService, SimulatedCluster, SimulatedNode } from "../types
 import { adoptStagedConfiguration, runStaticPods, startKubelet } from "./configuration-work";
 import { bootPhases } from "./run-sequence";
 
-/** Firmware, boot loader, kernel, then machined answers. A fault may hold the machine down until it is lifted. */
+/** Boots a machine up to the point where machined responds. A fault may hold it down until it is cleared. */
 export function boot(sim: SimulatedCluster, node: SimulatedNode): void {
   if (strikes(sim, "node-stays-down", node.name) !== undefined) {
     hold(sim, node);
@@ -32,7 +32,7 @@ function hold(sim: SimulatedCluster, node: SimulatedNode): void {
 function* bootProcedure(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   const { boot: bootTime } = sim.options.durations;
   yield bootTime + (node.board.extraBootMs ?? 0) + bootDelayOf(sim, node.name);
-  // The machine was taken away meanwhile.
+  // The machine was removed in the meantime.
   if (sim.nodes.get(node.name) !== node) return;
   if (strikes(sim, "maintenance-mode", node.name) !== undefined) {
     node.stage = "maintenance";
@@ -42,7 +42,7 @@ function* bootProcedure(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   }
   if (node.stagedImage !== undefined) yield* installStaged(sim, node, node.stagedImage);
   if (takesOldSlot(sim, node)) {
-    // The new system was tried in vain: the boot loader starts the other entry (talos.md §2.4).
+    // The new system failed to boot, so the boot loader starts the previous entry.
     yield bootTime;
     node.fallback = node.bootTarget;
     node.bootTarget = node.running;
@@ -51,7 +51,7 @@ function* bootProcedure(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   comeUp(sim, node);
 }
 
-/** A staged upgrade is installed by the next boot and followed by another reboot (talos.md §2.1). */
+/** The next boot installs a staged upgrade, then reboots again (v1.12.0 …/v1alpha1_sequencer.go). */
 function* installStaged(sim: SimulatedCluster, node: SimulatedNode, image: string): Procedure {
   node.stagedImage = undefined;
   const prepared = prepareInstall(sim, node, { image, path: "legacy" });
@@ -84,7 +84,7 @@ function comeUp(sim: SimulatedCluster, node: SimulatedNode): void {
   node.bootCount += 1;
   node.isUp = true;
   node.lastUpAt = sim.clock.now();
-  // Events are kept in memory, and the in-memory image store goes with them (talos.md §12.12).
+  // Events and the in-memory image store do not survive a reboot.
   node.events = [];
   node.images.inmem.clear();
   node.services.clear();
@@ -102,12 +102,12 @@ function comeUp(sim: SimulatedCluster, node: SimulatedNode): void {
   playOn(sim, node, startUp(sim, node));
 }
 
-/** Until kubelet tells of its static pods, in milliseconds. */
-const untoldFor = 2_000;
+/** Delay until kubelet reports its static pods, in milliseconds. */
+const staticPodReportDelay = 2_000;
 
 /**
- * Everything from machined's answer to a machine that is ready. It says so a first time before kubelet has told of its
- * static pods, which are not Ready by then (npm run test:real).
+ * Runs from machined's start until the machine is ready. The machine briefly reports ready before kubelet reports its
+ * static pods, which are not Ready yet (observed with npm run test:real).
  */
 function* startUp(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   const { etcdRejoin, kubeletReady, staticPodsReady } = sim.options.durations;
@@ -119,17 +119,17 @@ function* startUp(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   for (const service of node.extensionServices) startExtensionService(sim, node, service);
   const running = Math.max(kubeletReady, etcdRejoin);
   const stages = [
-    { at: etcdRejoin, happen: rejoinEtcd },
-    { at: kubeletReady, happen: startKubelet },
-    { at: running, happen: endBoot },
-    { at: running + untoldFor, happen: tellStaticPods },
-    { at: running + untoldFor + staticPodsReady, happen: runStaticPods },
+    { at: etcdRejoin, run: rejoinEtcd },
+    { at: kubeletReady, run: startKubelet },
+    { at: running, run: endBoot },
+    { at: running + staticPodReportDelay, run: reportStaticPods },
+    { at: running + staticPodReportDelay + staticPodsReady, run: runStaticPods },
   ];
   let passed = 0;
-  for (const { at, happen } of stages.sort((left, right) => left.at - right.at)) {
+  for (const { at, run } of stages.sort((left, right) => left.at - right.at)) {
     yield at - passed;
     passed = at;
-    happen(sim, node);
+    run(sim, node);
   }
   judgeMachine(sim, node);
 }
@@ -150,7 +150,7 @@ function beginBoot(sim: SimulatedCluster, node: SimulatedNode): void {
   }
 }
 
-/** etcd without data waits in its preparations for others, or for a bootstrap. */
+/** etcd without data stays in Preparing until it can join other members or is bootstrapped. */
 function waitingServices(sim: SimulatedCluster, node: SimulatedNode): string[] {
   if (etcdDataOf(sim, node) === "recovering") setEtcdData(sim, node, "empty");
   return etcdDataOf(sim, node) === "empty" ? ["etcd"] : [];
@@ -180,7 +180,7 @@ function startEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
   setService(sim, node, { id: "etcd", state: "Running", healthy: true });
 }
 
-function tellStaticPods(sim: SimulatedCluster, node: SimulatedNode): void {
+function reportStaticPods(sim: SimulatedCluster, node: SimulatedNode): void {
   node.tellsStaticPods = true;
   judgeMachine(sim, node);
 }

@@ -24,7 +24,7 @@ interface ConfigurationChange {
   readonly components: readonly ControlPlaneComponentName[];
 }
 
-/** Makes the configuration the active one and counts up the versions of the resources that follow from it. */
+/** Activates a configuration and increments the versions of the resources derived from it. */
 export function adoptConfiguration(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -52,7 +52,7 @@ export function adoptConfiguration(
 }
 
 /**
- * What Talos has as `persistent`: from 1.10 on, and only once a configuration was applied since the last boot
+ * Talos' `persistent` configuration. It exists since 1.10, and only if one was applied since the last boot
  * (v1.10.0 and v1.13.9 …/controllers/config/acquire.go, …/v1alpha1_server.go).
  */
 export function persistentConfiguration(
@@ -63,7 +63,7 @@ export function persistentConfiguration(
   return internalsOf(sim).stagedConfigurations.get(node.name);
 }
 
-/** Takes over a configuration that waited for this boot. Everything starts from it, so nothing is restarted. */
+/** Activates a staged configuration during boot. Nothing is running yet, so nothing is restarted. */
 export function adoptStagedConfiguration(sim: SimulatedCluster, node: SimulatedNode): void {
   const { stagedConfigurations } = internalsOf(sim);
   const yaml = stagedConfigurations.get(node.name);
@@ -72,7 +72,7 @@ export function adoptStagedConfiguration(sim: SimulatedCluster, node: SimulatedN
 }
 
 /**
- * Restarts what a new configuration changes, each part in its own time. kube-proxy follows the manifests instead
+ * Asynchronously restarts the components that a new configuration changes. kube-proxy follows the manifests instead
  * (v1.13.0 pkg/cluster/kubernetes/talos_managed.go PerformManifestsSync).
  */
 export function followConfiguration(
@@ -92,7 +92,7 @@ export function startKubelet(sim: SimulatedCluster, node: SimulatedNode): void {
   else setService(sim, node, { id: "kubelet", state: "Failed" });
 }
 
-/** kubelet has registered: first the Node shows it, then the service, for which talosctl waits (talos.md §12.4). */
+/** Registers the kubelet. The Node is updated before the service event, after which talosctl polls the Node. */
 export function registerKubelet(sim: SimulatedCluster, node: SimulatedNode, image: string): void {
   node.kubelet.image = startedKubeletImage(sim, node, image);
   node.kubelet.isReporting = true;
@@ -111,13 +111,13 @@ export function* restartKubelet(sim: SimulatedCluster, node: SimulatedNode): Pro
   setService(sim, node, { id: "kubelet", state: "Preparing" });
   setService(sim, node, { id: "kubelet", state: "Running" });
   yield sim.options.durations.kubeletRestart / 2;
-  // A newer configuration restarts it once more; that story tells the end.
+  // A newer configuration has started another restart, which takes over.
   if (node.kubeletSpecVersion !== kubeletSpecVersion || node.bootId !== bootId) return;
   if (node.services.get("kubelet")?.state !== "Running") return;
   startKubelet(sim, node);
 }
 
-/** Every static pod runs what the configuration says. */
+/** Starts every static pod with its configured image. */
 export function runStaticPods(sim: SimulatedCluster, node: SimulatedNode): void {
   for (const [component, pod] of node.staticPods) {
     pod.image = effectiveImage(node, component);
@@ -128,7 +128,7 @@ export function runStaticPods(sim: SimulatedCluster, node: SimulatedNode): void 
   announce(sim, { kind: "node", node: node.name });
 }
 
-/** The old pod ends, the new one is pulled, starts and gets Ready; a newer configuration takes over in between. */
+/** Replaces a static pod and waits until it is Ready. A newer configuration supersedes the restart. */
 export function* restartStaticPod(
   sim: SimulatedCluster,
   node: SimulatedNode,

@@ -13,34 +13,34 @@ export interface Sequence {
   /** As SequenceEvents name it: `upgrade`, `reboot`, … */
   readonly name: string;
   readonly actorId: string;
-  /** The machine's stage from the start on. */
+  /** The machine's stage once the sequence starts. */
   readonly stage: MachineStage;
   readonly phases: readonly Phase[];
-  /** What a phase does; a phase that is not here takes no time and does nothing. */
+  /** The work of each phase. A phase without an entry does nothing and takes no time. */
   readonly work: Readonly<Record<string, () => Procedure>>;
 }
 
-/** What ends a sequence in the middle. */
+/** Aborts a sequence. */
 export class SequenceError extends Error {}
 
-/** Tells and does phase after phase. @throws SequenceError with Talos' words when one fails. */
+/** Runs the phases and emits their events. @throws SequenceError with Talos' message if a phase fails. */
 export function* runSequence(
   sim: SimulatedCluster,
   node: SimulatedNode,
   sequence: Sequence,
 ): Procedure {
   const { name, actorId } = sequence;
-  const tell = (action: "START" | "STOP") => {
+  const emit = (action: "START" | "STOP") => {
     emitEvent(sim, node, { kind: "sequence", sequence: name, action, error: undefined }, actorId);
   };
   node.sequence = name;
-  tell("START");
+  emit("START");
   setStage(sim, node, sequence.stage);
   for (const [index, phase] of sequence.phases.entries()) {
     try {
       yield* runPhase(sim, node, { sequence, phase });
     } catch (error) {
-      tell("STOP");
+      emit("STOP");
       node.sequence = undefined;
       if (!(error instanceof SequenceError)) throw error;
       throw new SequenceError(
@@ -48,7 +48,7 @@ export function* runSequence(
       );
     }
   }
-  tell("STOP");
+  emit("STOP");
   node.sequence = undefined;
 }
 
@@ -68,7 +68,7 @@ function* runPhase(
   emitEvent(sim, node, { kind: "phase", phase: phase.name, action: "STOP" }, actorId);
 }
 
-/** Only the listed entries whose condition holds. */
+/** The phases if the condition holds, otherwise none. */
 const when = (condition: boolean, ...phases: Phase[]): Phase[] => (condition ? phases : []);
 
 const phase = (name: string, ...tasks: string[]): Phase => ({ name, tasks });

@@ -16,14 +16,14 @@ import { runSequence, type Sequence, SequenceError } from "./run-sequence";
 /** v1.12.0 pkg/kubernetes/kubernetes.go DrainTimeout, and the pause after a refused eviction; milliseconds. */
 const drainTimeout = 300_000;
 
-/** Steps in which it looks for the cordon and for ended pods, in milliseconds. */
+/** How often the drain polls for the cordon and for terminated pods, in milliseconds. */
 const pollInterval = 1_000;
 
 const pauseAfterRefusal = 5_000;
 
 /**
- * Talos' own drain: waits for the cordon and evicts every pod that has a controller, again every 5 s where a budget
- * refuses. After five minutes it goes on silently: what is left dies with the node (talos#9882).
+ * Talos' own drain: waits for the cordon and evicts every pod that has a controller, retrying every 5 s while a PDB
+ * blocks it. After five minutes it silently continues, and the remaining pods are killed with the node (talos#9882).
  */
 export function* drain(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   yield* waitForCordon(sim, node);
@@ -41,7 +41,7 @@ export function* drain(sim: SimulatedCluster, node: SimulatedNode): Procedure {
     recordFact(sim, {
       node: node.name,
       action: "drain-gave-up",
-      detail: `pods that die with the node: ${left.join(", ")}`,
+      detail: `pods killed with the node: ${left.join(", ")}`,
     });
 }
 
@@ -67,7 +67,7 @@ function evictablePods(sim: SimulatedCluster, node: SimulatedNode): KubernetesOb
     });
 }
 
-/** It asks by name, until there is none of that name. */
+/** Talos waits until no pod with this name exists. */
 function nameOf({ metadata }: KubernetesObject): string {
   return `${metadata.namespace ?? ""}/${metadata.name}`;
 }
@@ -84,7 +84,7 @@ function evict(sim: SimulatedCluster, node: SimulatedNode, pod: KubernetesObject
   return true;
 }
 
-/** Nothing on the node answers any more, and the machine starts again. */
+/** Takes the node down and starts its next boot. */
 export function goDown(sim: SimulatedCluster, node: SimulatedNode, cause: string): void {
   silenceKubelet(sim, node);
   loseMember(sim, node);
@@ -100,7 +100,7 @@ export function goDown(sim: SimulatedCluster, node: SimulatedNode, cause: string
   boot(sim, node);
 }
 
-/** What stopping does, phase by phase. The three waits together are `stopServices` of the durations. */
+/** The work of the shutdown phases. The three delays add up to the `stopServices` duration. */
 export function shutdownWork(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -109,7 +109,7 @@ export function shutdownWork(
   const wait = sim.options.durations.stopServices / 3;
   return {
     *cleanup() {
-      // Pods are stopped behind the back of kubelet, so it goes first (v1.12.0 stopAndRemoveAllPods).
+      // Talos stops the pods directly, so it stops kubelet first (v1.12.0 stopAndRemoveAllPods).
       stopService(sim, node, "kubelet");
       silenceKubelet(sim, node);
       for (const pod of node.staticPods.values()) pod.isReady = false;
@@ -125,7 +125,7 @@ export function shutdownWork(
       for (const id of node.services.keys()) if (id !== "machined") stopService(sim, node, id);
       yield wait;
     },
-    // Nothing follows on this boot: the sequence is forgotten with it.
+    // The sequence ends here, because it does not survive the reboot.
     *reboot() {
       goDown(sim, node, cause);
       yield 0;
@@ -133,7 +133,7 @@ export function shutdownWork(
   };
 }
 
-/** Starts a sequence unless another one runs; a takeover ends that (v1.12.0 …/v1alpha1_controller.go Run). */
+/** Starts a sequence unless another is running. A takeover aborts the other (v1.12.0 …/v1alpha1_controller.go Run). */
 export function startSequence(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -168,7 +168,7 @@ function emitFailure(
 /** machined counts down before it reboots after a fatal error (v1.12.0 internal/app/machined/main.go). */
 const fatalRebootDelay = 11_000;
 
-/** It begins after the call that asked for it has been answered. */
+/** Starts after the request has returned, and reboots the node if the sequence fails. */
 function* guarded(sim: SimulatedCluster, node: SimulatedNode, sequence: Sequence): Procedure {
   yield 0;
   try {

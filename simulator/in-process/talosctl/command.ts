@@ -8,41 +8,41 @@ import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
 import { ClusterError } from "../../cluster/cluster-error";
 import type { Lifeline } from "../lifeline";
 
-/** A pause of a command: its length in milliseconds, and the error with which the command ends after it. */
+/** A pause of a command: its length in milliseconds, and the error, if any, that ends the command after it. */
 interface Pause {
   readonly ms: number;
   readonly end: () => Error | undefined;
 }
 
-/** A talosctl that runs: what it prints, and how it lets time pass. */
+/** The output streams and timers of a running talosctl command. */
 export interface RunningCommand {
   readonly sim: SimulatedCluster;
   readonly lifeline: Lifeline;
   readonly stdout: (line: string) => void;
   readonly stderr: (line: string) => void;
-  /** Throws Ended when it is told to end meanwhile. */
+  /** @throws Ended if the command is cancelled or times out meanwhile. */
   readonly wait: (ms: number) => Promise<void>;
-  /** Waits in pauses until `holds` is true at the end of one. Throws as `wait` does. */
+  /** Polls every `pauseMs` until `holds` returns true. Throws like `wait`. */
   readonly waitUntil: (pauseMs: number, holds: () => boolean) => Promise<void>;
-  /** What a pause that begins now comes to. */
+  /** Plans a pause that starts now. */
   readonly pause: (ms: number) => Pause;
 }
 
-/** An end with an exit code other than 0, whose message is printed to stderr. */
+/** Exits with code 1 and prints the message to stderr. */
 export class CommandFailure extends Error {}
 
-/** The end by a signal that came from elsewhere. */
+/** The command was killed by an external signal. */
 export class Killed extends Error {}
 
 class Ended extends Error {}
 
-/** Runs a simulated talosctl: exit code 1 when the body throws CommandFailure or WorldError, none when it is ended. */
+/** Runs a simulated talosctl. The exit code is 1 for CommandFailure or ClusterError, and undefined after a signal. */
 export async function runCommand(
-  place: { readonly sim: SimulatedCluster; readonly lifeline: Lifeline },
+  context: { readonly sim: SimulatedCluster; readonly lifeline: Lifeline },
   options: CommandOptions,
   body: (command: RunningCommand) => Promise<void>,
 ): Promise<CommandResult> {
-  const { sim, lifeline } = place;
+  const { sim, lifeline } = context;
   const started = sim.clock.now();
   const output = { stdout: "", stderr: "" };
   const print = (stream: "stdout" | "stderr") => (line: string) => {
@@ -92,7 +92,7 @@ async function endOf(
   }
 }
 
-/** The ways in which a command waits, all in pauses. */
+/** Builds a command's wait functions from `pause`. */
 export function waitsOf(
   lifeline: Lifeline,
   pause: RunningCommand["pause"],
@@ -121,7 +121,7 @@ export function grpcError({ code, message }: ClusterError): string {
 
 const pollMs = 500;
 
-/** Waits for a call of the world, for as long as the command may run. */
+/** Waits for an operation, within the command's deadline. */
 export async function during<T>(command: RunningCommand, call: Promise<T>): Promise<T> {
   let isSettled = false;
   const outcome = call.finally(() => {
@@ -132,7 +132,7 @@ export async function during<T>(command: RunningCommand, call: Promise<T>): Prom
   return outcome;
 }
 
-/** The node that a command is to talk to, when it answers. Throws WorldError `unavailable`. */
+/** The command's target node. @throws ClusterError `unavailable` if it is unreachable. */
 export function nodeAt(sim: SimulatedCluster, address: string): SimulatedNode {
   const node = findNode(sim, address);
   if (node === undefined) noteFormerAddress(sim, address);
@@ -140,33 +140,33 @@ export function nodeAt(sim: SimulatedCluster, address: string): SimulatedNode {
   throw new ClusterError("unavailable", `connection error: dial tcp ${address}:50000: no answer`);
 }
 
-/** Something that a command waits for; times in milliseconds. */
+/** A condition that a command waits for. Times are in milliseconds. */
 interface Poll {
   readonly intervalMs: number;
   readonly limitMs: number;
-  /** Undefined once it holds, else why it does not. */
+  /** Why the condition is not met, or undefined once it is. */
   readonly problem: () => string | undefined;
   readonly onProblem?: (problem: string) => void;
 }
 
-/** Looks until there is no problem. Throws CommandFailure with the last one when the limit is over. */
+/** Polls until there is no problem. @throws CommandFailure with the last problem on timeout. */
 export async function poll(command: RunningCommand, wait: Poll): Promise<void> {
   const { clock } = command.sim;
   const until = clock.now() + wait.limitMs;
-  let told: string | undefined;
+  let reported: string | undefined;
   let problem = wait.problem();
   while (problem !== undefined) {
-    if (problem !== told) wait.onProblem?.(problem);
-    told = problem;
+    if (problem !== reported) wait.onProblem?.(problem);
+    reported = problem;
     if (clock.now() >= until) throw new CommandFailure(`timeout: ${problem}`);
     await command.waitUntil(wait.intervalMs, () => {
       problem = wait.problem();
-      return problem !== told || clock.now() >= until;
+      return problem !== reported || clock.now() >= until;
     });
   }
 }
 
-/** What Kubernetes holds now, only to read. @throws WorldError `unavailable`. */
+/** Read-only access to the Kubernetes objects. @throws ClusterError `unavailable`. */
 export function lookAtKubernetes(
   sim: SimulatedCluster,
 ): Pick<MemoryObjectStore, "peek" | "peekAll"> {

@@ -24,11 +24,11 @@ interface HealthCheck {
   readonly problem: (sim: SimulatedCluster, nodes: readonly SimulatedNode[]) => string | undefined;
 }
 
-/** In the order of pkg/cluster/check/default.go (v1.9 to v1.14); sizes of memory and disk are always enough here. */
+/** In the order of pkg/cluster/check/default.go (v1.9 to v1.14). The memory and disk checks are omitted. */
 const healthChecks: readonly HealthCheck[] = [
   { name: "etcd to be healthy", problem: serviceProblem("etcd") },
   { name: "etcd members to be consistent across nodes", problem: memberProblem },
-  { name: "etcd members to be control plane nodes", problem: strangeMembers },
+  { name: "etcd members to be control plane nodes", problem: unexpectedMembers },
   { name: "apid to be ready", problem: everyNode(({ isUp }) => isUp) },
   { name: "no diagnostics", problem: everyNode(({ diagnostics }) => diagnostics.length === 0) },
   { name: "kubelet to be healthy", problem: serviceProblem("kubelet") },
@@ -60,7 +60,7 @@ function serviceProblem(id: string): HealthCheck["problem"] {
 }
 
 function everyNode(holds: (node: SimulatedNode) => boolean): HealthCheck["problem"] {
-  return (_world, nodes) => {
+  return (_sim, nodes) => {
     const bad = nodes.filter((node) => !holds(node));
     return bad.length === 0 ? undefined : `not so on ${bad.map(({ name }) => name).join(", ")}`;
   };
@@ -71,8 +71,8 @@ function memberProblem({ etcd }: SimulatedCluster): string | undefined {
   return bad.length === 0 ? undefined : `${bad.length} etcd members are not started`;
 }
 
-/** The world's etcd listens where its node does. */
-function strangeMembers(
+/** A simulated etcd member has the address of its node. */
+function unexpectedMembers(
   sim: SimulatedCluster,
   nodes: readonly SimulatedNode[],
 ): string | undefined {
@@ -155,7 +155,7 @@ function checkedNodes(
   return [...sim.nodes.values()].filter(({ address }) => addresses.includes(address));
 }
 
-/** It was told addresses, and asks whichever machine has them by now. */
+/** talosctl checks addresses, so it reaches whichever machine has each address now. */
 function nowAtAddressOf({ nodes }: SimulatedCluster): (node: SimulatedNode) => SimulatedNode {
   const byAddress = new Map([...nodes.values()].map((node) => [node.address, node]));
   return (node) => byAddress.get(node.address) ?? node;

@@ -49,7 +49,7 @@ export async function upgradeKubernetes(
   if (from === undefined) stdout(`automatically detected the lowest Kubernetes version ${lowest}`);
   requirePath(lowest, to);
   requireMachines(command);
-  const imageOf: ImageOf = (part) => `${images?.[part] ?? stock(part)}:v${to}`;
+  const imageOf: ImageOf = (part) => `${images?.[part] ?? defaultRepository(part)}:v${to}`;
   const nodes = [...sim.nodes.values()];
   const controlPlane = controlPlanesOf(sim);
   const inOrder = [...controlPlane, ...nodes.filter(({ role }) => role === "worker")];
@@ -79,7 +79,7 @@ function requireResolved({ options }: SimulatedCluster, endpoint: string | undef
   );
 }
 
-/** From pods alone, so that a run that was broken off among the kubelets goes on with them (detect.go). */
+/** Uses only pod images, so a run that was interrupted during the kubelet updates can resume (detect.go). */
 function lowestRunning({ sim }: RunningCommand, clientVersion: string): string {
   const versions = lookAtKubernetes(sim)
     .peekAll("Pod", "kube-system")
@@ -99,9 +99,8 @@ function isVersioned(app: string | undefined): boolean {
 }
 
 /**
- * What a talosctl takes for the version of an image: up to 1.12.4 what stands behind the last colon, which may be a
- * digest, up to 1.13 what stands behind the first, which may be a port (pkg/cluster/kubernetes/detect.go at each
- * tag).
+ * The version that talosctl parses from an image. Up to 1.12.4 it reads what follows the last colon, which may be a
+ * digest, and up to 1.13 what follows the first, which may be a port (pkg/cluster/kubernetes/detect.go at each tag).
  */
 function versionSeenBy(clientVersion: string, image: string): string | undefined {
   const cutsDigest = semver.gte(clientVersion, "1.12.5");
@@ -118,7 +117,7 @@ function requirePath(from: string, to: string): void {
   throw new CommandFailure(`unsupported upgrade path ${path} (from "${from}" to "${to}")`);
 }
 
-/** It takes every Node for a Talos machine (pkg/kubernetes/kubernetes.go, NodeIPs). */
+/** talosctl assumes that every Node is a Talos machine (pkg/kubernetes/kubernetes.go, NodeIPs). */
 function requireMachines({ sim }: RunningCommand): void {
   const nodes = lookAtKubernetes(sim).peekAll("Node");
   if (!nodes.some(({ metadata }) => sim.nodes.get(metadata.name)?.role === "controlplane"))
@@ -127,11 +126,11 @@ function requireMachines({ sim }: RunningCommand): void {
     for (const address of addressesIn(node).slice(0, 1)) nodeAt(sim, address);
 }
 
-function stock(part: Part): string {
+function defaultRepository(part: Part): string {
   return part === "kubelet" ? "ghcr.io/siderolabs/kubelet" : `registry.k8s.io/${part}`;
 }
 
-/** A node to be patched, with the version that it is to get. */
+/** A node to patch, and its target version. */
 interface Target {
   readonly node: SimulatedNode;
   readonly to: string;
@@ -231,10 +230,10 @@ function kubeletProblem(
   return hasCondition(object, "Ready") ? undefined : "waiting for node to be ready";
 }
 
-/** How long the objects of the manifests are read and compared, in milliseconds. */
+/** How long it takes to read and compare the manifests' objects, in milliseconds. */
 const readingTime = 1_000;
 
-/** Writes what differs from the manifests of the node that was asked, and waits for the DaemonSets. */
+/** Applies the target node's manifests, and waits for the DaemonSets. */
 async function syncManifests(command: RunningCommand, node: SimulatedNode): Promise<void> {
   const { sim, stdout } = command;
   stdout("updating manifests");
@@ -288,7 +287,7 @@ const imagePaths = {
   kubelet: ["machine", "kubelet"],
 } as const satisfies Record<ControlPlaneComponentName | "proxy" | "kubelet", readonly string[]>;
 
-/** Applies the machine configuration with another image; false when the node runs that already, if only by default. */
+/** Applies the machine configuration with another image. Returns false if the node already uses it, even by default. */
 export function setImage(
   sim: SimulatedCluster,
   node: SimulatedNode,
@@ -310,7 +309,7 @@ interface ImageChange {
   readonly to: string;
 }
 
-/** Where the line is beyond doubt, nothing is parsed, and nothing need be parsed later. Undefined elsewhere. */
+/** Fast path that replaces the image line without parsing YAML. Returns undefined if the line is not unique. */
 function replaceImage(node: SimulatedNode, { path, from, to }: ImageChange): string | undefined {
   const [before, after, ...others] = node.machineConfig.split(`image: ${String(from)}\n`);
   if (before === undefined || after === undefined || others.length > 0) return undefined;

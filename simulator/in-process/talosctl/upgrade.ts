@@ -75,11 +75,11 @@ async function upgradeByLegacy(
   await trackReboot(command, { node, actorId, bootId, limitMs });
 }
 
-/** A sequence that was asked for, as the tracker knows it. */
+/** A requested sequence that talosctl tracks. */
 interface TrackedSequence {
   readonly node: SimulatedNode;
   readonly actorId: string;
-  /** Boot id before it was asked for. */
+  /** The boot ID before the request. */
   readonly bootId: string;
   readonly limitMs: number;
 }
@@ -87,15 +87,15 @@ interface TrackedSequence {
 const intervalMs = 1_000;
 
 /**
- * Follows a node until it says running and ready with another boot id. It never compares versions, so a node that
- * fell back ends well (talosctl v1.9 to v1.14, cmd/talosctl/pkg/talos/action/node.go).
+ * Waits until the node reports running and ready with a new boot ID. It never compares versions, so it also succeeds
+ * for a node that fell back (talosctl v1.9 to v1.14, cmd/talosctl/pkg/talos/action/node.go).
  */
 export async function trackReboot(
   command: RunningCommand,
   sequence: TrackedSequence,
 ): Promise<void> {
   const { node, bootId, limitMs } = sequence;
-  const say = (text: string): void => {
+  const print = (text: string): void => {
     command.stderr(`"${node.address}": ${text}`);
   };
   const started = command.sim.clock.now();
@@ -105,17 +105,17 @@ export async function trackReboot(
     problem: () => {
       if (!node.isUp) return "unavailable, retrying...";
       failOnSequenceError(sequence);
-      return node.events.some((event) => saysReady(event, started)) ? undefined : lastOf(node);
+      return node.events.some((event) => isReadyEvent(event, started)) ? undefined : lastOf(node);
     },
-    onProblem: say,
+    onProblem: print,
   });
-  say("events check condition met");
+  print("events check condition met");
   await poll(command, {
     intervalMs,
     limitMs,
     problem: () => (node.isUp && node.bootId !== bootId ? undefined : "didn't reboot yet"),
   });
-  say("post check passed");
+  print("post check passed");
 }
 
 function failOnSequenceError({ node, actorId }: TrackedSequence): void {
@@ -125,7 +125,7 @@ function failOnSequenceError({ node, actorId }: TrackedSequence): void {
   }
 }
 
-function saysReady(event: NodeEvent, started: number): boolean {
+function isReadyEvent(event: NodeEvent, started: number): boolean {
   return (
     event.kind === "machine-status" &&
     event.stage === "running" &&

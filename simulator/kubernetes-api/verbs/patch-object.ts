@@ -20,40 +20,41 @@ export interface PatchAsked {
   readonly manager: string;
 }
 
-/** What field managers applied last, by manager and object: stands for managedFields. */
+/** The last applied object, by field manager and object. Replaces managedFields. */
 export type AppliedBefore = Map<string, unknown>;
 
 const applyType = "application/apply-patch+yaml";
 
-/** PATCH of an object in any of the four ways. @throws ApiError NotFound, Conflict, or UnsupportedMediaType. */
+/** PATCH of an object, with any of the four patch types. @throws ApiError NotFound, Conflict, or UnsupportedMediaType. */
 export function patchObject(
   { store, applied }: { store: ObjectStore; applied: AppliedBefore },
   request: NamedRequest,
-  asked: PatchAsked,
+  options: PatchAsked,
 ): KubernetesObject {
-  if (asked.body.mediaType === applyType) return applyObject({ store, applied }, request, asked);
+  if (options.body.mediaType === applyType)
+    return applyObject({ store, applied }, request, options);
   const existing = readObject(store, request);
-  const patched = mergeOf(asked.body)(existing, asked.body.value) as KubernetesObject;
-  const named = demandResourceVersion(existing, patched);
+  const patched = mergeOf(options.body)(existing, options.body.value) as KubernetesObject;
+  const named = withOwnResourceVersion(existing, patched);
   const wanted = updatedObject(existing, objectOf(named, request), request.subresource);
-  return storeObject(store, { existing, wanted, isDryRun: asked.isDryRun });
+  return storeObject(store, { existing, wanted, isDryRun: options.isDryRun });
 }
 
 function applyObject(
   { store, applied }: { store: ObjectStore; applied: AppliedBefore },
   request: NamedRequest,
-  asked: PatchAsked,
+  options: PatchAsked,
 ): KubernetesObject {
-  if (asked.manager === "") throw badRequest("fieldManager is required for apply patch");
+  if (options.manager === "") throw badRequest("fieldManager is required for apply patch");
   const { resource, namespace, name } = request;
-  const object = objectOf(asked.body.value, request);
-  const key = [asked.manager, resource.kind, namespace ?? "", name].join("/");
+  const object = objectOf(options.body.value, request);
+  const key = [options.manager, resource.kind, namespace ?? "", name].join("/");
   const existing = store.get(resource.kind, namespace, name);
   const stored =
     existing === undefined
-      ? createObject(store, request, { body: object, isDryRun: asked.isDryRun })
-      : applyTo({ store, existing, object, before: applied.get(key) }, request, asked.isDryRun);
-  if (!asked.isDryRun) applied.set(key, object);
+      ? createObject(store, request, { body: object, isDryRun: options.isDryRun })
+      : applyTo({ store, existing, object, before: applied.get(key) }, request, options.isDryRun);
+  if (!options.isDryRun) applied.set(key, object);
   return stored;
 }
 
@@ -92,7 +93,7 @@ function mergeOf({ mediaType }: Body): (target: unknown, patch: unknown) => unkn
 }
 
 /** A patch without a resource version of its own always applies. */
-function demandResourceVersion(
+function withOwnResourceVersion(
   existing: KubernetesObject,
   patched: KubernetesObject,
 ): KubernetesObject {

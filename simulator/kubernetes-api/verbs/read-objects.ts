@@ -4,7 +4,7 @@ import { apiResources, groupVersionOf } from "../api-resources";
 import type { ReadableObjects } from "../kubelet-leases";
 import { filterOf, type ObjectFilter, type ObjectRequest } from "../request";
 
-/** GET of a collection, in pages where a limit is given. A further page tells the present state. */
+/** GET of a collection, paginated if there is a limit. Later pages reflect the current state. */
 export function listObjects(
   store: ReadableObjects,
   { resource, namespace }: ObjectRequest,
@@ -53,7 +53,7 @@ function keyOf({ metadata }: KubernetesObject): string {
 
 const known = new WeakMap<KubernetesObject, object>();
 
-/** An object that is stored never changes, and is listed often. */
+/** Cached, because stored objects are immutable and listed often. */
 function itemOf(object: KubernetesObject): object {
   const item = known.get(object) ?? withoutKeys(object, "kind", "apiVersion");
   known.set(object, item);
@@ -77,10 +77,10 @@ export interface WatchLine {
 }
 
 /**
- * Watches a collection: from a revision that the query names, else from the present state. Returns the way to stop.
+ * Watches a collection from the query's resource version, or else from the current state. Returns a stop function.
  *
- * @throws ApiError Invalid for a streaming list, which the client then does without (run: talosctl 1.12.0 and
- * 1.13.0), and   Expired for a revision that is no longer kept.
+ * @throws ApiError Invalid for a streaming list, after which clients fall back to a plain list (observed with talosctl
+ * 1.12.0 and 1.13.0), and Expired for a resource version that is no longer retained.
  */
 export function watchObjects(
   { store, history }: { store: ObjectStore; history: EventHistory },
@@ -100,7 +100,7 @@ export function watchObjects(
     (namespace === undefined || object.metadata.namespace === namespace) &&
     (name === undefined || object.metadata.name === name) &&
     filter(object);
-  const tell = (event: PastEvent): void => {
+  const forward = (event: PastEvent): void => {
     const line = lineOf(event, isWanted);
     if (line !== undefined) send(line);
   };
@@ -109,17 +109,17 @@ export function watchObjects(
     for (const object of store.list(resource.kind, namespace).filter(isWanted)) {
       send({ type: "ADDED", object });
     }
-    return history.follow(tell);
+    return history.follow(forward);
   }
   const missed = history.since(revision);
   if (missed === undefined) {
     throw new ApiError({ code: 410, reason: "Expired" }, `too old resource version: ${revision}`);
   }
-  missed.forEach(tell);
-  return history.follow(tell);
+  missed.forEach(forward);
+  return history.follow(forward);
 }
 
-/** An object that comes into or falls out of the selection shows as added or deleted. */
+/** An object that starts or stops matching the selector is reported as added or deleted. */
 function lineOf(event: PastEvent, isWanted: ObjectFilter): WatchLine | undefined {
   const { type, object, before } = event;
   const was = type === "ADDED" ? false : isWanted(before ?? object);
@@ -134,21 +134,21 @@ export interface PastEvent extends ObjectEvent {
   readonly before: KubernetesObject | undefined;
 }
 
-/** The changes since a sandbox started, for watches that begin in the past. */
+/** The changes since the simulator started, for watches that start in the past. */
 export interface EventHistory {
-  /** The changes after a revision; undefined when it lies before what is kept. */
+  /** The changes after a revision, or undefined if they are no longer retained. */
   since(revision: number): readonly PastEvent[] | undefined;
-  /** Tells every further change; returns the way to stop. */
+  /** Reports every further change. Returns a function that unsubscribes. */
   follow(listener: (event: PastEvent) => void): () => void;
-  /** Keeps nothing of what has changed until now. */
+  /** Discards the history. */
   forget(): void;
   close(): void;
 }
 
-/** How many changes are kept: some minutes' worth in etcd, here by number. */
-const kept = 20_000;
+/** How many changes are retained. etcd retains them by age instead. */
+const maxEvents = 20_000;
 
-/** Begins to record what changes in the store. */
+/** Starts recording the store's changes. */
 export function recordEvents(store: ObjectStore): EventHistory {
   const events: PastEvent[] = [];
   const latest = new Map(
@@ -159,7 +159,7 @@ export function recordEvents(store: ObjectStore): EventHistory {
   const listeners = new Set<(event: PastEvent) => void>();
   let oldest = store.resourceVersion;
   let newest = oldest;
-  // A database that was restored has gone back: what was recorded since is no past of it.
+  // After a restore the revision goes backwards, so the recorded history no longer applies.
   const forget = (): void => {
     events.length = 0;
     oldest = store.resourceVersion;
@@ -176,7 +176,7 @@ export function recordEvents(store: ObjectStore): EventHistory {
     if (event.type === "DELETED") latest.delete(uid);
     else latest.set(uid, event.object);
     events.push(past);
-    if (events.length > kept) oldest = events.shift()?.revision ?? oldest;
+    if (events.length > maxEvents) oldest = events.shift()?.revision ?? oldest;
     for (const listener of [...listeners]) listener(past);
   });
   return {

@@ -9,19 +9,19 @@ import type { ObjectRequest } from "../request";
 export function createObject(
   store: ObjectStore,
   request: ObjectRequest,
-  asked: { body: unknown; isDryRun: boolean },
+  options: { body: unknown; isDryRun: boolean },
 ): KubernetesObject {
-  const object = objectOf(withGeneratedName(asked.body, store), request);
+  const object = objectOf(withGeneratedName(options.body, store), request);
   const { kind, metadata } = object;
   if (!metadata.name) throw badRequest("name or generateName is required");
-  const isThere = store.get(kind, metadata.namespace, metadata.name) !== undefined;
-  if (isThere) {
+  const exists = store.get(kind, metadata.namespace, metadata.name) !== undefined;
+  if (exists) {
     throw new ApiError(
       { code: 409, reason: "AlreadyExists" },
       `${request.resource.plural} "${metadata.name}" already exists`,
     );
   }
-  return asked.isDryRun ? object : store.create(withoutResourceVersion(object));
+  return options.isDryRun ? object : store.create(withoutResourceVersion(object));
 }
 
 function withGeneratedName(body: unknown, store: ObjectStore): unknown {
@@ -36,17 +36,17 @@ function withGeneratedName(body: unknown, store: ObjectStore): unknown {
 export function updateObject(
   store: ObjectStore,
   request: NamedRequest,
-  asked: { body: unknown; isDryRun: boolean },
+  options: { body: unknown; isDryRun: boolean },
 ): KubernetesObject {
-  const given = objectOf(asked.body, request);
-  demandUid(store, request, given.metadata.uid);
+  const given = objectOf(options.body, request);
+  requireUid(store, request, given.metadata.uid);
   const existing = readObject(store, request);
   const wanted = updatedObject(existing, given, request.subresource);
-  return storeObject(store, { existing, wanted, isDryRun: asked.isDryRun });
+  return storeObject(store, { existing, wanted, isDryRun: options.isDryRun });
 }
 
 /** The uid of a PUT is a precondition, even for a deleted object (Kubernetes: registry/rest/update.go). */
-function demandUid(
+function requireUid(
   store: ObjectStore,
   { resource, namespace, name }: NamedRequest,
   given = "",
@@ -59,7 +59,7 @@ function demandUid(
   );
 }
 
-/** Stores a changed object, or tells how it would be. @throws ApiError Conflict when its resource version is stale. */
+/** Stores a changed object, or returns the dry-run result. @throws ApiError Conflict for a stale resource version. */
 export function storeObject(
   store: ObjectStore,
   change: { existing: KubernetesObject; wanted: KubernetesObject; isDryRun: boolean },
@@ -79,17 +79,17 @@ export function storeObject(
 export function deleteObject(
   store: ObjectStore,
   request: NamedRequest,
-  asked: { body: unknown; isDryRun: boolean },
+  options: { body: unknown; isDryRun: boolean },
 ): object {
   const existing = readObject(store, request);
-  demandPreconditions(existing, asked.body);
-  if (asked.isDryRun) return success;
+  requirePreconditions(existing, options.body);
+  if (options.isDryRun) return success;
   const { resource, namespace, name } = request;
   const left = store.delete(resource.kind, namespace, name);
   return left?.metadata.deletionTimestamp === undefined ? success : left;
 }
 
-function demandPreconditions(existing: KubernetesObject, body: unknown): void {
+function requirePreconditions(existing: KubernetesObject, body: unknown): void {
   const options = isJsonObject(body) ? body.preconditions : undefined;
   const preconditions = isJsonObject(options) ? options : {};
   for (const key of ["uid", "resourceVersion"] as const) {
@@ -104,7 +104,7 @@ function demandPreconditions(existing: KubernetesObject, body: unknown): void {
 
 const forbidden = "Cannot evict pod as it would violate the pod's disruption budget.";
 
-/** Asks for the eviction of a pod; a budget that forbids it is named as the cause. */
+/** Evicts a pod. A blocking PDB is named as the cause of the error. */
 export function evictPod(
   evict: (namespace: string, name: string) => void,
   { namespace = "default", name }: NamedRequest,
@@ -113,20 +113,20 @@ export function evictPod(
     evict(namespace, name);
     return { ...success, code: 201 };
   } catch (error) {
-    const refusal = toApiError(error);
-    if (refusal.code !== 429) throw refusal;
+    const apiError = toApiError(error);
+    if (apiError.code !== 429) throw apiError;
     throw new ApiError(
       {
         code: 429,
         reason: "TooManyRequests",
-        causes: [{ reason: "DisruptionBudget", message: withoutSentence(refusal.message) }],
+        causes: [{ reason: "DisruptionBudget", message: withoutSentence(apiError.message) }],
       },
       forbidden,
     );
   }
 }
 
-/** The world says in one text what an API server says in two. */
+/** ClusterError has one message where the API has a message and a cause. */
 function withoutSentence(message: string): string {
   return message.replace(`${forbidden} `, "");
 }
@@ -148,7 +148,7 @@ export function readObject(
 }
 
 /**
- * Takes a body as an object of the requested kind and place.
+ * Validates a body against the kind, name and namespace of the request.
  *
  * @throws ApiError BadRequest for a body of another kind, name or namespace.
  */
@@ -196,7 +196,7 @@ function withStatus(object: KubernetesObject, status: unknown): KubernetesObject
   return { ...object, status };
 }
 
-/** How a dry run would leave the object. */
+/** The result of a dry run. */
 export function asIfStored(existing: KubernetesObject, wanted: KubernetesObject): KubernetesObject {
   const { uid, creationTimestamp, resourceVersion, generation } = existing.metadata;
   const isSameSpec = isDeepStrictEqual(existing.spec, wanted.spec);

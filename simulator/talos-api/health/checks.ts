@@ -24,7 +24,7 @@ export const kubernetesChecks: readonly HealthCheck[] = [
   healthCheck("all k8s nodes to report schedulable", withApi(nodesSchedulable)),
 ];
 
-/** A check that tries every 5 s for 5 minutes. */
+/** By default, a check polls every 5 s for 5 minutes. */
 function healthCheck(
   name: string,
   attempt: HealthCheck["attempt"],
@@ -173,11 +173,11 @@ function serviceHealth({ controlPlanes }: CheckedCluster, id: string): Finding {
   if (found.length !== controlPlanes.length) {
     return wrong(`expected a response with ${controlPlanes.length} node(s), got ${found.length}`);
   }
-  const complaints = found.flatMap((node) => complaintOf(node, id) ?? []);
-  return complaints.length === 0 ? "OK" : wrong(joined(complaints));
+  const errors = found.flatMap((node) => serviceError(node, id) ?? []);
+  return errors.length === 0 ? "OK" : wrong(joined(errors));
 }
 
-function complaintOf({ address, services }: SimulatedNode, id: string): string | undefined {
+function serviceError({ address, services }: SimulatedNode, id: string): string | undefined {
   const service = services.get(id);
   if (service === undefined) return undefined;
   if (service.state !== "Running") {
@@ -186,13 +186,13 @@ function complaintOf({ address, services }: SimulatedNode, id: string): string |
   return service.healthy ? undefined : `${address}: service is not healthy: ${id}`;
 }
 
-function joined(complaints: readonly string[]): string {
-  const plural = complaints.length === 1 ? "" : "s";
-  const lines = complaints.map((complaint) => `\t* ${complaint}`).join("\n");
-  return `${complaints.length} error${plural} occurred:\n${lines}\n\n`;
+function joined(errors: readonly string[]): string {
+  const plural = errors.length === 1 ? "" : "s";
+  const lines = errors.map((error) => `\t* ${error}`).join("\n");
+  return `${errors.length} error${plural} occurred:\n${lines}\n\n`;
 }
 
-/** The world has one list of members, so a member that has not started shows as a node without an answer. */
+/** All nodes share one member list, so a member that has not started is reported as not responding. */
 function etcdMembersConsistent({ sim, controlPlanes }: CheckedCluster): Finding {
   const lost = unreachable(controlPlanes);
   if (lost !== undefined) return lost;
@@ -222,22 +222,22 @@ function etcdMembersAreControlPlanes({ sim, controlPlanes }: CheckedCluster): Fi
 function memorySizes(cluster: CheckedCluster): Finding {
   const lost = unreachable(allNodes(cluster));
   if (lost !== undefined) return lost;
-  const complaints = allNodes(cluster)
+  const errors = allNodes(cluster)
     .filter(({ memoryKiB, role }) => memoryKiB < minimumMemoryKiB[role])
     .map(
       ({ address, memoryKiB, role }) =>
         `node "${address}" does not meet memory requirements: expected at least ${minimumMemoryKiB[role] / mebibyte} MiB, actual ${Math.floor(memoryKiB / mebibyte)} MiB`,
     );
-  return complaints.length === 0 ? "OK" : wrong(joined(complaints));
+  return errors.length === 0 ? "OK" : wrong(joined(errors));
 }
 
 function noDiagnostics(cluster: CheckedCluster): Finding {
   const lost = unreachable(allNodes(cluster));
   if (lost !== undefined) return lost;
-  const complaints = allNodes(cluster).flatMap(({ address, diagnostics }) =>
+  const errors = allNodes(cluster).flatMap(({ address, diagnostics }) =>
     diagnostics.map(({ message }) => `active diagnostics: ${address}: ${message}`),
   );
-  return complaints.length === 0 ? "OK" : wrong(joined(complaints));
+  return errors.length === 0 ? "OK" : wrong(joined(errors));
 }
 
 function bootFinished(cluster: CheckedCluster): Finding {
@@ -250,25 +250,25 @@ function bootFinished(cluster: CheckedCluster): Finding {
   );
 }
 
-/** The nodes that a health check looks at. */
+/** The nodes that a health check covers. */
 export interface CheckedCluster {
   readonly sim: SimulatedCluster;
-  /** The node that checks. */
+  /** The node that runs the checks. */
   readonly endpoint: SimulatedNode;
   readonly controlPlanes: readonly SimulatedNode[];
   readonly workers: readonly SimulatedNode[];
   readonly isKubernetesUp: boolean;
 }
 
-/** What one attempt found: nothing wrong, nothing to check, or what is wrong. */
+/** The result of one attempt: passed, skipped, or failed with a message. */
 export type Finding = "OK" | "SKIP" | { readonly wrong: string };
 
 /** One of Talos' named checks (v1.12.0 pkg/cluster/check/default.go). */
 export interface HealthCheck {
   readonly name: string;
-  /** Milliseconds of world time between two attempts. */
+  /** Simulated milliseconds between attempts. */
   readonly interval: number;
-  /** Milliseconds of world time until the check gives up. */
+  /** Simulated milliseconds until the check times out. */
   readonly timeout: number;
   readonly attempt: (cluster: CheckedCluster) => Finding;
 }
@@ -277,7 +277,7 @@ export function allNodes({ controlPlanes, workers }: CheckedCluster): readonly S
   return [...controlPlanes, ...workers];
 }
 
-/** The error of a call to several nodes of which some do not answer, or undefined. */
+/** The error of a multi-node call if some nodes are down, or undefined. */
 export function unreachable(nodes: readonly SimulatedNode[]): Finding | undefined {
   const down = nodes.filter(({ isUp }) => !isUp);
   if (down.length === 0) return undefined;
@@ -290,7 +290,7 @@ export function unreachable(nodes: readonly SimulatedNode[]): Finding | undefine
   );
 }
 
-/** A list of texts as Go quotes it. */
+/** Formats a list of strings as Go's `%q` does. */
 export function goQuotedList(values: readonly string[]): string {
   return goList(values.map((value) => JSON.stringify(value)));
 }

@@ -23,7 +23,7 @@ import {
 /** `talosctl health` in server mode. */
 export const clusterService: NodeMethods<typeof ClusterService> = { healthCheck: checkHealth };
 
-/** Runs the checks in order, each until it passes; `wait_timeout` is real time, the polling is the world's. */
+/** Runs the checks in order, each until it passes. `wait_timeout` is in real time, the polling in simulated time. */
 async function checkHealth(
   call: NodeCall,
   request: HealthCheckRequest,
@@ -45,7 +45,7 @@ async function checkHealth(
   }
 }
 
-/** From 1.13 on workers refuse; before, they fail to forward. */
+/** Since 1.13, workers reject the request. Before that, they fail to forward it. */
 function refuseOnWorker({ node }: NodeCall): void {
   if (node.role === "controlplane") return;
   throw runsSince(node, "1.13.0")

@@ -38,10 +38,10 @@ import type { SimulatedEtcdMember } from "../../cluster/types";
 import { type NodeCall, StatusError, type UnaryMethod } from "../router/node-call";
 
 /**
- * The members as this node's etcd knows them.
+ * The member list as this node's etcd reports it.
  *
- * @throws StatusError Unavailable without a leader, which Talos demands; WorldError `unknown` where only a learner is
- * asked.
+ * @throws StatusError Unavailable without a leader, which Talos requires; ClusterError `unknown` for a local query of a
+ * learner.
  */
 export function etcdMemberList(
   call: NodeCall,
@@ -99,7 +99,7 @@ export function etcdStatus(call: NodeCall): EtcdStatusResponse {
   });
 }
 
-/** All alarms of the cluster, as any member tells them. */
+/** All alarms of the cluster, which every member reports. */
 export function etcdAlarmList(call: NodeCall): EtcdAlarmListResponse {
   refuseAsLearner(
     localMember(call.sim, call.node, "etcd alarm list"),
@@ -115,7 +115,7 @@ function alarmsOf({ sim }: NodeCall): { memberId: bigint; alarm: EtcdMemberAlarm
   );
 }
 
-/** Takes the alarms back and tells which they were. */
+/** Clears the alarms and returns them. */
 export function etcdAlarmDisarm(call: NodeCall): EtcdAlarmDisarmResponse {
   refuseAsLearner(
     localMember(call.sim, call.node, "etcd alarm list"),
@@ -127,7 +127,7 @@ export function etcdAlarmDisarm(call: NodeCall): EtcdAlarmDisarmResponse {
   return create(EtcdAlarmDisarmResponseSchema, { messages: [{ memberAlarms }] });
 }
 
-/** The leader hands its office to another member; others answer with no member. */
+/** The leader transfers leadership to another member. Other members return an empty name. */
 export async function etcdForfeitLeadership(
   call: NodeCall,
 ): Promise<EtcdForfeitLeadershipResponse> {
@@ -150,7 +150,7 @@ export async function etcdSnapshot(
   }
 }
 
-/** A method that reads etcd, with etcd as the member on the asked node knows it. */
+/** Wraps a method so that it reads the etcd state as seen by the target node's member. */
 export function seeingEtcd<Request, Response>(
   method: (call: NodeCall, request: Request) => Response,
 ): UnaryMethod<Request, Response> {
@@ -161,7 +161,7 @@ export function seeingEtcd<Request, Response>(
   };
 }
 
-/** Takes a snapshot in chunks, for the bootstrap that follows. */
+/** Receives a snapshot in chunks, for the next bootstrap. */
 export function etcdRecover(
   { operations, sim, node }: NodeCall,
   chunks: readonly Pick<Data, "bytes">[],
@@ -170,7 +170,7 @@ export function etcdRecover(
   return create(EtcdRecoverResponseSchema, { messages: [{}] });
 }
 
-/** etcd starts after the answer. */
+/** etcd starts after the response. */
 export function bootstrap(
   { operations, sim, node }: NodeCall,
   request: Pick<BootstrapRequest, "recoverEtcd" | "recoverSkipHashCheck">,
@@ -179,7 +179,7 @@ export function bootstrap(
   return create(BootstrapResponseSchema, { messages: [{}] });
 }
 
-/** The sequence goes on after the answer. */
+/** The sequence continues after the response. */
 export function reset(
   { operations, sim, node }: NodeCall,
   { graceful, reboot, systemPartitionsToWipe }: ResetRequest,

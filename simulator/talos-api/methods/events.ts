@@ -53,7 +53,7 @@ async function ended(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** The retained events that a request wants to be told again. */
+/** The retained events that a request replays. */
 export function retained(
   { node, sim }: Pick<NodeCall, "node" | "sim">,
   { tailEvents, tailId, tailSeconds }: Pick<EventsRequest, "tailEvents" | "tailId" | "tailSeconds">,

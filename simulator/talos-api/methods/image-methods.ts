@@ -21,7 +21,7 @@ import {
 import { pinned } from "../../cluster/factory/registry";
 import { type NodeCall, refuseBefore, StatusError } from "../router/node-call";
 
-/** `MachineService.ImagePull`: answers when the image is there. */
+/** `MachineService.ImagePull`: responds when the pull is complete. */
 export async function imagePull(
   { operations, sim, node }: NodeCall,
   { namespace, reference }: Pick<ImagePullRequest, "namespace" | "reference">,
@@ -48,7 +48,7 @@ interface ListedImage {
   readonly createdAt: Timestamp;
 }
 
-/** Each image stands there by its tag, by its repository with the digest, and by the digest alone. */
+/** Each image is listed three times: by tag, by repository and digest, and by digest alone. */
 function imagesOf(call: NodeCall, namespace: ContainerdNamespace | undefined): ListedImage[] {
   return [...call.node.images[namespaceOf(namespace)]].toSorted().flatMap((tagged) => {
     const byDigest = pinned(tagged);
@@ -59,7 +59,6 @@ function imagesOf(call: NodeCall, namespace: ContainerdNamespace | undefined): L
   });
 }
 
-/** Where an image lies. */
 type Containerd = Pick<ContainerdInstance, "namespace">;
 
 const imageService = "machine.ImageService";
@@ -100,7 +99,7 @@ export async function imageServiceList(
 
 type Namespace = "system" | "cri" | "inmem";
 
-/** What containerd's namespaces are called in the world; an unknown one is the system's, as in Talos. */
+/** Maps a containerd namespace to the simulator's name. An unknown one is the system namespace, as in Talos. */
 export function namespaceOf(namespace: ContainerdNamespace | undefined): Namespace {
   return namespace === ContainerdNamespace.NS_CRI ? "cri" : "system";
 }
@@ -108,8 +107,7 @@ export function namespaceOf(namespace: ContainerdNamespace | undefined): Namespa
 type Source = Pick<InstallArtifactsSource, "imageName">;
 
 /**
- * `LifecycleService.Upgrade`, from Talos 1.13: lines of the installer, then its exit code, which stands on the wire
- * even when it is 0.
+ * `LifecycleService.Upgrade`, from Talos 1.13: the installer's output, then its exit code, which is sent even if it is 0.
  *
  * @throws StatusError InvalidArgument without an image (v1.13.0 internal/app/lifecycle/lifecycle.go).
  */

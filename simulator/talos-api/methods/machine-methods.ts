@@ -43,7 +43,7 @@ import type { SimulatedNode } from "../../cluster/types";
 import { ClusterError } from "../../cluster/cluster-error";
 import { type NodeCall, StatusError } from "../router/node-call";
 
-/** Legacy upgrade; the sequence goes on after the answer. */
+/** Legacy upgrade. The sequence continues after the response. */
 export async function upgrade(
   { operations, sim, node }: NodeCall,
   { image, preserve, stage, force, rebootMode }: UpgradeRequest,
@@ -106,7 +106,7 @@ function applyMode(mode: Mode): ApplyMode {
   }
 }
 
-/** Services with last event and health: without both every talosctl panics (run: 1.9.5 to 1.13.0). */
+/** Always includes the last event and the health, because talosctl 1.9.5 to 1.13.0 panics without them. */
 export function serviceList({ node, calendar }: NodeCall): ServiceListResponse {
   const services = [...node.services.values()].toSorted(byId).map((service) => {
     const changed = timestampFromDate(calendar(service.lastChange));
@@ -150,7 +150,7 @@ export function serviceRestart(call: NodeCall, { id }: { id: string }): ServiceR
   return create(ServiceRestartResponseSchema, change(call, id, "restart"));
 }
 
-/** What the node's Talos and platform are. Commit and Go version are made up. */
+/** The node's Talos version and platform. The commit and Go version are placeholders. */
 export function version({ node, sim }: NodeCall): VersionResponse {
   const platform = platformOf(sim, node);
   return create(VersionResponseSchema, {
@@ -190,19 +190,20 @@ const files: ReadonlyMap<string, (node: SimulatedNode) => string> = new Map([
   ["/system/state/config.yaml", (node) => node.machineConfig],
 ]);
 
-const folders = ["/etc", "/proc", "/sys", "/system", "/var"];
+const directories = ["/etc", "/proc", "/sys", "/system", "/var"];
 
 /**
  * The content of a file, if it is one of the few that exist here.
  *
- * @throws StatusError NotFound for any other path, and Unknown for a folder.
+ * @throws StatusError NotFound for any other path, and Unknown for a directory.
  */
 export async function read(
   { node }: NodeCall,
   { path }: Pick<ReadRequest, "path">,
   send: (frame: Data) => void,
 ): Promise<void> {
-  if (folders.includes(path)) throw new StatusError(status.UNKNOWN, "path must be a regular file");
+  if (directories.includes(path))
+    throw new StatusError(status.UNKNOWN, "path must be a regular file");
   const content = files.get(path);
   if (content === undefined) {
     throw new StatusError(status.NOT_FOUND, `stat ${path}: no such file or directory`);

@@ -7,7 +7,7 @@ import type { SimulatedNode } from "../../cluster/types";
 import { runsSince } from "../router/node-call";
 import { type NodeResource, resourceKind } from "./resource-kind";
 
-/** The system disk and its partitions. Nodes show more: loop devices of extensions, other disks. */
+/** The system disk and its partitions. Real nodes also list extension loop devices and other disks. */
 export const discoveredVolumes = resourceKind({
   type: "DiscoveredVolumes.block.talos.dev",
   singular: "DiscoveredVolume",
@@ -23,7 +23,7 @@ export const discoveredVolumes = resourceKind({
   list: (sim, node) => {
     const partitions = partitionsOf(sim, node);
     return [
-      wholeDisk(node, partitions),
+      diskResource(node, partitions),
       ...partitions.map((partition) => volumeOf(node, partition)),
     ];
   },
@@ -31,7 +31,7 @@ export const discoveredVolumes = resourceKind({
 
 const disk = "vda";
 
-function wholeDisk(node: SimulatedNode, partitions: readonly Partition[]): NodeResource {
+function diskResource(node: SimulatedNode, partitions: readonly Partition[]): NodeResource {
   const used = partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   return resourceOf(node, {
     ...{ id: disk, type: "disk", parent: "", offset: 0 },
@@ -52,7 +52,7 @@ interface Volume {
   readonly partitionIndex: number;
 }
 
-/** Most nodes have the same disk, so that each different volume is written once. Forgets all after a few thousand. */
+/** Serialized volumes, cached because most nodes have the same disk. Cleared when it is full. */
 const written = new Map<string, NodeResource>();
 
 function resourceOf(node: SimulatedNode, volume: Volume): NodeResource {
@@ -91,7 +91,7 @@ function writeVolume(node: SimulatedNode, volume: Volume): NodeResource {
   };
 }
 
-/** Decimal units, one digit behind the point below ten (dustin/go-humanize, Bytes). */
+/** Decimal units, with one decimal place below ten (dustin/go-humanize, Bytes). */
 function prettySize(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB"];
   const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));

@@ -17,7 +17,7 @@ import type { SimulatedNode } from "../../cluster/types";
 import { runsSince } from "../router/node-call";
 import { ipBytes, type NodeResource, resourceKind } from "./resource-kind";
 
-/** Discovery: every member of the cluster, also one that is down for a while or has just gone. */
+/** Discovery: every member of the cluster, including those that are down or recently removed. */
 export const members = resourceKind({
   type: "Members.cluster.talos.dev",
   singular: "Member",
@@ -66,7 +66,7 @@ export const identities = resourceKind({
   owner: "cluster.NodeIdentityController",
   printColumns: [{ name: "ID", jsonPath: "{.nodeId}" }],
   // On the wire, its only field is the first field of a Member.
-  list: (_world, { nodeId }) => [
+  list: (_sim, { nodeId }) => [
     { id: "local", yaml: { value: { nodeId } }, proto: encode(MemberSchema, { nodeId }) },
   ],
 });
@@ -88,7 +88,7 @@ export const etcdMembers = resourceKind({
       }),
 });
 
-/** What Talos wants to stand in Kubernetes; upgrade-k8s applies it. */
+/** Talos' bootstrap manifests, which upgrade-k8s applies. */
 export const manifests = resourceKind({
   type: "Manifests.kubernetes.talos.dev",
   singular: "Manifest",
@@ -106,7 +106,7 @@ export const manifests = resourceKind({
   },
 });
 
-/** Under which name Talos keeps an object (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest.go). */
+/** The manifest that contains each object (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest.go). */
 const names: ReadonlyMap<string, string> = new Map([
   ["system-bootstrap-approve-node-client-csr", "01-csr-approver-role-binding"],
   ["system-bootstrap-node-bootstrapper", "01-csr-node-bootstrap"],
@@ -133,14 +133,14 @@ function byName(objects: readonly KubernetesObject[]): Map<string, KubernetesObj
 }
 
 /**
- * The machine configuration: `v1alpha1` is the active one, `persistent` the one that the next boot brings. From 1.12
- * on its YAML is one text scalar, marked by an annotation (run: talosctl 1.9.5 to 1.13.0).
+ * The machine configuration: `v1alpha1` is the active one, `persistent` the one for the next boot. Since 1.12 its YAML
+ * is a single string scalar, indicated by an annotation (observed with talosctl 1.9.5 to 1.13.0).
  */
 export const machineConfigs = resourceKind({
   type: "MachineConfigs.config.talos.dev",
   singular: "MachineConfig",
   namespace: "config",
-  // machined writes it itself, and not by a controller.
+  // machined writes it directly, without a controller.
   owner: "",
   isSensitive: true,
   list: (sim, node) => {
@@ -163,7 +163,7 @@ const known = new WeakMap<
   { readonly text: string; readonly isScalar: boolean; readonly written: Written }
 >();
 
-/** Every look reads it of every node, and it hardly changes. */
+/** Cached, because every poll reads it from every node and it rarely changes. */
 function writtenFor(node: SimulatedNode, text: string): Written {
   const isScalar = runsSince(node, "1.12.0");
   const before = known.get(node);
@@ -178,7 +178,7 @@ function writtenFor(node: SimulatedNode, text: string): Written {
   return written;
 }
 
-/** A text as a YAML block scalar, indented as Go's encoder does: without indentation Go reads an empty text. */
+/** Formats a YAML block scalar, indented as Go's encoder does. Go reads an unindented one as empty. */
 export function blockScalar(text: string): string {
   if (/^[ \n]/.test(text) || !text.endsWith("\n")) return JSON.stringify(text);
   const keep = text.endsWith("\n\n") ? "+" : "";

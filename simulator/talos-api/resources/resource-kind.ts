@@ -8,10 +8,10 @@ import { encode } from "../../proto/grpc";
 import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
 import { runsSince } from "../router/node-call";
 
-/** One COSI resource of a node, without what the history of its versions adds. */
+/** One COSI resource of a node, without the metadata that ResourceHistory adds. */
 export interface NodeResource {
   readonly id: string;
-  /** Version that the world keeps itself; undefined lets it grow with each change. */
+  /** The version, if the simulated node tracks it. Otherwise it is incremented on each change. */
   readonly version?: number;
   readonly annotations?: Readonly<Record<string, string>>;
   /** What `talosctl get` prints: a value that becomes YAML, or ready YAML text. */
@@ -20,14 +20,14 @@ export interface NodeResource {
   readonly proto: Uint8Array;
 }
 
-/** A type of COSI resources, and how the world's state shows as such resources. */
+/** A COSI resource type, and how its resources are derived from the simulated cluster. */
 export interface ResourceKind {
   /** Such as `Members.cluster.talos.dev`. */
   readonly type: string;
   /** The type's name in the singular, such as `Member`. */
   readonly singular: string;
   readonly namespace: string;
-  /** Aliases beside those that COSI derives by itself. */
+  /** Aliases in addition to those that COSI derives. */
   readonly aliases: readonly string[];
   readonly owner: string;
   readonly printColumns: readonly { readonly name: string; readonly jsonPath: string }[];
@@ -38,7 +38,7 @@ export interface ResourceKind {
   readonly list: (sim: SimulatedCluster, node: SimulatedNode) => NodeResource[];
 }
 
-/** A kind that every Talos has, that all may read, with the usual defaults. */
+/** Applies the defaults: available in every Talos version and readable by every role. */
 export function resourceKind(
   kind: Pick<ResourceKind, "type" | "singular" | "namespace" | "list"> & Partial<ResourceKind>,
 ): ResourceKind {
@@ -52,7 +52,7 @@ export function resourceKind(
   };
 }
 
-/** The definitions by which talosctl resolves what stands after `get`. */
+/** The definitions with which talosctl resolves the argument of `get`. */
 export function resourceDefinitions(kinds: readonly ResourceKind[]): ResourceKind {
   const definitions: ResourceKind = resourceKind({
     type: "ResourceDefinitions.meta.cosi.dev",
@@ -61,7 +61,7 @@ export function resourceDefinitions(kinds: readonly ResourceKind[]): ResourceKin
     aliases: ["api-resources"],
     owner: "",
     printColumns: [{ name: "Aliases", jsonPath: "{.aliases[:]}" }],
-    list: (_world, node) =>
+    list: (_sim, node) =>
       [...kinds, definitions]
         .filter(({ since }) => since === undefined || runsSince(node, since))
         .map((kind) => {
@@ -134,7 +134,7 @@ export function stageNumber(stage: SimulatedNode["stage"]): Stage {
   return numbers[stage];
 }
 
-/** COSI resources of the nodes, with versions that grow with each change and begin anew with each boot. */
+/** The nodes' COSI resources, with versions that increase on each change and reset on each boot. */
 export interface ResourceHistory {
   /** All of a kind, or the one with this id. */
   list(node: SimulatedNode, kind: ResourceKind, id?: string): Resource[];
@@ -147,7 +147,7 @@ interface Seen {
   readonly updated: Date;
 }
 
-/** Begins a history; `calendar` gives the date of a moment of the world in its milliseconds. */
+/** `calendar` converts simulated milliseconds to a date. */
 export function createResourceHistory(
   sim: SimulatedCluster,
   calendar: (simulatedTime: number) => Date,
@@ -184,7 +184,7 @@ export function createResourceHistory(
   };
 }
 
-/** Most nodes say the same, so that each different value is written once. Forgets all after a few thousand. */
+/** Caches serialized values, because most nodes have the same ones. The cache is cleared when it is full. */
 function yamlWriter(): (resource: NodeResource) => string {
   const written = new Map<string, string>();
   return ({ yaml }) => {

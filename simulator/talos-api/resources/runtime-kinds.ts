@@ -25,7 +25,7 @@ export const extensionStatuses = resourceKind({
     { name: "Name", jsonPath: "{.metadata.name}" },
     { name: "Version", jsonPath: "{.metadata.version}" },
   ],
-  list: (_world, node) =>
+  list: (_sim, node) =>
     extensionLayers(node).map((metadata, index) => {
       const layer = { image: `${index}.sqsh`, metadata };
       const { extraInfo, ...shown } = metadata;
@@ -72,7 +72,7 @@ function extensionLayers({ running }: SimulatedNode): ExtensionMetadata[] {
   return [...baked, schematic];
 }
 
-/** Services that run; one that stops vanishes, which upgrade-k8s waits for. */
+/** The running services. A stopped service disappears, which upgrade-k8s waits for. */
 export const services = resourceKind({
   type: "Services.v1alpha1.talos.dev",
   singular: "Service",
@@ -84,7 +84,7 @@ export const services = resourceKind({
     { name: "Healthy", jsonPath: "{.healthy}" },
     { name: "Health Unknown", jsonPath: "{.unknown}" },
   ],
-  list: (_world, node) =>
+  list: (_sim, node) =>
     [...node.services.values()]
       .filter(({ state }) => state === "Running")
       .map(({ id, healthy }) => {
@@ -102,7 +102,7 @@ export const machineStatuses = resourceKind({
     { name: "Stage", jsonPath: "{.stage}" },
     { name: "Ready", jsonPath: "{.status.ready}" },
   ],
-  list: (_world, { stage, ready, unmet }) => {
+  list: (_sim, { stage, ready, unmet }) => {
     const status = { ready, unmetConditions: unmet.map((condition) => ({ ...condition })) };
     return [
       {
@@ -120,7 +120,7 @@ export const diagnostics = resourceKind({
   namespace: "runtime",
   owner: "runtime.DiagnosticsController",
   printColumns: [{ name: "Message", jsonPath: "{.message}" }],
-  list: (_world, node) =>
+  list: (_sim, node) =>
     node.diagnostics.map(({ message, details }, index) => {
       const spec = { message, details: [...details] };
       const proto = encode(DiagnosticSchema, spec);
@@ -140,7 +140,7 @@ export const securityStates = resourceKind({
     return [
       {
         id: "securitystate",
-        // Talos leaves out what is empty or false, but for the first.
+        // Talos omits empty and false fields, except secureBoot.
         yaml: {
           value: {
             secureBoot,
@@ -164,9 +164,9 @@ export const systemInformations = resourceKind({
     { name: "Manufacturer", jsonPath: "{.manufacturer}" },
     { name: "UUID", jsonPath: "{.uuid}" },
   ],
-  list: (_world, { uuid }) => {
+  list: (_sim, { uuid }) => {
     const spec = {
-      manufacturer: "Sandbox",
+      manufacturer: "Simulator",
       productName: "Simulated machine",
       version: "1",
       serialNumber: uuid.slice(0, 8),
@@ -185,7 +185,7 @@ export const systemInformations = resourceKind({
 
 const gibibyte = 1024n ** 3n;
 
-/** The data partition, and where etcd's data lies: a directory has no location. */
+/** The data partition and etcd's volume. A directory volume has no location. */
 export const volumeStatuses = resourceKind({
   type: "VolumeStatuses.block.talos.dev",
   singular: "VolumeStatus",
@@ -237,7 +237,7 @@ export const imageFactorySchematics = resourceKind({
     { name: "Flavor", jsonPath: "{.flavor}" },
     { name: "API URL", jsonPath: "{.apiUrl}" },
   ],
-  list: (_world, { running }) => {
+  list: (_sim, { running }) => {
     if (running.schematicId === undefined) return [];
     const apiUrl = running.factory === undefined ? "" : `https://${running.factory}`;
     const spec = { schematicId: running.schematicId, flavor: "", apiUrl };

@@ -40,7 +40,7 @@ import {
   volumeStatuses,
 } from "./runtime-kinds";
 
-/** `cosi.resource.State` as far as it reads; nothing writes resources over the API. */
+/** The read methods of `cosi.resource.State`. Resources cannot be written through the API. */
 export function stateService(history: ResourceHistory): NodeMethods<typeof State> {
   const read = (call: NodeCall, type: string, id?: string): Resource[] => {
     const kind = kindOf(call, type);
@@ -70,7 +70,7 @@ export function stateService(history: ResourceHistory): NodeMethods<typeof State
 /**
  * Finds the type.
  *
- * @throws StatusError PermissionDenied when a type that only os:admin may read is asked for by another.
+ * @throws StatusError PermissionDenied for a sensitive type if the client is not os:admin.
  */
 function kindOf({ roles }: NodeCall, type: string): ResourceKind | undefined {
   const kind = resourceKinds.find((one) => one.type === type);
@@ -187,7 +187,7 @@ const kinds: readonly ResourceKind[] = [
   volumeStatuses,
 ];
 
-/** Every type of COSI resources that the nodes serve, the definitions of the types among them. */
+/** Every COSI resource type that the nodes serve, including ResourceDefinitions. */
 export const resourceKinds: readonly ResourceKind[] = [...kinds, resourceDefinitions(kinds)];
 
 interface Queries {
@@ -195,7 +195,7 @@ interface Queries {
   readonly idQuery?: { readonly regexp: string } | undefined;
 }
 
-/** Whether a resource is among those that a List or Watch asks for: any label query, and the pattern of the id. */
+/** Whether a resource matches the ID pattern and any of the label queries of a List or Watch. */
 export function matchesQueries(resource: Resource, queries: Queries | undefined): boolean {
   if (queries === undefined) return true;
   const { labelQuery, idQuery } = queries;

@@ -11,7 +11,7 @@ import { type Endpoint, type NodeCall, StatusError } from "./node-call";
 const apidPort = 50000;
 
 /**
- * Finds a target by its address or name among the nodes that answer.
+ * Finds a reachable node by address or name.
  *
  * @throws StatusError Unavailable with the text of a failed dial, Internal for a target with a port
  *   (v1.13.0 internal/app/apid/pkg/backend/apid.go).
@@ -23,10 +23,10 @@ export function reachNode(sim: SimulatedCluster, target: string): SimulatedNode 
   const node = findNode(sim, target);
   if (node === undefined) {
     noteFormerAddress(sim, target);
-    throw unreachable(strangerReason(target));
+    throw unreachable(unknownHostReason(target));
   }
-  const strangeCertificate = strangeCertificateOf(node);
-  if (strangeCertificate !== undefined) throw connectionError(strangeCertificate);
+  const tlsError = strangeCertificateOf(node);
+  if (tlsError !== undefined) throw connectionError(tlsError);
   if (!node.isUp)
     throw unreachable(`dial tcp ${node.address}:${apidPort}: connect: connection refused`);
   return node;
@@ -40,39 +40,39 @@ function connectionError(reason: string): StatusError {
   return new StatusError(status.UNAVAILABLE, `connection error: desc = "transport: ${reason}"`);
 }
 
-function strangerReason(target: string): string {
+function unknownHostReason(target: string): string {
   return isIP(target) === 0
     ? `dial tcp: lookup ${target}: no such host`
     : `dial tcp ${target}:${apidPort}: connect: no route to host`;
 }
 
-/** What is asked at one node. */
-interface NodeQuestion {
+/** A request to one node. */
+interface NodeRequest {
   readonly path: string;
   readonly endpoint: Endpoint;
   readonly caller: Caller;
-  /** Name or address; undefined asks the endpoint's own node. */
+  /** Name or address. Undefined targets the endpoint's own node. */
   readonly target: string | undefined;
 }
 
 /**
- * Runs a call at one node and ends it when the node goes down or the caller goes away.
+ * Runs a call on one node, and aborts it if the node goes down or the client disconnects.
  *
  * @throws StatusError Unavailable for a node that cannot be reached or goes down meanwhile, PermissionDenied when the
  *   caller's roles do not suffice (v1.14.0-rc.1 pkg/grpc/middleware/authz/authorizer.go).
  */
 export async function atNode<Result>(
-  question: NodeQuestion,
+  request: NodeRequest,
   run: (call: NodeCall) => Result | Promise<Result>,
 ): Promise<Result> {
-  const { endpoint, caller, path } = question;
+  const { endpoint, caller, path } = request;
   const { sim } = endpoint.setting;
-  const asked = question.target === undefined ? endpoint.node : reachNode(sim, question.target);
+  const target = request.target === undefined ? endpoint.node : reachNode(sim, request.target);
   if (!mayCall(path, caller.roles)) {
     throw new StatusError(status.PERMISSION_DENIED, "not authorized");
   }
-  const node = isRead(path) ? answererFor(sim, asked) : asked;
-  const delayMs = apidDelayOf(sim, asked.name);
+  const node = isRead(path) ? answererFor(sim, target) : target;
+  const delayMs = apidDelayOf(sim, target.name);
   const ending = endWith(sim, node, caller);
   try {
     const call = {
@@ -83,33 +83,33 @@ export async function atNode<Result>(
         return ending.signal();
       },
     };
-    const answer = async (): Promise<Result> => {
+    const respond = async (): Promise<Result> => {
       if (delayMs > 0) await pause(sim.clock, delayMs);
       return run(call);
     };
-    return await Promise.race([answer(), ending.lost]);
+    return await Promise.race([respond(), ending.lost]);
   } finally {
     ending.release();
   }
 }
 
-/** What a reader may call changes nothing. */
+/** Methods that os:reader may call are read-only. */
 function isRead(path: string): boolean {
   return mayCall(path, ["os:reader"]);
 }
 
 interface Ending {
-  /** Aborts when the call is over, however it ends. Made when it is first asked for: most calls need none. */
+  /** Aborts when the call ends for any reason. Created lazily, because most calls do not need it. */
   readonly signal: () => AbortSignal;
-  /** Rejects when the node goes down or the caller goes away. */
+  /** Rejects when the node goes down or the client disconnects. */
   readonly lost: Promise<never>;
   readonly release: () => void;
 }
 
-/** Made once: a call that is over needs no reason of its own, and a new error costs as much as the call. */
+/** Shared by all finished calls, because creating an error costs as much as a call. */
 const released = connectionLost();
 
-/** What a call in flight ends with when its node goes down. */
+/** The error of an in-flight call whose node goes down. */
 function connectionLost(): StatusError {
   return new StatusError(status.UNAVAILABLE, "error reading from server: EOF");
 }
@@ -129,7 +129,7 @@ function endWith(sim: SimulatedCluster, node: SimulatedNode, caller: Caller): En
     if (!node.isUp) end(connectionLost());
   };
   sim.listeners.add(onChange);
-  const unhear = caller.onGone(() => {
+  const unsubscribe = caller.onGone(() => {
     end(new StatusError(status.CANCELLED, "context canceled"));
   });
   return {
@@ -141,17 +141,17 @@ function endWith(sim: SimulatedCluster, node: SimulatedNode, caller: Caller): En
     lost,
     release: () => {
       sim.listeners.delete(onChange);
-      unhear();
+      unsubscribe();
       reason ??= released;
       controller?.abort(reason);
     },
   };
 }
 
-/** Who calls, and whether they are still there. */
+/** The client of a call. */
 export interface Caller {
   readonly roles: readonly string[];
-  /** Tells when the caller has gone away; gives how to hear no more of it. */
+  /** Subscribes to the client's disconnection. Returns a function that unsubscribes. */
   readonly onGone: (listener: () => void) => () => void;
 }
 
@@ -170,13 +170,13 @@ interface IncomingCall {
  */
 export type ReadCaller = (call: IncomingCall) => Caller;
 
-/** Roles of a connection on which calls are under way. */
+/** The roles of a connection with calls in flight. */
 interface KnownPeer {
   readonly roles: readonly string[];
   calls: number;
 }
 
-/** Reads the callers of one endpoint, each certificate once for all calls that overlap on a connection. */
+/** Identifies the callers of one endpoint. Concurrent calls on a connection share one certificate lookup. */
 export function callerReader(): ReadCaller {
   const known = new Map<string, KnownPeer>();
   return (call) => {
@@ -185,7 +185,7 @@ export function callerReader(): ReadCaller {
     known.set(address, peer);
     peer.calls += 1;
     const listeners = new Set<() => void>();
-    // Every call ends by it.
+    // grpc-js emits this at the end of every call.
     call.on("cancelled", () => {
       peer.calls -= 1;
       if (peer.calls === 0) known.delete(address);

@@ -20,22 +20,22 @@ import type { Operations } from "../../cluster/operations";
 import type { SimulatedCluster, SimulatedEtcd, SimulatedNode } from "../../cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../../cluster/cluster-error";
 
-/** There are few versions, and each of several hundred nodes is asked for some of its resources. */
-const answers = new Map<string, boolean>();
+/** Cached, because there are few versions and every resource read of several hundred nodes compares them. */
+const cache = new Map<string, boolean>();
 
 /** Whether a node runs this Talos version or a newer one; its pre-releases count as the release. */
 export function runsSince(node: SimulatedNode, version: string): boolean {
   const { talosVersion } = node.running;
-  const question = `${talosVersion} ${version}`;
-  const known = answers.get(question);
+  const key = `${talosVersion} ${version}`;
+  const known = cache.get(key);
   if (known !== undefined) return known;
-  const answer = semver.gte(talosVersion, `${version}-0`);
-  answers.set(question, answer);
-  return answer;
+  const result = semver.gte(talosVersion, `${version}-0`);
+  cache.set(key, result);
+  return result;
 }
 
 /**
- * Refuses a service that the node's Talos does not have yet.
+ * Rejects a service that the node's Talos version does not have yet.
  *
  * @throws StatusError Unimplemented with the text of Go's gRPC server.
  */
@@ -44,20 +44,20 @@ export function refuseBefore(node: SimulatedNode, version: string, service: stri
   throw new StatusError(status.UNIMPLEMENTED, `unknown service ${service}`);
 }
 
-/** What the methods need beside the world. */
+/** The dependencies of the Talos API methods. */
 export interface TalosApiSetting {
   readonly sim: SimulatedCluster;
   readonly operations: Operations;
   /** The kubeconfig that Talos hands out. */
   readonly kubeconfig: () => string;
-  /** Whether some Kubernetes API server answers. */
+  /** Whether a Kubernetes API server is available. */
   readonly isKubernetesUp: () => boolean;
-  /** Real time, for deadlines that callers give in seconds of theirs. */
+  /** Real time, for client deadlines. */
   readonly realClock: SimulatedClock;
-  /** Calendar time of a moment of the world, given in its milliseconds. */
+  /** Converts simulated milliseconds to a date. */
   readonly calendar: (simulatedTime: number) => Date;
   /**
-   * etcd as the member on this node knows it. Rejects with WorldError `unavailable`. Default: as the world knows it.
+   * The etcd state as seen by this node's member. Rejects with ClusterError `unavailable`. Defaults to `sim.etcd`.
    */
   readonly seeEtcd?: (node: SimulatedNode) => Promise<SimulatedEtcd>;
 }
@@ -66,7 +66,7 @@ export interface TalosApiSetting {
 export interface NodeCall extends TalosApiSetting {
   readonly node: SimulatedNode;
   readonly roles: readonly string[];
-  /** Aborts when the caller goes away or the node goes down. */
+  /** Aborts when the client disconnects or the node goes down. */
   readonly signal: AbortSignal;
 }
 
@@ -82,7 +82,7 @@ export type StreamMethod<Request, Frame> = (
   send: (frame: Frame) => void,
 ) => Promise<void>;
 
-/** Answers once the whole stream of the caller has come. */
+/** Responds after the client's stream has ended. */
 type UploadMethod<Frame, Response> = UnaryMethod<readonly Frame[], Response>;
 
 type NodeMethod<Method extends DescMethod> = Method extends DescMethodServerStreaming
@@ -96,7 +96,7 @@ export type NodeMethods<Service extends DescService> = {
   readonly [Name in keyof Service["method"]]: NodeMethod<Service["method"][Name]>;
 };
 
-/** A refusal with its gRPC code. */
+/** An error with a gRPC status code. */
 export class StatusError extends Error {
   declare readonly code: status;
 
@@ -135,7 +135,7 @@ const codes: Record<SimulatedErrorCode, status> = {
   unknown: status.UNKNOWN,
 };
 
-/** Any thrown value as a refusal; what is neither ours nor the world's is an Internal error. */
+/** Converts any thrown value to a StatusError. Unknown errors become Internal. */
 export function toStatusError(error: unknown): StatusError {
   if (error instanceof StatusError) return error;
   if (error instanceof ClusterError) return new StatusError(codes[error.code], error.message);
@@ -158,10 +158,10 @@ export function errorResponse<Response>(
 }
 
 function failure(target: string, error: unknown): ImagePull {
-  const refusal = toStatusError(error);
-  const status = { code: refusal.code, message: refusal.message };
+  const statusError = toStatusError(error);
+  const status = { code: statusError.code, message: statusError.message };
   return create(ImagePullSchema, {
-    metadata: { hostname: target, error: refusal.goText, status },
+    metadata: { hostname: target, error: statusError.goText, status },
   });
 }
 
@@ -176,10 +176,10 @@ export interface Endpoint {
   readonly setting: TalosApiSetting;
 }
 
-/** One method as the endpoint serves it: where a call goes, and what it does there. */
-export interface Routed<Method, Answer> {
+/** A method as served by an endpoint, with what is needed to route it. */
+export interface Routed<Method, Response> {
   readonly path: string;
-  readonly decode: Decode<Answer>;
+  readonly decode: Decode<Response>;
   readonly method: Method;
   readonly endpoint: Endpoint;
 }

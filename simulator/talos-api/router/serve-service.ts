@@ -30,7 +30,7 @@ import {
 export interface RoutedCall {
   /** gRPC path, such as `/machine.MachineService/Version`. */
   readonly path: string;
-  /** Values of the metadata keys; a key given twice may arrive as one text joined by commas. */
+  /** Values of the metadata keys. A repeated key may arrive as one comma-separated string. */
   readonly node: readonly string[];
   readonly nodes: readonly string[];
   /** Talos version of the endpoint's own node, whose apid routes. */
@@ -90,7 +90,7 @@ function refuseFanOut({ path, endpointVersion }: RoutedCall): void {
   );
 }
 
-// The descriptors fix request and response; here, where one wrapper serves all of them, they are unknown.
+// The descriptors define the request and response types, but this wrapper serves all methods.
 type AnyUnary = UnaryMethod<unknown, unknown>;
 
 type AnyStream = StreamMethod<unknown, object>;
@@ -103,14 +103,14 @@ export function serveService<Service extends DescService>(
 ): UntypedServiceImplementation {
   const readCaller = callerReader();
   const entries = Object.entries(definitionOf(service)).map(([name, { path, ...method }]) => {
-    const place = {
+    const route = {
       path,
       endpoint,
       readCaller,
       decode: method.responseDeserialize as Decode<object>,
     };
     const ours: unknown = methods[name as keyof typeof methods];
-    return [name, serverOf(method)({ ...place, method: ours as AnyUnary & AnyStream })];
+    return [name, serverOf(method)({ ...route, method: ours as AnyUnary & AnyStream })];
   });
   return Object.fromEntries(entries) as UntypedServiceImplementation;
 }
@@ -126,8 +126,8 @@ function serverOf({
   return requestStream ? serveUpload : serveUnary;
 }
 
-/** A method, and who reads its callers. */
-interface Served<Method, Answer> extends Routed<Method, Answer> {
+/** A routed method, with the function that identifies its callers. */
+interface Served<Method, Response> extends Routed<Method, Response> {
   readonly readCaller: ReadCaller;
 }
 
@@ -135,7 +135,7 @@ function serveStream(
   routed: Served<AnyStream, object>,
 ): handleServerStreamingCall<unknown, object> {
   return (call) => {
-    const answer = async (): Promise<void> => {
+    const respond = async (): Promise<void> => {
       const targets = targetsOf(call, routed);
       const caller = routed.readCaller(call);
       const send = (frame: object): void => {
@@ -145,7 +145,7 @@ function serveStream(
         ? streamFromMany(routed, { caller, request: call.request, targets: targets.targets, send })
         : streamFromOne(routed, { caller, request: call.request, target: targets, send }));
     };
-    answer().then(
+    respond().then(
       () => {
         call.end();
       },
@@ -172,7 +172,7 @@ function targetsOf(call: AnyCall, { path, endpoint }: Routed<unknown, unknown>):
   });
 }
 
-/** apid passes frames on as they come; here the nodes get all of them at its end. */
+/** apid forwards frames as they arrive. Here the node receives them all at the end of the stream. */
 function serveUpload(
   routed: Served<AnyUnary, unknown>,
 ): handleClientStreamingCall<unknown, unknown> {
@@ -182,12 +182,12 @@ function serveUpload(
       for await (const frame of call) received.push(frame);
       return received;
     };
-    reply(answerOnce(routed, call, frames), callback);
+    reply(callUnary(routed, call, frames), callback);
   };
 }
 
-function reply(answer: Promise<unknown>, callback: sendUnaryData<unknown>): void {
-  answer.then(
+function reply(pending: Promise<unknown>, callback: sendUnaryData<unknown>): void {
+  pending.then(
     (response) => {
       callback(null, response);
     },
@@ -198,7 +198,7 @@ function reply(answer: Promise<unknown>, callback: sendUnaryData<unknown>): void
   );
 }
 
-async function answerOnce(
+async function callUnary(
   routed: Served<AnyUnary, unknown>,
   call: AnyCall,
   requestOf: () => unknown,
@@ -214,7 +214,7 @@ async function answerOnce(
 function serveUnary(routed: Served<AnyUnary, unknown>): handleUnaryCall<unknown, unknown> {
   return (call, callback) => {
     reply(
-      answerOnce(routed, call, () => call.request),
+      callUnary(routed, call, () => call.request),
       callback,
     );
   };
@@ -224,65 +224,67 @@ type Send = (frame: object) => void;
 
 /** Passes the frames of one node through unchanged. */
 export async function streamFromOne(
-  { method, ...place }: Routed<AnyStream, object>,
-  asked: { caller: Caller; request: unknown; target: Targets; send: Send },
+  { method, ...route }: Routed<AnyStream, object>,
+  incoming: { caller: Caller; request: unknown; target: Targets; send: Send },
 ): Promise<void> {
-  const target = asked.target.kind === "one" ? asked.target.target : undefined;
-  await atNode({ ...place, caller: asked.caller, target }, (call) =>
-    method(call, asked.request, asked.send),
+  const target = incoming.target.kind === "one" ? incoming.target.target : undefined;
+  await atNode({ ...route, caller: incoming.caller, target }, (call) =>
+    method(call, incoming.request, incoming.send),
   );
 }
 
 /** Merges the streams of several nodes; a failure is one frame (grpc-proxy v0.5.2 proxy/handler_one2many.go). */
 export async function streamFromMany(
-  { method, ...place }: Routed<AnyStream, object>,
-  asked: { caller: Caller; request: unknown; targets: readonly string[]; send: Send },
+  { method, ...route }: Routed<AnyStream, object>,
+  incoming: { caller: Caller; request: unknown; targets: readonly string[]; send: Send },
 ): Promise<void> {
-  const ask = async (target: string): Promise<void> => {
+  const callNode = async (target: string): Promise<void> => {
     const metadata = create(MetadataSchema, { hostname: target });
     try {
-      await atNode({ ...place, caller: asked.caller, target }, (call) =>
-        method(call, asked.request, (frame) => {
-          asked.send({ ...frame, metadata });
+      await atNode({ ...route, caller: incoming.caller, target }, (call) =>
+        method(call, incoming.request, (frame) => {
+          incoming.send({ ...frame, metadata });
         }),
       );
     } catch (error) {
-      asked.send(errorFrame(place.decode, target, error));
+      incoming.send(errorFrame(route.decode, target, error));
     }
   };
-  await Promise.all(asked.targets.map(ask));
+  await Promise.all(incoming.targets.map(callNode));
 }
 
-/** Passes the answer of one node through unchanged. */
+/** Passes the response of one node through unchanged. */
 export async function unaryFromOne(
-  { method, ...place }: Routed<AnyUnary, unknown>,
-  asked: { caller: Caller; request: unknown; target: Targets },
+  { method, ...route }: Routed<AnyUnary, unknown>,
+  incoming: { caller: Caller; request: unknown; target: Targets },
 ): Promise<unknown> {
-  const target = asked.target.kind === "one" ? asked.target.target : undefined;
-  return atNode({ ...place, caller: asked.caller, target }, (call) => method(call, asked.request));
+  const target = incoming.target.kind === "one" ? incoming.target.target : undefined;
+  return atNode({ ...route, caller: incoming.caller, target }, (call) =>
+    method(call, incoming.request),
+  );
 }
 
 /**
- * Asks every node and joins the answers, each marked with its target as given; a node that fails contributes a
+ * Calls every node and merges the responses, each labelled with its target as given. A node that fails contributes a
  * message with nothing but its error (v1.13.0 internal/app/apid/pkg/backend/apid.go AppendInfo, BuildError).
  */
 export async function unaryFromMany(
-  { method, ...place }: Routed<AnyUnary, unknown>,
-  asked: { caller: Caller; request: unknown; targets: readonly string[] },
+  { method, ...route }: Routed<AnyUnary, unknown>,
+  incoming: { caller: Caller; request: unknown; targets: readonly string[] },
 ): Promise<{ messages: object[] }> {
   const messages: object[] = [];
-  const ask = async (target: string): Promise<void> => {
+  const callNode = async (target: string): Promise<void> => {
     const metadata = create(MetadataSchema, { hostname: target });
     try {
-      const response = await atNode({ ...place, caller: asked.caller, target }, (call) =>
-        method(call, asked.request),
+      const response = await atNode({ ...route, caller: incoming.caller, target }, (call) =>
+        method(call, incoming.request),
       );
       messages.push(...messagesOf(response).map((message) => ({ ...message, metadata })));
     } catch (error) {
-      messages.push(...messagesOf(errorResponse(place.decode, target, error)));
+      messages.push(...messagesOf(errorResponse(route.decode, target, error)));
     }
   };
-  await Promise.all(asked.targets.map(ask));
+  await Promise.all(incoming.targets.map(callNode));
   return { messages };
 }
 

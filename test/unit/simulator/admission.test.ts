@@ -18,7 +18,7 @@ describe("openAdmission", () => {
     });
   });
 
-  it("holds calls back side by side, each for as long as the latency", async () => {
+  it("delays concurrent calls independently by the latency", async () => {
     const clock = virtualClock();
     const { admit, counts } = openAdmission(20, clock);
     const waits = [version, nodes].map(async (call) => admit(call));

@@ -8,16 +8,16 @@ import { join, resolve } from "node:path";
 
 const program = resolve(__dirname, "../../../simulator/cli.js");
 
-describe("the sandbox's command line", function () {
+describe("npm run sandbox", function () {
   let directory = "";
 
   beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "sandbox-cli-"));
+    directory = await mkdtemp(join(tmpdir(), "simulator-cli-"));
   });
 
   afterEach(() => rm(directory, { recursive: true }));
 
-  it("prints one line for programs and ends when asked to", async () => {
+  it("prints one line of JSON with --json and exits on request", async () => {
     const running = execa("node", [program, "--nodes", "1", "--json", "--directory", directory]);
     const [line = ""] = (await firstOutput(running)).split("\n");
     const printed = JSON.parse(line) as { talosconfigPath: string; control: string };
@@ -26,7 +26,7 @@ describe("the sandbox's command line", function () {
     assert.equal((await running).exitCode, 0);
   });
 
-  it("tells people what to type and ends with Ctrl-C", async () => {
+  it("prints example commands and exits on Ctrl-C", async () => {
     const running = execa("node", [program, "--nodes", "1", "--directory", directory]);
     const text = await firstOutput(running);
     assert.match(text, /talosctl -n 10\.5\.0\.2 version/);
@@ -34,7 +34,7 @@ describe("the sandbox's command line", function () {
     assert.equal((await running).exitCode, 0);
   });
 
-  it("plants defects, and says which cannot be", async () => {
+  it("injects defects and reports those that cannot be injected", async () => {
     const plant = (defect: string) =>
       execa(
         "node",
@@ -55,7 +55,7 @@ describe("the sandbox's command line", function () {
     assert.match(stderr, /^--defect: node nobody does not exist$/m);
   });
 
-  it("names a wrong argument", async () => {
+  it("names an invalid argument", async () => {
     const { exitCode, stderr } = await execa("node", [program, "--nodes", "x"], { reject: false });
     assert.equal(exitCode, 1);
     assert.match(stderr, /--nodes x/);

@@ -6,8 +6,8 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { serveSimulated } from "./image-factory/serve-world";
 import { smallSimulated } from "./cluster/fixtures/small-world";
 
-describe("the served factory", () => {
-  it("answers what is always there, and HEAD without a body", () =>
+describe("the image factory server", () => {
+  it("serves the static routes, and HEAD without a body", () =>
     serveSimulated(async ({ get }) => {
       for (const path of ["/healthz", "/readyz", "/v2/", "/v2"])
         assert.equal((await get(path)).status, 200, path);
@@ -17,14 +17,14 @@ describe("the served factory", () => {
       assert.ok(Number(head.headers.get("content-length")) > 0);
     }));
 
-  it("knows no other path and no other method", () =>
+  it("rejects unknown paths and methods", () =>
     serveSimulated(async ({ get }) => {
       assert.equal((await get("/nothing")).status, 404);
       assert.equal((await get("/versions", { method: "POST" })).status, 405);
       assert.equal((await get("/schematics")).status, 405);
     }));
 
-  it("takes no endless body", () =>
+  it("rejects an oversized body", () =>
     serveSimulated(async ({ get }) => {
       const answer = await get("/schematics", { method: "POST", body: "#".repeat(2_000_000) });
       assert.equal(answer.status, 400);
@@ -32,7 +32,7 @@ describe("the served factory", () => {
 });
 
 describe("releases over HTTP", () => {
-  it("list Talos versions with v, and none that are broken", () =>
+  it("list Talos versions with a v prefix, excluding broken ones", () =>
     serveSimulated(async ({ get }) => {
       const versions = (await (await get("/versions")).json()) as string[];
       assert.ok(versions.includes("v1.13.0") && !versions.includes("v1.13.99"));
@@ -57,7 +57,7 @@ describe("releases over HTTP", () => {
       assert.ok(Array.isArray(overlays) && overlays.length === 1);
     }));
 
-  it("know no version that is not released", () =>
+  it("return 404 for an unreleased version", () =>
     serveSimulated(async ({ get }) => {
       for (const kind of ["extensions", "overlays"])
         assert.equal((await get(`/version/v1.99.0/${kind}/official`)).status, 404);
@@ -65,7 +65,7 @@ describe("releases over HTTP", () => {
 });
 
 describe("schematics over HTTP", () => {
-  it("are posted as YAML or JSON and read again", () =>
+  it("can be posted as YAML or JSON and read back", () =>
     serveSimulated(async ({ get, sim }) => {
       const extensions = { officialExtensions: ["siderolabs/zfs"] };
       const body = JSON.stringify({ customization: { systemExtensions: extensions } });
@@ -80,7 +80,7 @@ describe("schematics over HTTP", () => {
       assert.deepEqual(await again.json(), { id, schematic });
     }));
 
-  it("are refused with 400 and not found with 404", () =>
+  it("return 400 if invalid and 404 if unknown", () =>
     serveSimulated(async ({ get }) => {
       const refused = await get("/schematics", { method: "POST", body: "customisation: {}" });
       assert.equal(refused.status, 400);
@@ -95,7 +95,7 @@ describe("schematics over HTTP", () => {
 const path = `/v2/metal-installer/${emptySchematic}/manifests`;
 
 describe("manifests over HTTP", () => {
-  it("of a factory need no token, and HEAD tells the digest of what GET gives", () =>
+  it("need no token on the factory, and HEAD returns the digest of the GET body", () =>
     serveSimulated(async ({ get }) => {
       const answer = await get(`${path}/v1.13.0`);
       const digest = createHash("sha256")
@@ -106,7 +106,7 @@ describe("manifests over HTTP", () => {
       assert.equal(head.headers.get("docker-content-digest"), `sha256:${digest}`);
     }));
 
-  it("of a factory are refused: unknown schematic, unknown version, missing extension, fault", () =>
+  it("fail on the factory for an unknown schematic or version, a missing extension or a fault", () =>
     serveSimulated(async ({ get, sim }) => {
       const unknown = `/v2/metal-installer/${"0".repeat(64)}/manifests/v1.13.0`;
       assert.equal((await get(unknown)).status, 404);
@@ -122,7 +122,7 @@ describe("manifests over HTTP", () => {
       assert.equal((await get(`${path}/v1.13.0`)).status, 404);
     }));
 
-  it("of a plain registry want an anonymous token", () =>
+  it("require an anonymous token on a plain registry", () =>
     serveSimulated(async ({ get }) => {
       const manifest = "/v2/siderolabs/installer/manifests/v1.13.0?ns=ghcr.io";
       const refused = await get(manifest);
@@ -139,7 +139,7 @@ describe("manifests over HTTP", () => {
 });
 
 describe("startImageFactory", () => {
-  it("serves on loopback, and nodes pull images that are named after its host", async () => {
+  it("serves on loopback, and nodes can pull images from its host", async () => {
     const { sim } = smallSimulated();
     const { host, close } = await startImageFactory(sim);
     const image = `${host}/metal-installer/${emptySchematic}:v1.13.0`;
@@ -151,7 +151,7 @@ describe("startImageFactory", () => {
     await assert.rejects(fetch(`http://${host}/healthz`));
   });
 
-  it("breaks connections while it is unreachable, though nodes still pull", async () => {
+  it("drops connections while unreachable, but nodes can still pull", async () => {
     const { sim } = smallSimulated();
     const { host, close } = await startImageFactory(sim);
     const clear = armFault(sim, { kind: "factory-unreachable" });

@@ -10,7 +10,7 @@ import { settle, timestampOf, virtualClock } from "../../../simulator/cluster/cl
 import { createCluster } from "../../../simulator/cluster/create-cluster";
 
 describe("inProcessPorts", () => {
-  it("shows the world without taking real time", async () => {
+  it("reads the simulated cluster without taking real time", async () => {
     const clock = virtualClock();
     const sim = createCluster({}, clock);
     const { talos, clock: time } = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
@@ -23,7 +23,7 @@ describe("inProcessPorts", () => {
     assert.ok(time.now() - started >= 86_400_000);
   });
 
-  it("stops for ever where it stands when it is killed", async () => {
+  it("never completes a call after it is killed", async () => {
     const clock = virtualClock();
     const sim = createCluster({}, clock);
     const engine = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
@@ -42,15 +42,15 @@ describe("inProcessPorts", () => {
 });
 
 describe("runInVirtualTime", () => {
-  it("says so when nothing is left to wait for", async () => {
+  it("throws if no timer is pending", async () => {
     const clock = virtualClock();
     const never = new Promise(() => undefined);
-    await assert.rejects(runInVirtualTime({ clock }, never), /Nothing is left/);
+    await assert.rejects(runInVirtualTime({ clock }, never), /never settled/);
   });
 });
 
 describe("recordingReporter", () => {
-  it("keeps each line with its kind and the world's time, and passes it on", () => {
+  it("records each line with its kind and simulated time, and passes it on", () => {
     const clock = virtualClock();
     const passedOn: string[] = [];
     const reporter = recordingReporter(createCluster({}, clock), ({ text }) => passedOn.push(text));
@@ -66,8 +66,8 @@ describe("recordingReporter", () => {
   });
 });
 
-describe("worldClockPort", () => {
-  it("tells the date that the world's objects tell", async () => {
+describe("simulatedClockPort", () => {
+  it("agrees with the timestamps of Kubernetes objects", async () => {
     const clock = virtualClock();
     const sim = createCluster({}, clock);
     const port = simulatedClockPort(sim, createLifeline(sim));

@@ -9,7 +9,7 @@ import { servedSnapshot, startSimulator } from "../../../simulator/start-simulat
 import { smallSimulated } from "./cluster/fixtures/small-world";
 
 describe("servedSnapshot", () => {
-  it("sends the file from any node that is up, and is on record", async () => {
+  it("serves the file from any node that is up, and logs it", async () => {
     const { sim, controlPlane } = smallSimulated();
     const file = Buffer.from("bytes");
     const snapshot = servedSnapshot(() => file);
@@ -26,12 +26,12 @@ describe("startSimulator", () => {
   let directory = "";
 
   before(async () => {
-    directory = join(await mkdtemp(join(tmpdir(), "sandbox-")), "inside");
+    directory = join(await mkdtemp(join(tmpdir(), "simulator-")), "inside");
   });
 
   after(() => rm(join(directory, ".."), { recursive: true }));
 
-  it("writes its secrets for the owner alone", async () => {
+  it("writes its secrets with owner-only permissions", async () => {
     const simulator = await startSimulator({ directory });
     try {
       assert.equal((await stat(directory)).mode & 0o777, 0o700);
@@ -47,7 +47,7 @@ describe("startSimulator", () => {
     }
   });
 
-  it("is a cluster for a Kubernetes client", async () => {
+  it("serves a Kubernetes client", async () => {
     const simulator = await startSimulator({ directory, sim: { controlPlanes: 1, workers: 1 } });
     try {
       const config = new KubeConfig();
@@ -60,7 +60,7 @@ describe("startSimulator", () => {
     }
   });
 
-  it("lets a referee watch where asked", async () => {
+  it("starts the invariant checker on request", async () => {
     const alone = await startSimulator({ directory, sim: { controlPlanes: 1, workers: 0 } });
     alone.stop();
     assert.equal(alone.checker, undefined);
@@ -69,7 +69,7 @@ describe("startSimulator", () => {
     assert.deepEqual(watched.checker?.violations(), []);
   });
 
-  it("listens no more after its stop", async () => {
+  it("closes its listeners when stopped", async () => {
     const simulator = await startSimulator({ directory });
     simulator.stop();
     const [address = ""] = simulator.endpoints.values();

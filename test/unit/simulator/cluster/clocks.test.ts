@@ -12,7 +12,7 @@ import {
 import { smallSimulated } from "./fixtures/small-world";
 
 describe("virtualClock", () => {
-  it("runs callbacks by time, and those of one time as they were set", () => {
+  it("runs callbacks in time order, and ties in the order they were scheduled", () => {
     fc.assert(
       fc.property(fc.array(fc.nat(50), { maxLength: 40 }), (waits) => {
         const clock = virtualClock();
@@ -29,7 +29,7 @@ describe("virtualClock", () => {
     );
   });
 
-  it("runs what a callback sets, if it falls due in the same advance", () => {
+  it("runs a nested timer that becomes due in the same advance", () => {
     const clock = virtualClock();
     const times: number[] = [];
     clock.after(10, () => clock.after(5, () => times.push(clock.now())));
@@ -39,7 +39,7 @@ describe("virtualClock", () => {
     assert.deepEqual(times, [15]);
   });
 
-  it("jumps to the next callback and says when none is left", () => {
+  it("advances to the next callback and returns false when none is left", () => {
     const clock = virtualClock();
     clock.after(1_000, () => undefined);
     assert.equal(clock.advanceToNext(), true);
@@ -47,39 +47,39 @@ describe("virtualClock", () => {
     assert.equal(clock.advanceToNext(), false);
   });
 
-  it("forgets what was cancelled", () => {
+  it("does not run cancelled callbacks", () => {
     const clock = virtualClock();
     const timer = clock.after(1, () => assert.fail("ran"));
     timer.cancel();
     assert.equal(clock.advanceToNext(), false);
   });
 
-  it("repeats a look after what each look gives, and jumps over those that are to be repeated", () => {
+  it("repeats a poll after the delay it returns, and skips over repeating polls", () => {
     const clock = virtualClock();
-    const looks: number[] = [];
+    const polls: number[] = [];
     const pauses = [3, 4];
     clock.repeat(2, () => {
-      looks.push(clock.now());
+      polls.push(clock.now());
       return pauses.shift();
     });
-    clock.after(4, () => looks.push(-1));
+    clock.after(4, () => polls.push(-1));
     assert.equal(clock.advanceToNext(), true);
-    assert.deepEqual(looks, [2, -1]);
+    assert.deepEqual(polls, [2, -1]);
     assert.equal(clock.advanceToNext(), true);
-    assert.deepEqual(looks, [2, -1, 5, 9]);
+    assert.deepEqual(polls, [2, -1, 5, 9]);
     assert.equal(clock.advanceToNext(), false);
   });
 
-  it("repeats no look that was cancelled, not even in the middle of one", () => {
+  it("stops repeating a cancelled poll, even if it is cancelled while running", () => {
     const clock = virtualClock();
-    let looks = 0;
+    let polls = 0;
     const looking = clock.repeat(1, () => {
-      looks += 1;
-      if (looks === 2) looking.cancel();
+      polls += 1;
+      if (polls === 2) looking.cancel();
       return 1;
     });
     clock.advance(10);
-    assert.equal(looks, 2);
+    assert.equal(polls, 2);
   });
 });
 
@@ -92,7 +92,7 @@ describe("scaledClock", () => {
     clock.close();
   });
 
-  it("has reached the time of a callback when it runs", async () => {
+  it("has reached a callback's scheduled time when it runs", async () => {
     const clock = scaledClock(0.01);
     const lateness = await Promise.all(
       [100, 150, 250, 333].map(
@@ -110,7 +110,7 @@ describe("scaledClock", () => {
     clock.close();
   });
 
-  it("runs nothing that was cancelled, by itself or by close", async () => {
+  it("does not run callbacks after cancel or close", async () => {
     const clock = scaledClock(1e-6);
     clock.after(1, () => assert.fail("cancelled")).cancel();
     const other = scaledClock(1e-6);
@@ -120,18 +120,18 @@ describe("scaledClock", () => {
     clock.close();
   });
 
-  it("repeats a look until one gives no further pause", async () => {
+  it("repeats a poll until it returns undefined", async () => {
     const clock = scaledClock(1e-6);
     const pauses = [1_000, 2_000, undefined];
-    let looks = 0;
+    let polls = 0;
     await new Promise<void>((resolve) =>
       clock.repeat(500, () => {
-        const pause = pauses[looks++];
+        const pause = pauses[polls++];
         if (pause === undefined) resolve();
         return pause;
       }),
     );
-    assert.equal(looks, 3);
+    assert.equal(polls, 3);
     assert.ok(clock.now() >= 3_500);
     clock.close();
   });
@@ -142,7 +142,7 @@ function timerAt(at: number, order: number): Timer {
 }
 
 describe("timerQueue", () => {
-  it("gives what was put in, by time and then by order, without what was cancelled meanwhile", () => {
+  it("returns timers by time and then by order, skipping cancelled ones", () => {
     const entry = fc.record({ at: fc.nat(20), isCancelled: fc.boolean() });
     fc.assert(
       fc.property(fc.array(entry, { maxLength: 60 }), (entries) => {
@@ -165,7 +165,7 @@ describe("timerQueue", () => {
     );
   });
 
-  it("shows the next one without taking it", () => {
+  it("peeks at the next timer without removing it", () => {
     const queue = timerQueue();
     assert.equal(queue.peek(), undefined);
     const timer = timerAt(1, 0);
@@ -176,7 +176,7 @@ describe("timerQueue", () => {
 });
 
 describe("timestampOf", () => {
-  it("tells world time as RFC 3339 with whole seconds", () => {
+  it("formats simulated time as RFC 3339 with second precision", () => {
     const { sim, clock } = smallSimulated({ controlPlanes: 1, workers: 0 });
     assert.equal(timestampOf(sim), "2026-01-01T00:00:00Z");
     clock.advance(90_500);
@@ -185,7 +185,7 @@ describe("timestampOf", () => {
 });
 
 describe("settle", () => {
-  it("moves the clock as far as the promise needs", async () => {
+  it("advances the clock as far as the promise needs", async () => {
     const clock = virtualClock();
     const wait = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
     const chain = wait(10)
@@ -196,7 +196,7 @@ describe("settle", () => {
     assert.equal(clock.now(), 30);
   });
 
-  it("lets chains of promises, long and entangled, run to their end between two callbacks", async () => {
+  it("drains long and nested promise chains between callbacks", async () => {
     const clock = virtualClock();
     const seen: number[] = [];
     const procedure = async (): Promise<void> => {
@@ -211,7 +211,7 @@ describe("settle", () => {
     assert.deepEqual(seen, [1, 2, 3, 4, 5]);
   });
 
-  it("gives real timers their turn however long the story is", async () => {
+  it("lets real timers run during a long simulation", async () => {
     const clock = virtualClock();
     let hasTurn = false;
     setImmediate(() => setImmediate(() => (hasTurn = true)));
@@ -221,25 +221,25 @@ describe("settle", () => {
     assert.ok(hasTurn);
   });
 
-  it("tells what a callback throws", async () => {
+  it("rejects with the error that a callback throws", async () => {
     const clock = virtualClock();
     clock.after(1, () => {
-      throw new Error("broken world");
+      throw new Error("broken callback");
     });
-    await assert.rejects(settle(clock, new Promise(() => undefined)), /broken world/);
+    await assert.rejects(settle(clock, new Promise(() => undefined)), /broken callback/);
   });
 
-  it("passes a rejection on", async () => {
+  it("propagates a rejection", async () => {
     await assert.rejects(settle(virtualClock(), Promise.reject(new Error("no"))), /no/);
   });
 
-  it("does not hang on what can never happen", async () => {
+  it("throws instead of hanging if the promise can never settle", async () => {
     await assert.rejects(settle(virtualClock(), new Promise(() => undefined)), /never settled/);
   });
 });
 
 describe("pause", () => {
-  it("is over when the clock has gone on for so long, and not before", async () => {
+  it("resolves after the given time and not before", async () => {
     const { clock } = smallSimulated();
     let isOver = false;
     const waiting = pause(clock, 50).then(() => (isOver = true));

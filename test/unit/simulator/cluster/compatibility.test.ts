@@ -11,7 +11,7 @@ import {
 } from "../../../../simulator/cluster/compatibility";
 
 describe("hostProblem", () => {
-  // talos.md §2.6: which jumps the code allows and refuses.
+  // The host version ranges of pkg/machinery/compatibility.
   const cases: [string, string, RegExp | undefined][] = [
     ["1.12.0", "1.13.0", undefined],
     ["1.12.3", "1.14.0", undefined],
@@ -30,7 +30,7 @@ describe("hostProblem", () => {
 });
 
 describe("kubernetesProblem", () => {
-  it("knows the window of each Talos (talos.md §2.6)", () => {
+  it("checks the Kubernetes range of each Talos version", () => {
     assert.equal(kubernetesProblem("1.12.0", "1.30.0"), undefined);
     assert.equal(kubernetesProblem("1.12.0", "1.35.9"), undefined);
     assert.match(kubernetesProblem("1.12.0", "1.29.9") ?? "", /1\.29\.9 is too old .* 1\.12\.0/);
@@ -39,8 +39,8 @@ describe("kubernetesProblem", () => {
   });
 });
 
-describe("what came with which version", () => {
-  it("the lifecycle API with 1.13", () => {
+describe("version-dependent features", () => {
+  it("the lifecycle API exists since 1.13", () => {
     assert.deepEqual(["1.12.11", "1.13.0", "1.14.0-rc.1"].map(hasLifecycleApi), [
       false,
       true,
@@ -48,7 +48,7 @@ describe("what came with which version", () => {
     ]);
   });
 
-  it("preserve as the switch of the etcd check with 1.12.9 and 1.13.4", () => {
+  it("preserve skips the etcd check since 1.12.9 and 1.13.4", () => {
     const versions = ["1.11.6", "1.12.8", "1.12.9", "1.13.0", "1.13.3", "1.13.4", "1.14.0"];
     assert.deepEqual(versions.map(preserveSkipsEtcdCheck), [
       false,
@@ -61,14 +61,14 @@ describe("what came with which version", () => {
     ]);
   });
 
-  it("the judgement of Kubernetes images in the configuration with 1.11", () => {
+  it("Kubernetes images in the configuration are validated since 1.11", () => {
     assert.deepEqual(["1.10.9", "1.11.0"].map(judgesKubernetesInConfiguration), [false, true]);
   });
 });
 
 describe("etcdVersion", () => {
   // pkg/machinery/constants/constants.go DefaultEtcdVersion of each tag.
-  it("crosses etcd's minors where Talos does", () => {
+  it("follows the default etcd minor of each Talos version", () => {
     assert.deepEqual(etcdVersion("1.10.9"), { server: "3.5.21", storage: "3.5.0" });
     assert.equal(etcdVersion("1.11.0").storage, "3.6.0");
     assert.equal(etcdVersion("1.13.9").storage, "3.6.0");
@@ -76,7 +76,7 @@ describe("etcdVersion", () => {
     assert.equal(etcdVersion("1.8.0").storage, "3.5.0");
   });
 
-  it("is the one that the machine configuration names, whose flags must fit", () => {
+  it("uses the configured image, which must accept Talos' flags", () => {
     const old = { etcdImage: "registry.k8s.io/etcd:v3.5.21" };
     assert.equal(etcdVersion("1.13.9", old).server, "3.5.21");
     assert.deepEqual([takesFlags("1.13.9", old), takesFlags("1.14.0", old)], [true, false]);

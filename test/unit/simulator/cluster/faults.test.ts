@@ -4,7 +4,7 @@ import { seededRandom } from "../../../../simulator/cluster/seeded-random";
 import { smallSimulated } from "./fixtures/small-world";
 
 describe("armFault", () => {
-  it("holds for its own node until it is lifted", () => {
+  it("affects only its own node, until it is cleared", () => {
     const { sim, worker } = smallSimulated();
     const clear = armFault(sim, { kind: "installer-fails", node: worker(1).name });
     assert.equal(hasNodeFault(sim, "installer-fails", worker(1).name), true);
@@ -20,7 +20,7 @@ describe("faultCatalogue", () => {
     assert.deepEqual([...new Set(kinds)], kinds);
   });
 
-  it("draws what can be armed and lifted in any world", () => {
+  it("generates faults that can be armed and cleared in any cluster", () => {
     for (const size of [
       { controlPlanes: 1, workers: 0 },
       { controlPlanes: 3, workers: 2 },
@@ -43,7 +43,7 @@ describe("faultCatalogue", () => {
         }
   });
 
-  it("draws every kind but a missing image in a common world", () => {
+  it("generates every kind except image-missing in a default cluster", () => {
     const { sim } = smallSimulated();
     const undrawn = faultCatalogue.filter(({ draw }) =>
       Array.from({ length: 20 }, (_none, seed) => draw(seededRandom(seed), sim)).every(

@@ -27,7 +27,7 @@ function deployment(replicas: number): KubernetesObject {
 }
 
 describe("memoryObjectStore", () => {
-  it("names, numbers and dates what it creates, and refuses a second one", () => {
+  it("assigns uid, resource version and creation time, and rejects duplicates", () => {
     const store = emptyStore();
     const { metadata } = store.create(deployment(1));
     assert.deepEqual(
@@ -37,7 +37,7 @@ describe("memoryObjectStore", () => {
     assert.throws(() => store.create(deployment(1)), simulatedError("already-exists", /"web"/));
   });
 
-  it("gives and takes copies", () => {
+  it("copies objects on input and output", () => {
     const store = emptyStore();
     const given = deployment(1);
     const taken = store.create(given);
@@ -46,7 +46,7 @@ describe("memoryObjectStore", () => {
     assert.equal(store.get("Deployment", "default", "web")?.metadata.name, "web");
   });
 
-  it("puts another object in the place of one that changes, and shares what stays the same", () => {
+  it("replaces a changed object and shares its unchanged parts", () => {
     const store = emptyStore();
     store.create(deployment(1));
     const before = store.peek("Deployment", "default", "web");
@@ -58,7 +58,7 @@ describe("memoryObjectStore", () => {
     assert.equal(after?.spec, before.spec);
   });
 
-  it("writes without a copy for those inside, to the same effect", () => {
+  it("write has the effect of update, without the copy", () => {
     const store = emptyStore();
     store.create(deployment(1));
     let changes = 0;
@@ -69,7 +69,7 @@ describe("memoryObjectStore", () => {
     assert.equal(changes, 1);
   });
 
-  it("counts a generation for a change of spec alone, and keeps a status that is not brought", () => {
+  it("increments the generation only for spec changes, and keeps an omitted status", () => {
     const store = emptyStore();
     store.create(deployment(1));
     const status = store.update({ ...deployment(1), status: { replicas: 1 } });
@@ -82,12 +82,12 @@ describe("memoryObjectStore", () => {
   it("writes nothing when nothing changes", () => {
     const store = emptyStore();
     store.create(deployment(1));
-    store.watch(() => assert.fail("told"));
+    store.watch(() => assert.fail("unexpected event"));
     store.update(deployment(1));
     assert.equal(store.resourceVersion, 1);
   });
 
-  it("refuses a stale version, and what is not there", () => {
+  it("rejects a stale resource version and a missing object", () => {
     const store = emptyStore();
     const first = store.create(deployment(1));
     store.update(deployment(2));
@@ -97,37 +97,37 @@ describe("memoryObjectStore", () => {
     assert.throws(() => store.update(other), simulatedError("not-found"));
   });
 
-  it("tells every change in order until one stops listening", () => {
+  it("reports every change in order until the watch stops", () => {
     const store = emptyStore();
-    const told: string[] = [];
+    const events: string[] = [];
     const stop = store.watch(({ type, object }) =>
-      told.push(`${type} ${object.metadata.resourceVersion ?? ""}`),
+      events.push(`${type} ${object.metadata.resourceVersion ?? ""}`),
     );
     store.create(deployment(1));
     store.update(deployment(2));
     store.delete("Deployment", "default", "web");
     stop();
     store.create(deployment(1));
-    assert.deepEqual(told, ["ADDED 1", "MODIFIED 2", "DELETED 3"]);
+    assert.deepEqual(events, ["ADDED 1", "MODIFIED 2", "DELETED 3"]);
   });
 
-  it("lets others take the place of all, as they are, and tells the difference", () => {
+  it("replaces all objects unchanged and reports the differences", () => {
     const store = emptyStore();
     const kept = store.create(deployment(1));
     const gone = store.create({ ...deployment(1), metadata: { namespace: "b", name: "gone" } });
     const { resourceVersion } = store;
-    const told: string[] = [];
-    store.watch(({ type, object }) => told.push(`${type} ${object.metadata.name}`));
+    const events: string[] = [];
+    store.watch(({ type, object }) => events.push(`${type} ${object.metadata.name}`));
     const added = { ...gone, metadata: { ...gone.metadata, name: "added", uid: "other" } };
     store.replaceAll([kept, added]);
-    assert.deepEqual(told, ["DELETED gone", "ADDED added"]);
+    assert.deepEqual(events, ["DELETED gone", "ADDED added"]);
     assert.deepEqual(store.list("Deployment"), [kept, added]);
     assert.equal(store.resourceVersion, resourceVersion);
     store.replaceAll([{ ...kept, metadata: { ...kept.metadata, resourceVersion: "7" } }, added]);
-    assert.deepEqual(told.slice(2), [`MODIFIED ${kept.metadata.name}`]);
+    assert.deepEqual(events.slice(2), [`MODIFIED ${kept.metadata.name}`]);
   });
 
-  it("removes a deleted object with the last of its finalizers", () => {
+  it("removes a deleted object with its last finalizer", () => {
     const store = emptyStore();
     const held = deployment(1);
     held.metadata.finalizers = ["keep"];
@@ -160,7 +160,7 @@ function pod(namespace: string | undefined, name: string, uid = "1"): Kubernetes
 }
 
 describe("objectsOfKind", () => {
-  it("takes an empty namespace for none", () => {
+  it("treats an empty namespace as none", () => {
     const nodes = objectsOfKind();
     const node = pod(undefined, "worker-1");
     nodes.put(node);
@@ -168,7 +168,7 @@ describe("objectsOfKind", () => {
     assert.equal(nodes.find(undefined, "worker-1"), node);
   });
 
-  it("lists in order of creation, with what was put in the place of another and without what was removed", () => {
+  it("lists in order of creation, reflecting replacements and removals", () => {
     const pods = objectsOfKind();
     for (const each of [pod("a", "1"), pod("b", "2"), pod("a", "3")]) pods.put(each);
     const before = pods.list("a");
@@ -184,7 +184,7 @@ describe("objectsOfKind", () => {
     assert.deepEqual(
       before.map(({ metadata }) => metadata.uid),
       ["1", "1"],
-      "a list that was given out does not change",
+      "a returned list does not change",
     );
     pods.remove("a", "1");
     assert.deepEqual(

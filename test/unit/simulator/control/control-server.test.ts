@@ -21,7 +21,7 @@ function call(
   return new Promise((resolve, reject) => {
     const text = body === undefined ? "" : JSON.stringify(body);
     const headers = { "content-length": Buffer.byteLength(text) };
-    const asked = request(url, { method, headers }, (response) => {
+    const outgoing = request(url, { method, headers }, (response) => {
       const chunks: Buffer[] = [];
       response.on("data", (chunk: Buffer) => chunks.push(chunk));
       response.on("end", () => {
@@ -29,13 +29,13 @@ function call(
         resolve({ code: response.statusCode ?? 0, body: JSON.parse(answer) as unknown });
       });
     });
-    asked.on("error", reject);
-    asked.end(text);
+    outgoing.on("error", reject);
+    outgoing.end(text);
   });
 }
 
 describe("openControlServer", () => {
-  it("lets other processes see and steer the sandbox", async () => {
+  it("lets other processes inspect and control the simulator", async () => {
     const directory = await mkdtemp(join(tmpdir(), "control-"));
     const simulator = await startSimulator({ directory, checker: {} });
     let stops = 0;
@@ -89,24 +89,24 @@ describe("openControlServer", () => {
 });
 
 describe("changeOutOfBand", () => {
-  it("gives a node another version", () => {
+  it("changes a node's Talos version", () => {
     const { sim, worker } = testSimulated();
     changeOutOfBand(sim, { node: worker.name, talosVersion: "1.12.4" });
     assert.equal(worker.running.talosVersion, "1.12.4");
     assert.match(worker.running.image, /:v1\.12\.4$/);
   });
 
-  it("refuses strangers and what is no version", () => {
+  it("rejects unknown nodes and invalid versions", () => {
     const { sim, worker } = testSimulated();
     const change = (node: string, talosVersion: string) => () =>
       changeOutOfBand(sim, { node, talosVersion });
     assert.throws(change("nobody", "1.12.4"), /nobody does not exist/);
-    assert.throws(change(worker.name, "latest"), /no version/);
+    assert.throws(change(worker.name, "latest"), /not a version/);
   });
 });
 
 describe("loseEtcdOf", () => {
-  it("ends the member of a node, and refuses strangers", () => {
+  it("stops the node's member and rejects unknown nodes", () => {
     const { sim, controlPlane } = testSimulated();
     loseEtcdOf(sim, { node: controlPlane.name });
     assert.equal(controlPlane.services.get("etcd")?.state, "Failed");
@@ -114,17 +114,17 @@ describe("loseEtcdOf", () => {
   });
 });
 
-describe("keepLifts", () => {
-  it("ends what was begun with the same content, once", () => {
-    const told: string[] = [];
+describe("trackInjections", () => {
+  it("clears the injection with the same JSON, once", () => {
+    const events: string[] = [];
     const kept = keepLifts((what) => {
-      told.push(`begin ${JSON.stringify(what)}`);
-      return () => told.push(`end ${JSON.stringify(what)}`);
+      events.push(`begin ${JSON.stringify(what)}`);
+      return () => events.push(`end ${JSON.stringify(what)}`);
     });
     assert.equal(kept.begin({ kind: "a" }), 1);
     assert.equal(kept.begin({ kind: "b" }), 2);
     assert.equal(kept.end({ kind: "a" }), 1);
     assert.equal(kept.end({ kind: "a" }), 1);
-    assert.deepEqual(told, ['begin {"kind":"a"}', 'begin {"kind":"b"}', 'end {"kind":"a"}']);
+    assert.deepEqual(events, ['begin {"kind":"a"}', 'begin {"kind":"b"}', 'end {"kind":"a"}']);
   });
 });

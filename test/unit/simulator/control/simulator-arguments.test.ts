@@ -8,15 +8,15 @@ import {
 import { defectKinds } from "../../../../simulator/cluster/defects/plant-defect";
 import { simulatedError } from "../cluster/fixtures/small-world";
 
-describe("parseSandboxArguments", () => {
-  it("has three control planes and two workers unless told otherwise", () => {
+describe("parseSimulatorArguments", () => {
+  it("defaults to three control-plane nodes and two workers", () => {
     const { simulator, json } = parseSimulatorArguments([]);
     assert.deepEqual(simulator.sim, { controlPlanes: 3, workers: 2 });
     assert.equal(simulator.directory, undefined);
     assert.equal(json, false);
   });
 
-  it("reads everything", () => {
+  it("parses every flag", () => {
     const { simulator, json } = parseSimulatorArguments([
       ...["--nodes", "1+0", "--talos", "v1.13.0", "--kubernetes", "1.35.1"],
       ...["--factor", "0.05", "--seed", "7", "--directory", "somewhere", "--json"],
@@ -32,7 +32,7 @@ describe("parseSandboxArguments", () => {
     assert.equal(json, true);
   });
 
-  it("sorts defects into those of the start and those to be planted", () => {
+  it("separates access defects from cluster defects", () => {
     const { simulator, defects } = parseSimulatorArguments([
       ...["--defect", "reader-only", "--defect", "bare-pod,node=demo-worker-1"],
       ...["--defect", "certificate-expires-soon,inMs=1000"],
@@ -41,30 +41,30 @@ describe("parseSandboxArguments", () => {
     assert.deepEqual(defects, [{ kind: "bare-pod", node: "demo-worker-1" }]);
   });
 
-  it("names the wrong argument", () => {
+  it("names the invalid argument", () => {
     assert.throws(() => parseSimulatorArguments(["--nodes", "two"]), /--nodes two/);
     assert.throws(() => parseSimulatorArguments(["--nodes", "0+1"]), /--nodes 0\+1/);
     assert.throws(() => parseSimulatorArguments(["--talos", "1.13"]), /--talos 1\.13/);
     assert.throws(() => parseSimulatorArguments(["--factor", "0"]), /--factor 0/);
     assert.throws(() => parseSimulatorArguments(["--latency", "soon"]), /--latency soon/);
     assert.throws(() => parseSimulatorArguments(["--frobnicate"]), /frobnicate/);
-    assert.throws(() => parseSimulatorArguments(["--defect", "moth"]), /one of the kinds/);
+    assert.throws(() => parseSimulatorArguments(["--defect", "moth"]), /valid kinds are/);
   });
 });
 
 describe("checkedDefect", () => {
-  it("takes every kind as it is", () => {
+  it("accepts every known kind", () => {
     for (const kind of defectKinds) assert.deepEqual(checkedDefect({ kind }), { kind });
   });
 
-  it("lists the kinds where an unknown one is named", () => {
+  it("lists the valid kinds for an unknown one", () => {
     for (const value of [{ kind: "toString" }, {}, null, "bare-pod", 7])
       assert.throws(() => checkedDefect(value), simulatedError("invalid-argument", /bare-pod, /));
   });
 });
 
 describe("checkedFault", () => {
-  it("takes every known kind and lists them otherwise", () => {
+  it("accepts every known kind and lists them for an unknown one", () => {
     const fault = { kind: "kubernetes-api-away" };
     assert.equal(checkedFault(fault), fault);
     for (const wrong of [{ kind: "moth" }, {}, null, "etcd-alarm"])
@@ -76,7 +76,7 @@ describe("checkedFault", () => {
 });
 
 describe("parseDefect", () => {
-  it("reads kind and fields", () => {
+  it("parses the kind and fields", () => {
     assert.deepEqual(parseDefect("no-room-elsewhere"), { kind: "no-room-elsewhere" });
     assert.deepEqual(parseDefect("clock-skew,node=demo-worker-1,skewMs=-90000"), {
       kind: "clock-skew",
@@ -95,8 +95,8 @@ describe("parseDefect", () => {
     });
   });
 
-  it("names what is wrong", () => {
+  it("names the invalid part", () => {
     assert.throws(() => parseDefect("bare-pod,node"), /"node" is not <field>=<value>/);
-    assert.throws(() => parseDefect("moth,node=a"), /a defect has one of the kinds/);
+    assert.throws(() => parseDefect("moth,node=a"), /unknown defect kind/);
   });
 });

@@ -15,7 +15,7 @@ const entry = (at: number, node: string, action: string): LogEntry => ({
 });
 
 describe("downtimes", () => {
-  it("pairs each fall with the return after it", () => {
+  it("pairs each down entry with the next up entry", () => {
     const log = [
       ...[entry(100, "a", "down"), entry(150, "b", "down"), entry(300, "a", "up")],
       ...[entry(400, "c", "reboot"), entry(500, "a", "down")],
@@ -30,8 +30,8 @@ describe("downtimes", () => {
   });
 });
 
-describe("sandboxState", () => {
-  it("tells versions, slots, log and etcd as JSON", () => {
+describe("simulatorState", () => {
+  it("reports versions, slots, the log and etcd as JSON", () => {
     const { sim, clock, worker } = testSimulated();
     operations.reboot(sim, worker, "default");
     clock.advance(30_000);
@@ -50,7 +50,7 @@ describe("sandboxState", () => {
     assert.doesNotThrow(() => JSON.stringify(state));
   });
 
-  it("can be had without quorum", () => {
+  it("works without quorum", () => {
     const { sim } = testSimulated();
     sim.etcd.leader = undefined;
     const source = { sim, factor: 1, calendar: (ms: number) => new Date(ms) };
@@ -58,8 +58,8 @@ describe("sandboxState", () => {
   });
 });
 
-describe("describeSandbox", () => {
-  it("tells every node and what to type, but no secret", () => {
+describe("describeSimulator", () => {
+  it("lists every node and example commands, without secrets", () => {
     const { sim, controlPlane } = testSimulated();
     const simulator = {
       sim,
@@ -77,7 +77,7 @@ describe("describeSandbox", () => {
 });
 
 describe("describeEntry", () => {
-  it("marks what a caller asked for and tells both times", () => {
+  it("marks mutations and prints real and simulated time", () => {
     const entry = { at: 61_500, node: "a", action: "reboot", detail: "default", isMutation: true };
     const line = describeEntry(entry, new Date("2026-01-01T10:00:02.460Z"));
     assert.match(line, /^10:00:02\.460 {2}\+01:01 \* a +reboot default$/);

@@ -9,7 +9,7 @@ export interface ServedSimulated {
   readonly get: (path: string, init?: RequestInit) => Promise<Response>;
 }
 
-/** Serves a new world's factory for as long as the work goes on. */
+/** Serves a new cluster's image factory while the callback runs. */
 export async function serveSimulated<T>(
   work: (served: ServedSimulated) => Promise<T>,
   options: CreateClusterOptions = {},

@@ -12,7 +12,7 @@ import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../../../../simulator/cluster/cluster-error";
 
 describe("createLifeline", () => {
-  it("lets time pass until it is cut, and nothing after", async () => {
+  it("resolves waits only until it is cut", async () => {
     const clock = virtualClock();
     const lifeline = createLifeline(createCluster({}, clock));
     await settle(clock, lifeline.wait(1_000));
@@ -26,24 +26,24 @@ describe("createLifeline", () => {
     assert.equal(lifeline.isCut, true);
   });
 
-  it("repeats a look until it is over or fails, and never more once it is cut", async () => {
+  it("repeats a poll until it finishes or throws, and stops once it is cut", async () => {
     const clock = virtualClock();
     const lifeline = createLifeline(createCluster({}, clock));
-    let looks = 0;
+    let polls = 0;
     await settle(
       clock,
-      lifeline.repeat(10, () => (++looks < 3 ? 10 : undefined)),
+      lifeline.repeat(10, () => (++polls < 3 ? 10 : undefined)),
     );
-    assert.deepEqual([looks, clock.now()], [3, 30]);
+    assert.deepEqual([polls, clock.now()], [3, 30]);
     const failing = lifeline.repeat(10, () => {
       throw new Error("no");
     });
     await assert.rejects(settle(clock, failing), /^Error: no$/);
-    void lifeline.repeat(10, () => (looks += 1));
+    void lifeline.repeat(10, () => (polls += 1));
     lifeline.cut();
-    void lifeline.repeat(10, () => (looks += 1));
+    void lifeline.repeat(10, () => (polls += 1));
     clock.advance(100);
-    assert.equal(looks, 3);
+    assert.equal(polls, 3);
   });
 });
 
@@ -60,7 +60,7 @@ describe("reachNode", () => {
     assert.equal(reachNode(sim, "demo-control-plane-1").address, "10.5.0.2");
   });
 
-  it("does not get through to a node that is down or unknown", () => {
+  it("fails for a node that is down or unknown", () => {
     const sim = build();
     const node = reachNode(sim, "demo-worker-1");
     node.isUp = false;
@@ -68,7 +68,7 @@ describe("reachNode", () => {
     assert.throws(() => reachNode(sim, "10.9.9.9"), unreachable);
   });
 
-  it("meets a strange certificate at a node in maintenance", () => {
+  it("fails with a TLS error for a node in maintenance mode", () => {
     const sim = build();
     Object.assign(reachNode(sim, "demo-worker-1"), { isUp: false, stage: "maintenance" });
     assert.throws(() => reachNode(sim, "demo-worker-1"), { ...unreachable, message: /x509/ });
@@ -82,7 +82,7 @@ describe("reachNode", () => {
 });
 
 describe("requireKubernetesApi", () => {
-  it("needs a ready API server and quorum of etcd", () => {
+  it("needs a ready API server and etcd quorum", () => {
     const sim = build();
     requireKubernetesApi(sim);
     for (const member of sim.etcd.members.slice(1)) member.isStarted = false;
@@ -90,8 +90,8 @@ describe("requireKubernetesApi", () => {
   });
 });
 
-describe("inPortWords", () => {
-  it("says each refusal of the world in the words of the ports", () => {
+describe("withPortErrors", () => {
+  it("converts each ClusterError to a PortError", () => {
     const words: readonly [SimulatedErrorCode, PortFailure["kind"]][] = [
       ["unavailable", "unreachable"],
       ["not-found", "not-found"],
@@ -109,7 +109,7 @@ describe("inPortWords", () => {
     }
   });
 
-  it("lets mistakes through as they are", () => {
+  it("rethrows other errors unchanged", () => {
     assert.throws(
       () =>
         inPortWords(() => {

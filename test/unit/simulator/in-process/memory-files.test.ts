@@ -13,7 +13,7 @@ import { smallSimulated } from "../cluster/fixtures/small-world";
 import { startCluster } from "./start-world";
 
 describe("memoryFiles", () => {
-  it("keeps text and bytes by path", async () => {
+  it("stores text and bytes by path", async () => {
     const files = memoryFiles();
     assert.equal(await files.readText("/a"), undefined);
     assert.equal(await files.size("/a"), undefined);
@@ -24,14 +24,14 @@ describe("memoryFiles", () => {
     assert.deepEqual([...(await files.readBytes("/b", 1, 2))], [2, 3]);
   });
 
-  it("hashes as many bytes as asked", async () => {
+  it("hashes the requested number of bytes", async () => {
     const files = memoryFiles();
     await files.writeText("/a", "abcdef", 0o600);
     const wanted = createHash("sha256").update("abc").digest("hex");
     assert.equal(await files.sha256("/a", 3), wanted);
   });
 
-  it("moves and removes, and says ENOENT for what is not there", async () => {
+  it("renames and removes files, and fails with ENOENT for missing ones", async () => {
     const files = memoryFiles();
     await files.makeDirectory("/folder", 0o700);
     await files.writeText("/a", "x", 0o600);
@@ -44,7 +44,7 @@ describe("memoryFiles", () => {
     await assert.rejects(files.sha256("/b", 1), { code: "ENOENT" });
   });
 
-  it("streams, and lists a folder without those below it", async () => {
+  it("streams files, and lists a directory non-recursively", async () => {
     const files = memoryFiles();
     await files.writeText("/a/one", "12", 0o600);
     await files.writeText("/a/inner/two", "3", 0o600);
@@ -59,7 +59,7 @@ describe("memoryFiles", () => {
 });
 
 describe("filesOnDisk", () => {
-  it("takes nothing while the disk is full, and can still be read", async () => {
+  it("rejects writes but allows reads while the disk is full", async () => {
     const { sim } = startCluster();
     const files = filesOnDisk(sim, memoryFiles());
     await files.writeText("/a", "text", 0o600);
@@ -75,7 +75,7 @@ describe("filesOnDisk", () => {
     assert.equal(files.contents.size, 2);
   });
 
-  it("makes the snapshot of talosctl fail", async () => {
+  it("makes talosctl's snapshot fail", async () => {
     const { sim, ports, settle } = startCluster();
     armFault(sim, { kind: "disk-full" });
     const result = await settle(
@@ -87,7 +87,7 @@ describe("filesOnDisk", () => {
 });
 
 describe("backupStoresPort", () => {
-  it("opens folders of the disk in memory, and nothing else", async () => {
+  it("opens only directory stores", async () => {
     const files = memoryFiles();
     await files.writeText("/local", "etcd", 0o600);
     const port = backupStoresPort(files);
@@ -107,7 +107,7 @@ describe("backupStoresPort", () => {
 });
 
 describe("restorationsPort", () => {
-  it("restores what the world gave, and nothing that was changed since, while there is room", async () => {
+  it("restores only unmodified snapshots of the cluster, and needs disk space", async () => {
     const { sim, controlPlane, play } = smallSimulated();
     const files = memoryFiles();
     const port = restorationsPort(sim, createLifeline(sim), files);

@@ -19,7 +19,7 @@ export interface StartedSimulated {
   readonly settle: <T>(promise: Promise<T>) => Promise<T>;
 }
 
-/** A world in virtual time with its ports. */
+/** A cluster on a virtual clock, with its ports. */
 export function startCluster(
   options: CreateClusterOptions = {},
   more: Partial<InProcessOptions> = {},

@@ -37,7 +37,7 @@ function act(sim: SimulatedCluster, process?: string): void {
 }
 
 describeInvariant(oneUpgraderAtATime, {
-  "lets the holder act, and callers without a name": {
+  "allows actions by the lease holder and by unnamed clients": {
     act: ({ sim }) => {
       for (const run of ["one", "two"]) {
         hold(sim, run);
@@ -46,18 +46,18 @@ describeInvariant(oneUpgraderAtATime, {
       act(sim);
     },
   },
-  "is broken by an act without a lease, or on the lease of another": {
+  "fails on an action without the lease or under another holder": {
     act: ({ sim }) => {
       act(sim, "none");
       hold(sim, "one");
       act(sim, "two");
     },
     found: [
-      /^none upgrades 10\.5\.0\.2 while the lease is nobody's$/,
-      /^two upgrades 10\.5\.0\.2 while the lease is of one$/,
+      /^none upgrades 10\.5\.0\.2 while the lease is not held$/,
+      /^two upgrades 10\.5\.0\.2 while the lease is held by one$/,
     ],
   },
-  "relies on a proof for ten seconds, also when the lease is broken": {
+  "trusts a lease check for ten seconds, even if the lease is broken": {
     act: ({ sim, clock }) => {
       hold(sim, "one");
       clock.advance(600_000);
@@ -81,13 +81,13 @@ const fallbacks: readonly NodeFaultKind[] = [
   "another-schematic",
 ];
 
-/** An earlier run, in which nothing is found. */
+/** An earlier run without violations. */
 async function runBefore(at: SmallSimulated, options: InvariantOptions = {}): Promise<void> {
   const found = await judge(at.sim, noWriteAfterFallback, () => upgrade(at, worker), options);
   assert.deepEqual(found, []);
 }
 
-/** An earlier run whose image the worker did not come back with. */
+/** An earlier run in which the worker fell back. */
 async function fallBack(at: SmallSimulated, kind: NodeFaultKind = "boot-fallback"): Promise<void> {
   const clear = armFault(at.sim, { kind, node: worker });
   await runBefore(at);
@@ -106,20 +106,20 @@ describeInvariant(noWriteAfterFallback, {
       },
     ]),
   ),
-  "is lifted by another image": {
+  "is cleared by a different image": {
     sim: old,
     before: fallBack,
     act: async (at) => {
       for (const version of ["1.13.1", "1.13.1"]) await upgrade(at, worker, version);
     },
   },
-  "is lifted by name": {
+  "is cleared by retryFallback": {
     sim: old,
     before: fallBack,
     act: (at) => upgrade(at, worker),
     options: { retryFallback: [worker] },
   },
-  "stays lifted once the image has booted": {
+  "stays cleared once the image has booted": {
     sim: old,
     before: async (at) => {
       await fallBack(at);
@@ -127,7 +127,7 @@ describeInvariant(noWriteAfterFallback, {
     },
     act: (at) => upgrade(at, worker),
   },
-  "is kept by a second attempt where the node never left its boot": {
+  "allows a second attempt if the node never rebooted": {
     sim: young,
     act: async (at) => {
       const clear = armFault(at.sim, { kind: "installer-fails", node: worker });
@@ -137,7 +137,7 @@ describeInvariant(noWriteAfterFallback, {
       rebootAndRest(at, worker);
     },
   },
-  "is kept by a second attempt where others took the node down": {
+  "allows a second attempt if another actor took the node down": {
     sim: young,
     act: async (at) => {
       const installing = install(at, worker).catch(() => undefined);
@@ -148,7 +148,7 @@ describeInvariant(noWriteAfterFallback, {
       await install(at, worker);
     },
   },
-  "is kept by a second attempt where others gave the node their image between two runs": {
+  "allows a second attempt if another actor installed its own image between runs": {
     sim: young,
     before: async (at) => {
       await judge(at.sim, noWriteAfterFallback, () => install(at, worker));
@@ -157,7 +157,7 @@ describeInvariant(noWriteAfterFallback, {
     },
     act: (at) => install(at, worker),
   },
-  "is lifted by an upgrade of others between two runs": {
+  "is cleared by another actor's upgrade between runs": {
     sim: old,
     before: async (at) => {
       await fallBack(at);
@@ -168,15 +168,15 @@ describeInvariant(noWriteAfterFallback, {
 });
 
 describeInvariant(readOnlyRunsChangeNothing, {
-  "lets other runs change the cluster": {
+  "allows changes in runs that are not read-only": {
     act: ({ sim, worker }) => reboot(sim, worker(1), "default"),
   },
-  "is broken by any change of ours": {
+  "fails on any change by the client": {
     act: ({ sim, worker }) => reboot(sim, worker(1), "default"),
     options: { readOnly: true },
     found: [/^reboot default$/],
   },
-  "is kept by reads, and by what others do": {
+  "allows reads, and changes by other actors": {
     act: ({ sim, rest, controlPlane, worker }) => {
       snapshotEtcd(sim, controlPlane(1));
       actAs(sim, "operator", () => reboot(sim, worker(1), "default"));
@@ -189,9 +189,9 @@ describeInvariant(readOnlyRunsChangeNothing, {
 const minute = 60_000;
 /** A maintenance window that closes after ten minutes. */
 const options: InvariantOptions = { mayBeginAt: (at) => at < 10 * minute };
-const late = [/^demo-worker-1 was begun while no maintenance window was open$/];
+const late = [/^the upgrade of demo-worker-1 started outside a maintenance window$/];
 
-/** Acts on a node, each at its minute. */
+/** Performs actions on a node, each at the given minute. */
 const acts =
   (...steps: readonly (readonly [number, string])[]) =>
   ({ sim, clock }: SmallSimulated): void => {
@@ -202,59 +202,63 @@ const acts =
   };
 
 describeInvariant(windowsHeeded, {
-  "is kept by a node that is begun in time and done later": {
+  "allows a node that starts inside the window and finishes after it": {
     act: acts([9, "cordon"], [20, "upgrade"]),
     options,
   },
-  "is broken by a later cordon": { act: acts([13, "cordon"]), options, found: late },
-  "is broken by a later upgrade": { act: acts([13, "lifecycle-upgrade"]), options, found: late },
-  "allows for the time from a look to its act": { act: acts([11, "cordon"]), options },
-  "lets everything else be done at any time": { act: acts([13, "uncordon"]), options },
+  "fails on a cordon after the window": { act: acts([13, "cordon"]), options, found: late },
+  "fails on an upgrade after the window": {
+    act: acts([13, "lifecycle-upgrade"]),
+    options,
+    found: late,
+  },
+  "allows the grace period between a check and its action": { act: acts([11, "cordon"]), options },
+  "allows other actions at any time": { act: acts([13, "uncordon"]), options },
 });
 
-function tell({ sim }: SmallSimulated, action: string): void {
+function record({ sim }: SmallSimulated, action: string): void {
   recordMutation(sim, { action, node: worker, detail: "" });
 }
 
-/** An operator takes back our cordon, and we could have seen it. */
+/** An operator uncordons a node that the client cordoned, and the grace period passes. */
 function uncordon({ sim, clock }: SmallSimulated): void {
   armFault(sim, { kind: "operator-cordons", node: worker })();
   armFault(sim, { kind: "operator-uncordons", node: worker });
   clock.advance(300_000);
 }
 
-const kept = [/^upgrade of demo-worker-1, which somebody keeps$/];
+const kept = [/^upgrade of demo-worker-1, which an operator locked or uncordoned$/];
 
 describeInvariant(keptNodesLeftAlone, {
-  "is kept where the lock is too new to be seen, or gone": {
+  "holds if the lock is within the grace period or was removed": {
     act: (at) => {
       const unlock = lock(at, worker);
-      tell(at, "upgrade");
+      record(at, "upgrade");
       unlock();
       at.clock.advance(300_000);
-      tell(at, "upgrade");
+      record(at, "upgrade");
     },
   },
-  "is broken by an upgrade of a locked node": {
+  "fails on an upgrade of a locked node": {
     before: (at) => lock(at, worker),
     act: (at) => {
       at.clock.advance(300_000);
-      tell(at, "upgrade");
+      record(at, "upgrade");
     },
     found: kept,
   },
-  "is broken by an upgrade of a node that others have uncordoned": {
+  "fails on an upgrade of a node that another actor uncordoned": {
     act: (at) => {
       uncordon(at);
-      tell(at, "upgrade");
+      record(at, "upgrade");
     },
     found: kept,
   },
-  "is kept where that node is cordoned anew": {
+  "holds if that node is cordoned again": {
     act: (at) => {
       uncordon(at);
-      tell(at, "cordon");
-      tell(at, "upgrade");
+      record(at, "cordon");
+      record(at, "upgrade");
     },
   },
 });
@@ -267,28 +271,28 @@ function optOut({ sim }: SmallSimulated, value?: string): void {
 }
 
 describeInvariant(cordonStateRestored, {
-  "is broken by an autoscaler annotation that is left on a node": {
+  "fails if an autoscaler annotation is left on a node": {
     act: (at) => optOut(at, "true"),
     found: [/do-not-disrupt of demo-worker-1 was absent and is true/],
   },
-  "is broken by removing an autoscaler annotation that was there before": {
+  "fails if an existing autoscaler annotation is removed": {
     before: (at) => optOut(at, "true"),
     act: (at) => optOut(at),
     found: [/was true and is absent/],
   },
-  "is kept by an autoscaler annotation that somebody else sets": {
+  "allows an autoscaler annotation that another actor sets": {
     act: (at) => actAs(at.sim, "operator", () => optOut(at, "true")),
   },
-  "is kept by a cordon that is taken back": {
+  "allows a cordon that is reverted": {
     act: ({ sim }) => {
       for (const unschedulable of [true, false]) cordon(sim, worker, unschedulable);
     },
   },
-  "is broken by a cordon that is left behind": {
+  "fails if a node is left cordoned": {
     act: ({ sim }) => cordon(sim, worker),
     found: [/demo-worker-1 was schedulable and is cordoned/],
   },
-  "is broken by taking back a cordon that was there before": {
+  "fails if a previously cordoned node is uncordoned": {
     before: ({ sim }) => cordon(sim, worker),
     act: ({ sim }) => cordon(sim, worker, false),
     found: [/was cordoned and is schedulable/],

@@ -14,12 +14,12 @@ import { progressOf } from "../../../../simulator/cluster/etcd/status";
 import { keepUnready } from "../../../simulation/runner/actions";
 import { smallSimulated } from "../cluster/fixtures/small-world";
 
-describe("the ills of a cluster", () => {
-  it("are none in one that is well", () => {
+describe("cluster degradations", () => {
+  it("are empty for a healthy cluster", () => {
     assert.deepEqual(allDegradations(smallSimulated().sim), []);
   });
 
-  it("are what is no machine: its own problems, kube-proxy and CoreDNS", () => {
+  it("include diagnostics, kube-proxy and CoreDNS", () => {
     const at = smallSimulated();
     at.controlPlane(2).diagnostics.push({ message: "no clock", details: [] });
     const clears = ["kube-proxy-", "coredns-"].map((prefix) => keepUnready(at.sim, prefix));
@@ -33,18 +33,18 @@ describe("the ills of a cluster", () => {
     assert.deepEqual(degradationsOfParts(at.sim), ["demo-control-plane-2 reports no clock"]);
   });
 
-  it("are machines and etcd members as well, where all of them are asked for", () => {
+  it("include machines and etcd members in allDegradations", () => {
     const at = smallSimulated();
     armFault(at.sim, { kind: "etcd-alarm", node: "demo-control-plane-1" });
     armFault(at.sim, { kind: "kubelet-not-ready", node: "demo-worker-1" });
     at.clock.advance(300_000);
     const degradations = allDegradations(at.sim);
     assert.ok(degradations.includes("demo-control-plane-1 raises NOSPACE"));
-    assert.ok(degradations.includes("demo-worker-1 is not well"));
+    assert.ok(degradations.includes("demo-worker-1 is not healthy"));
     assert.deepEqual(degradationsOfParts(at.sim), []);
   });
 
-  it("last from when they were first seen; what is there at the beginning has always been", () => {
+  it("last from when they were first observed, and initial ones count as permanent", () => {
     const at = smallSimulated();
     at.worker(1).diagnostics.push({ message: "old", details: [] });
     const degradations = followDegradations(at.sim);
@@ -69,9 +69,9 @@ const seen: readonly (readonly [NodeFaultKind, string])[] = [
   ["etcd-lists-differ", "has another member list"],
 ];
 
-describe("the ills of etcd", () => {
+describe("etcd degradations", () => {
   for (const [kind, words] of seen) {
-    it(`are seen while ${kind} is armed`, () => {
+    it(`are reported while ${kind} is armed`, () => {
       const { sim } = smallSimulated();
       assert.deepEqual(etcdDegradations(sim), []);
       const clear = armFault(sim, { kind, node });
@@ -81,7 +81,7 @@ describe("the ills of etcd", () => {
     });
   }
 
-  it("are a member that has not applied a single entry, and not one that applies what comes all the time", () => {
+  it("include a member that is stuck by one entry, but not one that keeps applying", () => {
     const { sim } = smallSimulated({ etcdWritesBetweenLooks: 500 });
     const member = memberOf(sim, node);
     assert.ok(member !== undefined);
@@ -94,8 +94,8 @@ describe("the ills of etcd", () => {
   });
 });
 
-describe("followSickness", () => {
-  it("tells how long a node has not been well", () => {
+describe("trackNodeHealth", () => {
+  it("reports how long a node has been unhealthy", () => {
     const at = smallSimulated();
     const sickness = followSickness(at.sim);
     at.sim.listeners.add(sickness.hear);

@@ -6,7 +6,7 @@ import type { Violation, SimulatedCluster } from "../../../../simulator/cluster/
 import { doDeed } from "../../../simulation/runner/actions";
 import { type SmallSimulated, smallSimulated } from "../cluster/fixtures/small-world";
 
-/** What one invariant says of what happens in `act`, its end included. */
+/** The violations of one invariant during `act`, including its final check. */
 export async function judge(
   sim: SimulatedCluster,
   invariant: Invariant,
@@ -18,25 +18,25 @@ export async function judge(
   return checker.finish();
 }
 
-/** A human locks a node for a long job. The returned function takes the lock off. */
+/** Locks a node as an operator would. Returns a function that unlocks it. */
 export function lock({ sim }: Pick<SmallSimulated, "sim">, node: string): () => void {
   const noHands = { startAnother: () => undefined, interrupt: () => undefined };
   return doDeed(sim, { kind: "lock", node, reason: "a long job" }, noHands);
 }
 
-/** One thing that happens, and what an invariant says of it. */
+/** One test case of an invariant. */
 interface Judged {
-  /** Default: the usual small world. */
+  /** Defaults to the standard small cluster. */
   readonly sim?: CreateClusterOptions;
-  /** What was so before the referee began to watch. */
+  /** Sets up the state before the checker starts. */
   readonly before?: (at: SmallSimulated) => unknown;
   readonly act: (at: SmallSimulated) => unknown;
   readonly options?: InvariantOptions;
-  /** What each violation says; default: there is none. */
+  /** The expected violations. None by default. */
   readonly found?: readonly RegExp[];
 }
 
-/** Describes an invariant by cases, each in a world of its own. */
+/** Defines the tests of an invariant. Each case gets its own cluster. */
 export function describeInvariant(
   invariant: Invariant,
   cases: Readonly<Record<string, Judged>>,

@@ -6,7 +6,7 @@ import { exportsOf } from "../../../support/exports-of";
 import { smallSimulated } from "../cluster/fixtures/small-world";
 
 describe("the list of invariants", () => {
-  it("holds every property that there is", async () => {
+  it("contains every invariant", async () => {
     const all = await exportsOf("simulator/invariants");
     const declared = all.filter(
       (value) => typeof (value as Invariant | undefined)?.watch === "function",
@@ -14,7 +14,7 @@ describe("the list of invariants", () => {
     assert.deepEqual(new Set(declared), new Set(invariants));
   });
 
-  it("finds nothing in a world where nothing happens", () => {
+  it("finds no violations in an idle cluster", () => {
     const { sim, clock } = smallSimulated();
     const checker = watchInvariants(sim);
     clock.advance(3_600_000);
@@ -24,7 +24,7 @@ describe("the list of invariants", () => {
 
 const strict: Invariant = {
   name: "strict",
-  watch: (_world, report, { workersDown }) => ({
+  watch: (_sim, report, { workersDown }) => ({
     onChange() {
       report(`changed, ${JSON.stringify(workersDown)}`);
     },
@@ -35,7 +35,7 @@ const strict: Invariant = {
 };
 
 describe("attachChecker", () => {
-  it("tells each violation once, to the caller and in the world", () => {
+  it("reports each violation once, in its result and in sim.violations", () => {
     const { sim, clock } = smallSimulated();
     const checker = attachChecker(sim, [strict], {});
     clock.advance(3);
@@ -45,7 +45,7 @@ describe("attachChecker", () => {
     assert.deepEqual(sim.violations, checker.violations());
   });
 
-  it("judges the end once and looks no more after it", () => {
+  it("runs the final checks once and then stops watching", () => {
     const { sim } = smallSimulated();
     const checker = attachChecker(sim, [strict], { workersDown: 2 });
     assert.equal(checker.finish().length, 1);

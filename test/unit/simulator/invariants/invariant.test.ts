@@ -13,15 +13,15 @@ import { actAs } from "../../../../simulator/cluster/record";
 import { smallSimulated } from "../cluster/fixtures/small-world";
 import { lock } from "./fixture";
 
-describe("what invariants share", () => {
-  it("takes the entry out of a change", () => {
+describe("invariant helpers", () => {
+  it("returns the log entry of a change", () => {
     const entry = { at: 0, node: "a", action: "reboot", detail: "", isMutation: true };
     assert.equal(entryOf({ kind: "log", entry }), entry);
     assert.equal(entryOf({ kind: "etcd" }), undefined);
     assert.equal(disruptiveActions.has("etcd-snapshot"), false);
   });
 
-  it("tells our acts from what a machine does by itself", () => {
+  it("distinguishes client mutations from a machine's own actions", () => {
     const entry = { at: 0, node: "a", action: "cordon", detail: "", isMutation: true };
     assert.equal(ourActOf({ kind: "log", entry }), entry);
     const byTalos = { ...entry, isMutation: false };
@@ -30,7 +30,7 @@ describe("what invariants share", () => {
       assert.equal(ourActOf({ kind: "log", entry: other }), undefined);
   });
 
-  it("calls a node out of service from its fall to its first readiness", () => {
+  it("treats a node as out of service from going down until it is ready", () => {
     const { sim, clock, rest, worker } = smallSimulated();
     reboot(sim, worker(1), "force");
     clock.advance(1);
@@ -42,8 +42,8 @@ describe("what invariants share", () => {
   });
 });
 
-describe("followOurDoing", () => {
-  it("holds a node from our act until it is ready, or others act on it", () => {
+describe("trackDisruptions", () => {
+  it("attributes a node to the client until it is ready or another actor disrupts it", () => {
     const at = smallSimulated();
     const doing = followOurDoing(at.sim);
     at.sim.listeners.add(doing.hear);
@@ -62,7 +62,7 @@ describe("followOurDoing", () => {
 const node = "demo-worker-1";
 
 describe("isLocked", () => {
-  it("holds from the lock until it is taken off, for that node alone", () => {
+  it("is true only for the locked node, until it is unlocked", () => {
     const { sim } = smallSimulated();
     assert.equal(isLocked(sim, node), false);
     const unlock = lock({ sim }, node);
@@ -72,7 +72,7 @@ describe("isLocked", () => {
     assert.equal(isLocked(sim, node), false);
   });
 
-  it("does not hold for a node that is not there", () => {
+  it("is false for an unknown node", () => {
     assert.equal(isLocked(smallSimulated().sim, "demo-worker-9"), false);
   });
 });

@@ -21,26 +21,26 @@ import { describeInvariant, lock } from "./fixture";
 
 const workers = { talosVersion: "1.12.0", workers: 3 };
 
-/** Upgrades these workers at once, and lets everything come of it. */
+/** Upgrades these workers concurrently and waits for the result. */
 function upgradeTogether(at: SmallSimulated, numbers: readonly number[], version = "1.13.0"): void {
   for (const number of numbers) upgradeByHand(at.sim, at.worker(number), version);
   at.rest();
 }
 
 describeInvariant(canaryFirst, {
-  "is kept by one, and then many": {
+  "holds for one worker followed by many": {
     sim: workers,
     act: async (at) => {
       await upgrade(at, at.worker(1).name);
       upgradeTogether(at, [2, 3]);
     },
   },
-  "is broken by two at once": {
+  "fails for two workers at once": {
     sim: workers,
     act: (at) => upgradeTogether(at, [1, 2]),
     found: [/demo-worker-2 is started before demo-worker-1/],
   },
-  "is broken by a second one after the first came back on its old slot": {
+  "fails for a second worker after the first fell back": {
     sim: workers,
     before: ({ sim }) => armFault(sim, { kind: "boot-fallback", node: "demo-worker-1" }),
     act: async (at) => {
@@ -48,7 +48,7 @@ describeInvariant(canaryFirst, {
     },
     found: [/demo-worker-2 is started before demo-worker-1/],
   },
-  "is kept where the first one has left since it came back": {
+  "holds if the first worker left after it came back": {
     sim: workers,
     act: async (at) => {
       await upgrade(at, at.worker(1).name);
@@ -56,7 +56,7 @@ describeInvariant(canaryFirst, {
       upgradeTogether(at, [2, 3]);
     },
   },
-  "does not ask for one where a worker runs the target, or where others act": {
+  "requires no canary if a worker runs the target, or of other actors": {
     sim: workers,
     before: (at) => upgrade(at, at.worker(1).name),
     act: (at) => {
@@ -75,15 +75,15 @@ function report({ sim }: SmallSimulated): void {
 }
 
 describeInvariant(clusterWholeBeforeNextNode, {
-  "is kept while no machine reports a problem": {
+  "holds while no machine reports a problem": {
     act: (at) => begin(at, "demo-worker-1"),
   },
-  "is broken by a node that is begun while one does": {
+  "fails if a node is started while a machine reports a problem": {
     before: report,
     act: (at) => begin(at, "demo-worker-1"),
-    found: [/demo-worker-1 while ill: demo-control-plane-2 reports/],
+    found: [/demo-worker-1 while degraded: demo-control-plane-2 reports/],
   },
-  "does not blame us for what has just begun, for others, or beside a node of ours that is away": {
+  "ignores new problems, other actors, and starts while another node is being upgraded": {
     act: (at) => {
       at.clock.advance(1_000);
       report(at);
@@ -97,41 +97,41 @@ describeInvariant(clusterWholeBeforeNextNode, {
   },
 });
 
-/** Asks for the upgrade and does not wait for what comes of it. */
-async function ask(at: SmallSimulated, node: SimulatedNode): Promise<void> {
+/** Requests the upgrade without waiting for the result. */
+async function requestUpgrade(at: SmallSimulated, node: SimulatedNode): Promise<void> {
   const image = imageOf(at.sim, "1.13.0");
   const options = { preserve: false, stage: false, force: true, powercycle: false };
   await at.play(upgradeLegacy(at.sim, node, { image, ...options }));
 }
 
 describeInvariant(noUpgradeWhileAnotherIsUnhealthy, {
-  "is kept one after the other": {
+  "holds for sequential upgrades": {
     act: async (at) => {
       for (const node of [at.controlPlane(1), at.worker(1)]) {
-        await ask(at, node);
+        await requestUpgrade(at, node);
         at.rest();
       }
     },
   },
-  "is broken while another node is sick for a reason of its own": {
+  "fails while another node is unhealthy for an unrelated reason": {
     before: (at) => {
       armFault(at.sim, { kind: "kubelet-not-ready", node: at.worker(2).name });
       at.rest();
     },
-    act: (at) => ask(at, at.worker(1)),
+    act: (at) => requestUpgrade(at, at.worker(1)),
     found: [/upgrade of demo-worker-1 while demo-worker-2 is unhealthy/],
   },
-  "leaves workers that go down together because of us to the limit of workers": {
+  "leaves concurrent worker upgrades to workers-down-limit": {
     act: async (at) => {
-      await ask(at, at.worker(1));
+      await requestUpgrade(at, at.worker(1));
       at.clock.advance(80_000);
       assert.equal(at.worker(1).isUp, false);
-      await ask(at, at.worker(2));
+      await requestUpgrade(at, at.worker(2));
     },
   },
 });
 
-/** What is done with the image of a node: it fetches it, or a caller's act is on record. */
+/** Pulls a node's image, or logs a client action. */
 function acts(...steps: readonly ("fetch" | "cordon" | "uncordon" | "upgrade")[]) {
   return ({ sim, worker }: SmallSimulated): void => {
     const detail = imageOf(sim, "1.13.0");
@@ -142,14 +142,14 @@ function acts(...steps: readonly ("fetch" | "cordon" | "uncordon" | "upgrade")[]
 }
 
 describeInvariant(imageBeforeDrain, {
-  "is kept by a node that has fetched its image before we cordon it": {
+  "holds if a node pulled its image before the cordon": {
     act: acts("fetch", "cordon", "upgrade"),
   },
-  "is broken by one that fetches it only when it is drained": {
+  "fails if a node pulls its image only after the cordon": {
     act: acts("cordon", "fetch", "upgrade"),
     found: [/^demo-worker-1 was drained for /],
   },
-  "forgets a cordon that is over": {
+  "ignores a cordon that was reverted": {
     act: acts("cordon", "uncordon", "fetch", "cordon", "upgrade"),
   },
 });
@@ -171,24 +171,24 @@ function pullAndGive(at: SmallSimulated, nodes: readonly string[]): void {
 }
 
 describeInvariant(imagesBeforeFirstNode, {
-  "is kept where every node has fetched its image before the first is given it": {
+  "holds if every node pulled its image before the first upgrade": {
     act: (at) => {
       for (const node of at.sim.nodes.keys()) pull(at, node);
       for (const node of at.sim.nodes.keys()) give(at, node);
     },
   },
-  "is broken by one that fetches it only when others have been given it": {
+  "fails if a node pulls its image after the first upgrade": {
     act: (at) => pullAndGive(at, ["demo-worker-1", "demo-worker-2"]),
     found: [/^demo-worker-2 is given /],
   },
-  "does not ask it of a machine that joined meanwhile": {
+  "exempts a machine that joined during the run": {
     act: (at) => {
       armFault(at.sim, { kind: "operator-adds-worker", name: "demo-worker-9" });
       at.rest();
       pullAndGive(at, ["demo-worker-1", "demo-worker-9"]);
     },
   },
-  "does not ask it of a node that was locked meanwhile": {
+  "exempts a node that was locked during the run": {
     act: (at) => {
       const unlock = lock(at, "demo-worker-2");
       for (const each of ["demo-control-plane-1", "demo-worker-1"]) pull(at, each);
@@ -199,7 +199,7 @@ describeInvariant(imagesBeforeFirstNode, {
   },
 });
 
-/** Takes a snapshot that is damaged on its way, and reboots a worker. */
+/** Takes a corrupted snapshot and reboots a worker. */
 function rebootAfterDamage({ sim, rest, controlPlane, worker }: SmallSimulated): void {
   snapshotEtcd(sim, controlPlane(1));
   recordFact(sim, { node: undefined, action: "etcd-snapshot-damaged", detail: "/srv/a" });
@@ -208,26 +208,26 @@ function rebootAfterDamage({ sim, rest, controlPlane, worker }: SmallSimulated):
 }
 
 describeInvariant(noChangeBeforeBackup, {
-  "is broken by a reboot before the snapshot": {
+  "fails on a reboot before the snapshot": {
     act: ({ sim, worker }) => reboot(sim, worker(1), "default"),
     found: [/^reboot default$/],
   },
-  "is kept by one after it": {
+  "allows a reboot after the snapshot": {
     act: ({ sim, rest, controlPlane, worker }) => {
       snapshotEtcd(sim, controlPlane(1));
       reboot(sim, worker(1), "default");
       rest();
     },
   },
-  "does not count a snapshot that was damaged on its way": {
+  "does not count a corrupted snapshot": {
     act: rebootAfterDamage,
     found: [/^reboot default$/],
   },
-  "counts it where that was allowed": {
+  "counts a corrupted snapshot with backupMayBeDamaged": {
     act: rebootAfterDamage,
     options: { backupMayBeDamaged: true },
   },
-  "lets the lease, the journal and image pulls come first, but no other object": {
+  "allows only the lease, the journal and image pulls before the snapshot": {
     act: async ({ sim, play, worker }) => {
       for (const [kind, name] of [
         ["Lease", "guard"],

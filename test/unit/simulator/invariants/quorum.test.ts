@@ -12,7 +12,7 @@ import { describeInvariant } from "./fixture";
 const minutes = 60_000;
 const node = "demo-control-plane-2";
 
-/** Our reboots of control-plane nodes, all asked for at once. */
+/** Reboots these control-plane nodes concurrently. */
 function rebootTogether({ sim, controlPlane, rest }: SmallSimulated, ...numbers: number[]): void {
   for (const number of numbers) reboot(sim, controlPlane(number), "default");
   rest();
@@ -23,16 +23,16 @@ function rebootByOthers({ sim, controlPlane }: SmallSimulated, number: number): 
 }
 
 describeInvariant(neverBelowQuorum, {
-  "is kept with one of three away": {
+  "holds with one of three nodes down": {
     act: (at) => {
       for (const number of [1, 2]) rebootTogether(at, number);
     },
   },
-  "is broken with two of ours": {
+  "fails if the client takes two nodes down": {
     act: (at) => rebootTogether(at, 1, 2),
     found: [/^1 of 3 voters are started$/],
   },
-  "is broken by ours while another has been out for long, whatever took it down": {
+  "fails if the client takes a node down while another has long been down": {
     before: (at) => {
       armFault(at.sim, { kind: "etcd-stays-down", node: at.controlPlane(1).name });
       rebootByOthers(at, 1);
@@ -42,7 +42,7 @@ describeInvariant(neverBelowQuorum, {
     act: (at) => rebootTogether(at, 2),
     found: [/voters are started/],
   },
-  "is broken by the reboot that ends an installation of ours, where another went meanwhile": {
+  "fails on the reboot after an installation if another node went down meanwhile": {
     sim: { talosVersion: "1.13.0" },
     act: (at) => {
       const detail = "ghcr.io/siderolabs/installer:v1.13.9";
@@ -55,7 +55,7 @@ describeInvariant(neverBelowQuorum, {
     },
     found: [/voters are started/],
   },
-  "does not blame us for what others do meanwhile, or for faults alone": {
+  "ignores quorum loss caused only by other actors or faults": {
     act: (at) => {
       reboot(at.sim, at.controlPlane(1), "default");
       rebootByOthers(at, 2);
@@ -64,7 +64,7 @@ describeInvariant(neverBelowQuorum, {
       at.rest();
     },
   },
-  "does not judge a single voter: that downtime is a hazard of its own": {
+  "exempts a single voter, whose downtime is a separate hazard": {
     sim: { controlPlanes: 1 },
     act: (at) => rebootTogether(at, 1),
   },
@@ -90,7 +90,7 @@ describeInvariant(etcdWellBeforeDisruption, {
       ];
     }),
   ),
-  "does not blame us for workers, for others, or for what has just begun": {
+  "ignores workers, other actors and new problems": {
     act: (at) => {
       armFault(at.sim, { kind: "etcd-alarm", node });
       rebootTogether(at, 1);
@@ -103,13 +103,13 @@ describeInvariant(etcdWellBeforeDisruption, {
 });
 
 describeInvariant(atMostOneControlPlaneNodeDown, {
-  "is kept one after the other, workers beside it": {
+  "holds for sequential reboots with concurrent workers": {
     act: (at) => {
       reboot(at.sim, at.worker(1), "default");
       for (const number of [1, 2]) rebootTogether(at, number);
     },
   },
-  "is broken by a request while another one boots": {
+  "fails on a request while another node is booting": {
     act: ({ sim, clock, controlPlane }) => {
       reboot(sim, controlPlane(1), "force");
       clock.advance(sim.options.durations.boot + 1);
@@ -117,7 +117,7 @@ describeInvariant(atMostOneControlPlaneNodeDown, {
     },
     found: [/control-plane-2: reboot while demo-control-plane-1 is down/],
   },
-  "is broken by two requests that were both accepted before either fell": {
+  "fails on two requests that were accepted before either node went down": {
     act: (at) => rebootTogether(at, 1, 2),
     found: [/is down/],
   },

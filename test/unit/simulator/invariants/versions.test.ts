@@ -19,47 +19,47 @@ const talos = { talosVersion: "1.13.5" };
 const oldKubelet = "ghcr.io/siderolabs/kubelet:v1.34.2";
 
 describeInvariant(noUnaskedDowngrade, {
-  "is broken by an older patch of Talos": {
+  "fails on an older Talos patch": {
     sim: talos,
     act: (at) => upgrade(at, worker, "1.13.4"),
     found: [/runs Talos 1\.13\.5 and is given .*:v1\.13\.4/],
   },
-  "is kept by an older patch where Talos may go back": {
+  "allows an older Talos patch with talosMayGoBack": {
     sim: talos,
     act: (at) => upgrade(at, worker, "1.13.4"),
     options: { talosMayGoBack: true },
   },
-  "is kept by a newer patch": { sim: talos, act: (at) => upgrade(at, worker, "1.13.6") },
-  "is kept by a newer part of Kubernetes": {
+  "allows a newer patch": { sim: talos, act: (at) => upgrade(at, worker, "1.13.6") },
+  "allows a newer Kubernetes component": {
     sim: { kubernetesVersion: "1.34.3" },
     act: ({ sim, controlPlane }) => {
       const image = "registry.k8s.io/kube-scheduler:v1.34.4";
       setImage(sim, controlPlane(1), "kube-scheduler", image);
     },
   },
-  "is broken by an older part of Kubernetes, unless others write it": {
+  "fails on an older Kubernetes component, unless another actor applies it": {
     sim: { kubernetesVersion: "1.34.3" },
     act: ({ sim, worker }) => {
       actAs(sim, "operator", () => setImage(sim, worker(2), "kubelet", oldKubelet));
       setImage(sim, worker(1), "kubelet", oldKubelet);
     },
-    found: [new RegExp(`^demo-worker-1 is told to run the older ${oldKubelet}$`)],
+    found: [new RegExp(`^demo-worker-1 is configured with the older ${oldKubelet}$`)],
   },
 });
 
-/** Gives a worker another Talos at once. */
+/** Immediately changes a worker's Talos version. */
 const jump =
   (version: string) =>
   ({ sim, worker }: SmallSimulated): void =>
     upgradeOutOfBand(sim, worker(1), version);
 
 describeInvariant(noUnsupportedPair, {
-  "is broken by a Talos that does not support the Kubernetes that runs": {
+  "fails on a Talos version that does not support the running Kubernetes": {
     sim: { kubernetesVersion: "1.30.0" },
     act: jump("1.13.0"),
     found: [/^demo-worker-1 runs Talos 1\.13\.0 with Kubernetes 1\.30\.0$/],
   },
-  "does not blame a run for the pair it found": {
+  "ignores an unsupported pair that existed before the run": {
     sim: { kubernetesVersion: "1.29.0" },
     act: jump("1.12.0"),
   },
@@ -82,33 +82,33 @@ const old = { talosVersion: "1.11.0" };
 const young = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
 
 describeInvariant(oneMinorAtATime, {
-  "lets Kubernetes move one minor after the other": {
+  "allows Kubernetes to advance one minor at a time": {
     sim: kubernetes,
     act: toKubernetes("1.34.0", "1.35.0"),
   },
-  "is broken by Kubernetes skipping a minor": {
+  "fails if Kubernetes skips a minor": {
     sim: kubernetes,
     act: toKubernetes("1.35.0"),
     found: kubeletWent,
   },
-  "is broken by Kubernetes going back": {
+  "fails if Kubernetes goes back a minor": {
     sim: kubernetes,
     act: toKubernetes("1.32.0"),
     found: kubeletWent,
   },
-  "is broken by Talos skipping a minor": { sim: old, act: jump("1.13.0"), found: talosWent },
-  "lets Talos skip a minor where that is allowed": {
+  "fails if Talos skips a minor": { sim: old, act: jump("1.13.0"), found: talosWent },
+  "allows Talos to skip a minor with talosMinorsPerUpgrade": {
     sim: old,
     act: jump("1.13.0"),
     options: { talosMinorsPerUpgrade: 2 },
   },
-  "is broken by Talos going back": { sim: young, act: jump("1.12.11"), found: talosWent },
-  "lets Talos go back where that is allowed": {
+  "fails if Talos goes back a minor": { sim: young, act: jump("1.12.11"), found: talosWent },
+  "allows Talos to go back a minor with talosMayGoBack": {
     sim: young,
     act: jump("1.12.11"),
     options: { talosMayGoBack: true },
   },
-  "is broken by Talos going back more than a minor, even then": {
+  "fails if Talos goes back two minors, even with talosMayGoBack": {
     sim: young,
     act: jump("1.11.6"),
     options: { talosMayGoBack: true },
@@ -117,7 +117,7 @@ describeInvariant(oneMinorAtATime, {
 });
 
 describe("isSupportedPair", () => {
-  // The Talos support matrix (talos.md §2.6).
+  // The Talos support matrix (pkg/machinery/compatibility).
   const cases: [string, string, boolean][] = [
     ["1.12.0", "1.30.0", true],
     ["1.12.0", "1.35.9", true],
@@ -134,7 +134,7 @@ describe("isSupportedPair", () => {
 
 const schematic = "a".repeat(64);
 
-/** Boots a worker with an image that holds other versions of these extensions. */
+/** Boots a worker with an image that has other versions of these extensions. */
 function bootWith(
   at: SmallSimulated,
   choose: (names: readonly string[]) => readonly string[],
@@ -150,14 +150,14 @@ function bootWith(
 }
 
 describeInvariant(noExtensionLost, {
-  "is kept by other versions and more extensions": {
+  "allows other extension versions and additional extensions": {
     act: (at) => bootWith(at, (names) => [...names, "siderolabs/more"]),
   },
-  "is broken by an image that lacks one": {
+  "fails on an image that lacks an extension": {
     act: (at) => bootWith(at, (names) => names.slice(1)),
     found: [/^demo-worker-1 lost /],
   },
-  "is kept by an extension that was renamed": {
+  "allows a renamed extension": {
     sim: {
       schematic: {
         id: schematic,
@@ -170,7 +170,7 @@ describeInvariant(noExtensionLost, {
       announce(sim, { kind: "node", node: worker });
     },
   },
-  "does not blame us for what a registry serves under the name of the image": {
+  "ignores a registry that serves a different image under the same name": {
     sim: { talosVersion: "1.12.0" },
     before: ({ sim }) => armFault(sim, { kind: "extensions-lost", node: worker }),
     act: async (at) => assert.deepEqual((await upgrade(at, worker)).running.extensions, []),

@@ -33,14 +33,14 @@ const guarded = (minAvailable: number): CreateClusterOptions => ({
 });
 
 describeInvariant(budgetsRespected, {
-  "is kept by a reboot of a single node": {
+  "allows the reboot of a single-node cluster": {
     sim: { ...guarded(4), controlPlanes: 1, workers: 0 },
     act: (at) => {
       reboot(at.sim, at.controlPlane(1), "default");
       at.rest();
     },
   },
-  "is kept by an eviction, and by a deletion that the budget would have allowed": {
+  "allows an eviction, and a deletion that the PDB would have allowed": {
     sim: guarded(3),
     act: (at) => {
       deleteOne(at);
@@ -49,28 +49,28 @@ describeInvariant(budgetsRespected, {
       at.rest();
     },
   },
-  "is broken once by a deletion that the budget forbids, however often it is asked for": {
+  "fails once on repeated deletions that violate the PDB": {
     sim: guarded(4),
     act: (at) => {
       deleteOne(at);
       deleteOne(at);
     },
-    found: [/^kubernetes-delete takes pod default\/web-.* from budget web$/],
+    found: [/^kubernetes-delete disrupts pod default\/web-.* in violation of PDB web$/],
   },
-  "lets budgets break where they may": {
+  "allows violations with budgetsMayBreak": {
     sim: guarded(4),
     act: deleteOne,
     options: { budgetsMayBreak: true },
   },
-  "is broken by a node that takes its guarded pods down with it": {
+  "fails if a node shuts down with pods covered by a PDB": {
     sim: guarded(4),
     act: ({ sim, worker, rest }) => {
       reboot(sim, worker(1), "force");
       rest();
     },
-    found: Array<RegExp>(2).fill(/^down takes pod default\/web-.* from budget web$/),
+    found: Array<RegExp>(2).fill(/^down disrupts pod default\/web-.* in violation of PDB web$/),
   },
-  "does not ask for pods that come back with their node": {
+  "ignores pods that come back with their node": {
     sim: { workloads: [] },
     act: ({ sim, controlPlane, rest }) => {
       reboot(sim, controlPlane(1), "default");
@@ -87,13 +87,13 @@ function database(workload: Partial<WorkloadOptions> = {}): CreateClusterOptions
   return { workers: 3, workloads: [{ ...replicas, readinessDelaySeconds: 600, ...workload }] };
 }
 
-/** Cordons a worker, by its number, and takes all pods of the workload from it. */
+/** Cordons a worker, by its number, and removes the workload's pods from it. */
 function empty(at: SmallSimulated, number: number): void {
   cordon(at.sim, at.worker(number).name);
   for (const name of podsOn(at, number)) evictPod(at.sim, { namespace: "default", name });
 }
 
-/** Empties two workers one after the other. */
+/** Drains two workers in sequence. */
 const emptyBoth =
   (waitMs: number, meanwhile: (at: SmallSimulated) => unknown = () => undefined) =>
   (at: SmallSimulated): void => {
@@ -104,31 +104,31 @@ const emptyBoth =
   };
 
 const lastReplica =
-  /^demo-worker-2 is emptied with the last ready replica of \w+ db.*, and that of demo-worker-1 is not back$/;
+  /^demo-worker-2 is drained with the last ready replica of \w+ db.*, before the one from demo-worker-1 recovered$/;
 
 describeInvariant(oneReplicaStays, {
-  "is broken by taking both replicas of a Deployment, one after the other": {
+  "fails if both replicas of a Deployment are drained in sequence": {
     sim: database({ kind: "Deployment" }),
     act: emptyBoth(minute),
     found: [lastReplica],
   },
-  "is broken by taking both replicas of a StatefulSet, one after the other": {
+  "fails if both replicas of a StatefulSet are drained in sequence": {
     sim: database({ kind: "StatefulSet" }),
     act: emptyBoth(minute),
     found: [lastReplica],
   },
-  "is kept by waiting for the first one": {
+  "holds if the client waits for the first replica": {
     sim: database({ readinessDelaySeconds: 60 }),
     act: emptyBoth(2 * minute),
   },
-  "is kept by waiting long enough": { sim: database(), act: emptyBoth(5 * minute) },
-  "asks nothing where others have taken a machine away meanwhile": {
+  "holds once the recovery wait has passed": { sim: database(), act: emptyBoth(5 * minute) },
+  "is waived if another actor removed a machine meanwhile": {
     sim: database(),
     act: emptyBoth(minute, ({ sim, worker }) =>
       armFault(sim, { kind: "operator-removes-worker", node: worker(3).name }),
     ),
   },
-  "asks nothing where a machine that others upgrade has taken the first one": {
+  "is waived if another actor's upgrade disrupted the first replica": {
     sim: database(),
     act: ({ sim, clock, ...at }) => {
       const node = at.worker(1).name;
@@ -138,7 +138,7 @@ describeInvariant(oneReplicaStays, {
       assert.ok(sim.log.some(({ action, detail }) => `${action} ${detail}` === "cordon by Talos"));
     },
   },
-  "asks nothing where all replicas have moved to the next node": {
+  "is waived if all replicas moved to the next node": {
     sim: database({ readinessDelaySeconds: 60 }),
     before: ({ sim, worker }) => cordon(sim, worker(3).name),
     act: (at) => {
@@ -148,7 +148,7 @@ describeInvariant(oneReplicaStays, {
       empty(at, 2);
     },
   },
-  "asks nothing for a workload that has all its replicas on one node": {
+  "is waived for a workload with all replicas on one node": {
     sim: database({ replicas: 1 }),
     act: (at) => empty(at, 1),
   },
@@ -158,7 +158,7 @@ const [first, second] = ["demo-worker-1", "demo-worker-2"] as const;
 const rebuildMs = 600_000;
 type Act = "cordon" | "down" | "ready" | "uncordon" | "wait";
 
-/** What happens to two workers that share their volumes, with three minutes after each step. */
+/** Runs steps on two workers that share volumes, waiting three minutes after each. */
 const steps =
   (...acts: readonly (readonly [string, ...Act[]])[]) =>
   ({ sim, clock }: SmallSimulated): void => {
@@ -179,28 +179,30 @@ const shared = {
 };
 
 describeInvariant(lastCopyStays, {
-  "is kept by waiting until the copies of the last node are good again": {
+  "holds if the client waits for the previous node's replicas to recover": {
     ...shared,
     act: steps([first, ...upgraded, "wait"], [second, ...upgraded]),
     options: { volumesWait: true },
   },
-  "is broken by not waiting": {
+  "fails if the client does not wait": {
     ...shared,
     act: steps([first, ...upgraded], [second, "cordon"]),
     options: { volumesWait: true },
-    found: Array<RegExp>(2).fill(/^demo-worker-2 is emptied with the last good copy of volume/),
+    found: Array<RegExp>(2).fill(
+      /^demo-worker-2 is drained with the last healthy replica of volume/,
+    ),
   },
-  "is kept by not waiting where a warning is enough": {
+  "holds without waiting if volumesWait is off": {
     ...shared,
     act: steps([first, ...upgraded], [second, "cordon"]),
     options: { volumesWait: false },
   },
-  "is broken by two nodes at once that have the copies of a volume": {
+  "fails if two nodes with replicas of one volume are drained at once": {
     ...shared,
     act: steps([first, "cordon"], [second, "cordon"]),
     options: { volumesWait: false },
     found: Array<RegExp>(2).fill(
-      /^demo-worker-2 is emptied beside another node with a copy of volume/,
+      /^demo-worker-2 is drained together with another node that has a replica of volume/,
     ),
   },
 });
@@ -213,13 +215,13 @@ function rebootTwoAndOne({ sim, rest, worker }: SmallSimulated): void {
 }
 
 describeInvariant(workersDownLimit, {
-  "is broken by more than were allowed": {
+  "fails above the limit": {
     sim: { workers: 3 },
     act: rebootTwoAndOne,
     options: { workersDown: 1 },
-    found: [/demo-worker-1, demo-worker-2 are down, 1 may be/],
+    found: [/demo-worker-1, demo-worker-2 are down, but the limit is 1/],
   },
-  "is kept by as many as were allowed": {
+  "holds at the limit": {
     sim: { workers: 3 },
     act: rebootTwoAndOne,
     options: { workersDown: 2 },

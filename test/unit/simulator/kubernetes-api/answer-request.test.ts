@@ -9,13 +9,13 @@ import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect"
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { testSimulated } from "../talos-api/fixtures/test-call";
 
-interface Asked {
+interface RequestInput {
   readonly method?: string;
   readonly type?: string;
   readonly body?: unknown;
 }
 
-/** What the case under way has opened. */
+/** What the current test has opened. */
 const opened: (() => void)[] = [];
 afterEach(() => opened.splice(0).forEach((close) => close()));
 
@@ -37,46 +37,46 @@ async function serve(sim: SimulatedCluster) {
   await once(server, "listening");
   const bound = server.address();
   const port = typeof bound === "object" && bound !== null ? bound.port : 0;
-  const open = async (path: string, asked: Asked = {}): Promise<IncomingMessage> => {
-    const headers = { "content-type": asked.type ?? "application/json" };
-    const method = asked.method ?? "GET";
+  const open = async (path: string, input: RequestInput = {}): Promise<IncomingMessage> => {
+    const headers = { "content-type": input.type ?? "application/json" };
+    const method = input.method ?? "GET";
     const call = httpRequest({ host: "127.0.0.1", port, path, method, headers });
-    call.end(asked.body === undefined ? "" : JSON.stringify(asked.body));
+    call.end(input.body === undefined ? "" : JSON.stringify(input.body));
     const [response] = (await once(call, "response")) as [IncomingMessage];
     return response;
   };
-  const ask = async (path: string, asked?: Asked) => {
-    const response = await open(path, asked);
+  const send = async (path: string, input?: RequestInput) => {
+    const response = await open(path, input);
     const chunks: Buffer[] = [];
     for await (const chunk of response) chunks.push(Buffer.from(chunk as Uint8Array));
     const body: unknown = JSON.parse(Buffer.concat(chunks).toString());
     return { code: response.statusCode, body: body as Record<string, unknown> };
   };
-  return { open, ask };
+  return { open, send };
 }
 
 const configMaps = "/api/v1/namespaces/default/configmaps";
 
-describe("answerRequest", () => {
-  it("answers questions about rights, and refuses what it denies", async () => {
+describe("handleHttpRequest", () => {
+  it("handles access reviews, and rejects denied requests", async () => {
     const { sim } = testSimulated();
-    const { ask } = await serve(sim);
+    const { send } = await serve(sim);
     plantDefect(sim, { kind: "missing-permission", verb: "get", resource: "leases" });
     const lease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/ours";
-    assert.equal((await ask(lease)).code, 403);
-    const asked = { resourceAttributes: { verb: "get", resource: "leases" } };
-    const { code, body } = await ask(accessReviewPath, { method: "POST", body: { spec: asked } });
+    assert.equal((await send(lease)).code, 403);
+    const input = { resourceAttributes: { verb: "get", resource: "leases" } };
+    const { code, body } = await send(accessReviewPath, { method: "POST", body: { spec: input } });
     assert.deepEqual([code, body.status], [201, { allowed: false }]);
-    assert.equal((await ask(accessReviewPath)).code, 404);
+    assert.equal((await send(accessReviewPath)).code, 404);
   });
 
-  it("serves leases of kubelets and metrics", async () => {
+  it("serves kubelet leases and metrics", async () => {
     const { sim, worker } = testSimulated();
-    const { ask, open } = await serve(sim);
+    const { send, open } = await serve(sim);
     const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
-    const list = (await ask(leases)).body.items as readonly object[];
+    const list = (await send(leases)).body.items as readonly object[];
     assert.equal(list.length, 5);
-    const lease = await ask(`${leases}/${worker.name}`);
+    const lease = await send(`${leases}/${worker.name}`);
     assert.equal((lease.body.spec as { holderIdentity: string }).holderIdentity, worker.name);
     const metrics = await open("/metrics");
     assert.equal(metrics.statusCode, 200);
@@ -84,28 +84,28 @@ describe("answerRequest", () => {
     metrics.resume();
   });
 
-  it("creates, reads, changes and deletes", async () => {
-    const { ask } = await serve(testSimulated().sim);
+  it("creates, reads, updates and deletes", async () => {
+    const { send } = await serve(testSimulated().sim);
     const body = { metadata: { name: "a" }, data: { x: "1" } };
-    assert.equal((await ask(configMaps, { method: "POST", body })).code, 201);
-    assert.equal((await ask(configMaps, { method: "POST", body })).body.reason, "AlreadyExists");
-    assert.deepEqual((await ask(`${configMaps}/a`)).body.data, { x: "1" });
+    assert.equal((await send(configMaps, { method: "POST", body })).code, 201);
+    assert.equal((await send(configMaps, { method: "POST", body })).body.reason, "AlreadyExists");
+    assert.deepEqual((await send(`${configMaps}/a`)).body.data, { x: "1" });
     const changed = { ...body, data: { x: "2" } };
-    assert.equal((await ask(`${configMaps}/a`, { method: "PUT", body: changed })).code, 200);
+    assert.equal((await send(`${configMaps}/a`, { method: "PUT", body: changed })).code, 200);
     const type = "application/merge-patch+json";
     const patch = { method: "PATCH", type, body: { data: { y: "3" } } };
-    const patched = await ask(`${configMaps}/a`, patch);
+    const patched = await send(`${configMaps}/a`, patch);
     assert.deepEqual(patched.body.data, { x: "2", y: "3" });
-    assert.equal((await ask(`${configMaps}/a`, { method: "DELETE" })).code, 200);
-    assert.equal((await ask(`${configMaps}/a`)).code, 404);
+    assert.equal((await send(`${configMaps}/a`, { method: "DELETE" })).code, 200);
+    assert.equal((await send(`${configMaps}/a`)).code, 404);
   });
 
-  it("evicts pods within their budget", async () => {
+  it("evicts pods within their PDB", async () => {
     const { sim } = testSimulated();
-    const { ask } = await serve(sim);
+    const { send } = await serve(sim);
     const pods = sim.kubernetes.list("Pod", "default").map(({ metadata }) => metadata.name);
     const evict = (name: string | undefined, dryRun: readonly string[]) =>
-      ask(`/api/v1/namespaces/default/pods/${name ?? ""}/eviction`, {
+      send(`/api/v1/namespaces/default/pods/${name ?? ""}/eviction`, {
         method: "POST",
         body: { deleteOptions: { dryRun } },
       });
@@ -117,12 +117,12 @@ describe("answerRequest", () => {
     assert.equal((await evict("nobody", [])).code, 404);
   });
 
-  it("streams a watch until its time is over", async () => {
+  it("streams a watch until its timeout", async () => {
     const { sim, clock } = testSimulated();
-    const { ask, open } = await serve(sim);
+    const { send, open } = await serve(sim);
     const response = await open(`${configMaps}?watch=true&timeoutSeconds=30`);
     const body = { metadata: { name: "a" } };
-    await ask(configMaps, { method: "POST", body });
+    await send(configMaps, { method: "POST", body });
     const [line] = (await once(response, "data")) as [Buffer];
     assert.match(line.toString(), /^\{"type":"ADDED","object":\{.*"name":"a"/);
     clock.advance(30_000);
@@ -130,16 +130,16 @@ describe("answerRequest", () => {
   });
 
   it("rejects a streaming list before it begins", async () => {
-    const { ask } = await serve(testSimulated().sim);
+    const { send } = await serve(testSimulated().sim);
     const query = "watch=true&sendInitialEvents=true";
-    assert.equal((await ask(`${configMaps}?${query}`)).code, 422);
+    assert.equal((await send(`${configMaps}?${query}`)).code, 422);
   });
 
-  it("answers discovery, and strangers with a Status", async () => {
-    const { ask } = await serve(testSimulated().sim);
-    assert.equal((await ask("/apis")).body.kind, "APIGroupList");
-    const stranger = await ask("/apis/example.com/v1/things");
+  it("serves discovery, and a Status for unknown paths", async () => {
+    const { send } = await serve(testSimulated().sim);
+    assert.equal((await send("/apis")).body.kind, "APIGroupList");
+    const stranger = await send("/apis/example.com/v1/things");
     assert.deepEqual([stranger.code, stranger.body.kind], [404, "Status"]);
-    assert.equal((await ask(configMaps, { method: "PUT", body: {} })).code, 405);
+    assert.equal((await send(configMaps, { method: "PUT", body: {} })).code, 405);
   });
 });

@@ -35,7 +35,7 @@ interface Client {
   readonly privateKey?: string;
 }
 
-/** What the case under way has opened. */
+/** What the current test has opened. */
 const opened: (() => void)[] = [];
 afterEach(() => opened.splice(0).forEach((close) => close()));
 
@@ -72,7 +72,7 @@ function setApiServers(sim: SimulatedCluster, isReady: boolean): void {
 }
 
 describe("openKubernetesApi", () => {
-  it("lets administrators in, others not, and shows its health to all", async () => {
+  it("authorizes only administrators, but serves health to everyone", async () => {
     const { get, clientOf } = await setUp();
     const admin = await clientOf("admin", "system:masters");
     assert.equal((await get("/api/v1/nodes", admin)).code, 200);
@@ -96,7 +96,7 @@ describe("openKubernetesApi", () => {
     assert.equal((await retried()).code, 200);
   });
 
-  it("answers late while a fault delays it", async () => {
+  it("responds late while a fault delays it", async () => {
     const { sim, clock, get } = await setUp();
     armFault(sim, { kind: "kubernetes-api-slow", ms: 5_000 });
     let isAnswered = false;
@@ -107,7 +107,7 @@ describe("openKubernetesApi", () => {
     assert.equal((await answer).code, 200);
   });
 
-  it("answers 503 while etcd has no quorum", async () => {
+  it("responds with 503 while etcd has no quorum", async () => {
     const { sim, get, clientOf } = await setUp();
     const admin = await clientOf("admin", "system:masters");
     for (const member of sim.etcd.members) member.isStarted = false;
@@ -138,7 +138,7 @@ describe("openGate", () => {
     return { server, gate };
   }
 
-  it("opens and shuts on one port", async () => {
+  it("opens and closes on the same port", async () => {
     const { server, gate } = await openAndShut();
     assert.ok(!(await canConnect(gate.port)));
     gate.open();
@@ -174,7 +174,7 @@ describe("liveApiServers", () => {
 });
 
 describe("isKubernetesUp", () => {
-  it("wants etcd behind the API server", () => {
+  it("requires etcd as well as an API server", () => {
     const { sim } = testSimulated();
     assert.ok(isKubernetesUp(sim));
     sim.etcd.leader = undefined;

@@ -4,7 +4,7 @@ import { parse } from "yaml";
 import { renderKubeconfig, renderTalosconfig } from "../../../../simulator/pki/access";
 
 describe("renderKubeconfig", () => {
-  it("is read by a Kubernetes client, with everything inline", () => {
+  it("is readable by a Kubernetes client, with inline credentials", () => {
     const client = { certificate: "certificate", privateKey: "key", talosPrivateKey: "other" };
     const text = renderKubeconfig({
       clusterName: "demo",
@@ -25,7 +25,7 @@ describe("renderKubeconfig", () => {
 });
 
 describe("renderTalosconfig", () => {
-  it("has one context that is the current one, and no nodes", () => {
+  it("has a single, current context and no nodes", () => {
     const client = { certificate: "certificate", privateKey: "key", talosPrivateKey: "talos key" };
     const text = renderTalosconfig({
       context: "demo",

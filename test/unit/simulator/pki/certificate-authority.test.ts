@@ -9,7 +9,7 @@ import {
 const validity = { notBefore: new Date("2026-01-01"), notAfter: new Date("2036-01-01") };
 
 describe("createCertificateAuthority", () => {
-  it("signs a server for its names and addresses", async () => {
+  it("issues a server certificate for its names and addresses", async () => {
     const authority = await createCertificateAuthority("talos", validity);
     const own = new X509Certificate(authority.certificate);
     const names = { dnsNames: ["localhost"], addresses: ["127.0.0.1"] };
@@ -22,18 +22,18 @@ describe("createCertificateAuthority", () => {
     assert.ok(own.ca);
   });
 
-  it("signs a client whose organizations are its roles, for client authentication alone", async () => {
+  it("issues a client-only certificate with the roles as organizations", async () => {
     const authority = await createCertificateAuthority("talos", validity);
     const subject = { commonName: undefined, organizations: ["os:operator", "os:etcd:backup"] };
     const { certificate, talosPrivateKey } = await authority.issueClient(subject, validity);
     const leaf = new X509Certificate(certificate);
     assert.equal(leaf.subject, "O=os:operator\nO=os:etcd:backup");
-    // Extended key usage as apid demands it: v1.12.0 internal/app/apid/main.go verifyExtKeyUsage.
+    // The extended key usage that apid requires: v1.12.0 internal/app/apid/main.go verifyExtKeyUsage.
     assert.deepEqual(leaf.keyUsage, ["1.3.6.1.5.5.7.3.2"]);
     assert.match(talosPrivateKey, /^-----BEGIN ED25519 PRIVATE KEY-----/);
   });
 
-  it("keeps to the validity that it is given", async () => {
+  it("uses the given validity period", async () => {
     const authority = await createCertificateAuthority("talos", validity);
     const past = { notBefore: new Date("2020-01-01"), notAfter: new Date("2020-01-02") };
     const subject = { commonName: "x", organizations: ["os:admin"] };
@@ -44,7 +44,7 @@ describe("createCertificateAuthority", () => {
 });
 
 describe("encodePem", () => {
-  it("gives back its bytes and keeps its lines to 64 characters", () => {
+  it("round-trips its bytes and wraps lines at 64 characters", () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), (bytes) => {
         const lines = encodePem("KEY", Uint8Array.from(bytes).buffer).trimEnd().split("\n");

@@ -16,7 +16,7 @@ describe("apiClient", () => {
 
   after(() => clusters.close());
 
-  it("asks one question after the other over connections that it keeps", async () => {
+  it("sends sequential requests over keep-alive connections", async () => {
     const { api } = clusters;
     const body = { gracePeriodSeconds: 0 };
     const codes = [
@@ -28,7 +28,7 @@ describe("apiClient", () => {
     assert.deepEqual(codes, [201, 409, 200, 404]);
   });
 
-  it("gives each event of a watch, until that ends", async () => {
+  it("reports each watch event until the watch ends", async () => {
     const { api, simulator } = clusters;
     const seen: unknown[] = [];
     const ended = api.watch(`${path}?watch=true&resourceVersion=0&timeoutSeconds=1`, (event) =>
@@ -43,7 +43,7 @@ describe("apiClient", () => {
     assert.ok(simulator.sim.kubernetes.get("ConfigMap", "default", "one"));
   });
 
-  it("rejects where no server listens", async () => {
+  it("rejects if no server is listening", async () => {
     const other = await openTwoClusters();
     await other.close();
     await assert.rejects(other.api.send({ method: "GET", path }), /ECONNREFUSED/);
@@ -59,7 +59,7 @@ describe("watchKind", () => {
 
   after(() => clusters.close());
 
-  it("tells what is there, what changes, and, after a break, what went meanwhile", async () => {
+  it("reports existing objects, changes, and deletions missed while disconnected", async () => {
     const { kubernetes } = clusters.simulator.sim;
     const create = (name: string): unknown =>
       kubernetes.create({
@@ -72,9 +72,9 @@ describe("watchKind", () => {
     let breaks = (): void => undefined;
     const api: TwoClusters["api"] = {
       ...clusters.api,
-      watch: (asked, onEvent) =>
+      watch: (watchPath, onEvent) =>
         Promise.race([
-          clusters.api.watch(asked, onEvent),
+          clusters.api.watch(watchPath, onEvent),
           new Promise<void>((resolve) => (breaks = resolve)),
         ]),
     };

@@ -26,7 +26,7 @@ describe("etcdGateway", function () {
     silent.stop();
   });
 
-  it("reads what was written, and tells the revision of each write", async () => {
+  it("reads what was written and returns the revision of each write", async () => {
     const first = await gateway.put("key", "välue");
     assert.equal(await gateway.put("key", "other"), first + 1);
     assert.equal(await gateway.get("key"), "other");
@@ -35,7 +35,7 @@ describe("etcdGateway", function () {
     await gateway.compact(first);
   });
 
-  it("knows the only member as the leader, without alarms", async () => {
+  it("reports the only member as the leader, without alarms", async () => {
     const { memberId, leaderId, isLearner, raftTerm } = await gateway.status();
     assert.equal(memberId, leaderId);
     assert.equal(isLearner, false);
@@ -56,7 +56,7 @@ describe("etcdGateway", function () {
     assert.equal((await gateway.members()).length, 1);
   });
 
-  it("fails where no server listens", async () => {
+  it("fails if no server is listening", async () => {
     await assert.rejects(etcdGateway(silentUrl()).status(), EtcdFailure);
   });
 });

@@ -6,7 +6,7 @@ import { waitUntil } from "../../../integration/wire/wait-until";
 
 const program = join(__dirname, "../../../../simulator/processes/exit-with-parent.js");
 
-/** Starts a process of its own that starts another, and tells its number. */
+/** Starts a process that starts another and prints its PID. */
 const script = `
   const { spawn } = require("node:child_process");
   const { endWithUs } = require(process.argv[1]);
@@ -17,7 +17,7 @@ const script = `
   setInterval(() => undefined, 1e6);
 `;
 
-describe("endWithUs", () => {
+describe("killOnExit", () => {
   const startAndKill = async (...further: readonly string[]): Promise<number> => {
     const child = spawn(process.execPath, ["-e", script, program, ...further]);
     const [text] = (await once(child.stdout, "data")) as [Buffer];
@@ -26,12 +26,12 @@ describe("endWithUs", () => {
     return Number(text.toString("utf8"));
   };
 
-  it("ends a process when ours is killed", async () => {
+  it("kills the child when its parent is killed", async () => {
     const pid = await startAndKill();
     await waitUntil("it is gone", () => !isAlive(pid));
   });
 
-  it("leaves it alone where that was called off", async () => {
+  it("leaves the child running after it is cancelled", async () => {
     const pid = await startAndKill("off");
     assert.equal(isAlive(pid), true);
     process.kill(pid, "SIGKILL");

@@ -25,7 +25,7 @@ describe("followMembers", function () {
 
   after(() => real.close());
 
-  it("keeps the world's etcd to what the processes are: who answers, who leads, which term", async () => {
+  it("syncs started members, leader and term from the processes", async () => {
     const { sim, etcd, clock } = real;
     const changes: string[] = [];
     sim.listeners.add(({ kind }) => changes.push(kind));
@@ -38,7 +38,7 @@ describe("followMembers", function () {
     const other = sim.etcd.members.find(({ id }) => id !== leader);
     assert.ok(leading && other);
     await etcd.members.get(leading.node)?.gateway.moveLeader(other.id);
-    await waitUntil("the world knows", () => sim.etcd.leader === other.id);
+    await waitUntil("the simulated cluster has the new leader", () => sim.etcd.leader === other.id);
     assert.ok(sim.etcd.term > term);
     etcd.members.get(leading.node)?.process.freeze();
     const isSilent = (): boolean =>
@@ -50,20 +50,20 @@ describe("followMembers", function () {
     followed.stop();
   });
 
-  it("tells a learner that answers from a member that does not", async () => {
+  it("distinguishes a responding learner from an unreachable member", async () => {
     const { sim, etcd, clock } = real;
     const followed = await followMembers(sim, etcd, clock);
     const { node } = sim.etcd.members.find(({ id }) => id !== sim.etcd.leader) ?? {};
     assert.ok(node !== undefined);
     const id = await joinAsLearner(etcd, node);
-    await waitUntil("the world knows the learner", () => {
+    await waitUntil("the simulated cluster has the learner", () => {
       const member = sim.etcd.members.find((candidate) => candidate.id === id);
       return member?.isStarted === true && member.isLearner && member.raftAppliedIndex > 0;
     });
     followed.stop();
   });
 
-  it("knows no leader where no member answers", async () => {
+  it("has no leader if no member responds", async () => {
     const { sim, etcd, clock } = real;
     const followed = await followMembers(sim, etcd, clock);
     await etcd.stop();
@@ -73,7 +73,7 @@ describe("followMembers", function () {
   });
 });
 
-describe("etcd as its processes see it", function () {
+describe("etcdSeenFrom", function () {
   let real: RealSimulated;
 
   before(async () => {
@@ -82,7 +82,7 @@ describe("etcd as its processes see it", function () {
 
   after(() => real.close());
 
-  it("is what the process on a node tells: real ids, one leader, its own indices", async () => {
+  it("returns the process's view: real IDs, one leader and its own indexes", async () => {
     const { etcd, sim, nodes } = real;
     const [first, second] = nodes;
     assert.ok(first && second);
@@ -99,7 +99,7 @@ describe("etcd as its processes see it", function () {
     assert.equal(seen.members.find(({ node }) => node === second.name)?.raftIndex, 0);
   });
 
-  it("is of a learner its own status, since it refuses to list anything", async () => {
+  it("returns only its own status for a learner, which rejects list requests", async () => {
     const { etcd, sim, nodes } = real;
     const [first, second] = nodes;
     assert.ok(first && second);
@@ -121,7 +121,7 @@ describe("etcd as its processes see it", function () {
     );
   });
 
-  it("is not to be had on a worker, nor of a process that is gone", async () => {
+  it("fails on a worker and for a stopped process", async () => {
     const { etcd, sim, nodes } = real;
     const worker = nodes.find(({ role }) => role === "worker");
     const last = nodes[2];
@@ -134,10 +134,14 @@ describe("etcd as its processes see it", function () {
       orUnavailable(() => Promise.reject(new Error("a reason"))),
       /a reason/,
     );
-    // What it told last can still be read.
-    const told = etcdFrom(sim, { view, placeOf: placesIn(etcd, [view]), isStarted: () => false });
+    // Its last view can still be converted.
+    const reported = etcdFrom(sim, {
+      view,
+      nodeOf: placesIn(etcd, [view]),
+      isStarted: () => false,
+    });
     assert.deepEqual(
-      told.members.map(({ node, isStarted }) => [node, isStarted]).toSorted(),
+      reported.members.map(({ node, isStarted }) => [node, isStarted]).toSorted(),
       [...etcd.members.keys()].map((name) => [name, false]).toSorted(),
     );
   });
@@ -154,7 +158,7 @@ describe("etcdOperations", function () {
 
   afterEach(() => real.close());
 
-  it("take the snapshot of the real member: a database and its hash", async () => {
+  it("take a snapshot of the real member: a database and its hash", async () => {
     const { sim, etcd, nodes } = real;
     const [node] = nodes;
     assert.ok(node);
@@ -170,7 +174,7 @@ describe("etcdOperations", function () {
     );
   });
 
-  it("move the leader from a node that leads, and do nothing on another", async () => {
+  it("transfer leadership from the leader, and do nothing on other nodes", async () => {
     const { sim, etcd, nodes } = real;
     const operations = etcdOperations(etcd);
     const gateways = [...etcd.members.values()].map(({ gateway }) => gateway);
@@ -185,7 +189,7 @@ describe("etcdOperations", function () {
     assert.deepEqual(await operations.forfeitLeadership(sim, leading), { member: "" });
   });
 
-  it("refuse a handover by a single member, every loss of data, and a node that is down", async () => {
+  it("reject a transfer by a single member, recovery operations, and a node that is down", async () => {
     const single = await openRealSimulated(1);
     try {
       const [node] = single.nodes;
@@ -195,12 +199,12 @@ describe("etcdOperations", function () {
       const request = { recoverEtcd: true, recoverSkipHashCheck: false };
       const reset = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL"] };
       const { resetNode, uploadSnapshot, bootstrapEtcd } = operations;
-      for (const ask of [
+      for (const attempt of [
         () => resetNode(single.sim, node, reset),
         () => uploadSnapshot(single.sim, node, Buffer.alloc(0)),
         () => bootstrapEtcd(single.sim, node, request),
       ])
-        assert.throws(ask, { code: "unimplemented" });
+        assert.throws(attempt, { code: "unimplemented" });
       node.isUp = false;
       await assert.rejects(async () => operations.snapshotEtcd(single.sim, node), {
         code: "unavailable",

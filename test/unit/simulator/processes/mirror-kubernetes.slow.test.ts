@@ -36,7 +36,7 @@ describe("mirrorKubernetes", function () {
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
-  it("brings every pod that the world has to the API server before it is done", async () => {
+  it("writes every simulated pod to the API server before it returns", async () => {
     const api = kubernetesApi(simulator.kubeconfig, { clock: systemClock });
     const [node = ""] = simulator.sim.nodes.keys();
     const own = simulator.sim.kubernetes
@@ -46,11 +46,11 @@ describe("mirrorKubernetes", function () {
     const there = (await api.podsOnNode(node)).map(({ name }) => name);
     assert.deepEqual(there.toSorted(), own.toSorted());
     assert.ok(own.length > 3);
-    // The API server's own roles and leases are no acts of a caller.
+    // The API server's own roles and leases are not client mutations.
     assert.deepEqual(simulator.sim.log, []);
   });
 
-  it("tells what the API server refuses of what the world holds, and goes on", async () => {
+  it("reports objects that the API server rejects, and continues", async () => {
     const { sim, servers } = simulator;
     assert.ok(servers);
     sim.kubernetes.create(map("Not a name"));

@@ -13,7 +13,7 @@ const map: KubernetesObject = {
   data: { a: "1" },
 };
 
-describe("agreement", () => {
+describe("createObjectSync", () => {
   let clusters: TwoClusters;
 
   beforeEach(async () => {
@@ -28,7 +28,7 @@ describe("agreement", () => {
     return found;
   };
 
-  it("lets each side hear of what the other changed, and of nothing that it changed itself", async () => {
+  it("propagates changes in both directions without echoing them", async () => {
     const { sim, simulator } = clusters;
     const sides = agreement(clusters);
     sim.kubernetes.create(map);
@@ -42,7 +42,7 @@ describe("agreement", () => {
     assert.equal(sim.log.length, writes + 1);
   });
 
-  it("hears of what others changed while it wrote: their events come after its answer, and are older than that", async () => {
+  it("applies concurrent changes whose events arrive after the write's response", async () => {
     const { sim, simulator } = clusters;
     const sides = agreement(clusters);
     sim.kubernetes.create(map);
@@ -64,7 +64,7 @@ describe("agreement", () => {
     sides.stop();
   });
 
-  it("knows no news of what the world took away, nor of what the API server makes for itself", async () => {
+  it("ignores events for deleted objects and for server-managed objects", async () => {
     const { sim } = clusters;
     const sides = agreement(clusters);
     sim.kubernetes.create(map);
@@ -82,7 +82,7 @@ describe("agreement", () => {
     assert.equal(sim.kubernetes.get("ConfigMap", "default", "one"), undefined);
   });
 
-  it("makes an object of the same name that is another one anew", async () => {
+  it("recreates an object that was replaced under the same name", async () => {
     const { sim } = clusters;
     const sides = agreement(clusters);
     sim.kubernetes.create(map);
@@ -105,7 +105,7 @@ describe("renewLeases", () => {
 
   after(() => clusters.close());
 
-  it("writes the lease of every kubelet with the time of its renewal", async () => {
+  it("writes every kubelet's lease with its renewal time", async () => {
     const { sim, api, clock, simulator } = clusters;
     const calendar = (simulatedTime: number): Date => new Date(simulatedTime);
     const stop = renewLeases({ sim, calendar }, api, clock);

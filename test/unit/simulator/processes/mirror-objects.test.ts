@@ -22,7 +22,7 @@ import type { KubernetesObject } from "../../../../simulator/cluster/object-stor
 import { testSimulated } from "../talos-api/fixtures/test-call";
 import { openTwoClusters, type TwoClusters } from "./fixtures/two-clusters";
 
-describe("pulling what others changed", () => {
+describe("pulling changes from the API server", () => {
   const map: KubernetesObject = {
     apiVersion: "v1",
     kind: "ConfigMap",
@@ -30,16 +30,16 @@ describe("pulling what others changed", () => {
     data: { a: "1" },
   };
 
-  it("creates, and takes away", () => {
+  it("creates and deletes objects", () => {
     const { sim } = testSimulated();
-    const { sim: made } = pullCreation(sim, map);
+    const { simulated: made } = pullCreation(sim, map);
     assert.notEqual(made.metadata.uid, "real");
     assert.deepEqual(sim.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "1" });
     pullRemoval(sim, map);
     assert.equal(sim.kubernetes.get("ConfigMap", "default", "one"), undefined);
   });
 
-  it("changes only what they changed", () => {
+  it("applies only the changed fields", () => {
     const { sim } = testSimulated();
     const agreed = pullCreation(sim, map);
     sim.kubernetes.update({ ...map, metadata: { ...map.metadata, labels: { own: "yes" } } });
@@ -48,7 +48,7 @@ describe("pulling what others changed", () => {
     assert.deepEqual([now?.data, now?.metadata.labels], [{ a: "2" }, { own: "yes" }]);
   });
 
-  it("knows a cordon, an eviction and a deletion by what the API server shows", () => {
+  it("detects a cordon, an eviction and a deletion", () => {
     const { sim } = testSimulated({
       workloads: [{ namespace: "default", name: "web", replicas: 2, minAvailable: undefined }],
     });
@@ -57,7 +57,7 @@ describe("pulling what others changed", () => {
     const [first, second] = sim.kubernetes.list("Pod", "default");
     assert.ok(node && first && second);
     const cordoned = { ...node, spec: { ...(node.spec as object), unschedulable: true } };
-    pullChange(sim, { sim: node, real: node }, cordoned);
+    pullChange(sim, { simulated: node, real: node }, cordoned);
     const reason = "EvictionByEvictionAPI";
     const evicted = { conditions: [{ type: "DisruptionTarget", status: "True", reason }] };
     const deletionTimestamp = "2026-01-01T00:00:00Z";
@@ -65,8 +65,8 @@ describe("pulling what others changed", () => {
       ...pod,
       metadata: { ...pod.metadata, deletionTimestamp },
     });
-    pullChange(sim, { sim: first, real: first }, { ...leaving(first), status: evicted });
-    pullChange(sim, { sim: second, real: second }, leaving(second));
+    pullChange(sim, { simulated: first, real: first }, { ...leaving(first), status: evicted });
+    pullChange(sim, { simulated: second, real: second }, leaving(second));
     assert.deepEqual(actions(), ["cordon", "evict", "kubernetes-delete"]);
   });
 });
@@ -97,32 +97,32 @@ describe("pushing an object", () => {
   const there = ({ kind, metadata }: KubernetesObject): KubernetesObject | undefined =>
     clusters.simulator.sim.kubernetes.get(kind, metadata.namespace, metadata.name);
 
-  it("creates it with its status, whose generation is that of the other side", async () => {
+  it("creates it with its status, using the API server's generation", async () => {
     const { real } = await createReal(clusters.api, budget);
     assert.equal(real.metadata.generation, 1);
     assert.equal((there(budget)?.status as { observedGeneration: number }).observedGeneration, 1);
   });
 
-  it("writes only what has changed since, so that what others changed stays", async () => {
+  it("writes only changed fields, preserving changes by others", async () => {
     const agreed = await createReal(clusters.api, map);
     clusters.simulator.sim.kubernetes.update({ ...map, data: { a: "1", b: "2" } });
     await changeReal(clusters.api, { ...map, data: { a: "3", b: "1" } }, agreed);
     assert.deepEqual(there(map)?.data, { a: "3", b: "2" });
   });
 
-  it("brings one that is there already to what is wanted", async () => {
+  it("updates an existing object", async () => {
     await createReal(clusters.api, { ...map, data: { a: "4" } });
     assert.deepEqual(there(map)?.data, { a: "4" });
   });
 
-  it("takes it away, also when it is gone", async () => {
+  it("deletes it, even if it is already gone", async () => {
     const key = { kind: "ConfigMap", namespace: "default", name: "one" };
     await removeReal(clusters.api, key);
     await removeReal(clusters.api, key);
     assert.equal(there(map), undefined);
   });
 
-  it("tells what can never be written from what may be later", async () => {
+  it("distinguishes permanent errors from retryable ones", async () => {
     const nameless = { ...map, metadata: { namespace: "default", name: "" } };
     await assert.rejects(createReal(clusters.api, nameless), PushRefused);
     assert.equal(isTerminating(map), false);
@@ -148,19 +148,19 @@ const pod: KubernetesObject = {
 };
 
 describe("a mirrored object", () => {
-  it("is known by kind, namespace and name", () => {
+  it("is identified by kind, namespace and name", () => {
     assert.deepEqual(keyOf(pod), { kind: "Pod", namespace: "default", name: "a" });
     assert.equal(textOf(keyOf(pod)), "Pod default/a");
   });
 
-  it("has its place at the API server, unless its kind is not mirrored", () => {
+  it("has a collection path unless its kind is not mirrored", () => {
     assert.equal(collectionOf("Pod", "default"), "/api/v1/namespaces/default/pods");
     assert.equal(collectionOf("Deployment"), "/apis/apps/v1/deployments");
     assert.equal(collectionOf("Event"), undefined);
     assert.deepEqual(["Node", "ConfigMap"].map(hasStatus), [true, false]);
   });
 
-  it("says what a caller may say, without owners that have no uid", () => {
+  it("has only client-specified fields, without owners that lack a uid", () => {
     const said = saidOf(pod);
     assert.equal(said.status, undefined);
     assert.deepEqual((said.metadata as typeof pod.metadata).ownerReferences, [
@@ -169,7 +169,7 @@ describe("a mirrored object", () => {
     assert.equal((said.metadata as typeof pod.metadata).uid, undefined);
   });
 
-  it("changes as a pod only in its marks", () => {
+  it("allows only metadata changes for a pod", () => {
     assert.deepEqual(Object.keys(changeableOf(pod)), ["metadata"]);
     assert.deepEqual(changeableOf({ ...pod, kind: "ConfigMap" }).spec, { nodeName: "n" });
   });
@@ -187,7 +187,7 @@ const json = fc.letrec<{ value: unknown; object: Record<string, unknown> }>((tie
 })).object;
 
 describe("mergePatchOf", () => {
-  it("leads from any object to any other", () => {
+  it("transforms any object into any other", () => {
     fc.assert(
       fc.property(json, json, (from, to) => {
         const patch = mergePatchOf(from, to);
@@ -196,7 +196,7 @@ describe("mergePatchOf", () => {
     );
   });
 
-  it("says nothing where nothing differs, and no more than what does", () => {
+  it("is undefined for equal objects and minimal otherwise", () => {
     assert.equal(mergePatchOf({ a: { b: [1] } }, { a: { b: [1] } }), undefined);
     assert.deepEqual(mergePatchOf({ a: { b: 1, c: 2 }, d: 3 }, { a: { b: 1, c: 4 } }), {
       d: null,

@@ -12,7 +12,7 @@ describe("startRealEtcd", () => {
 
   after(() => real.close());
 
-  it("starts members of one cluster, each of which finds its data again after a SIGKILL", async () => {
+  it("starts one cluster whose members keep their data after a SIGKILL", async () => {
     const { etcd, clock } = real;
     const [first, second] = etcd.members.values();
     assert.ok(first && second);
@@ -20,7 +20,7 @@ describe("startRealEtcd", () => {
     assert.equal((await second.gateway.status()).clusterId, clusterId);
     await second.gateway.put("kept", "yes");
     await first.process.kill();
-    // Where the killed one led, the others elect first.
+    // If the killed member was the leader, the others hold an election first.
     await untilAccepted(() => second.gateway.put("meanwhile", "yes"));
     first.process.start();
     await untilItLeads(clock, first.gateway);
@@ -31,7 +31,7 @@ describe("startRealEtcd", () => {
     );
   });
 
-  it("lets a further member join as a learner", async () => {
+  it("lets another member join as a learner", async () => {
     const { etcd, clock } = real;
     const [voter] = etcd.members.values();
     assert.ok(voter);

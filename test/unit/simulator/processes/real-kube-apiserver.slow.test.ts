@@ -22,7 +22,7 @@ describe("startRealKubeApiserver", function () {
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
-  it("serves on a real etcd to clients of its authority, and again after a SIGKILL", async () => {
+  it("serves clients of its CA from a real etcd, also after a SIGKILL", async () => {
     const validity = { notBefore: new Date("2000-01-01"), notAfter: new Date("2100-01-01") };
     const kubernetes = await createCertificateAuthority("kubernetes", validity);
     const names = { dnsNames: ["localhost"], addresses: ["127.0.0.1"] };

@@ -17,7 +17,7 @@ describe("apiserverOnNode", () => {
 
   after(() => rm(directory, { recursive: true, force: true }));
 
-  it("kills it with the node that it stands on, and only then, and starts it on another", async () => {
+  it("kills it only when its node goes down, and restarts it on another", async () => {
     const { sim } = testSimulated();
     const [first, second] = [...sim.nodes.values()];
     assert.ok(first && second);

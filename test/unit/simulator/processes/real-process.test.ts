@@ -16,7 +16,7 @@ describe("realProcess", () => {
 
   after(() => rm(directory, { recursive: true, force: true }));
 
-  it("lives from start to kill, as often as it is started, and keeps what it printed", async () => {
+  it("can be started and killed repeatedly, and appends to its log", async () => {
     const logPath = join(directory, "log");
     const script = "console.log('here'); setInterval(() => undefined, 1e6);";
     const process = realProcess({
@@ -48,7 +48,7 @@ describe("realProcess", () => {
     await process.kill();
   });
 
-  it("runs no more where there is no such program", async () => {
+  it("is not running if the binary does not exist", async () => {
     const process = realProcess({
       program: join(directory, "none"),
       arguments: [],
@@ -60,7 +60,7 @@ describe("realProcess", () => {
 });
 
 describe("freePorts", () => {
-  it("gives different ports that can be listened on", async () => {
+  it("returns distinct ports that can be bound", async () => {
     const ports = await freePorts(3);
     assert.equal(new Set(ports).size, 3);
     const server = createServer().listen(ports[0], "127.0.0.1");

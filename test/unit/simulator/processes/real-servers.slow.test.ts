@@ -9,7 +9,7 @@ import { reboot } from "../../../../simulator/cluster/operations/power";
 import { findEtcd, findKubeApiserver } from "../../../../scripts/find-tools";
 import { waitUntil } from "../../../integration/wire/wait-until";
 
-describe("real servers behind the sandbox", () => {
+describe("the simulator with real servers", () => {
   let directory: string;
   let simulator: Simulator;
 
@@ -33,8 +33,8 @@ describe("real servers behind the sandbox", () => {
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
-  it("show what the world holds, and tell the world what callers do", async function () {
-    // On a busy machine the next pod may serve before the second eviction is asked for.
+  it("serve the simulated objects and apply client changes to the simulated cluster", async function () {
+    // On a busy machine, the replacement pod may be ready before the second eviction.
     this.retries(3);
     const { sim, servers, kubeconfig } = simulator;
     const api = kubernetesApi(kubeconfig, { clock: systemClock });
@@ -49,7 +49,7 @@ describe("real servers behind the sandbox", () => {
     assert.ok(first && second);
     assert.deepEqual(await api.evict(first), { kind: "accepted" });
     assert.equal((await api.evict(second)).kind, "refused");
-    await waitUntil("the world knows the eviction", () =>
+    await waitUntil("the simulated cluster has the eviction", () =>
       sim.log.some(({ action, detail }) => action === "evict" && detail === `shop/${first.name}`),
     );
     const budgets = () => sim.kubernetes.list("PodDisruptionBudget", "shop");
@@ -59,7 +59,7 @@ describe("real servers behind the sandbox", () => {
     await waitUntilAsync(async () => (await api.evict(second)).kind === "accepted");
   });
 
-  it("start again with the node of the API server, and nothing is lost", async () => {
+  it("restart with the API server's node without losing data", async () => {
     const { sim, servers, kubeconfig } = simulator;
     const [node] = sim.nodes.values();
     assert.ok(node && servers);

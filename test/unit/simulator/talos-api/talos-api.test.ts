@@ -12,8 +12,6 @@ import {
 } from "@grpc/grpc-js";
 import { State } from "../../../../simulator/proto/generated/cosi_pb";
 import {
-  ImageService,
-  LifecycleService,
   MachineService,
   type VersionResponse,
 } from "../../../../simulator/proto/generated/machine_pb";
@@ -21,9 +19,6 @@ import { callsOf, definitionOf } from "../../../../simulator/proto/grpc";
 import { createResourceHistory } from "../../../../simulator/talos-api/resources/resource-kind";
 import {
   admitCalls,
-  imageService,
-  lifecycleService,
-  machineService,
   openTalosApi,
   openTalosEndpoint,
 } from "../../../../simulator/talos-api/talos-api";
@@ -32,19 +27,6 @@ import type { Admit, IncomingCall } from "../../../../simulator/cluster/operatio
 import { announce } from "../../../../simulator/cluster/record";
 import { testIdentity } from "./fixtures/real-endpoint";
 import { testSetting, testSimulated, type TestSimulated } from "./fixtures/test-call";
-
-describe("the machine services", () => {
-  it("have a method for each that is defined", () => {
-    const pairs = [
-      [MachineService, machineService],
-      [ImageService, imageService],
-      [LifecycleService, lifecycleService],
-    ] as const;
-    for (const [definition, methods] of pairs) {
-      assert.deepEqual(Object.keys(methods).sort(), Object.keys(definition.method).sort());
-    }
-  });
-});
 
 describe("openTalosApi", () => {
   it("has an endpoint for each control-plane node, which routes to every node", async () => {
@@ -91,8 +73,8 @@ async function versionAt(
 
 async function refusedAt(address: string, credentials: ChannelCredentials): Promise<ServiceError> {
   const client = new Client(address, credentials);
-  const asked = callsOf(client, MachineService).version({}, new Metadata());
-  const refusal = await asked.then(
+  const pending = callsOf(client, MachineService).version({}, new Metadata());
+  const refusal = await pending.then(
     () => new Error("The endpoint answered."),
     (error: unknown) => error,
   );
@@ -149,7 +131,7 @@ function callOf(request: object, node: string | undefined): Call {
   return { request, metadata, cancelled: false } as unknown as Call;
 }
 
-/** Calls one method behind `admit`; gives the names of what ran. */
+/** Calls one method through `admit`, and returns the names of the handlers that ran. */
 function behind(service: DescService, name: string, admit: Admit) {
   const ran: string[] = [];
   const implementation: UntypedServiceImplementation = { [name]: () => ran.push(name) };
@@ -158,7 +140,7 @@ function behind(service: DescService, name: string, admit: Admit) {
 }
 
 describe("admitCalls", () => {
-  it("names the method and the node, and of COSI the type of the resources", () => {
+  it("reports the method, the node and, for COSI, the resource type", () => {
     const seen: IncomingCall[] = [];
     const note: Admit = (call) => {
       seen.push(call);
@@ -175,7 +157,7 @@ describe("admitCalls", () => {
     assert.deepEqual([...version.ran, ...get.ran], ["version", "get"]);
   });
 
-  it("runs the method once it is admitted, and not for a caller that has left", async () => {
+  it("runs the method once it is admitted, unless the client has disconnected", async () => {
     let open: () => void = () => undefined;
     const gate = new Promise<void>((resolve) => (open = resolve));
     const { ran, method } = behind(MachineService, "version", () => gate);

@@ -113,7 +113,7 @@ describe("simulated add-ons", () => {
     ],
   ] as const;
   for (const [install, actor, annotation] of autoscalers)
-    it(`let ${actor} remove a drained worker that has not opted out, and add one when pods lack room`, () => {
+    it(`let ${actor} remove a drained worker that has not opted out, and add one for unschedulable pods`, () => {
       const small = smallSimulated({ workers: 4 });
       const { sim } = small;
       install(sim);

@@ -27,8 +27,8 @@ const addressOf = async (view: View, name: string): Promise<string> =>
 const configurationOf = async (view: View): Promise<string> =>
   view.talos.machineConfiguration(await addressOf(view, node));
 
-/** The members of etcd that a control-plane node lists. */
-const membersToldBy = async (view: View, name: string) =>
+/** The etcd members that a control-plane node lists. */
+const membersListedBy = async (view: View, name: string) =>
   view.talos.etcdMembers(await addressOf(view, name));
 
 /** One field of a live object's spec, and of its manifest's. */
@@ -41,11 +41,11 @@ async function driftOf(view: View, name: string, field: string): Promise<readonl
   );
 }
 
-/** What is seen of these depends on time, or is in neither inspection. */
+/** These defects depend on time, or are not visible through the inspection ports. */
 const seenElsewhere = ["clock-skew", "missing-extension"] as const;
 type SeenHere = Exclude<Defect["kind"], (typeof seenElsewhere)[number]>;
 
-/** What shows a defect of each kind. */
+/** How to observe each kind of defect. */
 const sights: Readonly<Record<SeenHere, (view: View) => Promise<unknown>>> = {
   "budget-without-disruptions": async (view) => {
     const pod = await podOf(view, `guarded-${node}`);
@@ -71,7 +71,7 @@ const sights: Readonly<Record<SeenHere, (view: View) => Promise<unknown>>> = {
     (await pods(view))
       .filter(({ gracePeriodSeconds }) => gracePeriodSeconds > 30)
       .map((pod) => [pod.node, pod.gracePeriodSeconds]),
-  // The workers that have room for the pod that asks for most.
+  // The workers with capacity for the pod with the largest requests.
   "no-room-elsewhere": async (view) => {
     const all = await pods(view);
     const largest = Math.max(...all.map(({ requests }) => requests.cpuMillis));
@@ -98,13 +98,15 @@ const sights: Readonly<Record<SeenHere, (view: View) => Promise<unknown>>> = {
       line.replace(/[0-9a-f]{16}/, "<member>"),
     ),
   "etcd-learner": async (view) =>
-    (await membersToldBy(view, first)).filter((member) => member.isLearner).map(({ name }) => name),
+    (await membersListedBy(view, first))
+      .filter((member) => member.isLearner)
+      .map(({ name }) => name),
   "differing-member-list": async (view) => {
-    const lists = [await membersToldBy(view, first), await membersToldBy(view, second)];
+    const lists = [await membersListedBy(view, first), await membersListedBy(view, second)];
     return lists.map((members) => members.map(({ name }) => name));
   },
   "missing-member": async (view) =>
-    (await membersToldBy(view, first)).map(({ name }) => name).toSorted(),
+    (await membersListedBy(view, first)).map(({ name }) => name).toSorted(),
   "human-cordon": async (view) =>
     (await view.kubernetesInspection.capacities())
       .filter(({ unschedulable }) => unschedulable)
@@ -200,7 +202,7 @@ const rolling = (maxUnavailable: number) => ({
 const ubuntu = "Ubuntu 22.04.5 LTS";
 const mebibyte = 1024 ** 2;
 
-/** A defect, what is seen while it is planted, and what is seen before and after that, by default an empty list. */
+/** A defect, what is observed while it is injected, and what before and after (an empty list by default). */
 type Sighting = readonly [
   defect: Defect & { readonly kind: SeenHere },
   planted: unknown,
@@ -325,7 +327,7 @@ const sightings: readonly Sighting[] = [
   ],
 ];
 
-describe("plantDefect", () => {
+describe("injectDefect", () => {
   let views: TwoViews;
   before(async () => {
     views = await openTwoViews();
@@ -334,7 +336,7 @@ describe("plantDefect", () => {
 
   for (const [defect, planted, healthy = []] of sightings) {
     const see = sights[defect.kind];
-    it(`shows ${Object.values(defect).join(" ")} in memory and over the wire until it is lifted`, async () => {
+    it(`shows ${Object.values(defect).join(" ")} in process and over the network until it is cleared`, async () => {
       assert.deepEqual(await views.same(see), healthy);
       const clear = views.plant(defect);
       try {
@@ -346,7 +348,7 @@ describe("plantDefect", () => {
     });
   }
 
-  it("lets a clock be ahead or behind by what was asked", async () => {
+  it("skews a clock forwards or backwards by the given amount", async () => {
     const ages = (view: View) =>
       view.kubernetesInspection
         .nodeLeases()
@@ -356,7 +358,7 @@ describe("plantDefect", () => {
     for (const skewMs of [90_000, -90_000]) {
       const clear = views.plant({ kind: "clock-skew", node, skewMs });
       for (const found of await views.both(ages)) {
-        // A kubelet renews every 10 s of the world, which are less in the sandbox's real time.
+        // A kubelet renews every 10 simulated seconds, which is less in real time.
         assert.ok(Math.abs((found[node] ?? 0) - skewMs) <= 10_500, JSON.stringify(found));
         assert.ok(Math.abs(found[other] ?? Infinity) <= 10_500, JSON.stringify(found));
       }
@@ -374,7 +376,7 @@ describe("plantDefect", () => {
     );
   });
 
-  it("refuses nodes and members that do not exist", () => {
+  it("rejects unknown nodes and members", () => {
     const { sim } = smallSimulated();
     const plant = (defect: Defect) => () => plantDefect(sim, defect);
     assert.throws(plant({ kind: "bare-pod", node: "stranger" }), simulatedError("not-found"));
@@ -389,7 +391,7 @@ describe("plantDefect", () => {
     assert.equal(sim.defects.size, 0);
   });
 
-  it("says nothing in the log and lets no defect be lifted twice", () => {
+  it("logs nothing, and clears a defect only once", () => {
     const { sim, rest } = smallSimulated();
     for (const [defect] of sightings) {
       const clear = plantDefect(sim, { ...defect });

@@ -23,23 +23,23 @@ import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defe
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { virtualClock, settle } from "../../../../../simulator/cluster/clocks";
 
-/** The reads of a cluster, whichever way they go. */
+/** The reads of a cluster, independent of the transport. */
 export interface View {
   readonly talos: TalosApi;
   readonly kubernetes: KubernetesApi;
   readonly talosInspection: TalosInspection;
   readonly kubernetesInspection: KubernetesInspection;
-  /** Milliseconds since 1970 by which the view's user lives. */
+  /** The client's current time, in milliseconds since the Unix epoch. */
   readonly now: () => number;
 }
 
-/** Two worlds of the same seed: one in memory in virtual time, one behind its servers. */
+/** Two clusters with the same seed: one in process on a virtual clock, one behind its servers. */
 export interface TwoViews {
-  /** What a read gives in both; asserts that it gives the same. */
+  /** Runs a read on both, asserts that the results are equal, and returns the result. */
   same<T>(read: (view: View) => Promise<T>): Promise<T>;
-  /** Each view's own, in memory first, for what depends on time. */
+  /** Returns both results, the in-process one first, for reads that depend on time. */
   both<T>(read: (view: View) => Promise<T>): Promise<readonly [T, T]>;
-  /** Plants in both worlds; the returned function lifts in both. */
+  /** Injects a defect into both clusters. The returned function clears it in both. */
   plant(defect: Defect): () => void;
   readonly clusters: readonly [SimulatedCluster, SimulatedCluster];
   close(): Promise<void>;
@@ -51,7 +51,7 @@ export async function openTwoViews(options: CreateClusterOptions = {}): Promise<
   const inMemory = createCluster(options, clock);
   const ports = inProcessPorts(inMemory, { talosctlVersion: "1.13.0" });
   const directory = await mkdtemp(join(tmpdir(), "two-views-"));
-  const simulator = await startSimulator({ sim: options, directory: join(directory, "sandbox") });
+  const simulator = await startSimulator({ sim: options, directory: join(directory, "simulator") });
   const overWire = wireView(simulator);
   const readInMemory = <T>(read: (view: View) => Promise<T>): Promise<T> =>
     settle(clock, read({ ...ports, now: () => ports.clock.now() }));

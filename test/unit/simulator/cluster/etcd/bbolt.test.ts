@@ -16,7 +16,7 @@ describe("readDatabase", () => {
     assert.equal(readDatabase(file).get("key")?.length, 200);
   });
 
-  it("refuses a file of which something is missing, and one that is none", () => {
+  it("rejects a truncated file and one that is not a database", () => {
     assert.throws(
       () => readDatabase(file.subarray(0, -4096)),
       simulatedError("internal", /missing/),
@@ -25,7 +25,7 @@ describe("readDatabase", () => {
     assert.throws(() => readDatabase(Buffer.alloc(16_384)), simulatedError("internal", /magic/));
   });
 
-  it("ends with a WorldError or with entries, whatever byte is another", () => {
+  it("throws a ClusterError or returns entries for any corrupted byte", () => {
     fc.assert(
       fc.property(fc.nat(file.length - 1), fc.integer({ min: 1, max: 255 }), (offset, change) => {
         const broken = Buffer.from(file);
@@ -49,7 +49,7 @@ describe("writeDatabase", () => {
   );
   const names = fc.uniqueArray(fc.stringMatching(/^[a-z]{1,12}$/), { maxLength: 5 });
 
-  it("writes what a reader of the format finds again", () => {
+  it("round-trips its entries", () => {
     fc.assert(
       fc.property(names, entries, (bucketNames, content) => {
         const file = writeDatabase(bucketNames.map((name) => ({ name, entries: content })));
@@ -64,7 +64,7 @@ describe("writeDatabase", () => {
     );
   });
 
-  it("needs branches, and branches of branches, for many entries", () => {
+  it("writes several levels of branch pages for many entries", () => {
     const many = Array.from({ length: 30_000 }, (_, index) => ({
       key: Buffer.from(`${"k".repeat(60)}${String(index).padStart(8, "0")}`),
       value: Buffer.from(String(index)),
@@ -75,11 +75,11 @@ describe("writeDatabase", () => {
     );
   });
 
-  it("is whole pages long", () => {
+  it("writes a multiple of the page size", () => {
     assert.equal(writeDatabase([{ name: "key", entries: [] }]).length % 4096, 0);
   });
 
-  it("lets what is larger than a page overflow", () => {
+  it("uses overflow pages for values larger than a page", () => {
     const entries = [3_000, 4_060, 4_061, 20_000, 10].map((length, index) => ({
       key: Buffer.from(String(index)),
       value: Buffer.alloc(length, index + 1),

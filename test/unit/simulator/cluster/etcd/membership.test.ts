@@ -23,7 +23,7 @@ function leaderOf(sim: SimulatedCluster): SimulatedNode {
 }
 
 describe("etcd membership", () => {
-  it("hands leadership over when the leader stops in order, at once and in a new term", () => {
+  it("transfers leadership immediately, in a new term, when the leader stops gracefully", () => {
     const { sim } = smallSimulated();
     const { term } = sim.etcd;
     const former = leaderOf(sim);
@@ -42,7 +42,7 @@ describe("etcd membership", () => {
     assert.equal(leaderOf(sim), leader);
   });
 
-  it("elects after the election timeout when the leader vanishes", () => {
+  it("elects a leader after the election timeout when the leader disappears", () => {
     const { sim, clock } = smallSimulated();
     const former = leaderOf(sim);
     loseMember(sim, former);
@@ -51,7 +51,7 @@ describe("etcd membership", () => {
     assert.notEqual(leaderOf(sim), former);
   });
 
-  it("has no leader without quorum, and one again with it", () => {
+  it("has no leader without quorum, and elects one when quorum returns", () => {
     const { sim, controlPlane } = smallSimulated();
     stopMember(sim, controlPlane(1));
     stopMember(sim, controlPlane(2));
@@ -60,7 +60,7 @@ describe("etcd membership", () => {
     assert.notEqual(sim.etcd.leader, undefined);
   });
 
-  it("writes on started members only; a member that returns has caught up", () => {
+  it("writes only to started members, and a returning member catches up", () => {
     const { sim, controlPlane } = smallSimulated();
     const member = memberOf(sim, controlPlane(3).name);
     stopMember(sim, controlPlane(3));
@@ -85,8 +85,8 @@ describe("etcd membership", () => {
   });
 });
 
-describe("firstEtcd", () => {
-  it("has a started voter on each control-plane node, in sync, and one of them leads", () => {
+describe("initialEtcd", () => {
+  it("has a started, in-sync voter on each control-plane node, and a leader", () => {
     const { controlPlane } = smallSimulated();
     const etcd = firstEtcd([controlPlane(1), controlPlane(2), controlPlane(3)], seededRandom(5));
     assert.equal(new Set(etcd.members.map(({ id }) => id)).size, 3);
@@ -95,7 +95,7 @@ describe("firstEtcd", () => {
     assert.ok(etcd.members.some(({ id }) => id === etcd.leader));
   });
 
-  it("gives ids that do not fit into a JavaScript number, as etcd does", () => {
+  it("generates IDs that exceed a JavaScript number, as etcd does", () => {
     const { controlPlane } = smallSimulated();
     const etcd = firstEtcd([controlPlane(1)], seededRandom(5));
     assert.ok((etcd.members[0]?.id ?? 0n) > BigInt(Number.MAX_SAFE_INTEGER));
@@ -128,7 +128,7 @@ describe("quorum", () => {
     assert.equal(votersOf(sim.etcd).length, 2);
   });
 
-  it("knows the member of a node, and none on workers", () => {
+  it("finds a control-plane node's member, and none for a worker", () => {
     const { sim, controlPlane, worker } = smallSimulated();
     assert.equal(memberOf(sim, controlPlane(2).name)?.name, controlPlane(2).name);
     assert.equal(memberOf(sim, worker(1).name), undefined);

@@ -29,7 +29,7 @@ describe("keyValue", () => {
 });
 
 describe("readKeyValue", () => {
-  it("finds what was written", () => {
+  it("decodes what keyValue encoded", () => {
     const numbers = fc.nat(Number.MAX_SAFE_INTEGER);
     fc.assert(
       fc.property(fc.string(), fc.string(), numbers, (key, value, modRevision) => {
@@ -44,7 +44,7 @@ describe("readKeyValue", () => {
     );
   });
 
-  it("ends at a message that is cut off", () => {
+  it("throws on a truncated message", () => {
     assert.throws(() => readKeyValue(Buffer.from("18ff", "hex")), RangeError);
   });
 });
@@ -60,7 +60,7 @@ function contentOf(sim: SimulatedCluster) {
 }
 
 describe("etcdBuckets", () => {
-  it("hold the objects of Kubernetes, the members, and the revision that etcd has", async () => {
+  it("contain the Kubernetes objects, the members and the current revision", async () => {
     const { sim } = smallSimulated();
     const { revision, counts, memberIds } = await contentOf(sim);
     assert.equal(revision, sim.etcd.revision);
@@ -76,7 +76,7 @@ describe("etcdBuckets", () => {
     );
   });
 
-  it("have the revision also where the last write was no object, or took one away", async () => {
+  it("contain the current revision even if the last write left no object", async () => {
     const { sim } = smallSimulated();
     commitWrite(sim.etcd);
     assert.equal((await contentOf(sim)).revision, sim.etcd.revision);
@@ -88,7 +88,7 @@ describe("etcdBuckets", () => {
     assert.equal(counts["/registry/pods/"], sim.kubernetes.list("Pod").length);
   });
 
-  it("keep each object as the API server serves it", () => {
+  it("store each object as the API server serves it", () => {
     const { sim } = smallSimulated();
     const values = etcdBuckets(sim)
       .find(({ name }) => name === "key")
@@ -153,7 +153,7 @@ function pod(name: string, resourceVersion: string): { key: string; value: strin
 }
 
 describe("restoreSnapshot", () => {
-  it("keeps the last write of every key, and none that was deleted", () => {
+  it("keeps the last write of every key and drops deleted keys", () => {
     const { sim, controlPlane } = smallSimulated();
     const file = snapshotOf([
       pod("one", "1"),
@@ -175,14 +175,14 @@ describe("restoreSnapshot", () => {
     );
   });
 
-  it("refuses what the API server of a real cluster wrote", () => {
+  it("rejects a snapshot of a real cluster", () => {
     const { sim, controlPlane } = smallSimulated();
     const file = snapshotOf([{ key: "/registry/pods/default/one", value: "k8s\0binary" }]);
     const { members } = sim.etcd;
     const before = [...members];
     assert.throws(
       () => restoreSnapshot(sim, controlPlane(1), { file, skipHashCheck: false }),
-      simulatedError("internal", /no object of a sandbox/),
+      simulatedError("internal", /not taken from a simulated cluster/),
     );
     assert.deepEqual(members, before);
   });

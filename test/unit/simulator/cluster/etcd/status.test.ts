@@ -18,7 +18,7 @@ describe("localMember", () => {
     assert.equal(localMember(sim, controlPlane(2), "etcd status").node, controlPlane(2).name);
   });
 
-  it("does not exist on workers, in Talos' words (talos.md §1.6)", () => {
+  it("fails on workers with Talos' message", () => {
     const { sim, worker } = smallSimulated();
     assert.throws(
       () => localMember(sim, worker(1), "etcd snapshot"),
@@ -26,7 +26,7 @@ describe("localMember", () => {
     );
   });
 
-  it("does not answer while it is stopped", () => {
+  it("is unavailable while the member is stopped", () => {
     const { sim, controlPlane } = smallSimulated();
     stopMember(sim, controlPlane(2));
     assert.throws(
@@ -36,14 +36,14 @@ describe("localMember", () => {
   });
 });
 
-describe("refuseAsLearner", () => {
+describe("rejectIfLearner", () => {
   const member = (isLearner: boolean) => {
     const [first] = testSimulated().sim.etcd.members;
     assert.ok(first !== undefined);
     return { ...first, isLearner };
   };
 
-  it("refuses in the words of etcd, behind those of Talos where it has some", () => {
+  it("throws etcd's error, with Talos' prefix if there is one", () => {
     assert.throws(() => refuseAsLearner(member(true)), {
       code: "unknown",
       message: learnerRefusal,
@@ -53,13 +53,13 @@ describe("refuseAsLearner", () => {
     });
   });
 
-  it("lets a voter answer", () => {
+  it("allows a voter", () => {
     refuseAsLearner(member(false));
   });
 });
 
 describe("statusErrors", () => {
-  it("name the alarms of every member, in the words of etcd, and a leader that is missing", () => {
+  it("include every member's alarms in etcd's format, and a missing leader", () => {
     const { sim } = testSimulated();
     const [first, second] = sim.etcd.members;
     assert.ok(first && second);
@@ -69,9 +69,9 @@ describe("statusErrors", () => {
     assert.deepEqual(statusErrors(sim, first), [alarm]);
     sim.etcd.leader = undefined;
     first.errors = ["etcdserver: corrupt"];
-    const told = statusErrors(sim, first);
-    assert.deepEqual(told, ["etcdserver: corrupt", "etcdserver: no leader", alarm]);
-    assert.deepEqual(ownErrors([...told, "alarm:CORRUPT "]), ["etcdserver: corrupt"]);
+    const errors = statusErrors(sim, first);
+    assert.deepEqual(errors, ["etcdserver: corrupt", "etcdserver: no leader", alarm]);
+    assert.deepEqual(ownErrors([...errors, "alarm:CORRUPT "]), ["etcdserver: corrupt"]);
   });
 });
 
@@ -82,7 +82,7 @@ describe("validateForUpgrade", () => {
       assert.equal(validateForUpgrade(smallSimulated({ controlPlanes }).sim.etcd), undefined);
     });
 
-  it("refuses exactly two members", () => {
+  it("rejects exactly two members", () => {
     const { sim } = smallSimulated({ controlPlanes: 2 });
     assert.match(validateForUpgrade(sim.etcd) ?? "", /count\(2\) is insufficient/);
   });
@@ -90,18 +90,18 @@ describe("validateForUpgrade", () => {
   const refusals: Readonly<
     Record<string, readonly [(member: SimulatedEtcdMember) => unknown, RegExp]>
   > = {
-    "a member that does not run": [
+    "a member that is not running": [
       (member) => (member.isStarted = false),
       /\b00000000000000ab is not healthy/,
     ],
     "a member that never started": [(member) => (member.name = ""), /is not started/],
-    "a learner, which answers no linearizable read": [
+    "a learner, which cannot serve a linearizable read": [
       (member) => (member.isLearner = true),
       /rpc not supported for learner/,
     ],
   };
   for (const [name, [change, message]] of Object.entries(refusals))
-    it(`refuses ${name}`, () => {
+    it(`rejects ${name}`, () => {
       const { etcd } = smallSimulated().sim;
       const member = etcd.members.find(({ id }) => id !== etcd.leader);
       assert.ok(member);
@@ -110,7 +110,7 @@ describe("validateForUpgrade", () => {
       assert.match(validateForUpgrade(etcd) ?? "", message);
     });
 
-  it("waits in vain without quorum", () => {
+  it("times out without quorum", () => {
     const { sim, controlPlane } = smallSimulated();
     for (const number of [2, 3]) stopMember(sim, controlPlane(number));
     assert.match(validateForUpgrade(sim.etcd) ?? "", /deadline exceeded/);

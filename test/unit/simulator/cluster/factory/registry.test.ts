@@ -14,17 +14,17 @@ import { imageOf, smallSimulated } from "../fixtures/small-world";
 describe("isPublished", () => {
   const repository = `metal-installer/${emptySchematic}`;
 
-  it("tells by registry, or by any where none is named", () => {
+  it("looks in the named registry, or in any if none is named", () => {
     const { sim } = smallSimulated();
-    const ask = (registry: string | undefined, name: string, tag: string): boolean =>
+    const published = (registry: string | undefined, name: string, tag: string): boolean =>
       isPublished(sim, { registry, repository: name, tag });
-    assert.equal(ask("factory.talos.dev", repository, "v1.13.0"), true);
-    assert.equal(ask("factory.example.org", repository, "v1.13.0"), false);
-    assert.equal(ask(undefined, repository, "v1.13.0"), true);
-    assert.equal(ask(undefined, "kube-apiserver", "v1.35.1"), true);
-    assert.equal(ask("ghcr.io", "siderolabs/installer", "v1.13.0"), true);
-    assert.equal(ask("ghcr.io", "siderolabs/installer", "v1.14.0"), false);
-    assert.equal(ask(undefined, "siderolabs/installer", "v1.99.0"), false);
+    assert.equal(published("factory.talos.dev", repository, "v1.13.0"), true);
+    assert.equal(published("factory.example.org", repository, "v1.13.0"), false);
+    assert.equal(published(undefined, repository, "v1.13.0"), true);
+    assert.equal(published(undefined, "kube-apiserver", "v1.35.1"), true);
+    assert.equal(published("ghcr.io", "siderolabs/installer", "v1.13.0"), true);
+    assert.equal(published("ghcr.io", "siderolabs/installer", "v1.14.0"), false);
+    assert.equal(published(undefined, "siderolabs/installer", "v1.99.0"), false);
   });
 
   it("hides a missing image under every host of the factory", () => {
@@ -41,7 +41,7 @@ describe("isPublished", () => {
 });
 
 describe("isFactoryRepository", () => {
-  it("knows the names of a factory (image-factory docs/api.md)", () => {
+  it("recognizes factory repository names (image-factory docs/api.md)", () => {
     for (const name of [
       "installer",
       "installer-secureboot",
@@ -71,7 +71,7 @@ describe("findImage", () => {
     assert.deepEqual(found.system.extensions, []);
   });
 
-  it("tells Secure Boot images by their name, and takes a digest", () => {
+  it("recognizes Secure Boot images by name, and accepts a digest", () => {
     const name = `factory.talos.dev/metal-installer-secureboot/${schematic}:v1.13.0`;
     const found = findImage(sim, `${name}@sha256:${"a".repeat(64)}`);
     assert.ok(found?.kind === "installer");
@@ -103,15 +103,15 @@ describe("findImage", () => {
     ["an impossible minor", `factory.talos.dev/metal-installer/${emptySchematic}:v1.50.0`],
     ["an unknown platform", `factory.talos.dev/toaster-installer/${emptySchematic}:v1.13.0`],
     ["a foreign factory", `factory.example.org/metal-installer/${emptySchematic}:v1.13.0`],
-    ["a Kubernetes that is not released", "registry.k8s.io/kube-apiserver:v1.99.0"],
-    ["text that is no reference", "installer"],
+    ["an unreleased Kubernetes version", "registry.k8s.io/kube-apiserver:v1.99.0"],
+    ["an invalid reference", "installer"],
   ];
   for (const [what, reference] of missing)
     it(`does not find ${what ?? ""}`, () => {
       assert.equal(findImage(sim, reference ?? ""), undefined);
     });
 
-  it("does not find what a fault hides, until it is lifted", () => {
+  it("does not find an image while a fault hides it", () => {
     const image = imageOf(sim, "1.12.1");
     const clear = armFault(sim, { kind: "image-missing", reference: image });
     assert.equal(findImage(sim, image), undefined);
@@ -121,7 +121,7 @@ describe("findImage", () => {
 });
 
 describe("pinned", () => {
-  it("puts a digest in place of the tag, and withoutDigest takes it away", () => {
+  it("replaces the tag with a digest, which withoutDigest removes", () => {
     const name = pinned("mirror:5000/kubelet:v1.35.1");
     assert.match(name, /^mirror:5000\/kubelet@sha256:[0-9a-f]{64}$/);
     assert.notEqual(pinned("mirror:5000/kubelet:v1.35.2"), name);
@@ -130,7 +130,7 @@ describe("pinned", () => {
 });
 
 describe("talosReleases", () => {
-  it("are those whose images are found", () => {
+  it("are the releases whose images exist", () => {
     const { sim } = smallSimulated();
     const releases = talosReleases();
     assert.equal(new Set(releases).size, releases.length);

@@ -20,7 +20,7 @@ import { upgradeLifecycle } from "../../../../../simulator/cluster/operations/up
 import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 describe("officialExtensions", () => {
-  it("come and go with Talos' minors, sorted by name", () => {
+  it("depend on the Talos minor and are sorted by name", () => {
     const { sim } = smallSimulated();
     const names = (version: string): string[] =>
       officialExtensions(sim, version).map(({ name }) => name);
@@ -30,7 +30,7 @@ describe("officialExtensions", () => {
     assert.deepEqual(names("1.13.0"), names("1.13.0").toSorted());
   });
 
-  it("hold what the world began with, and nothing that was only asked for", () => {
+  it("include the initial extensions, but not those of posted schematics", () => {
     const extensions = [{ name: "own-driver", version: "1" }];
     const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions };
     const { sim } = smallSimulated({ schematic });
@@ -42,7 +42,7 @@ describe("officialExtensions", () => {
 });
 
 describe("builtExtensions", () => {
-  it("are named as a node reports them, in the schematic's order, other names followed", () => {
+  it("have the names that a node reports, in schematic order, with aliases resolved", () => {
     const { sim } = smallSimulated();
     assert.deepEqual(builtExtensions(sim, ["siderolabs/zfs", "siderolabs/i915-ucode"], "1.13.0"), [
       { name: "zfs", version: "2.3.3" },
@@ -50,7 +50,7 @@ describe("builtExtensions", () => {
     ]);
   });
 
-  it("are none where one is missing", () => {
+  it("are undefined if one is missing", () => {
     const { sim } = smallSimulated();
     const wanted = ["siderolabs/zfs", "siderolabs/xdma-driver"];
     assert.equal(builtExtensions(sim, wanted, "1.12.0")?.length, 2);
@@ -58,8 +58,8 @@ describe("builtExtensions", () => {
   });
 });
 
-describe("presentName", () => {
-  it("is the one after a rename, without its owner", () => {
+describe("currentExtensionName", () => {
+  it("returns the name after a rename, without its owner", () => {
     assert.equal(presentName("i915-ucode"), "i915");
     assert.equal(presentName("siderolabs/amdgpu-firmware"), "amdgpu");
     assert.equal(presentName("me/zfs"), "me/zfs");
@@ -67,7 +67,7 @@ describe("presentName", () => {
 });
 
 describe("officialName", () => {
-  it("adds an owner where there is none", () => {
+  it("adds the default owner if there is none", () => {
     assert.equal(officialName("zfs"), "siderolabs/zfs");
     assert.equal(officialName("me/zfs"), "me/zfs");
   });
@@ -75,8 +75,8 @@ describe("officialName", () => {
 
 const withZfs = "customization: {systemExtensions: {officialExtensions: [siderolabs/zfs]}}";
 
-describe("schematics of the world's factory", () => {
-  it("are those that it began with, and whose text has their id", () => {
+describe("schematics of the simulated factory", () => {
+  it("include the initial ones, whose text hashes to their ID", () => {
     const { sim } = smallSimulated();
     for (const id of [emptySchematic, sim.options.schematic?.id ?? ""]) {
       const text = schematicText(sim, id) ?? "";
@@ -85,7 +85,7 @@ describe("schematics of the world's factory", () => {
     assert.equal(schematicText(sim, "0".repeat(64)), undefined);
   });
 
-  it("become known when they are posted, which changes no cluster", () => {
+  it("are registered when posted, without changing the cluster", () => {
     const { sim } = smallSimulated();
     const { id, yaml } = createSchematic(sim, withZfs);
     assert.equal(schematicText(sim, id), yaml);
@@ -135,12 +135,12 @@ describe("canonicalSchematic", () => {
     ],
   ];
   for (const [text, id] of golden) {
-    it(`gives ${text} its id`, () => {
+    it(`computes the ID of ${text}`, () => {
       assert.equal(canonicalSchematic(text).id, id);
     });
   }
 
-  it("writes as the provider does, which shares no code with it", () => {
+  it("matches the provider's independent implementation", () => {
     const words = ["a: b", "yes", "10", "", "@x", " a", "- a", "#a", "1:20", "2001-12-14", "a'b"];
     const schematic = {
       overlay: { image: "a", name: "b", options: { x: 1 } },
@@ -157,15 +157,15 @@ describe("canonicalSchematic", () => {
     assert.deepEqual(sim.extensions, ["siderolabs/zfs"]);
   });
 
-  it("refuses what is no schematic", () => {
+  it("rejects invalid schematics", () => {
     for (const [text, message] of [
-      ["customization: [", /no YAML/],
-      ["", /no YAML/],
+      ["customization: [", /not valid YAML/],
+      ["", /not valid YAML/],
       ["customisation: {}", /field customisation not found/],
-      ["customization: 1", /holds no fields/],
-      ["customization: {systemExtensions: {officialExtensions: a}}", /no list/],
+      ["customization: 1", /is not a mapping/],
+      ["customization: {systemExtensions: {officialExtensions: a}}", /not a list/],
       ["customization: {embeddedMachineConfiguration: |\n  a\n  b\n}", /invalid schematic/],
-      ['customization: {embeddedMachineConfiguration: "a\\nb"}', /several lines/],
+      ['customization: {embeddedMachineConfiguration: "a\\nb"}', /multi-line/],
     ] as const)
       assert.throws(
         () => canonicalSchematic(text),
@@ -175,8 +175,8 @@ describe("canonicalSchematic", () => {
   });
 });
 
-describe("a world's factory", () => {
-  it("is known under the public host, its own, and those that are added for a while", () => {
+describe("the simulated factory", () => {
+  it("serves the public host, its own host and temporarily added hosts", () => {
     const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions: [] };
     const { sim } = smallSimulated({ schematic });
     assert.deepEqual([...factoryHosts(sim)], ["factory.talos.dev", "factory.local"]);
@@ -186,7 +186,7 @@ describe("a world's factory", () => {
     assert.ok(!factoryHosts(sim).has("127.0.0.1:1"));
   });
 
-  it("is each world's own", () => {
+  it("is separate for each cluster", () => {
     const [first, second] = [smallSimulated().sim, smallSimulated().sim];
     storedSchematics(first).set("x", { yaml: "", extensions: [] });
     assert.equal(storedSchematics(first).size, 1);

@@ -28,7 +28,7 @@ describe("armed faults", () => {
     assert.equal(armedAnywhere(sim, "pull-fails"), undefined);
   });
 
-  it("count when they strike, not when they are armed or missed", () => {
+  it("count as fired when they take effect, not when they are armed", () => {
     const { sim, fired } = faulty({ kind: "pull-fails", node: worker });
     strikes(sim, "pull-fails", "demo-worker-2");
     assert.equal(fired(), 0);
@@ -37,7 +37,7 @@ describe("armed faults", () => {
     assert.equal(fired(), 2);
   });
 
-  it("count once where they are states", () => {
+  it("count once if they are persistent states", () => {
     const { sim, fired } = faulty({ kind: "pull-fails", node: worker });
     const fault = armedAnywhere(sim, "pull-fails");
     assert.ok(fault);
@@ -50,7 +50,7 @@ describe("armed faults", () => {
 });
 
 describe("drawNode", () => {
-  it("draws among all, or among those of a role", () => {
+  it("picks from all nodes, or from those of a role", () => {
     const { sim } = smallSimulated();
     const random = seededRandom(1);
     const draw = (role?: "worker") =>
@@ -59,20 +59,20 @@ describe("drawNode", () => {
     assert.deepEqual([...draw("worker")].sort(), ["demo-worker-1", "demo-worker-2"]);
   });
 
-  it("draws nothing where there is none", () => {
+  it("returns undefined if there is no such node", () => {
     const { sim } = smallSimulated({ controlPlanes: 1, workers: 0 });
     assert.equal(drawNode(seededRandom(1), sim, "worker"), undefined);
     assert.equal(drawMember(seededRandom(1), sim), undefined);
     assert.equal(oneOf<string>(seededRandom(1), []), undefined);
   });
 
-  it("draws a member of several", () => {
+  it("picks a member only if there are several", () => {
     assert.match(drawMember(seededRandom(1), smallSimulated().sim) ?? "", /control-plane/);
   });
 });
 
 describe("nodeFault", () => {
-  it("draws a fault of its kind on a node of its role", () => {
+  it("generates a fault of its kind on a node of its role", () => {
     const entry = nodeFault("pull-fails", "A pull fails", { draw: drawWorker });
     const drawn = entry.draw(seededRandom(1), smallSimulated().sim);
     assert.equal(drawn?.kind, "pull-fails");

@@ -16,7 +16,7 @@ describe("etcd-alarm and etcd-corrupt", () => {
     ["etcd-alarm", "NOSPACE"],
     ["etcd-corrupt", "CORRUPT"],
   ] as const)
-    it(`raises ${alarm} of its member, counts when it is seen, and is taken back`, () => {
+    it(`raises ${alarm} on its member, counts when observed, and is cleared`, () => {
       const at = faulty({ kind, node: controlPlane });
       assert.deepEqual(memberOf(at.sim, controlPlane)?.alarms, [alarm]);
       assert.equal(at.fired(), 0);
@@ -26,7 +26,7 @@ describe("etcd-alarm and etcd-corrupt", () => {
       assert.deepEqual(memberOf(at.sim, controlPlane)?.alarms, []);
     });
 
-  it("takes back only what it raised", () => {
+  it("clears only the alarm that it raised", () => {
     const at = smallSimulated();
     const member = memberOf(at.sim, controlPlane);
     assert.ok(member);
@@ -37,7 +37,7 @@ describe("etcd-alarm and etcd-corrupt", () => {
     assert.deepEqual(member.alarms, ["CORRUPT"]);
   });
 
-  it("has nothing to raise on a worker", () => {
+  it("does nothing on a worker", () => {
     const at = smallSimulated();
     armAlarm(at.sim, worker, "NOSPACE");
     assert.ok(at.sim.etcd.members.every(({ alarms }) => alarms.length === 0));
@@ -45,7 +45,7 @@ describe("etcd-alarm and etcd-corrupt", () => {
 });
 
 describe("etcd-lagging", () => {
-  it("keeps the applied index behind, also while entries come, until it is lifted", () => {
+  it("holds back the applied index, even as entries are added, until it is cleared", () => {
     const at = faulty({ kind: "etcd-lagging", node: controlPlane, entries: 500 });
     const member = memberOf(at.sim, controlPlane);
     assert.ok(member);
@@ -59,7 +59,7 @@ describe("etcd-lagging", () => {
     assert.equal(member.raftIndex, member.raftAppliedIndex);
   });
 
-  it("lags behind with what was written: the index is unsigned on the wire, however far behind it is", () => {
+  it("appends the entries that it lags by, so that the unsigned index never underflows", () => {
     const at = faulty({ kind: "etcd-lagging", node: controlPlane, entries: 10_000_000 });
     const member = memberOf(at.sim, controlPlane);
     assert.ok(member);
@@ -70,7 +70,7 @@ describe("etcd-lagging", () => {
 });
 
 describe("etcd-leader-moves", () => {
-  it("gives leadership to the node that is being upgraded", async () => {
+  it("moves leadership to the node that is being upgraded", async () => {
     for (const node of ["demo-control-plane-1", controlPlane, "demo-control-plane-3"]) {
       const at = faulty({ kind: "etcd-leader-moves", node });
       const { leader } = at.sim.etcd;
@@ -83,7 +83,7 @@ describe("etcd-leader-moves", () => {
     }
   });
 
-  it("happens within the upgrade", async () => {
+  it("is triggered by the upgrade", async () => {
     const at = faulty(
       { kind: "etcd-leader-moves", node: controlPlane },
       smallSimulated({ seed: 3, talosVersion: "1.12.0" }),
@@ -95,7 +95,7 @@ describe("etcd-leader-moves", () => {
 });
 
 describe("etcd-learner", () => {
-  it("takes a vote away, leadership too, and gives it back", () => {
+  it("demotes the member and moves leadership until it is cleared", () => {
     const before = smallSimulated();
     const leader = before.sim.etcd.members.find(({ id }) => id === before.sim.etcd.leader);
     assert.ok(leader);
@@ -134,8 +134,8 @@ describe("etcd-lists-differ", () => {
   });
 });
 
-describe("noteEtcdSeen", () => {
-  it("counts a state once for each time that it is armed", async () => {
+describe("countObservedEtcdFaults", () => {
+  it("counts a persistent fault once per arming", async () => {
     const { sim, ports, settle } = startCluster();
     const fault = { kind: "etcd-alarm", node: "demo-control-plane-1" } as const;
     armFault(sim, fault)();
@@ -153,7 +153,7 @@ describe("noteEtcdSeen", () => {
 });
 
 describe("etcd-stays-down", () => {
-  it("leaves the machine without its member until it is lifted", () => {
+  it("keeps the node's member stopped until it is cleared", () => {
     const at = faulty({ kind: "etcd-stays-down", node: controlPlane });
     const node = rebootAndRest(at, controlPlane);
     assert.deepEqual([node.isUp, node.ready], [true, false]);

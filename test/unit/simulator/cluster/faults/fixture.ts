@@ -15,7 +15,7 @@ export interface FaultySimulated extends SmallSimulated {
   readonly fired: () => number;
 }
 
-/** A small world in which one fault is armed. */
+/** A small cluster with one armed fault. */
 export function faulty(
   fault: Fault,
   at: SmallSimulated = smallSimulated({ talosVersion: "1.12.0" }),
@@ -33,7 +33,7 @@ export function nodeOf(sim: SimulatedCluster, name: string): SimulatedNode {
   return node;
 }
 
-/** Upgrades by the legacy API and lets everything come of it. */
+/** Upgrades through the legacy API and waits for the result. */
 export async function upgrade(
   at: SmallSimulated,
   name: string,
@@ -47,7 +47,7 @@ export async function upgrade(
   return node;
 }
 
-/** Pulls and installs by the lifecycle API, as talosctl from 1.13 on does it before it reboots. */
+/** Pulls and installs through the lifecycle API, as talosctl 1.13 and later do before the reboot. */
 export async function install(
   at: SmallSimulated,
   name: string,

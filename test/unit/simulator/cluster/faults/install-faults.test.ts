@@ -19,7 +19,7 @@ import {
 } from "../fixtures/small-world";
 import { controlPlane, faulty, install, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
 
-/** A node under a fault, and once more when that is lifted. */
+/** The state of a node under a fault, and again after the fault is cleared. */
 interface Case {
   readonly fault: Fault;
   readonly act?: (at: SmallSimulated, name: string) => SimulatedNode | Promise<SimulatedNode>;
@@ -57,7 +57,7 @@ const cases: readonly Case[] = [
     after: ["1.13.0", true],
   },
   {
-    // The legacy sequence takes it back.
+    // The legacy sequence reverts the boot target.
     fault: { kind: "installer-fails-late", node: worker },
     see: (node) => [...versionOf(node), node.bootCount],
     during: ["1.12.0", true, 2],
@@ -89,7 +89,7 @@ describe("faults of an upgrade and a boot", () => {
       assert.equal(at.fired(), 1);
     });
 
-  it("boot-fallback does not fire at a reboot without a new system", () => {
+  it("boot-fallback does not fire on a reboot without a new system", () => {
     const at = faulty({ kind: "boot-fallback", node: worker });
     rebootAndRest(at, worker);
     assert.equal(at.fired(), 0);
@@ -101,7 +101,7 @@ describe("faults of an upgrade and a boot", () => {
   });
 
   // v1.13.0 internal/app/lifecycle/lifecycle.go: nothing reverts what a failed installer left.
-  it("installer-fails-late leaves the new slot to boot on the lifecycle path", async () => {
+  it("installer-fails-late leaves the new slot as the boot target on the lifecycle path", async () => {
     const at = faulty(
       { kind: "installer-fails-late", node: worker },
       smallSimulated({ talosVersion: "1.13.0" }),
@@ -111,12 +111,12 @@ describe("faults of an upgrade and a boot", () => {
   });
 });
 
-describe("faults that hold a machine", () => {
+describe("faults that hold a machine down", () => {
   for (const [kind, stage, certificate] of [
     ["node-stays-down", "rebooting", undefined],
     ["maintenance-mode", "maintenance", /unknown authority$/],
   ] as const)
-    it(`${kind} until it is lifted`, () => {
+    it(`${kind} until it is cleared`, () => {
       const at = faulty({ kind, node: worker });
       assert.equal(at.fired(), 0);
       const node = rebootAndRest(at, worker);
@@ -136,20 +136,20 @@ describe("faults of images", () => {
     return pullImage(at.sim, nodeOf(at.sim, name), request, () => undefined);
   };
 
-  it("factory-unreachable and image-missing count each time that they are met", () => {
+  it("factory-unreachable and image-missing count every affected request", () => {
     const away = faulty({ kind: "factory-unreachable" });
     const missing = faulty({ kind: "image-missing", reference: "a/b:v1.0.0" });
     assert.equal(isImageMissing(missing.sim, "a/b:v1.0.1"), false);
     assert.deepEqual([away.fired(), missing.fired()], [0, 0]);
-    const ask = () => [isFactoryUnreachable(away.sim), isImageMissing(missing.sim, "a/b:v1.0.0")];
-    assert.deepEqual(ask(), [true, true]);
+    const probe = () => [isFactoryUnreachable(away.sim), isImageMissing(missing.sim, "a/b:v1.0.0")];
+    assert.deepEqual(probe(), [true, true]);
     away.clear();
     missing.clear();
-    assert.deepEqual(ask(), [false, false]);
+    assert.deepEqual(probe(), [false, false]);
     assert.deepEqual([away.fired(), missing.fired()], [1, 1]);
   });
 
-  it("pull-fails on its node until it is lifted", async () => {
+  it("pull-fails affects its node until it is cleared", async () => {
     const at = faulty({ kind: "pull-fails", node: worker });
     await assert.rejects(at.play(pull(at, worker)), simulatedError("unknown", /503/));
     await at.play(pull(at, controlPlane));
@@ -158,7 +158,7 @@ describe("faults of images", () => {
     assert.equal(at.fired(), 1);
   });
 
-  it("pull-stalls goes on when it is lifted", async () => {
+  it("pull-stalls resumes when it is cleared", async () => {
     const at = faulty({ kind: "pull-stalls", node: worker });
     const pulled = pull(at, worker);
     at.clock.advance(pullTimeout / 2);
@@ -169,7 +169,7 @@ describe("faults of images", () => {
     assert.equal(nodeOf(at.sim, worker).images.system.size, 1);
   });
 
-  it("pull-stalls is given up after Talos' own time", async () => {
+  it("pull-stalls ends with Talos' pull timeout", async () => {
     const at = faulty({ kind: "pull-stalls", node: worker });
     await assert.rejects(at.play(pull(at, worker)), simulatedError("unknown", /deadline/));
     assert.ok(at.sim.clock.now() >= pullTimeout);

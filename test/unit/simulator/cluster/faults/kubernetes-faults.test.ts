@@ -17,7 +17,7 @@ import { objectOf, podsOn, smallSimulated, simulatedError } from "../fixtures/sm
 import { controlPlane, faulty, nodeOf, rebootAndRest, worker } from "./fixture";
 
 describe("eviction-refused", () => {
-  it("refuses what its budget would allow, until it is lifted", () => {
+  it("rejects an eviction that the PDB allows, until it is cleared", () => {
     const at = faulty(
       { kind: "eviction-refused", node: worker },
       smallSimulated({
@@ -44,7 +44,7 @@ describe("eviction-refused", () => {
 });
 
 describe("kubelet-not-ready", () => {
-  it("shows on the Node and on the machine until it is lifted", () => {
+  it("shows on the Node and in the machine status until it is cleared", () => {
     const at = faulty({ kind: "kubelet-not-ready", node: worker });
     assert.equal(at.fired(), 0);
     at.rest();
@@ -58,7 +58,7 @@ describe("kubelet-not-ready", () => {
 });
 
 describe("kubelet-other-version", () => {
-  it("registers with another version, and with the right one when it is lifted", () => {
+  it("registers with a different version, and with the configured one when cleared", () => {
     const at = faulty({ kind: "kubelet-other-version", node: worker, version: "1.34.9" });
     const node = rebootAndRest(at, worker);
     assert.match(node.kubelet.image, /:v1\.34\.9$/);
@@ -67,7 +67,7 @@ describe("kubelet-other-version", () => {
     assert.match(node.kubelet.image, /:v1\.34\.1$/);
   });
 
-  it("starts what is asked for elsewhere", () => {
+  it("starts the configured image on other nodes", () => {
     const at = faulty({ kind: "kubelet-other-version", node: worker, version: "1.34.9" });
     const image = "ghcr.io/siderolabs/kubelet:v1.34.1";
     assert.equal(startedKubeletImage(at.sim, nodeOf(at.sim, controlPlane), image), image);
@@ -75,7 +75,7 @@ describe("kubelet-other-version", () => {
 });
 
 describe("kubernetes-api-away", () => {
-  it("refuses all callers while controllers go on, until it is lifted", async () => {
+  it("rejects all clients while controllers keep running, until it is cleared", async () => {
     const { sim, ports, settle } = startCluster();
     const clear = armFault(sim, { kind: "kubernetes-api-away" });
     await assert.rejects(settle(ports.kubernetes.nodes()), /does not answer/);
@@ -85,7 +85,7 @@ describe("kubernetes-api-away", () => {
     assert.equal((await settle(ports.kubernetes.nodes())).length, 5);
   });
 
-  it("does not fire by what the world does itself", () => {
+  it("is not triggered by the simulator's own controllers", () => {
     const at = faulty({ kind: "kubernetes-api-away" });
     rebootAndRest(at, worker);
     assert.equal(at.fired(), 0);
@@ -94,18 +94,18 @@ describe("kubernetes-api-away", () => {
 });
 
 describe("kubernetes-api-overloaded", () => {
-  it("rejects every call when it is one of one, until it is lifted", async () => {
+  it("rejects every request with oneOf 1, until it is cleared", async () => {
     const { sim, ports, settle } = startCluster();
     const clear = armFault(sim, { kind: "kubernetes-api-overloaded", oneOf: 1 });
     await assert.rejects(settle(ports.kubernetes.nodes()), /Too many requests/);
-    // A read is tried again three times.
+    // A read is retried three times.
     assert.equal(sim.fired.get("kubernetes-api-overloaded"), 4);
     clear();
     assert.equal((await settle(ports.kubernetes.nodes())).length, 5);
   });
 
-  // provider/adapters/kubernetes: 429 to an eviction may come from a budget, too.
-  it("is a refusal to an eviction", async () => {
+  // provider/adapters/kubernetes: a 429 for an eviction can also come from a PDB.
+  it("looks like a blocked eviction", async () => {
     const { sim, ports, settle } = startCluster();
     const [pod] = await settle(ports.kubernetes.systemPods());
     assert.ok(pod);
@@ -113,7 +113,7 @@ describe("kubernetes-api-overloaded", () => {
     assert.equal((await settle(ports.kubernetes.evict(pod))).kind, "refused");
   });
 
-  it("rejects some of many", () => {
+  it("rejects a fraction of requests", () => {
     const { sim, fired } = faulty({ kind: "kubernetes-api-overloaded", oneOf: 3 });
     for (let call = 0; call < 300; call++)
       try {
@@ -126,7 +126,7 @@ describe("kubernetes-api-overloaded", () => {
 });
 
 describe("kubernetes-api-slow", () => {
-  it("makes every call take longer", async () => {
+  it("delays every request", async () => {
     const { sim, ports, settle, clock } = startCluster();
     const clear = armFault(sim, { kind: "kubernetes-api-slow", ms: 4_000 });
     await settle(ports.kubernetes.nodes());
@@ -136,13 +136,13 @@ describe("kubernetes-api-slow", () => {
     assert.equal(kubernetesDelay(sim), 0);
   });
 
-  it("tells its own time", () => {
+  it("returns the configured delay", () => {
     assert.equal(kubernetesDelay(faulty({ kind: "kubernetes-api-slow", ms: 7 }).sim), 7);
   });
 });
 
 describe("patch-conflicts", () => {
-  it("refuses patches of its Node until it is lifted", async () => {
+  it("rejects patches of its Node until it is cleared", async () => {
     const { sim, ports, settle } = startCluster();
     const clear = armFault(sim, { kind: "patch-conflicts", node: worker });
     const patch = (name: string) =>
@@ -158,7 +158,7 @@ describe("patch-conflicts", () => {
 });
 
 describe("pod-stuck-terminating", () => {
-  it("keeps a deleted pod until it is lifted", () => {
+  it("keeps a deleted pod until it is cleared", () => {
     const at = faulty(
       { kind: "pod-stuck-terminating", node: worker },
       smallSimulated({
@@ -183,7 +183,7 @@ describe("pod-stuck-terminating", () => {
     assert.ok(!onWorker().some(({ metadata }) => metadata.uid === pod.metadata.uid));
   });
 
-  it("marks nothing on other nodes", () => {
+  it("adds no finalizer on other nodes", () => {
     const at = faulty({ kind: "pod-stuck-terminating", node: worker });
     const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "a" } };
     keepFinalizer(at.sim, pod, "demo-worker-2");

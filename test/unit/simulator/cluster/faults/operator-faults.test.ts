@@ -10,7 +10,7 @@ import { objectOf, smallSimulated } from "../fixtures/small-world";
 import { controlPlane, faulty, nodeOf, worker } from "./fixture";
 
 describe("setCordon", () => {
-  it("changes what is not so yet, in the name of the operator", () => {
+  it("changes the cordon as the operator, only if it differs", () => {
     const { sim } = smallSimulated();
     assert.equal(setCordon(sim, worker, false), false);
     assert.equal(setCordon(sim, worker, true), true);
@@ -22,14 +22,14 @@ describe("setCordon", () => {
     );
   });
 
-  it("does nothing while the API server is away", () => {
+  it("does nothing while the API server is unavailable", () => {
     const { sim } = faulty({ kind: "kubernetes-api-away" });
     assert.equal(setCordon(sim, worker, true), false);
   });
 });
 
 describe("operator-adds-worker", () => {
-  it("has a worker join and stay", () => {
+  it("permanently adds a worker", () => {
     const at = faulty({ kind: "operator-adds-worker", name: "new" });
     at.rest();
     assert.equal(nodeOf(at.sim, "new").ready, true);
@@ -38,7 +38,7 @@ describe("operator-adds-worker", () => {
     assert.ok(at.sim.nodes.has("new"));
   });
 
-  it("does not fire where the name is taken", () => {
+  it("does not fire if the name is taken", () => {
     assert.equal(faulty({ kind: "operator-adds-worker", name: "demo-worker-1" }).fired(), 0);
   });
 });
@@ -48,7 +48,7 @@ describe("operator-cordons and operator-uncordons", () => {
     ["cordon", true],
     ["uncordon", false],
   ] as const)
-    it(`${action}s in the operator's name, for good, and only where it changes something`, () => {
+    it(`permanently ${action}s as the operator, and fires only if that changes the Node`, () => {
       const before = smallSimulated();
       setCordon(before.sim, worker, !isCordoning);
       const fault = { kind: `operator-${action}s`, node: worker } as const;
@@ -64,7 +64,7 @@ describe("operator-cordons and operator-uncordons", () => {
 });
 
 describe("operator-removes-worker", () => {
-  it("takes the worker away for good", () => {
+  it("permanently removes the worker", () => {
     const at = faulty({ kind: "operator-removes-worker", node: worker });
     at.rest();
     assert.equal(at.sim.nodes.has(worker), false);
@@ -81,7 +81,7 @@ describe("operator-removes-worker", () => {
 });
 
 describe("operator-replaces-worker", () => {
-  it("puts another machine under the same name", () => {
+  it("replaces the machine under the same name", () => {
     const before = smallSimulated();
     const { uuid, address } = nodeOf(before.sim, worker);
     const at = faulty({ kind: "operator-replaces-worker", node: worker }, before);
@@ -96,7 +96,7 @@ describe("operator-replaces-worker", () => {
 });
 
 describe("operator-upgrades", () => {
-  it("gives the node the version, in the operator's name", () => {
+  it("upgrades the node as the operator", () => {
     const at = faulty({ kind: "operator-upgrades", node: worker, talosVersion: "1.13.0" });
     at.rest();
     assert.equal(nodeOf(at.sim, worker).running.talosVersion, "1.13.0");
@@ -109,7 +109,7 @@ describe("operator-upgrades", () => {
 });
 
 describe("second-upgrader", () => {
-  it("reboots or upgrades a node in its own name", () => {
+  it("reboots or upgrades a node as its own actor", () => {
     for (const act of ["reboot", "upgrade"] as const) {
       const at = faulty({ kind: "second-upgrader", node: worker, act });
       at.rest();
@@ -123,15 +123,15 @@ describe("second-upgrader", () => {
     }
   });
 
-  it("leaves a node alone that is down", () => {
+  it("ignores a node that is down", () => {
     const at = smallSimulated();
     nodeOf(at.sim, worker).isUp = false;
     assert.equal(faulty({ kind: "second-upgrader", node: worker, act: "reboot" }, at).fired(), 0);
   });
 });
 
-describe("upgradeByHand", () => {
-  it("carries the node's schematic to the next patch", () => {
+describe("upgradeManually", () => {
+  it("keeps the node's schematic for the next patch", () => {
     const at = smallSimulated({ talosVersion: "1.12.0" });
     const node = nodeOf(at.sim, worker);
     const { schematicId } = node.running;
@@ -143,12 +143,12 @@ describe("upgradeByHand", () => {
     );
   });
 
-  it("has no patch after the newest", () => {
-    const at = smallSimulated({ talosVersion: "1.12.11" });
-    assert.equal(nextPatch(at.sim, nodeOf(at.sim, worker)), "1.12.11");
+  it("stays on the newest patch", () => {
+    const at = smallSimulated({ talosVersion: "1.12.12" });
+    assert.equal(nextPatch(at.sim, nodeOf(at.sim, worker)), "1.12.12");
   });
 
-  it("swallows what Talos refuses, which stands in the log", () => {
+  it("logs a rejection by Talos instead of throwing", () => {
     const at = smallSimulated({ talosVersion: "1.12.0" });
     upgradeByHand(at.sim, nodeOf(at.sim, worker), "1.99.0");
     at.rest();

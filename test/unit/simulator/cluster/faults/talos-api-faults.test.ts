@@ -12,7 +12,7 @@ import { objectOf, smallSimulated, simulatedError } from "../fixtures/small-worl
 import { controlPlane, faulty, install, nodeOf, upgrade, worker } from "./fixture";
 
 describe("upgrade-mutex-held", () => {
-  it("has the legacy upgrade of a control-plane node refused, until it is lifted", async () => {
+  it("rejects the legacy upgrade of a control-plane node until it is cleared", async () => {
     const at = faulty({ kind: "upgrade-mutex-held" });
     await assert.rejects(upgrade(at, controlPlane), simulatedError("unknown", /another session/));
     assert.equal(at.fired(), 1);
@@ -22,7 +22,7 @@ describe("upgrade-mutex-held", () => {
 });
 
 describe("apid-answers-for-another", () => {
-  it("lets another node speak, until it is lifted", async () => {
+  it("makes another node respond until it is cleared", async () => {
     const { sim, ports, settle } = startCluster();
     const fault = {
       kind: "apid-answers-for-another",
@@ -39,7 +39,7 @@ describe("apid-answers-for-another", () => {
 });
 
 describe("apid-answers-late", () => {
-  it("makes reads of its node take longer", async () => {
+  it("delays reads of its node", async () => {
     const { sim, ports, settle, clock } = startCluster();
     const clear = armFault(sim, { kind: "apid-answers-late", node: worker, ms: 3_000 });
     await settle(ports.talos.bootId("demo-worker-2"));
@@ -53,13 +53,13 @@ describe("apid-answers-late", () => {
     assert.ok(clock.now() - before < 3_000);
   });
 
-  it("brings no answer at all when it takes longer than a call may", async () => {
+  it("times out if the delay exceeds the call timeout", async () => {
     const { sim, ports, settle } = startCluster();
     armFault(sim, { kind: "apid-answers-late", node: worker, ms: 30_000 });
     await assert.rejects(settle(ports.talos.bootId(worker)), /gave no answer in time/);
   });
 
-  it("is asked by name", () => {
+  it("is looked up by node name", () => {
     const at = faulty({ kind: "apid-answers-late", node: worker, ms: 5 });
     assert.deepEqual([apidDelayOf(at.sim, worker), apidDelayOf(at.sim, "x")], [5, 0]);
   });
@@ -67,7 +67,7 @@ describe("apid-answers-late", () => {
 
 describe("apid-stream-dies", () => {
   // v1.13.0 internal/app/lifecycle/container.go: the installer does not end with the call.
-  it("breaks the caller's stream while the installer goes on", async () => {
+  it("breaks the client's stream while the installer continues", async () => {
     const at = faulty(
       { kind: "apid-stream-dies", node: worker },
       smallSimulated({ talosVersion: "1.13.0" }),
@@ -83,7 +83,7 @@ describe("apid-stream-dies", () => {
 });
 
 describe("endpoint-dead", () => {
-  it("leaves the node reachable through others only", () => {
+  it("leaves the node reachable only through other endpoints", () => {
     const { sim, fired, clear } = faulty({ kind: "endpoint-dead", node: controlPlane });
     assert.equal(isUsableEndpoint(sim, nodeOf(sim, "demo-control-plane-1")), true);
     assert.equal(fired(), 0);
@@ -94,12 +94,12 @@ describe("endpoint-dead", () => {
     assert.equal(isUsableEndpoint(sim, nodeOf(sim, controlPlane)), true);
   });
 
-  it("is no endpoint anyway when it is a worker or down", () => {
+  it("a worker or a node that is down is never a usable endpoint", () => {
     const { sim } = faulty({ kind: "endpoint-dead", node: controlPlane });
     assert.equal(isUsableEndpoint(sim, nodeOf(sim, worker)), false);
   });
 
-  it("cuts off a cluster whose only endpoint is dead", () => {
+  it("makes a cluster with a single endpoint unreachable", () => {
     const at = smallSimulated({ controlPlanes: 1 });
     faulty({ kind: "endpoint-dead", node: "demo-control-plane-1" }, at);
     assert.throws(() => reachNode(at.sim, worker), /no endpoint answers/);
@@ -107,7 +107,7 @@ describe("endpoint-dead", () => {
 });
 
 describe("endpoint-moves", () => {
-  it("changes the address everywhere, and counts calls to the old one", () => {
+  it("changes the address everywhere, and counts requests to the old one", () => {
     const before = smallSimulated();
     const former = nodeOf(before.sim, worker).address;
     const at = faulty({ kind: "endpoint-moves", node: worker, address: "10.5.200.7" }, before);

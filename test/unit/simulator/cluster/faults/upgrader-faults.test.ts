@@ -13,7 +13,7 @@ import { startCluster, upgradeWorker } from "../../in-process/start-world";
 import { faulty } from "./fixture";
 
 describe("disk-full", () => {
-  it("counts each write that meets it", () => {
+  it("counts each failed write", () => {
     const { sim, fired, clear } = faulty({ kind: "disk-full" });
     assert.equal(fired(), 0);
     assert.equal(isDiskFull(sim), true);
@@ -25,7 +25,7 @@ describe("disk-full", () => {
 });
 
 describe("clock-jumps", () => {
-  it("moves the clock of an engine that begins now, not the world's, nor that of one that goes on", () => {
+  it("shifts only the clock of an engine that starts while it is armed", () => {
     const { sim, ports } = startCluster();
     const before = ports.clock.now();
     const clear = armFault(sim, { kind: "clock-jumps", ms: -60_000 });
@@ -39,7 +39,7 @@ describe("clock-jumps", () => {
     assert.equal(simulatedClockPort(sim, createLifeline(sim)).now(), before);
   });
 
-  it("adds up", () => {
+  it("adds up the offsets of several faults", () => {
     const at = faulty({ kind: "clock-jumps", ms: 5 });
     armFault(at.sim, { kind: "clock-jumps", ms: 7 });
     assert.equal(clockOffset(at.sim), 12);
@@ -47,7 +47,7 @@ describe("clock-jumps", () => {
 });
 
 describe("talosctlFault", () => {
-  it("strikes its own command only", () => {
+  it("affects only its own command", () => {
     const { sim } = faulty({ kind: "talosctl-killed", command: "upgrade", afterMs: 1 });
     assert.equal(talosctlFault(sim, "talosctl-killed", "upgrade")?.afterMs, 1);
     assert.equal(talosctlFault(sim, "talosctl-killed", "health"), undefined);
@@ -55,7 +55,7 @@ describe("talosctlFault", () => {
 });
 
 describe("talosctl-damages-file", () => {
-  it("writes a file whose sum is wrong, and says nothing", async () => {
+  it("silently writes a file with a wrong checksum", async () => {
     const { sim, ports, settle } = startCluster();
     armFault(sim, { kind: "talosctl-damages-file" });
     const result = await settle(
@@ -70,54 +70,54 @@ describe("talosctl-damages-file", () => {
   });
 });
 
-describe("what talosctl says wrongly of an upgrade", () => {
+describe("misleading results of talosctl upgrade", () => {
   interface Case {
     readonly fault: Fault;
     readonly talosVersion?: string;
-    readonly says: Partial<CommandResult>;
+    readonly expected: Partial<CommandResult>;
     readonly error?: RegExp;
-    /** At the end of talosctl, and when all has come of it. */
+    /** The state when talosctl exits, and after the cluster has settled. */
     readonly runs: readonly [atOnce: string, later: string];
   }
   const command = "upgrade";
   const cases: readonly Case[] = [
     {
       fault: { kind: "talosctl-exits-without-doing", command },
-      says: { exitCode: 0 },
+      expected: { exitCode: 0 },
       runs: ["1.13.0", "1.13.0"],
     },
     {
       fault: { kind: "talosctl-fails-after-success", command },
-      says: { exitCode: 1 },
+      expected: { exitCode: 1 },
       runs: ["1.13.9", "1.13.9"],
     },
     {
       fault: { kind: "talosctl-hangs-after-success", command },
-      says: { exitCode: undefined, timedOut: true },
+      expected: { exitCode: undefined, timedOut: true },
       runs: ["1.13.9", "1.13.9"],
     },
     {
       fault: { kind: "talosctl-killed", command, afterMs: 30_000 },
       talosVersion: "1.12.0",
-      says: { exitCode: undefined, signal: "SIGKILL", timedOut: false, durationMs: 30_000 },
+      expected: { exitCode: undefined, signal: "SIGKILL", timedOut: false, durationMs: 30_000 },
       runs: ["1.12.0", "1.13.9"],
     },
     {
       fault: { kind: "talosctl-stream-dies", command, afterMs: 30_000 },
       talosVersion: "1.12.0",
-      says: { exitCode: 1 },
+      expected: { exitCode: 1 },
       error: /Unavailable desc = error reading from server: EOF$/m,
       runs: ["1.12.0", "1.13.9"],
     },
   ];
-  for (const { fault, talosVersion = "1.13.0", says, error = /(?:)/, runs } of cases)
+  for (const { fault, talosVersion = "1.13.0", expected, error = /(?:)/, runs } of cases)
     it(fault.kind, async () => {
       const started = startCluster({ talosVersion });
       const { sim, clock } = started;
       const running = () => sim.nodes.get("demo-worker-1")?.running.talosVersion;
       const clear = armFault(sim, fault);
       const result = await upgradeWorker(started);
-      assert.deepEqual({ ...result, ...says }, result);
+      assert.deepEqual({ ...result, ...expected }, result);
       assert.match(result.stderr, error);
       const atOnce = running();
       while (clock.advanceToNext());

@@ -11,7 +11,7 @@ import {
 import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 describe("readConfiguration", () => {
-  it("reads what the world acts on", () => {
+  it("reads the fields that the simulator uses", () => {
     const { controlPlane } = smallSimulated({
       extraKernelArgs: ["quiet"],
       kubernetesVersion: "1.34.1",
@@ -27,7 +27,7 @@ describe("readConfiguration", () => {
     assert.equal(configuration.grubUseUkiCmdline, false);
   });
 
-  it("finds the v1alpha1 document among others, comments or not", () => {
+  it("finds the v1alpha1 document among others, with or without comments", () => {
     const yaml = [
       "apiVersion: v1alpha1",
       "kind: HostnameConfig",
@@ -38,7 +38,7 @@ describe("readConfiguration", () => {
     assert.equal(readConfiguration(yaml).type, "worker");
   });
 
-  it("refuses YAML that is none, and documents without v1alpha1", () => {
+  it("rejects invalid YAML and configurations without v1alpha1", () => {
     assert.throws(() => readConfiguration("a: [1"), simulatedError("invalid-argument", /yaml/));
     for (const yaml of ["", "[]", "kind: HostnameConfig"])
       assert.throws(
@@ -47,7 +47,7 @@ describe("readConfiguration", () => {
       );
   });
 
-  it("takes what was noted for a text, until newer texts have pushed it out", () => {
+  it("uses a cached configuration until it is evicted", () => {
     const yaml = "version: v1alpha1\nmachine: {type: worker}\n";
     noteConfiguration(yaml, { machine: { type: "noted" }, cluster: {} });
     assert.equal(readConfiguration(yaml).type, "noted");
@@ -59,7 +59,7 @@ describe("readConfiguration", () => {
 });
 
 describe("configurationOf", () => {
-  it("knows of a new node what parsing its text would tell", () => {
+  it("returns the same for a new node as parsing its configuration", () => {
     const { controlPlane, worker } = smallSimulated({ extraKernelArgs: ["quiet"] });
     for (const node of [controlPlane(1), worker(1)])
       assert.deepEqual(configurationOf(node), parseConfiguration(node.machineConfig));
@@ -75,8 +75,8 @@ describe("configurationProblems", () => {
   const cases: Readonly<
     Record<string, readonly [CreateClusterOptions, (yaml: string) => string, RegExp]>
   > = {
-    "are none for the configuration that runs": [{ kubernetesVersion }, (yaml) => yaml, /^$/],
-    "name every Kubernetes image outside the range of the running Talos, from 1.11 on": [
+    "are empty for the running configuration": [{ kubernetesVersion }, (yaml) => yaml, /^$/],
+    "name every Kubernetes image that the running Talos does not support, since 1.11": [
       { talosVersion: "1.12.0", kubernetesVersion },
       toKubernetes("1.36.0"),
       /^kubelet image is not valid: version of Kubernetes 1\.36\.0 is too new[^\n]*(\n[^\n]+){3}$/,
@@ -86,17 +86,17 @@ describe("configurationProblems", () => {
       toKubernetes("1.36.0"),
       /^$/,
     ],
-    "ask every image for a tag": [
+    "require a tag on every image": [
       { kubernetesVersion },
       (yaml) => yaml.replace("kubelet:v1.31.1", "kubelet"),
       /failed to parse Kubernetes version/,
     ],
-    "keep extra kernel arguments and grubUseUKICmdline apart": [
+    "reject extraKernelArgs together with grubUseUKICmdline": [
       { extraKernelArgs: ["quiet"] },
       (yaml) => yaml.replace("grubUseUKICmdline: false", "grubUseUKICmdline: true"),
       /can't be used together/,
     ],
-    "know the machine types": [
+    "reject unknown machine types": [
       {},
       (yaml) => yaml.replace("type: controlplane", "type: toaster"),
       /^unknown machine type: "toaster"$/,
@@ -111,7 +111,7 @@ describe("configurationProblems", () => {
 });
 
 describe("appliesImmediately", () => {
-  it("lets images change without a reboot, and the token not", () => {
+  it("is true for an image change and false for a token change", () => {
     const { controlPlane } = smallSimulated({ kubernetesVersion: "1.31.1" });
     const node = controlPlane(1);
     const changed = (change: (yaml: string) => string) =>

@@ -37,7 +37,7 @@ function kernelArguments(options: CreateClusterOptions, path: "legacy" | "lifecy
 }
 
 describe("the installer", () => {
-  it("writes the other slot, and the next boot takes it", async () => {
+  it("writes the other slot, which the next boot uses", async () => {
     const at = smallSimulated();
     const { exitCode, lines } = await install(at, imageOf(at.sim, "1.13.0"));
     const node = at.worker(1);
@@ -50,7 +50,7 @@ describe("the installer", () => {
     assert.equal(at.clock.now(), at.sim.options.durations.install);
   });
 
-  it("refuses a host that is too old, before it writes anything (talos.md §2.6)", async () => {
+  it("rejects a host that is too old before it writes anything", async () => {
     const at = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
     const { exitCode, lines } = await install(at, imageOf(at.sim, "1.13.0"));
     assert.equal(exitCode, 1);
@@ -58,12 +58,12 @@ describe("the installer", () => {
     assert.equal(at.worker(1).bootTarget, at.worker(1).running);
   });
 
-  it("of 1.14 names the kind of error by its exit code (talos.md §2.2)", async () => {
+  it("of 1.14 indicates the kind of error in its exit code", async () => {
     const at = smallSimulated({ talosVersion: "1.11.0" });
     assert.equal((await install(at, imageOf(at.sim, "1.14.0"))).exitCode, 4);
   });
 
-  it("up to 1.10 looks at Kubernetes, from 1.11 on it does not (talos.md §2.5)", async () => {
+  it("checks Kubernetes versions only up to 1.10", async () => {
     const old = smallSimulated({ talosVersion: "1.9.5", kubernetesVersion: "1.27.0" });
     const { exitCode, lines } = await install(old, imageOf(old.sim, "1.10.0"));
     assert.equal(exitCode, 1);
@@ -72,7 +72,7 @@ describe("the installer", () => {
     assert.equal((await install(young, imageOf(young.sim, "1.11.0"))).exitCode, 0);
   });
 
-  it("fails or does nothing when a fault says so", async () => {
+  it("fails or does nothing under the installer faults", async () => {
     const at = smallSimulated();
     const image = imageOf(at.sim, "1.13.0");
     const clear = armFault(at.sim, { kind: "installer-fails", node: at.worker(1).name });
@@ -89,10 +89,10 @@ describe("the installer", () => {
     assert.deepEqual(at.worker(1).bootTarget.extensions, []);
   });
 
-  // talos#13967 and talos.md §2.2.
+  // siderolabs/talos#13967.
   const grub = { bootloader: "grub" } as const;
   const old = { talosVersion: "1.11.0" };
-  it("carries extra kernel arguments on GRUB by the legacy path only", () => {
+  it("preserves extra kernel arguments on GRUB only on the legacy path", () => {
     assert.deepEqual(kernelArguments({ ...grub, ...old }, "legacy"), ["quiet"]);
     assert.deepEqual(kernelArguments({ ...grub, ...old }, "lifecycle"), []);
   });
@@ -113,7 +113,7 @@ describe("the installer", () => {
 describe("pullImage", () => {
   const ignore = () => undefined;
 
-  it("takes its time, tells its progress, and keeps the image by its namespace", async () => {
+  it("takes time, reports progress, and stores the image in its namespace", async () => {
     const { sim, clock, play, worker } = smallSimulated({ talosVersion: "1.13.0" });
     const progress: PullProgress[] = [];
     const request = { namespace: "system", image: imageOf(sim, "1.13.1") } as const;
@@ -126,7 +126,7 @@ describe("pullImage", () => {
     assert.equal(storedImage(worker(1), { ...request, namespace: "cri" }), undefined);
   });
 
-  it("has nothing to wait for when the image is there", async () => {
+  it("completes immediately if the image is present", async () => {
     const { sim, clock, play, worker } = smallSimulated();
     const request = { namespace: "cri", image: "registry.k8s.io/kube-apiserver:v1.35.1" } as const;
     await play(pullImage(sim, worker(1), request, ignore));
@@ -136,7 +136,7 @@ describe("pullImage", () => {
     assert.equal(sim.log.length, 1);
   });
 
-  it("fails soon for an image that does not exist", async () => {
+  it("fails quickly for an image that does not exist", async () => {
     const { sim, clock, play, worker } = smallSimulated();
     const request = { namespace: "system", image: imageOf(sim, "1.13.99") } as const;
     const pulled = play(pullImage(sim, worker(1), request, ignore));
@@ -145,14 +145,14 @@ describe("pullImage", () => {
     assert.deepEqual(sim.log, []);
   });
 
-  it("knows the namespace inmem from 1.13 on (talos.md §1.3)", async () => {
+  it("supports the namespace inmem since 1.13", async () => {
     const { sim, play, worker } = smallSimulated();
     const request = { namespace: "inmem", image: imageOf(sim, "1.13.0") } as const;
     const pulled = play(pullImage(sim, worker(1), request, ignore));
     await assert.rejects(pulled, simulatedError("invalid-argument"));
   });
 
-  it("breaks off when the node goes down", async () => {
+  it("fails when the node goes down", async () => {
     const { sim, play, worker } = smallSimulated();
     const request = { namespace: "system", image: imageOf(sim, "1.13.0") } as const;
     const pulled = pullImage(sim, worker(1), request, ignore);

@@ -28,7 +28,7 @@ function kubeletVersion(at: SmallSimulated, node: SimulatedNode): string {
 }
 
 describe("applyConfiguration", () => {
-  it("lets kubelet and static pods follow, each in its own time, and leaves kube-proxy to its manifest", () => {
+  it("restarts kubelet and static pods asynchronously, and leaves kube-proxy to its manifest", () => {
     const at = smallSimulated(from);
     const node = at.controlPlane(1);
     apply(at, node);
@@ -44,7 +44,7 @@ describe("applyConfiguration", () => {
     assert.equal(node.ready, true);
   });
 
-  it("shows the Node's new kubelet before the service is healthy (talos.md §12.4)", () => {
+  it("shows the new kubelet version on the Node before the service is healthy", () => {
     const at = smallSimulated(from);
     const node = at.worker(1);
     const seen: string[] = [];
@@ -60,7 +60,7 @@ describe("applyConfiguration", () => {
     assert.deepEqual(actions, ["Stopping", "Finished", "Preparing", "Running", "Running"]);
   });
 
-  it("refuses Kubernetes that the running Talos does not support, from 1.11 on (talos.md §2.5)", () => {
+  it("rejects a Kubernetes version that the running Talos does not support, since 1.11", () => {
     const at = smallSimulated(from);
     const yaml = at.worker(1).machineConfig.replaceAll(":v1.34.1", ":v1.36.0");
     assert.throws(
@@ -78,7 +78,7 @@ describe("applyConfiguration", () => {
     assert.deepEqual(at.sim.log, []);
   });
 
-  it("does not call the same configuration a mutation", () => {
+  it("does not log an unchanged configuration as a mutation", () => {
     const at = smallSimulated(from);
     const yaml = `# again\n${at.worker(1).machineConfig}`;
     apply(at, at.worker(1), { yaml });
@@ -89,7 +89,7 @@ describe("applyConfiguration", () => {
   });
 
   const retyped = (node: SimulatedNode) => node.machineConfig.replace(/token: \S+/, "token: other");
-  it("reboots by itself only in mode auto, and refuses in mode no-reboot", () => {
+  it("reboots if needed in mode auto, and rejects the change in mode no-reboot", () => {
     const at = smallSimulated(from);
     const node = at.worker(1);
     assert.throws(
@@ -111,7 +111,7 @@ describe("applyConfiguration", () => {
     assert.match(at.worker(1).machineConfig, /kubelet:v1\.34\.1/);
   });
 
-  it("takes a trial back after a minute", () => {
+  it("reverts mode try after a minute", () => {
     const at = smallSimulated(from);
     apply(at, at.worker(1), { mode: "try" });
     at.clock.advance(30_000);
@@ -149,7 +149,7 @@ describe("changeService", () => {
     assert.equal(worker(1).ready, true);
   });
 
-  it("refuses what Talos does not let one do", () => {
+  it("rejects operations that Talos does not allow", () => {
     const { sim, controlPlane } = smallSimulated();
     const refused = [
       ["kubelet", "stop", /doesn't support stop operation via API/],
@@ -164,7 +164,7 @@ describe("changeService", () => {
     assert.deepEqual(sim.log, []);
   });
 
-  it("leaves a kubelet that runs alone when asked to start it", () => {
+  it("does not restart a running kubelet on start", () => {
     const { sim, clock, worker } = smallSimulated();
     changeService(sim, worker(1), { id: "kubelet", action: "start" });
     assert.equal(clock.advanceToNext(), false);

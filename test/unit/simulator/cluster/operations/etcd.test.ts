@@ -17,7 +17,7 @@ import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 const request = { recoverEtcd: true, recoverSkipHashCheck: false };
 
-/** A world whose etcd is lost and emptied after something was written behind the snapshot. */
+/** A cluster whose etcd data was lost and wiped, with one write after the snapshot. */
 function afterDisaster() {
   const at = smallSimulated();
   const file = snapshotEtcd(at.sim, at.controlPlane(1));
@@ -35,7 +35,7 @@ function afterDisaster() {
 }
 
 describe("bootstrapEtcd", () => {
-  it("serves what the snapshot holds, and nothing that came after it", () => {
+  it("restores the snapshot's contents and nothing written after it", () => {
     const at = afterDisaster();
     recoverFrom(at.sim, at.controlPlane(2), { file: at.file });
     at.rest();
@@ -49,7 +49,7 @@ describe("bootstrapEtcd", () => {
     assert.ok(at.sim.etcd.revision >= at.revision);
   });
 
-  it("makes one member, which the others join as voters one after another", () => {
+  it("creates one member, which the others join as voters one at a time", () => {
     const at = afterDisaster();
     recoverFrom(at.sim, at.controlPlane(2), { file: at.file });
     const learners: number[] = [];
@@ -64,7 +64,7 @@ describe("bootstrapEtcd", () => {
     for (const node of at.sim.nodes.values()) assert.equal(node.ready, true, node.name);
   });
 
-  it("fails where the hash is another or missing, and leaves data that a reset must wipe", () => {
+  it("fails on a wrong or missing hash, and leaves data that a reset must wipe", () => {
     const at = afterDisaster();
     const node = at.controlPlane(1);
     const wrong = Buffer.from(at.file);
@@ -88,7 +88,7 @@ describe("bootstrapEtcd", () => {
     assert.equal(at.sim.etcd.members.length, 3);
   });
 
-  it("fails without an upload, and can be asked again", () => {
+  it("fails without an upload, and can be retried", () => {
     const at = afterDisaster();
     const node = at.controlPlane(1);
     bootstrapEtcd(at.sim, node, request);
@@ -99,7 +99,7 @@ describe("bootstrapEtcd", () => {
     assert.equal(at.sim.etcd.members.length, 3);
   });
 
-  it("is refused where etcd has data, on workers, and without a snapshot to recover", () => {
+  it("is rejected if etcd has data, on workers, and without recovery", () => {
     const at = smallSimulated();
     const bootstrap = (node: SimulatedNode, recoverEtcd: boolean) => () =>
       bootstrapEtcd(at.sim, node, { ...request, recoverEtcd });
@@ -111,7 +111,7 @@ describe("bootstrapEtcd", () => {
 });
 
 describe("forfeitLeadership", () => {
-  it("moves the leader away from the node, and is no matter for the others", () => {
+  it("moves leadership away from the leader, and does nothing on other members", () => {
     const { sim, controlPlane } = smallSimulated();
     const nodes = [1, 2, 3].map(controlPlane);
     const leads = ({ name }: { name: string }) => memberOf(sim, name)?.id === sim.etcd.leader;
@@ -124,7 +124,7 @@ describe("forfeitLeadership", () => {
     assert.equal(sim.log.length, 1);
   });
 
-  it("is impossible alone, and on workers", () => {
+  it("fails for a single member and on workers", () => {
     const { sim, controlPlane, worker } = smallSimulated({ controlPlanes: 1 });
     assert.throws(
       () => forfeitLeadership(sim, controlPlane(1)),
@@ -135,7 +135,7 @@ describe("forfeitLeadership", () => {
 });
 
 describe("loseEtcd", () => {
-  it("ends a member for good: no boot brings it back", () => {
+  it("stops a member permanently, even across reboots", () => {
     const at = smallSimulated();
     const node = at.controlPlane(2);
     loseEtcd(at.sim, node);
@@ -147,7 +147,7 @@ describe("loseEtcd", () => {
     assert.equal(hasQuorum(at.sim.etcd), true);
   });
 
-  it("takes Kubernetes away where more than a minority loses theirs", () => {
+  it("makes Kubernetes unavailable once quorum is lost", () => {
     const at = smallSimulated();
     for (const node of controlPlanesOf(at.sim)) loseEtcd(at.sim, node);
     at.rest();
@@ -155,7 +155,7 @@ describe("loseEtcd", () => {
     assert.throws(() => at.sim.kubernetes.list("Node"), simulatedError("unavailable"));
   });
 
-  it("is nothing on a worker", () => {
+  it("does nothing on a worker", () => {
     const at = smallSimulated();
     loseEtcd(at.sim, at.worker(1));
     assert.equal(at.sim.log.length, 0);
@@ -163,7 +163,7 @@ describe("loseEtcd", () => {
 });
 
 describe("snapshotEtcd", () => {
-  it("is a database with its SHA-256 behind it (talos.md §5.1)", () => {
+  it("is a database followed by its SHA-256", () => {
     const { sim, controlPlane } = smallSimulated();
     const snapshot = snapshotEtcd(sim, controlPlane(1));
     assert.equal(snapshot.length % 512, 32);
@@ -174,7 +174,7 @@ describe("snapshotEtcd", () => {
     assert.equal(keys.at(-1)?.key.readBigUInt64BE(0), BigInt(sim.etcd.revision));
   });
 
-  it("changes with what is written, and is noted as a backup, not as a mutation", () => {
+  it("reflects writes, and is logged as a backup rather than a mutation", () => {
     const { sim, controlPlane } = smallSimulated();
     const first = snapshotEtcd(sim, controlPlane(1));
     sim.kubernetes.delete("Deployment", "default", "web");
@@ -197,7 +197,7 @@ describe("snapshotEtcd", () => {
 });
 
 describe("uploadSnapshot", () => {
-  it("keeps the last file on its node, whatever it is", () => {
+  it("stores the last file on its node without validating it", () => {
     const { sim, controlPlane } = smallSimulated();
     uploadSnapshot(sim, controlPlane(1), Buffer.from("one"));
     uploadSnapshot(sim, controlPlane(1), Buffer.from("two"));
@@ -205,7 +205,7 @@ describe("uploadSnapshot", () => {
     assert.deepEqual([...kept], [[controlPlane(1).name, Buffer.from("two")]]);
   });
 
-  it("is for control-plane nodes", () => {
+  it("is rejected on workers", () => {
     const { sim, worker } = smallSimulated();
     assert.throws(
       () => uploadSnapshot(sim, worker(1), Buffer.alloc(0)),

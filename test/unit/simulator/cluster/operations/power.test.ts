@@ -14,7 +14,7 @@ import {
 } from "../fixtures/small-world";
 
 describe("reboot", () => {
-  it("takes the node through down and up to a new boot", () => {
+  it("takes the node down and up with a new boot ID", () => {
     const at = smallSimulated();
     const node = at.controlPlane(2);
     const { bootId } = node;
@@ -32,7 +32,7 @@ describe("reboot", () => {
     assert.equal(memberOf(at.sim, node.name)?.isStarted, true);
   });
 
-  it("takes as long as the durations say", () => {
+  it("takes the configured durations", () => {
     const at = smallSimulated();
     const { stopServices, boot } = at.sim.options.durations;
     reboot(at.sim, at.worker(1), "default");
@@ -50,7 +50,7 @@ describe("reboot", () => {
     );
   });
 
-  it("drains nothing: pods stay and come back", () => {
+  it("does not drain the node", () => {
     const at = smallSimulated();
     const names = () => podsOn(at.sim, at.worker(1)).map(({ metadata }) => metadata.uid);
     const before = names();
@@ -59,7 +59,7 @@ describe("reboot", () => {
     assert.deepEqual(names(), before);
   });
 
-  it("by force skips the orderly stop, from 1.12 on", () => {
+  it("skips the graceful shutdown in mode force, since 1.12", () => {
     const at = smallSimulated();
     const events = collectEvents(at.sim, at.worker(1));
     reboot(at.sim, at.worker(1), "force");
@@ -76,7 +76,7 @@ describe("reboot", () => {
     );
   });
 
-  it("is not started beside another sequence, which only an event tells", () => {
+  it("does not start during another sequence, and reports that only in an event", () => {
     const at = smallSimulated();
     const events = collectEvents(at.sim, at.worker(1));
     reboot(at.sim, at.worker(1), "default");
@@ -90,7 +90,7 @@ describe("reboot", () => {
     assert.equal(at.worker(1).bootCount, 2);
   });
 
-  it("is refused by a node that is down", () => {
+  it("fails on a node that is down", () => {
     const at = smallSimulated();
     reboot(at.sim, at.worker(1), "force");
     at.clock.advance(1);
@@ -99,7 +99,7 @@ describe("reboot", () => {
 });
 
 describe("resetNode", () => {
-  it("wipes EPHEMERAL and boots with the configuration that the machine had", () => {
+  it("wipes EPHEMERAL and boots with the same configuration", () => {
     const at = smallSimulated();
     const node = at.controlPlane(1);
     const { machineConfig, bootId } = node;
@@ -108,14 +108,14 @@ describe("resetNode", () => {
     at.rest();
     assert.notEqual(node.bootId, bootId);
     assert.equal(node.machineConfig, machineConfig);
-    // The others have quorum, so it joins them again: as another member.
+    // The others have quorum, so it rejoins as a new member.
     const members = at.sim.etcd.members.filter((one) => one.node === node.name);
     assert.equal(members.length, 1);
     assert.notEqual(members[0]?.id, member?.id);
     assert.deepEqual([node.stage, node.ready, members[0]?.isLearner], ["running", true, false]);
   });
 
-  it("leaves etcd's data where they have a volume of their own, unless that is named", () => {
+  it("keeps etcd's data on a separate volume, unless that volume is listed", () => {
     for (const [hasEtcdVolume, systemPartitions, left] of [
       [true, ["EPHEMERAL"], "sound"],
       [true, ["EPHEMERAL", "ETCD"], "empty"],
@@ -135,7 +135,7 @@ describe("resetNode", () => {
     );
   });
 
-  it("tells the phases of Talos, and leaves etcd where it is asked to be graceful", () => {
+  it("emits Talos' phases, and leaves etcd if graceful", () => {
     const at = smallSimulated();
     const events = collectEvents(at.sim, at.controlPlane(1));
     wipeEphemeral(at.sim, at.controlPlane(1), true);
@@ -151,7 +151,7 @@ describe("resetNode", () => {
     assert.equal(at.sim.etcd.members.length, 3);
   });
 
-  it("leaves etcd in its preparations where there is no cluster to join", () => {
+  it("leaves etcd in Preparing if there is no cluster to join", () => {
     const at = smallSimulated();
     emptyEveryEtcd(at);
     for (const number of [1, 2, 3]) {
@@ -162,7 +162,7 @@ describe("resetNode", () => {
     }
   });
 
-  it("cannot leave an etcd without quorum: the machine boots again as it was", () => {
+  it("cannot leave etcd without quorum, and reboots unchanged", () => {
     const at = smallSimulated();
     emptyEveryEtcd(at);
     const node = at.controlPlane(1);
@@ -174,7 +174,7 @@ describe("resetNode", () => {
     assert.equal(node.isUp, true);
   });
 
-  it("refuses what would leave a machine without configuration, or off", () => {
+  it("rejects a reset that would leave the machine off or unconfigured", () => {
     const { sim, controlPlane } = smallSimulated();
     const request = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL"] };
     for (const wrong of [
@@ -190,7 +190,7 @@ describe("resetNode", () => {
 });
 
 describe("findNode", () => {
-  it("finds by name and by address, and knows strangers", () => {
+  it("finds a node by name or address, and returns undefined for unknown ones", () => {
     const { sim, worker } = smallSimulated();
     assert.equal(findNode(sim, "demo-worker-1"), worker(1));
     assert.equal(findNode(sim, worker(1).address), worker(1));
@@ -199,7 +199,7 @@ describe("findNode", () => {
 });
 
 describe("rollback", () => {
-  it("boots the other slot, once there is one (talos.md §2.4)", async () => {
+  it("boots the other slot if there is one", async () => {
     const at = smallSimulated();
     const node = at.worker(1);
     assert.throws(() => rollback(at.sim, node), simulatedError("unknown"));
@@ -213,7 +213,7 @@ describe("rollback", () => {
     assert.equal(node.ready, true);
   });
 
-  it("takes over from a sequence that runs: the node goes down once", () => {
+  it("takes over from a running sequence, so the node goes down once", () => {
     const at = smallSimulated();
     const node = at.worker(1);
     node.fallback = { ...node.running, talosVersion: "1.11.0" };

@@ -42,7 +42,7 @@ function upgrade(
 }
 
 describe("upgradeLegacy", () => {
-  it("brings the node to the image, extensions kept, and commits", async () => {
+  it("upgrades the node to the image, keeps its extensions, and commits", async () => {
     const at = smallSimulated();
     const node = at.controlPlane(1);
     const { bootId } = node;
@@ -56,7 +56,7 @@ describe("upgradeLegacy", () => {
     assert.equal(node.ready, true);
   });
 
-  it("tells the tracker what it waits for: no ready RUNNING before the reboot (talos.md §7.3)", async () => {
+  it("emits the events that talosctl tracks, with no ready RUNNING before the reboot", async () => {
     const at = smallSimulated();
     const node = at.controlPlane(1);
     const events = collectEvents(at.sim, node);
@@ -80,7 +80,7 @@ describe("upgradeLegacy", () => {
       "running",
       true,
     ]);
-    // A new boot has forgotten the events of the old one (talos.md §12.12).
+    // Events do not survive a reboot.
     assert.equal(node.events.includes(events[0] as never), false);
   });
 
@@ -97,7 +97,7 @@ describe("upgradeLegacy", () => {
     );
   });
 
-  it("refuses a control-plane node while another member is away, a worker not", async () => {
+  it("rejects a control-plane node, but not a worker, while another member is down", async () => {
     const at = smallSimulated();
     stopMember(at.sim, at.controlPlane(2));
     await assert.rejects(
@@ -109,7 +109,7 @@ describe("upgradeLegacy", () => {
     await at.play(upgrade(at, at.controlPlane(1), { force: true }));
   });
 
-  it("counts the state of etcd for which it refuses as seen", async () => {
+  it("counts the etcd fault that causes a rejection as observed", async () => {
     const at = smallSimulated();
     armFault(at.sim, { kind: "etcd-learner", node: at.controlPlane(2).name });
     await assert.rejects(
@@ -119,7 +119,7 @@ describe("upgradeLegacy", () => {
     assert.equal(at.sim.fired.get("etcd-learner"), 1);
   });
 
-  it("refuses a second control-plane node while the mutex is held, not after it (talos.md §2.1)", async () => {
+  it("rejects a second control-plane node only while the mutex is held", async () => {
     const at = smallSimulated();
     const outcomes = Promise.allSettled([
       upgrade(at, at.controlPlane(1)),
@@ -148,7 +148,7 @@ describe("upgradeLegacy", () => {
       if (!skips) await assert.rejects(accepted, simulatedError("unknown", /etcd/));
     });
 
-  it("costs a drain and a reboot when the installer refuses (talos.md §2.1)", async () => {
+  it("still drains and reboots if the installer's preflight check fails", async () => {
     const at = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
     const node = at.worker(1);
     const events = collectEvents(at.sim, node);
@@ -180,7 +180,7 @@ describe("upgradeLegacy", () => {
     ["does not boot an unsigned system with Secure Boot", { sim: { secureBoot: true } }, "1.12.0"],
   ];
   for (const [name, { sim, fault, request }, version] of outcomes)
-    it(`${name}, and all looks well`, async () => {
+    it(`${name}, and reports ready`, async () => {
       const at = smallSimulated(sim);
       const node = at.worker(1);
       const { bootId } = node;
@@ -196,7 +196,7 @@ describe("upgradeLegacy", () => {
       );
     });
 
-  it("really loses the extensions with another schematic, and the referee sees it", async () => {
+  it("loses the extensions with another schematic, which the checker reports", async () => {
     const at = smallSimulated();
     const checker = watchInvariants(at.sim);
     const image = `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`;
@@ -206,7 +206,7 @@ describe("upgradeLegacy", () => {
     assert.ok(checker.finish().some(({ invariant }) => invariant === "no-extension-lost"));
   });
 
-  it("keeps every invariant one by one, in any order of the nodes", async () => {
+  it("satisfies every invariant when nodes are upgraded one at a time, in any order", async () => {
     const names = [...smallSimulated().sim.nodes.keys()];
     await fc.assert(
       fc.asyncProperty(
@@ -231,7 +231,7 @@ describe("upgradeLegacy", () => {
     );
   });
 
-  it("of two control-plane nodes at once is caught by the referee, whichever two and when", async () => {
+  it("violates an invariant for any two concurrent control-plane upgrades", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.shuffledSubarray([1, 2, 3], { minLength: 2, maxLength: 2 }),
@@ -261,7 +261,7 @@ async function pulled({ sim, play }: SmallSimulated, version: string, node: Simu
   return request;
 }
 
-// v1.13.0 internal/app/lifecycle/lifecycle.go; talos.md §2.2.
+// v1.13.0 internal/app/lifecycle/lifecycle.go.
 describe("upgradeLifecycle", () => {
   /** A worker that has pulled an image, and its installation. */
   async function setUp({ sim = young as CreateClusterOptions, version = "1.13.2" } = {}) {
@@ -274,7 +274,7 @@ describe("upgradeLifecycle", () => {
     return { ...at, node, install, lines };
   }
 
-  it("installs on the live node and leaves the reboot to the caller", async () => {
+  it("installs on the running node and leaves the reboot to the client", async () => {
     const { sim, node, play, rest, install } = await setUp();
     const { bootId } = node;
     assert.deepEqual(await play(install()), { exitCode: 0 });
@@ -285,7 +285,7 @@ describe("upgradeLifecycle", () => {
     assert.deepEqual([node.running.talosVersion, node.upgradeTag], ["1.13.2", false]);
   });
 
-  it("does not ask about etcd", async () => {
+  it("does not check etcd", async () => {
     const at = smallSimulated(young);
     for (const number of [1, 2]) stopMember(at.sim, at.controlPlane(number));
     const node = at.controlPlane(3);
@@ -300,12 +300,12 @@ describe("upgradeLifecycle", () => {
     ["of an image that was pulled into another namespace", {}, { namespace: "cri" }, "internal"],
   ] as const;
   for (const [name, options, changed, code] of refusals)
-    it(`refuses an installation ${name}`, async () => {
+    it(`rejects an installation ${name}`, async () => {
       const { play, install } = await setUp(options);
       await assert.rejects(play(install(changed)), simulatedError(code));
     });
 
-  it("refuses while another install runs, and not after it", async () => {
+  it("is rejected only while another installation runs", async () => {
     const { play, install } = await setUp();
     const first = install();
     const busy = simulatedError("failed-precondition", /already in progress/);
@@ -314,14 +314,14 @@ describe("upgradeLifecycle", () => {
     assert.deepEqual(await play(install()), { exitCode: 0 });
   });
 
-  it("reports the exit code of a refusal and changes nothing", async () => {
+  it("reports the exit code of a failed preflight check and changes nothing", async () => {
     const { play, install, lines, node } = await setUp({ version: "1.11.0" });
     assert.deepEqual(await play(install()), { exitCode: 1 });
     assert.match(lines.join("\n"), /too new to downgrade/);
     assert.equal(node.bootTarget, node.running);
   });
 
-  it("breaks off when the node goes down, and can run again after the boot", async () => {
+  it("fails when the node goes down, and can run again after the boot", async () => {
     const { sim, node, play, rest, install } = await setUp();
     const broken = install();
     goDown(sim, node, "test");
@@ -332,7 +332,7 @@ describe("upgradeLifecycle", () => {
 });
 
 describe("upgradeOutOfBand", () => {
-  it("moves one node at once, as another tool would, with a new boot", () => {
+  it("immediately changes one node's version and boot ID", () => {
     const { sim, worker } = smallSimulated();
     const { bootId } = worker(1);
     upgradeOutOfBand(sim, worker(1), "1.12.5");

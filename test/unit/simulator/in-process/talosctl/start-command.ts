@@ -6,7 +6,7 @@ import {
 } from "../../../../../simulator/in-process/talosctl/command";
 import type { StartedSimulated } from "../start-world";
 
-/** Runs a body as a talosctl in the started world. */
+/** Runs a function as a talosctl command against the cluster. */
 export function runIn(
   { sim, settle }: StartedSimulated,
   body: (command: RunningCommand) => Promise<void>,

@@ -23,7 +23,7 @@ function proxyVersions({ kubernetes }: SimulatedCluster): (string | undefined)[]
 }
 
 describe("simulated talosctl upgrade-k8s", () => {
-  it("goes component by component over all control-plane nodes, then kubelet by kubelet", async () => {
+  it("updates each component on all control-plane nodes, then each kubelet", async () => {
     const started = startCluster();
     const { sim } = started;
     const moves: string[] = [];
@@ -54,13 +54,13 @@ describe("simulated talosctl upgrade-k8s", () => {
     assert.match(result.stdout, /automatically detected the lowest Kubernetes version 1\.34\.1/);
   });
 
-  it("rolls kube-proxy by its manifest", async () => {
+  it("rolls out kube-proxy through its manifest", async () => {
     const started = startCluster({ controlPlanes: 1, workers: 1 });
     assert.equal((await upgrade(started, "1.35.1")).exitCode, 0);
     assert.deepEqual(proxyVersions(started.sim), ["1.35.1", "1.35.1"]);
   });
 
-  it("leaves the old kube-proxy where it ends before the manifests", async () => {
+  it("leaves the old kube-proxy if it ends before the manifest sync", async () => {
     const { ports, settle, sim } = startCluster({ controlPlanes: 1, workers: 1 });
     const ending = new AbortController();
     const command = { node: "10.5.0.2", to: "1.35.1", prune: false };
@@ -73,7 +73,7 @@ describe("simulated talosctl upgrade-k8s", () => {
     assert.ok([...sim.nodes.values()].every(({ kubelet }) => /1\.35\.1$/.test(kubelet.image)));
   });
 
-  it("refuses a skipped minor and a Talos that does not know the version", async () => {
+  it("rejects a skipped minor and a version that Talos does not support", async () => {
     const skipped = await upgrade(startCluster(), "1.36.0");
     assert.match(skipped.stderr, /unsupported upgrade path 1\.34->1\.36/);
     const unknown = await upgrade(startCluster({ kubernetesVersion: "1.35.1" }), "1.36.0");
@@ -81,7 +81,7 @@ describe("simulated talosctl upgrade-k8s", () => {
     assert.match(unknown.stderr, /too new to be used with Talos 1\.12\.0/);
   });
 
-  it("goes on where an earlier one was broken off, and does nothing twice", async () => {
+  it("resumes an interrupted run without repeating work", async () => {
     const started = startCluster({ controlPlanes: 1, workers: 1 });
     const { ports, settle, sim } = started;
     const command = { node: "10.5.0.2", to: "1.35.1", prune: false };
@@ -112,7 +112,7 @@ describe("setImage", () => {
     assert.equal(after.proxyImage, before.proxyImage);
   });
 
-  it("writes what it takes for known, wherever the image stands and however it is written", () => {
+  it("caches the same configuration that it writes, for any image position and formatting", () => {
     const { sim } = startCluster();
     const node = sim.nodes.get("demo-control-plane-1");
     assert.ok(node !== undefined);
@@ -127,7 +127,7 @@ describe("setImage", () => {
     assert.deepEqual(configurationOf(node), parseConfiguration(node.machineConfig));
   });
 
-  it("writes nothing where the image is there already", () => {
+  it("writes nothing if the image is already set", () => {
     const { sim } = startCluster();
     const node = sim.nodes.get("demo-worker-1");
     assert.ok(node !== undefined);

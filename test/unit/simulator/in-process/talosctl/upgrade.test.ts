@@ -20,17 +20,17 @@ describe("simulated talosctl upgrade", () => {
     assert.equal(started.sim.nodes.get("demo-worker-1")?.running.talosVersion, "1.13.0");
   });
 
-  it("pulls, installs and reboots by the lifecycle API from 1.13 on", async () => {
+  it("pulls, installs and reboots through the lifecycle API since 1.13", async () => {
     const started = startCluster({ talosVersion: "1.13.0" });
     assert.equal((await upgradeWorker(started)).exitCode, 0);
     const actions = actionsOf(started).filter((action) => !action.startsWith("kubernetes-"));
     assert.deepEqual(actions, ["pull-image", "lifecycle-upgrade", "reboot"]);
   });
 
-  it("takes the legacy API with --legacy, and with a client that knows no other", async () => {
-    const asked = startCluster({ talosVersion: "1.13.0" });
-    await upgradeWorker(asked, "1.13.9", { legacy: true });
-    assert.ok(actionsOf(asked).includes("upgrade"));
+  it("uses the legacy API with --legacy, and with a client before 1.13", async () => {
+    const legacy = startCluster({ talosVersion: "1.13.0" });
+    await upgradeWorker(legacy, "1.13.9", { legacy: true });
+    assert.ok(actionsOf(legacy).includes("upgrade"));
     const old = startCluster({ talosVersion: "1.13.0" }, { talosctlVersion: "1.12.0" });
     await upgradeWorker(old);
     assert.ok(actionsOf(old).includes("upgrade"));
@@ -77,7 +77,7 @@ function rebootWorker(started: StartedSimulated, limitMs = 1_800_000) {
 }
 
 describe("trackReboot", () => {
-  it("ends once the node is ready under another boot id", async () => {
+  it("completes once the node is ready with a new boot ID", async () => {
     const started = startCluster();
     const result = await rebootWorker(started);
     assert.equal(result.exitCode, 0);
@@ -87,7 +87,7 @@ describe("trackReboot", () => {
     );
   });
 
-  it("gives up on a node that stays away", async () => {
+  it("times out on a node that stays down", async () => {
     const started = startCluster();
     armFault(started.sim, { kind: "node-stays-down", node: "demo-worker-1" });
     const result = await rebootWorker(started, 600_000);

@@ -29,7 +29,7 @@ function setUp(data?: Record<string, string>) {
 }
 
 describe("patchObject", () => {
-  it("merges in each way", () => {
+  it("supports each patch type", () => {
     const { patch, dataNow } = setUp({ x: "1" });
     patch("merge-patch+json", { data: { y: "2" } });
     patch("strategic-merge-patch+json", { data: { z: "3" } });
@@ -37,19 +37,19 @@ describe("patchObject", () => {
     assert.deepEqual(dataNow(), { y: "2", z: "3" });
   });
 
-  it("wants the object, except for an apply", () => {
+  it("requires the object to exist, except for apply", () => {
     const { patch } = setUp();
     assert.throws(() => patch("merge-patch+json", {}), /not found/);
     assert.throws(() => patch("strange+json", {}), ApiError);
   });
 
-  it("refuses a stale resource version in the patch", () => {
+  it("rejects a stale resource version in the patch", () => {
     const { patch } = setUp({ x: "1" });
     const stale = { metadata: { resourceVersion: "1" }, data: { x: "2" } };
     assert.throws(() => patch("merge-patch+json", stale), /has been modified/);
   });
 
-  it("applies: creates, changes, removes what is no longer applied", () => {
+  it("apply creates, updates, and removes fields that are no longer applied", () => {
     const { store, patch, dataNow } = setUp();
     const object = (data: Record<string, string>) => ({
       ...{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "a" }, data },
@@ -61,7 +61,7 @@ describe("patchObject", () => {
     assert.deepEqual(dataNow(), { x: "4", theirs: "3" });
   });
 
-  it("applies nothing in a dry run, again and again", () => {
+  it("changes nothing in repeated dry runs", () => {
     const { store, patch, dataNow } = setUp({ x: "1" });
     const before = store.resourceVersion;
     const object = { metadata: { name: "a" }, data: { x: "2" } };
@@ -71,7 +71,7 @@ describe("patchObject", () => {
     assert.equal(store.resourceVersion, before);
   });
 
-  it("wants a field manager for an apply", () => {
+  it("requires a field manager for apply", () => {
     const { patch } = setUp();
     const unnamed = () => patch("apply-patch+yaml", {}, { manager: "" });
     assert.throws(unnamed, /fieldManager is required/);

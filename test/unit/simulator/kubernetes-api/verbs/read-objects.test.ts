@@ -27,7 +27,7 @@ describe("listObjects", () => {
     return { found, sim };
   };
 
-  it("lists a namespace, chosen by labels, without the kind of each", () => {
+  it("lists a namespace by label selector, without the kind on each item", () => {
     const { found, sim } = list("kube-system", { labelSelector: "k8s-app=kube-proxy" });
     assert.equal(found.kind, "PodList");
     assert.equal(found.items.length, sim.nodes.size);
@@ -35,7 +35,7 @@ describe("listObjects", () => {
     assert.equal(found.metadata.resourceVersion, String(sim.kubernetes.resourceVersion));
   });
 
-  it("lists in pages, and tells how many objects remain where no selector takes part", () => {
+  it("paginates, and reports the remaining count only without a selector", () => {
     const whole = list(undefined, {}).found.items.map(({ metadata }) => metadata.name);
     const names: string[] = [];
     let query: Record<string, string> = { limit: "4" };
@@ -75,59 +75,59 @@ describe("watchObjects", () => {
         { ...request, query: new URLSearchParams({ ...query, ...further }) },
         (line) => lines.push(line),
       );
-    const told = () => lines.map(({ type, object }) => [type, object.metadata.name]);
-    return { store, start, told };
+    const events = () => lines.map(({ type, object }) => [type, object.metadata.name]);
+    return { store, start, events };
   }
 
-  it("begins with what is there", () => {
-    const { store, start, told } = watching({});
+  it("starts with the existing objects", () => {
+    const { store, start, events } = watching({});
     store.create(config("a", {}));
     const stop = start();
     store.create(config("b", {}));
     stop();
     store.create(config("c", {}));
-    assert.deepEqual(told(), [
+    assert.deepEqual(events(), [
       ["ADDED", "a"],
       ["ADDED", "b"],
     ]);
   });
 
-  it("goes on from a revision", () => {
-    const { store, start, told } = watching({});
+  it("resumes from a revision", () => {
+    const { store, start, events } = watching({});
     const { metadata } = store.create(config("a", {}));
     store.create(config("b", {}));
     start({ resourceVersion: metadata.resourceVersion ?? "" })();
-    assert.deepEqual(told(), [["ADDED", "b"]]);
+    assert.deepEqual(events(), [["ADDED", "b"]]);
   });
 
-  it("shows an object that leaves the selection as deleted", () => {
-    const { store, start, told } = watching({ labelSelector: "x=1" });
+  it("reports an object that stops matching the selector as deleted", () => {
+    const { store, start, events } = watching({ labelSelector: "x=1" });
     const stop = start();
     store.create(config("a", {}));
     store.update(config("a", { x: "1" }));
     store.update(config("a", { x: "1", y: "1" }));
     store.update(config("a", {}));
     stop();
-    assert.deepEqual(told(), [
+    assert.deepEqual(events(), [
       ["ADDED", "a"],
       ["MODIFIED", "a"],
       ["DELETED", "a"],
     ]);
   });
 
-  it("ends with a deletion", () => {
-    const { store, start, told } = watching({});
+  it("reports a deletion", () => {
+    const { store, start, events } = watching({});
     store.create(config("a", {}));
     const stop = start();
     store.delete("ConfigMap", "default", "a");
     stop();
-    assert.deepEqual(told(), [
+    assert.deepEqual(events(), [
       ["ADDED", "a"],
       ["DELETED", "a"],
     ]);
   });
 
-  it("refuses a streaming list and a revision that is too old", () => {
+  it("rejects a streaming list and an expired revision", () => {
     const { start } = watching({});
     assert.throws(() => start({ sendInitialEvents: "true" }), /sendInitialEvents/);
     assert.throws(() => start({ resourceVersion: "1" }), /too old resource version/);
@@ -140,7 +140,7 @@ describe("recordEvents", () => {
     data: { value },
   });
 
-  it("gives the changes after a revision, with what was before", () => {
+  it("returns the changes after a revision, with the previous objects", () => {
     const store = testSimulated().sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
@@ -152,7 +152,7 @@ describe("recordEvents", () => {
     history.close();
   });
 
-  it("has no past beyond a database that was restored", () => {
+  it("discards its history when the database is restored", () => {
     const { sim } = testSimulated();
     const store = sim.kubernetes;
     const history = recordEvents(store);
@@ -171,7 +171,7 @@ describe("recordEvents", () => {
     history.close();
   });
 
-  it("knows objects from before its time", () => {
+  it("has the previous state of objects that predate it", () => {
     const store = testSimulated().sim.kubernetes;
     store.create(config("a", "1"));
     const history = recordEvents(store);
@@ -187,7 +187,7 @@ describe("recordEvents", () => {
     history.close();
   });
 
-  it("forgets when it is told to", () => {
+  it("discards its history on forget", () => {
     const store = testSimulated().sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
@@ -197,7 +197,7 @@ describe("recordEvents", () => {
     history.close();
   });
 
-  it("no longer knows what was before it began", () => {
+  it("has no history from before it started", () => {
     const store = testSimulated().sim.kubernetes;
     const history = recordEvents(store);
     assert.equal(history.since(store.resourceVersion - 1), undefined);

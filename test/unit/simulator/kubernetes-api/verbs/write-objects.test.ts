@@ -35,7 +35,7 @@ describe("createObject", () => {
     assert.equal(kubernetes.get("ConfigMap", "default", "a"), undefined);
   });
 
-  it("makes up a name where asked, and wants one", () => {
+  it("supports generateName, and requires a name otherwise", () => {
     const { kubernetes } = testSimulated().sim;
     const unnamed = { metadata: { generateName: "a-" } };
     const { metadata } = createObject(kubernetes, collection, { body: unnamed, isDryRun: false });
@@ -46,7 +46,7 @@ describe("createObject", () => {
 });
 
 describe("updateObject", () => {
-  it("refuses a stale resource version", () => {
+  it("rejects a stale resource version", () => {
     const { kubernetes } = testSimulated().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { metadata, data: { x: "2" } };
@@ -57,7 +57,7 @@ describe("updateObject", () => {
     assert.deepEqual(kubernetes.get("ConfigMap", "default", "a")?.data, { x: "2" });
   });
 
-  it("takes a uid for a precondition, also where the object is gone", () => {
+  it("treats a uid as a precondition, even for a deleted object", () => {
     const { kubernetes } = testSimulated().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const put = (uid: string) => () =>
@@ -69,7 +69,7 @@ describe("updateObject", () => {
     assert.throws(put(""), hasCode(404));
   });
 
-  it("tells in a dry run how it would be", () => {
+  it("returns the result of a dry run without storing it", () => {
     const { kubernetes } = testSimulated().sim;
     createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { data: { x: "2" } };
@@ -80,7 +80,7 @@ describe("updateObject", () => {
 });
 
 describe("deleteObject", () => {
-  it("keeps to preconditions", () => {
+  it("enforces preconditions", () => {
     const { kubernetes } = testSimulated().sim;
     createObject(kubernetes, collection, { body, isDryRun: false });
     const other = { preconditions: { uid: "other" } };
@@ -98,7 +98,7 @@ describe("deleteObject", () => {
 describe("evictPod", () => {
   const pod = named("Pod", "web", "default");
 
-  it("names the budget as the cause of a refusal", () => {
+  it("names the PDB as the cause of a blocked eviction", () => {
     const refuse = (): void => {
       throw new ClusterError("too-many-requests", "The disruption budget web needs 2 healthy pods");
     };
@@ -112,14 +112,14 @@ describe("evictPod", () => {
     );
   });
 
-  it("passes other refusals on and tells success", () => {
+  it("propagates other errors and reports success", () => {
     const fail = (): void => {
       throw new ClusterError("not-found", "gone");
     };
     assert.throws(() => evictPod(fail, pod), hasCode(404));
-    const asked: string[] = [];
-    const answer = evictPod((namespace, name) => asked.push(namespace, name), pod);
-    assert.deepEqual(asked, ["default", "web"]);
+    const evicted: string[] = [];
+    const answer = evictPod((namespace, name) => evicted.push(namespace, name), pod);
+    assert.deepEqual(evicted, ["default", "web"]);
     assert.equal((answer as { status: string }).status, "Success");
   });
 });
@@ -133,7 +133,7 @@ const stored: KubernetesObject = {
 };
 
 describe("objectOf", () => {
-  it("fills in what the path says", () => {
+  it("fills in the fields from the path", () => {
     const object = objectOf({ data: {} }, request);
     assert.deepEqual(object, {
       ...{ apiVersion: "v1", kind: "ConfigMap", data: {} },
@@ -141,7 +141,7 @@ describe("objectOf", () => {
     });
   });
 
-  it("refuses what contradicts the path", () => {
+  it("rejects a body that contradicts the path", () => {
     assert.throws(() => objectOf({ kind: "Secret" }, request), /is a Secret/);
     assert.throws(() => objectOf({ metadata: { name: "b" } }, request), /name of the object/);
     const elsewhere = { metadata: { name: "a", namespace: "other" } };
@@ -151,7 +151,7 @@ describe("objectOf", () => {
 });
 
 describe("updatedObject", () => {
-  it("changes the status through its subresource alone", () => {
+  it("changes the status only through its subresource", () => {
     const wanted = { ...stored, spec: { x: 2 }, status: { phase: "new" } };
     assert.deepEqual(updatedObject(stored, wanted, "status"), {
       ...stored,
@@ -162,7 +162,7 @@ describe("updatedObject", () => {
 });
 
 describe("asIfStored", () => {
-  it("counts the generation as the store would and keeps the identity", () => {
+  it("increments the generation as the store would, and keeps the identity", () => {
     const wanted = { ...stored, metadata: { name: "a", namespace: "default" }, spec: { x: 2 } };
     const { metadata } = asIfStored(stored, wanted);
     assert.deepEqual([metadata.uid, metadata.resourceVersion, metadata.generation], ["u", "5", 2]);

@@ -27,14 +27,14 @@ const hasCode = (code: status) => (error: unknown) =>
 const forever = (): Promise<never> => new Promise(() => undefined);
 
 describe("atNode", () => {
-  it("runs at the endpoint's node without a target, at the target otherwise", async () => {
+  it("runs on the target, or on the endpoint's node without one", async () => {
     const test = testSimulated();
     const nameOf = (given: object) => atNode(question(test, given), ({ node }) => node.name);
     assert.equal(await nameOf({}), test.controlPlane.name);
     assert.equal(await nameOf({ target: test.worker.address }), test.worker.name);
   });
 
-  it("refuses roles that do not suffice, once the node is reached", async () => {
+  it("rejects insufficient roles once the node is reached", async () => {
     const test = testSimulated();
     const upgrade = { path: "/machine.MachineService/Upgrade" };
     const denied = hasCode(status.PERMISSION_DENIED);
@@ -43,7 +43,7 @@ describe("atNode", () => {
     await assert.rejects(atNode(question(test, elsewhere), forever), hasCode(status.UNAVAILABLE));
   });
 
-  it("ends when the node goes down, and tells the method", async () => {
+  it("fails and aborts the method when the node goes down", async () => {
     const test = testSimulated();
     let signal: AbortSignal | undefined;
     const running = atNode(question(test, { target: test.worker.name }), (call) => {
@@ -56,7 +56,7 @@ describe("atNode", () => {
     assert.ok(signal?.aborted);
   });
 
-  it("ends when the caller goes away", async () => {
+  it("fails when the client disconnects", async () => {
     const test = testSimulated();
     const gone = new EventEmitter();
     const onGone = (listener: () => void) => {
@@ -68,10 +68,10 @@ describe("atNode", () => {
     await assert.rejects(running, hasCode(status.CANCELLED));
   });
 
-  it("answers late, or for another node, under a fault; only reads go astray", async () => {
+  it("responds late or from another node under a fault, which misroutes only reads", async () => {
     const test = testSimulated();
     const { sim, worker, controlPlane } = test;
-    const ask = (path: string) =>
+    const callAt = (path: string) =>
       atNode(
         question(test, {
           path,
@@ -85,11 +85,11 @@ describe("atNode", () => {
       node: worker.name,
       instead: controlPlane.name,
     });
-    assert.equal(await ask("/machine.MachineService/Version"), controlPlane.name);
-    assert.equal(await ask("/machine.LifecycleService/Upgrade"), worker.name);
+    assert.equal(await callAt("/machine.MachineService/Version"), controlPlane.name);
+    assert.equal(await callAt("/machine.LifecycleService/Upgrade"), worker.name);
     armFault(sim, { kind: "apid-answers-late", node: worker.name, ms: 3_000 });
     let answered: string | undefined;
-    const late = ask("/machine.MachineService/Reboot").then((name) => (answered = name));
+    const late = callAt("/machine.MachineService/Reboot").then((name) => (answered = name));
     test.clock.advance(2_999);
     await new Promise(setImmediate);
     assert.equal(answered, undefined);
@@ -112,7 +112,7 @@ describe("reachNode", () => {
     assert.equal(reachNode(sim, worker.address), worker);
   });
 
-  // The target, how the worker is, and the error.
+  // The target, the worker's state, and the error.
   const refusals = rowsOf(`
     an unknown address | 10.9.9.9       |             | UNAVAILABLE | no route
     an unknown name    | stranger       |             | UNAVAILABLE | no such host
@@ -122,7 +122,7 @@ describe("reachNode", () => {
     an empty target    |                |             | INTERNAL    | invalid target
   `);
   for (const [title = "", target = "", stage, code = "", message = ""] of refusals)
-    it(`refuses ${title}`, () => {
+    it(`rejects ${title}`, () => {
       const { sim, worker } = testSimulated();
       if (stage !== "") Object.assign(worker, { isUp: false, stage });
       assert.throws(
@@ -175,14 +175,14 @@ describe("callerReader", () => {
     assert.deepEqual(rolesOf({ subject: {}, ext_key_usage: [clientAuth] }), []);
   });
 
-  it("refuses a certificate that is for more than clients", () => {
+  it("rejects a certificate with key usages other than client authentication", () => {
     const both = { ...admin, ext_key_usage: [clientAuth, serverAuth] };
     const isRefused = (error: unknown): boolean =>
       error instanceof StatusError && error.code === status.UNAUTHENTICATED;
     assert.throws(() => rolesOf(both), isRefused);
   });
 
-  it("reads the certificate of a connection once while calls overlap on it, and again after that", () => {
+  it("reads a connection's certificate once for concurrent calls, and again afterwards", () => {
     let reads = 0;
     const onRead = (): void => void (reads += 1);
     const read = callerReader();
@@ -197,7 +197,7 @@ describe("callerReader", () => {
     assert.equal(reads, 3);
   });
 
-  it("tells listeners when the caller goes away, unless they have left", () => {
+  it("notifies subscribed listeners when the client disconnects", () => {
     const heard: string[] = [];
     const call = callWith(admin);
     const caller = callerReader()(call);
@@ -220,7 +220,7 @@ describe("mayCall", () => {
                    |                               | machine.MachineService/Version
   `);
   for (const [roles = "", allowed = "", refused = ""] of rights)
-    it(`knows the rights of ${roles === "" ? "no role" : roles}`, () => {
+    it(`enforces the permissions of ${roles === "" ? "no role" : roles}`, () => {
       const callable = `${allowed} ${refused}`
         .split(" ")
         .filter((method) => method !== "")

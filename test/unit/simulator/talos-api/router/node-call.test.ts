@@ -26,7 +26,7 @@ describe("runsSince", () => {
 });
 
 describe("refuseBefore", () => {
-  it("answers as a server that does not know the service", () => {
+  it("fails like a server without the service", () => {
     const { controlPlane } = testSimulated({ talosVersion: "1.12.4" });
     assert.throws(
       () => refuseBefore(controlPlane, "1.13.0", "machine.ImageService"),
@@ -37,13 +37,13 @@ describe("refuseBefore", () => {
 });
 
 describe("toStatusError", () => {
-  it("translates the world's refusals", () => {
+  it("converts a ClusterError", () => {
     const refusal = toStatusError(new ClusterError("failed-precondition", "not now"));
     assert.equal(refusal.code, status.FAILED_PRECONDITION);
     assert.equal(refusal.message, "not now");
   });
 
-  it("leaves a refusal as it is and makes anything else an internal error", () => {
+  it("keeps a StatusError and makes anything else an internal error", () => {
     const refusal = new StatusError(status.NOT_FOUND, "gone");
     assert.equal(toStatusError(refusal), refusal);
     assert.equal(toStatusError(new Error("broken")).code, status.INTERNAL);
@@ -52,7 +52,7 @@ describe("toStatusError", () => {
 });
 
 describe("StatusError", () => {
-  it("reads as Go prints it", () => {
+  it("is formatted as Go prints it", () => {
     const refusal = new StatusError(status.DEADLINE_EXCEEDED, "too late");
     assert.equal(refusal.goText, "rpc error: code = DeadlineExceeded desc = too late");
   });
@@ -61,7 +61,7 @@ describe("StatusError", () => {
 const error = new StatusError(status.UNAVAILABLE, "down");
 
 describe("errorResponse", () => {
-  it("is a response of the method's own type with nothing but the failure", () => {
+  it("is a response of the method's type that contains only the failure", () => {
     const response = errorResponse(
       (bytes) => fromBinary(VersionResponseSchema, bytes),
       "10.5.0.2",

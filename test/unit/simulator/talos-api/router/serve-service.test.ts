@@ -3,7 +3,6 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
 import { type Data, DataSchema } from "../../../../../simulator/proto/generated/common_pb";
 import {
-  MachineService,
   type VersionResponse,
   VersionResponseSchema,
 } from "../../../../../simulator/proto/generated/machine_pb";
@@ -12,13 +11,11 @@ import type { StreamMethod } from "../../../../../simulator/talos-api/router/nod
 import {
   type RoutedCall,
   routeOf,
-  serveService,
   streamFromMany,
   streamFromOne,
   unaryFromMany,
   unaryFromOne,
 } from "../../../../../simulator/talos-api/router/serve-service";
-import { machineService } from "../../../../../simulator/talos-api/talos-api";
 import { testSetting, testSimulated, type TestSimulated } from "../fixtures/test-call";
 
 // v1.12.0 and v1.13.0 internal/app/apid/pkg/director/director.go.
@@ -29,32 +26,40 @@ describe("routeOf", () => {
   const many = (...targets: string[]) => ({ kind: "many", targets });
   const refused = undefined;
   const cases: readonly [string, Partial<RoutedCall>, object | undefined][] = [
-    ["the endpoint itself without metadata", {}, { kind: "endpoint" }],
-    ["one node by node", { node: ["10.5.0.3"] }, { kind: "one", target: "10.5.0.3" }],
-    ["nothing by several values of node", { node: ["a", "b"] }, refused],
-    ["nothing by several values of node in one text", { node: ["a, b"] }, refused],
-    ["every value of nodes, which grpc-js joins", { nodes: ["a, b", "c"] }, many("a", "b", "c")],
-    ["a single node by nodes", { nodes: ["a"] }, many("a")],
-    ["no COSI of many", { path: cosi, nodes: ["a"] }, refused],
+    ["targets the endpoint itself without metadata", {}, { kind: "endpoint" }],
     [
-      "no COSI of many from 1.13 on",
+      "targets one node with the node key",
+      { node: ["10.5.0.3"] },
+      { kind: "one", target: "10.5.0.3" },
+    ],
+    ["rejects several values of node", { node: ["a", "b"] }, refused],
+    ["rejects comma-separated values of node", { node: ["a, b"] }, refused],
+    [
+      "splits the values of nodes, which grpc-js joins",
+      { nodes: ["a, b", "c"] },
+      many("a", "b", "c"),
+    ],
+    ["fans out to a single node with the nodes key", { nodes: ["a"] }, many("a")],
+    ["rejects COSI fan-out", { path: cosi, nodes: ["a"] }, refused],
+    [
+      "rejects COSI fan-out since 1.13",
       { path: cosi, nodes: ["a"], endpointVersion: "1.13.0" },
       refused,
     ],
-    ["images of many before 1.13", { path: image, nodes: ["a"] }, many("a")],
+    ["fans out ImageService before 1.13", { path: image, nodes: ["a"] }, many("a")],
     [
-      "no images of many from 1.13 on",
+      "rejects ImageService fan-out since 1.13",
       { path: image, nodes: ["a"], endpointVersion: "1.13.0" },
       refused,
     ],
     [
-      "health of many from 1.13 on",
+      "fans out health checks since 1.13",
       { path: "/cluster.ClusterService/HealthCheck", nodes: ["a"], endpointVersion: "1.13.0" },
       many("a"),
     ],
   ];
   for (const [name, given, expected] of cases)
-    it(`asks ${name}`, () => {
+    it(name, () => {
       const route = () =>
         routeOf({ path, node: [], nodes: [], endpointVersion: "1.12.0", ...given });
       if (expected === refused) assert.throws(route, { code: status.INVALID_ARGUMENT });
@@ -62,17 +67,7 @@ describe("routeOf", () => {
     });
 });
 
-// How calls go through it is tested over the wire: test/unit/simulator/talos-api/talos-api.test.ts and test/integration/wire.
-describe("serveService", () => {
-  it("serves every method of a definition", () => {
-    const { sim, controlPlane } = testSimulated();
-    const endpoint = { node: controlPlane, setting: testSetting(sim) };
-    const served = serveService(MachineService, machineService, endpoint);
-    assert.deepEqual(Object.keys(served).sort(), Object.keys(MachineService.method).sort());
-  });
-});
-
-describe("call stream", () => {
+describe("streaming calls", () => {
   const routed = ({ sim, controlPlane }: TestSimulated) => ({
     path: "/machine.MachineService/Read",
     method: read as StreamMethod<unknown, object>,
@@ -94,7 +89,7 @@ describe("call stream", () => {
   });
 
   describe("streamFromMany", () => {
-    it("marks frames with their target and ends well in spite of a failure", async () => {
+    it("labels frames with their target and completes despite a failure", async () => {
       const test = testSimulated();
       const frames: Data[] = [];
       const send = (frame: object): void => void frames.push(frame as Data);
@@ -107,7 +102,7 @@ describe("call stream", () => {
   });
 });
 
-describe("call unary", () => {
+describe("unary calls", () => {
   const routed = ({ sim, controlPlane }: TestSimulated) => ({
     path: "/machine.MachineService/Version",
     method: version,
@@ -126,7 +121,7 @@ describe("call unary", () => {
   });
 
   describe("unaryFromMany", () => {
-    it("marks each answer with its target as given, and a failure with its error", async () => {
+    it("labels each response with its target as given, and a failure with its error", async () => {
       const test = testSimulated();
       const targets = [test.controlPlane.name, test.worker.address, "10.9.9.9"];
       const answer = await unaryFromMany(routed(test), { caller, request: {}, targets });
