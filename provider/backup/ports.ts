@@ -54,7 +54,7 @@ export interface BackupStore {
 export interface BackupStores {
   /** Does not access the store yet. Rejects with UpgradeError BACKUP_STORE_UNUSABLE for an invalid setting. */
   readonly open: (setting: StoreSetting) => Promise<BackupStore>;
-  readonly openSealing: () => Promise<Sealing>;
+  readonly openCipher: () => Promise<Sealing>;
 }
 
 /** Opens a store, runs `work`, and closes the store. */
@@ -133,7 +133,7 @@ export interface SizedContent {
   /** Bytes. */
   readonly size: number;
   /** Can be read only once. */
-  readonly pieces: AsyncIterable<Uint8Array>;
+  readonly chunks: AsyncIterable<Uint8Array>;
 }
 
 /** Streaming encryption in the age-encryption.org/v1 format. */
@@ -146,5 +146,5 @@ export interface Sealing {
    * Throws EncryptionError during iteration for a wrong identity or a corrupt or truncated file. Yields nothing from
    * the first bad chunk on.
    */
-  unseal(content: AsyncIterable<Uint8Array>, by: Identities): AsyncIterable<Uint8Array>;
+  decrypt(content: AsyncIterable<Uint8Array>, by: Identities): AsyncIterable<Uint8Array>;
 }

@@ -128,7 +128,7 @@ export function backupStoresPort(files: Files): BackupStores {
         return Promise.resolve(directoryStore(files, setting.directory));
       return Promise.reject(new StoreError(`no ${setting.kind} store in memory`));
     },
-    openSealing: () => Promise.reject(new Error("nothing is encrypted in memory")),
+    openCipher: () => Promise.reject(new Error("nothing is encrypted in memory")),
   };
 }
 

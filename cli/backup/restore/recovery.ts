@@ -177,12 +177,12 @@ async function orUndefined<Value>(action: () => Promise<Value>): Promise<Value |
 }
 
 async function readHead(store: Pick<ReadableStore, "read">, name: string): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   for await (const chunk of store.read(name)) {
-    pieces.push(chunk);
-    if (Buffer.concat(pieces).length >= headBytes) break;
+    chunks.push(chunk);
+    if (Buffer.concat(chunks).length >= headBytes) break;
   }
-  return Buffer.concat(pieces).subarray(0, headBytes);
+  return Buffer.concat(chunks).subarray(0, headBytes);
 }
 
 function encryptionOf(head: string, identity: string): Encryption {

@@ -143,7 +143,7 @@ async function decrypted(
 ): Promise<AsyncIterable<Uint8Array>> {
   if (identities === undefined)
     throw unreadable(location, "it is encrypted, and no identity or passphrase was provided");
-  return (await backupStores.openSealing()).unseal(content, identities);
+  return (await backupStores.openCipher()).decrypt(content, identities);
 }
 
 async function wrapReadErrors<Result>(

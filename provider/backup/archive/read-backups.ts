@@ -148,14 +148,14 @@ export async function readManifest(
   store: Pick<BackupStore, "read">,
   name: string,
 ): Promise<BackupManifest | undefined> {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of store.read(name)) {
     size += chunk.length;
     if (size > longestManifest) return undefined;
-    pieces.push(chunk);
+    chunks.push(chunk);
   }
-  return parseManifest(Buffer.concat(pieces).toString("utf8"));
+  return parseManifest(Buffer.concat(chunks).toString("utf8"));
 }
 
 /** Like `readManifest`, but also returns undefined if the file cannot be read. */

@@ -31,9 +31,9 @@ export async function storeFiles(
   { files, manifest, signal }: Upload,
 ): Promise<void> {
   const written: string[] = [];
-  const write = async ({ name, content: { size, pieces } }: UploadFile) => {
+  const write = async ({ name, content: { size, chunks } }: UploadFile) => {
     const transfer = { what: `storing the backup in ${store.place}`, total: size };
-    await store.write(name, withProgress(ports, pieces, transfer), { size, signal });
+    await store.write(name, withProgress(ports, chunks, transfer), { size, signal });
     written.push(name);
   };
   const compare = ({ name, digest }: UploadFile) =>
@@ -56,7 +56,7 @@ export function uploadOfFile(
   { files }: FilePorts,
   { path, name, size, sha256 }: LocalFile,
 ): UploadFile {
-  return { name, content: { size, pieces: files.stream(path) }, digest: () => ({ size, sha256 }) };
+  return { name, content: { size, chunks: files.stream(path) }, digest: () => ({ size, sha256 }) };
 }
 
 /** Encrypts a verified snapshot while streaming it, without a local copy. Throws EncryptionError. */
@@ -66,10 +66,10 @@ export async function encryptedUploadOf(
   encrypt: Encrypt,
 ): Promise<UploadFile> {
   const encrypted = await encrypt(verifiedContent(ports, file));
-  const { content: pieces, digest } = withDigest(encrypted.pieces);
+  const { content: chunks, digest } = withDigest(encrypted.chunks);
   return {
     name: `${file.name}${encryptedSuffix}`,
-    content: { size: encrypted.size, pieces },
+    content: { size: encrypted.size, chunks },
     digest,
   };
 }
@@ -78,7 +78,7 @@ export function uploadOfText(name: string, text: string): UploadFile {
   const bytes = Buffer.from(text, "utf8");
   return {
     name,
-    content: { size: bytes.length, pieces: once(bytes) },
+    content: { size: bytes.length, chunks: once(bytes) },
     digest: () => digestOfBytes(bytes),
   };
 }

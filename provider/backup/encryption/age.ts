@@ -16,20 +16,20 @@ type AgeLibrary = typeof age;
  * Encrypts with the age library. A passphrase costs 256 MiB of memory and about a second per file, which makes
  * guessing expensive.
  */
-export async function openSealing(): Promise<Sealing> {
+export async function openCipher(): Promise<Sealing> {
   const library = await import("age-encryption");
   return {
     assertRecipients: (to) => {
       assertRecipients(library, to);
     },
     encrypt: (content, to) => encrypt(library, content, to),
-    unseal: (content, by) => unseal(library, content, by),
+    decrypt: (content, by) => decrypt(library, content, by),
   };
 }
 
 async function encrypt(
   library: AgeLibrary,
-  { size, pieces }: SizedContent,
+  { size, chunks }: SizedContent,
   to: Recipients,
 ): Promise<SizedContent> {
   assertRecipients(library, to);
@@ -39,8 +39,8 @@ async function encrypt(
     encrypter.addRecipient(passphraseRecipient(library, to.passphrase));
   }
   try {
-    const encrypted = await encrypter.encrypt(ReadableStream.from(pieces));
-    return { size: encrypted.size(size), pieces: encrypted };
+    const encrypted = await encrypter.encrypt(ReadableStream.from(chunks));
+    return { size: encrypted.size(size), chunks: encrypted };
   } catch (error) {
     if (error instanceof SealingError) throw error;
     // A well-formed recipient can still be an invalid key.
@@ -58,7 +58,7 @@ function passphrasesOf({ passphrase }: Identities): ReadonlySet<string> {
   return new Set([passphrase, `\ufeff${passphrase}`, replaced]);
 }
 
-async function* unseal(
+async function* decrypt(
   library: AgeLibrary,
   content: AsyncIterable<Uint8Array>,
   by: Identities,

@@ -21,7 +21,7 @@ export async function sealFor(
   const passphrase =
     passphrasePath === undefined ? undefined : await readPassphrase(files, passphrasePath);
   const to: Recipients = { recipients, passphrase };
-  const cipher = await backupStores.openSealing();
+  const cipher = await backupStores.openCipher();
   try {
     cipher.assertRecipients(to);
     return (clear) => cipher.encrypt(clear, to);
@@ -63,8 +63,8 @@ export async function encryptFile(
 ): Promise<LocalFile> {
   const encryptedName = `${name}${encryptedSuffix}`;
   const encrypted = { name: encryptedName, path: join(dirname(path), encryptedName) };
-  const { pieces } = await encrypt(clear);
-  const { content, digest } = withDigest(pieces);
+  const { chunks } = await encrypt(clear);
+  const { content, digest } = withDigest(chunks);
   await files.writeStream(encrypted.path, content, 0o600);
   return { ...encrypted, ...digest() };
 }
@@ -76,7 +76,7 @@ export async function encryptInPlace(
   { encrypt, signal }: { readonly encrypt: Encrypt; readonly signal?: AbortSignal | undefined },
 ): Promise<LocalFile> {
   const transfer = { what: `encrypting ${name}`, total: clear.size };
-  const progress = { ...clear, pieces: withProgress(ports, clear.pieces, transfer) };
+  const progress = { ...clear, chunks: withProgress(ports, clear.chunks, transfer) };
   const encrypted = await encryptFile(ports, { path, name, clear: progress }, encrypt);
   const place = dirname(path);
   const placeOf = (file: string): string => join(place, file);
@@ -100,14 +100,14 @@ export function verifiedContent(
   { path, size, sha256 }: Omit<LocalFile, "name">,
 ): SizedContent {
   const { content, digest } = withDigest(files.stream(path));
-  const pieces = async function* () {
+  const chunks = async function* () {
     yield* content;
     const found = digest();
     if (found.size === size && found.sha256 === sha256) return;
     const problem = `it changed after it was verified: ${String(found.size)} of ${String(size)} bytes, SHA-256 ${found.sha256} instead of ${sha256}`;
     throw new UpgradeError("BACKUP_UNPROVEN", { values: { path, problem } });
   };
-  return { size, pieces: pieces() };
+  return { size, chunks: chunks() };
 }
 
 /**

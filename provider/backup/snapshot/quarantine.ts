@@ -90,7 +90,7 @@ export async function quarantine(
   const size = await files.size(path);
   if (encrypt !== undefined && size !== undefined) {
     try {
-      const clear = { size, pieces: files.stream(path) };
+      const clear = { size, chunks: files.stream(path) };
       return (await encryptInPlace(ports, { path, name: basename(as), clear }, { encrypt })).path;
     } catch (error) {
       reporter.warn(`${as} is left unencrypted, because encryption failed: ${reasonOf(error)}`);

@@ -200,7 +200,7 @@ async function save(
 ): Promise<LocalFile> {
   const bytes = Buffer.from(text, "utf8");
   if (encrypt !== undefined) {
-    const clear = { size: bytes.length, pieces: once(bytes) };
+    const clear = { size: bytes.length, chunks: once(bytes) };
     return encryptFile(ports, { name, path, clear }, encrypt);
   }
   await ports.files.writeText(path, text, 0o600);

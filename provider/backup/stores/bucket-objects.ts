@@ -123,7 +123,7 @@ export async function writeObject(
       ...describeObject(bucket, name),
       Metadata: { [writeIdKey]: writeId },
       IfNoneMatch: "*",
-      Body: Readable.from(watched.pieces),
+      Body: Readable.from(watched.chunks),
     },
     partSize: partBytes,
     queueSize: partsInFlight,

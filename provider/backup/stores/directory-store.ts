@@ -38,7 +38,7 @@ export function directoryStore(
       await assertAbsent(files, path);
       const watched = watchContent(content, options);
       try {
-        await files.writeStream(path, watched.pieces, 0o600);
+        await files.writeStream(path, watched.chunks, 0o600);
       } catch (error) {
         watched.rethrow();
         throw toStoreError(directory, error);
@@ -94,16 +94,16 @@ async function* readChunks(
   path: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array> {
-  const pieces = files.stream(path)[Symbol.asyncIterator]();
+  const chunks = files.stream(path)[Symbol.asyncIterator]();
   try {
     for (;;) {
       throwIfAborted(signal);
-      const next = await withStoreErrors(path, () => pieces.next());
+      const next = await withStoreErrors(path, () => chunks.next());
       if (next.done === true) return;
       yield next.value;
     }
   } finally {
-    await pieces.return?.();
+    await chunks.return?.();
   }
 }
 

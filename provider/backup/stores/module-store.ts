@@ -100,8 +100,8 @@ function guarded(store: BackupStore): BackupStore {
     assertWritable: () => withStoreErrors(place, async () => store.assertWritable()),
     write: async (name, content, options) => {
       const watched = watchContent(content, options);
-      await answerWhileFed(writeTimeoutMs, watched.pieces, async (pieces) =>
-        store.write(named(name), pieces, options),
+      await answerWhileFed(writeTimeoutMs, watched.chunks, async (chunks) =>
+        store.write(named(name), chunks, options),
       ).catch((error: unknown) => {
         watched.rethrow();
         throw failureAt(place, error);

@@ -17,7 +17,7 @@ export function backupStores({ files, clock }: Omit<StorePorts, "variables">): B
       quietSdkWarnings();
       return openStore(setting, { files, clock, variables: readEnvironment().variables });
     },
-    openSealing: async () => (await import("../encryption/age.js")).openSealing(),
+    openCipher: async () => (await import("../encryption/age.js")).openCipher(),
   };
 }
 

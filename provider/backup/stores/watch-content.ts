@@ -1,7 +1,7 @@
 import { StoreError } from "../ports";
 
 interface WatchedContent {
-  readonly pieces: AsyncIterable<Uint8Array>;
+  readonly chunks: AsyncIterable<Uint8Array>;
   /** Rethrows the content's own error, if any, in which case the store is not at fault. */
   readonly rethrow: () => void;
 }
@@ -21,7 +21,7 @@ export function watchContent(
     }
   };
   return {
-    pieces: passThrough(watch()),
+    chunks: passThrough(watch()),
     rethrow: () => {
       if (failure !== undefined) throw failure.error;
     },
@@ -29,8 +29,8 @@ export function watchContent(
 }
 
 /** Node's streams call `throw` on their source when they stop reading. That is not an error of the content. */
-async function* passThrough(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const chunk of pieces) yield chunk;
+async function* passThrough(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) yield chunk;
 }
 
 async function* measured(

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ListObjectsV2Command } from "@aws-sdk/client-s3";
-import { openSealing } from "../../../provider/backup/encryption/age";
+import { openCipher } from "../../../provider/backup/encryption/age";
 import { manifestEnding } from "../../../provider/backup/file-names";
 import { type BackupManifest, parseManifest } from "../../../provider/backup/manifest";
 import type { LastUpgrade } from "../../../provider/model/state";
@@ -186,12 +186,12 @@ function manifestIn(dir: string): BackupManifest {
 }
 
 async function decrypt(bytes: Uint8Array, identities: string): Promise<Uint8Array> {
-  const cipher = await openSealing();
+  const cipher = await openCipher();
   const content = (async function* () {
     yield await Promise.resolve(bytes);
   })();
   const chunks: Uint8Array[] = [];
-  for await (const chunk of cipher.unseal(content, { identities, passphrase: undefined }))
+  for await (const chunk of cipher.decrypt(content, { identities, passphrase: undefined }))
     chunks.push(chunk);
   return Buffer.concat(chunks);
 }

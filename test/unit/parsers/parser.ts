@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { parseAllDocuments } from "yaml";
-import { openSealing } from "../../../provider/backup/encryption/age";
+import { openCipher } from "../../../provider/backup/encryption/age";
 import { createCertificateAuthority } from "../../../simulator/pki/certificate-authority";
 import { sealed } from "../provider/backup/encryption/scenarios";
 
@@ -180,6 +180,6 @@ async function encryptedFile(): Promise<Samples["sealed"]> {
   const identity = await generateIdentity();
   const recipients = [await identityToRecipient(identity)];
   const to = { recipients, passphrase: undefined };
-  const file = await sealed(await openSealing(), Buffer.from("etcd"), to);
+  const file = await sealed(await openCipher(), Buffer.from("etcd"), to);
   return { identity: `# made for this test\n${identity}\n`, file };
 }

@@ -7,7 +7,7 @@ import {
   textOf,
 } from "../../../../cli/backup/restore/location";
 import { readIdentities } from "../../../../cli/backup/verify-backup";
-import { openSealing } from "../../../../provider/backup/encryption/age";
+import { openCipher } from "../../../../provider/backup/encryption/age";
 import { describeFailure } from "../../../../provider/backup/snapshot/take-snapshot";
 import {
   baseOfPlace,
@@ -55,7 +55,7 @@ async function backupOfStore(text: string): Promise<unknown> {
 }
 
 let opened: Promise<Sealing> | undefined;
-const sealing = (): Promise<Sealing> => (opened ??= openSealing());
+const sealing = (): Promise<Sealing> => (opened ??= openCipher());
 
 const access = { endpoint: undefined, region: undefined, pathStyle: false, directory: "/srv" };
 
@@ -140,15 +140,15 @@ const storeParsers: readonly Parser[] = [
 ];
 
 const sealingParsers = ({ identity, file }: Samples["sealed"]): readonly Parser[] => [
-  readsBytes("unseal", [file], async (bytes) => {
+  readsBytes("decrypt", [file], async (bytes) => {
     const by = { identities: identity, passphrase: undefined };
     let size = 0;
-    for await (const chunk of (await sealing()).unseal(once(bytes), by)) size += chunk.length;
+    for await (const chunk of (await sealing()).decrypt(once(bytes), by)) size += chunk.length;
     return size;
   }),
   readsText("identityLines", [identity], async (text) => {
     const by = { identities: text, passphrase: undefined };
-    for await (const chunk of (await sealing()).unseal(once(file), by)) return chunk.length;
+    for await (const chunk of (await sealing()).decrypt(once(file), by)) return chunk.length;
     return undefined;
   }),
   readsText("readIdentities", ["correct horse\nmore\n"], (text) =>

@@ -14,25 +14,25 @@ import type { Reporter } from "../../../../provider/ports";
 import { simulate } from "../../../simulation/simulate";
 import { collect } from "./support";
 
-async function* iterate(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const chunk of pieces) yield await Promise.resolve(chunk);
+async function* iterate(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  for (const chunk of chunks) yield await Promise.resolve(chunk);
 }
 
 describe("withDigest", () => {
   it("passes content through and computes its size and checksum, for any chunking", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.uint8Array({ maxLength: 50 })), async (pieces) => {
-        const bytes = Buffer.concat(pieces);
+      fc.asyncProperty(fc.array(fc.uint8Array({ maxLength: 50 })), async (chunks) => {
+        const bytes = Buffer.concat(chunks);
         const expected = {
           size: bytes.length,
           sha256: createHash("sha256").update(bytes).digest("hex"),
         };
-        const { content, digest } = withDigest(iterate(pieces));
+        const { content, digest } = withDigest(iterate(chunks));
         const passed: Uint8Array[] = [];
         for await (const chunk of content) passed.push(chunk);
         assert.deepEqual(Buffer.concat(passed), bytes);
         assert.deepEqual(digest(), expected);
-        assert.deepEqual(await tallyOf(iterate(pieces)), expected);
+        assert.deepEqual(await tallyOf(iterate(chunks)), expected);
         assert.deepEqual(digestOfBytes(bytes), expected);
       }),
     );
@@ -55,12 +55,12 @@ function recorder() {
 
 describe("withProgress", () => {
   /** Streams 1 MiB chunks at a fixed interval. */
-  async function pass(pieces: number, everyMs: number, total?: number) {
+  async function pass(chunks: number, everyMs: number, total?: number) {
     const { lines, reporter } = recorder();
     let time = 1_000;
     const clock = { now: () => time, sleep: () => Promise.reject(new Error("nobody waits")) };
     const content = (async function* () {
-      for (let chunk = 0; chunk < pieces; chunk += 1) {
+      for (let chunk = 0; chunk < chunks; chunk += 1) {
         time += everyMs;
         yield await Promise.resolve(new Uint8Array(mebibyte).fill(chunk));
       }

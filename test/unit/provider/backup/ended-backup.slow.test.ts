@@ -25,9 +25,9 @@ exports.openStore = ({ directory }) => {
     placeOf: (name) => "mine://backups/" + name,
     assertWritable: async () => {},
     write: async (name, content) => {
-      const pieces = [];
-      for await (const piece of content) pieces.push(Buffer.from(piece));
-      writeFileSync(directory + "/" + name, Buffer.concat(pieces), { flag: "wx" });
+      const chunks = [];
+      for await (const chunk of content) chunks.push(Buffer.from(chunk));
+      writeFileSync(directory + "/" + name, Buffer.concat(chunks), { flag: "wx" });
     },
     read: async function* (name) { yield readFileSync(directory + "/" + name); },
     list: async () => readdirSync(directory).map((name) => {

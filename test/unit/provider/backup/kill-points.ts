@@ -120,14 +120,14 @@ function filesThrough(files: Files, point: Point): Files {
         dirname(path),
         `.${basename(path)}.${randomBytes(6).toString("hex")}.part`,
       );
-      const pieces: Uint8Array[] = [];
+      const chunks: Uint8Array[] = [];
       for await (const chunk of content) {
-        pieces.push(chunk.slice());
-        writeFileSync(partial, Buffer.concat(pieces), { mode: 0o600 });
+        chunks.push(chunk.slice());
+        writeFileSync(partial, Buffer.concat(chunks), { mode: 0o600 });
         await point(`half of ${basename(path)}`);
       }
       await files.remove(partial);
-      await files.writeStream(path, eachOf(pieces), mode);
+      await files.writeStream(path, eachOf(chunks), mode);
     },
     // Buffered, because a kill in mid-read would leak a file descriptor in the test process.
     stream: (path) => buffered(files.stream(path)),
@@ -173,6 +173,6 @@ async function* buffered(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uin
   yield await collect(content);
 }
 
-async function* eachOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const chunk of pieces) yield await Promise.resolve(chunk);
+async function* eachOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  for (const chunk of chunks) yield await Promise.resolve(chunk);
 }

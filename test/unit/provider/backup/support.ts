@@ -39,15 +39,15 @@ export const unheard = {
 };
 
 /** Fake encryption that inverts every byte. */
-export const turned: Encrypt = ({ size, pieces }) =>
-  Promise.resolve({ size, pieces: invert(pieces) });
+export const turned: Encrypt = ({ size, chunks }) =>
+  Promise.resolve({ size, chunks: invert(chunks) });
 
 async function* invert(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of content) yield chunk.map((byte) => byte ^ 255);
 }
 
 /** Splits content into chunks of a fixed size. */
-export async function* pieces(
+export async function* inChunks(
   content: Uint8Array,
   chunkSize = 1_048_576,
 ): AsyncGenerator<Uint8Array> {

@@ -102,7 +102,7 @@ describe("backupStoresPort", () => {
       port.open({ kind: "module", module: "m", options: {} }),
       /no module store/,
     );
-    await assert.rejects(port.openSealing(), /nothing is encrypted in memory/);
+    await assert.rejects(port.openCipher(), /nothing is encrypted in memory/);
   });
 });
 

@@ -54,10 +54,10 @@ describe("webStore", () => {
 
   async function read(name: string, limit?: number): Promise<string> {
     const dir = webStore(`${address}/b/demo.snapshot?signature=secret`, limit);
-    const pieces: Uint8Array[] = [];
-    for await (const chunk of dir.read(name)) pieces.push(chunk);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of dir.read(name)) chunks.push(chunk);
     await dir.close();
-    return Buffer.concat(pieces).toString();
+    return Buffer.concat(chunks).toString();
   }
 
   it("reads a file and its siblings with the full URL", async () => {

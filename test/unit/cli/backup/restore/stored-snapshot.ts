@@ -56,7 +56,7 @@ export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot>
 
 async function encrypt(file: Uint8Array, recipient: string): Promise<Uint8Array> {
   const to = { recipients: [recipient], passphrase: undefined };
-  return sealed(await machinePorts.backupStores.openSealing(), file, to);
+  return sealed(await machinePorts.backupStores.openCipher(), file, to);
 }
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

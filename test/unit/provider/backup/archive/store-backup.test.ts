@@ -135,7 +135,7 @@ function portsWith(defects: Readonly<Record<string, Defect>> = {}, changed: Part
     files: { ...systemFiles, ...changed },
     clock: systemClock,
     reporter: { status: log, info: log, warn: log },
-    backupStores: { open, openSealing: () => Promise.reject(new Error("unexpected encryption")) },
+    backupStores: { open, openCipher: () => Promise.reject(new Error("unexpected encryption")) },
   };
 }
 

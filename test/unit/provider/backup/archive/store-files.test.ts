@@ -57,7 +57,7 @@ const etcd = Buffer.from("etcd");
 
 /** Consumes a file like a store, and checks its size and checksum. */
 async function passed({ name, content, digest }: UploadFile): Promise<readonly [string, Buffer]> {
-  const bytes = await collect(content.pieces);
+  const bytes = await collect(content.chunks);
   assert.equal(bytes.length, content.size);
   assert.deepEqual(digest(), digestOfBytes(bytes));
   // The digest is requested twice: for the manifest and for the read-back.

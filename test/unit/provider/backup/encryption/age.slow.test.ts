@@ -2,22 +2,19 @@ import assert from "node:assert/strict";
 import { delimiter, join } from "node:path";
 import { writeFileSync } from "node:fs";
 import { execa } from "execa";
-import { openSealing } from "../../../../../provider/backup/encryption/age";
+import { openCipher } from "../../../../../provider/backup/encryption/age";
 import type { Identities, Recipients } from "../../../../../provider/backup/ports";
 import type { Installation } from "../../../../../scripts/tool";
 import { findAge } from "../../../../../scripts/find-tools";
 import { isToolMissing } from "../../../../../scripts/tool";
 import { skipBecause } from "../../../../support/skip-because";
-import { collect, pieces, withFolder } from "../support";
+import { collect, inChunks, withFolder } from "../support";
 import { contentOf, failureOf, keyPair, sealed, sizes } from "./scenarios";
 
 // Slow by design: each passphrase operation takes a second or more.
 describe("passphrase encryption", () => {
   it("is compatible with the library in both directions", async () => {
-    const [{ Decrypter, Encrypter }, cipher] = [
-      await import("age-encryption"),
-      await openSealing(),
-    ];
+    const [{ Decrypter, Encrypter }, cipher] = [await import("age-encryption"), await openCipher()];
     const passphrase = "correct horse battery";
     const content = contentOf(100_000);
     const file = await sealed(cipher, content, { recipients: [], passphrase });
@@ -28,29 +25,29 @@ describe("passphrase encryption", () => {
     encrypter.setPassphrase(passphrase);
     const theirs = await encrypter.encrypt(content);
     const by = { identities: "", passphrase };
-    assert.ok(content.equals(await collect(cipher.unseal(pieces(theirs), by))));
-    const wrong = cipher.unseal(pieces(theirs), { identities: "", passphrase: "wrong horse" });
+    assert.ok(content.equals(await collect(cipher.decrypt(inChunks(theirs), by))));
+    const wrong = cipher.decrypt(inChunks(theirs), { identities: "", passphrase: "wrong horse" });
     const { given, message } = await failureOf(wrong);
     assert.equal(given.length, 0);
     assert.ok(!message.includes("horse"));
   });
 
   it("decrypts files whose passphrase an earlier release misread", async () => {
-    const cipher = await openSealing();
+    const cipher = await openCipher();
     const [passphrase, content] = ["größer", contentOf(10)];
     for (const misread of [`\ufeff${passphrase}`, "gr\ufffd\ufffder"]) {
       const file = await sealed(cipher, content, { recipients: [], passphrase: misread });
       const by = { identities: "", passphrase };
-      assert.ok(content.equals(await collect(cipher.unseal(pieces(file), by))));
+      assert.ok(content.equals(await collect(cipher.decrypt(inChunks(file), by))));
     }
   });
 
   it("reports a wrong or missing passphrase", async () => {
-    const cipher = await openSealing();
+    const cipher = await openCipher();
     const to = { recipients: [], passphrase: "correct horse battery" };
     const file = await sealed(cipher, contentOf(10), to);
     const errorFor = async (by: Identities) =>
-      (await failureOf(cipher.unseal(pieces(file), by))).message;
+      (await failureOf(cipher.decrypt(inChunks(file), by))).message;
     assert.equal(
       await errorFor({ identities: "", passphrase: "wrong horse" }),
       "the passphrase is wrong",
@@ -93,9 +90,9 @@ describe("compatibility with the age CLI", function () {
   }
 
   const encrypt = async (content: Uint8Array, to: Recipients) =>
-    sealed(await openSealing(), content, to);
-  const unseal = async (file: Uint8Array, by: Identities) =>
-    collect((await openSealing()).unseal(pieces(file), by));
+    sealed(await openCipher(), content, to);
+  const decrypt = async (file: Uint8Array, by: Identities) =>
+    collect((await openCipher()).decrypt(inChunks(file), by));
 
   it("round-trips with recipients, at every size", async () => {
     await withFolder(async (dir) => {
@@ -107,7 +104,7 @@ describe("compatibility with the age CLI", function () {
         const ours = await encrypt(content, { recipients: [recipient], passphrase: undefined });
         assert.ok((await runAge(ours, ["-d", "-i", key])).equals(content), `ours, ${size}`);
         const theirs = await runAge(content, ["-e", "-r", recipient]);
-        const read = await unseal(theirs, { identities: identity, passphrase: undefined });
+        const read = await decrypt(theirs, { identities: identity, passphrase: undefined });
         assert.ok(read.equals(content), `theirs, ${size}`);
       }
     });
@@ -119,7 +116,7 @@ describe("compatibility with the age CLI", function () {
     const ours = await encrypt(content, { recipients: [], passphrase });
     assert.ok((await runAge(ours, ["-d", "-j", "batchpass"], passphrase)).equals(content));
     const theirs = await runAge(content, ["-e", "-j", "batchpass"], passphrase);
-    assert.ok((await unseal(theirs, { identities: "", passphrase })).equals(content));
+    assert.ok((await decrypt(theirs, { identities: "", passphrase })).equals(content));
   });
 
   it("rejects a truncated file, as age does", async () => {
@@ -132,7 +129,7 @@ describe("compatibility with the age CLI", function () {
       const cut = file.subarray(0, file.length - 65_552);
       await assert.rejects(runAge(cut, ["-d", "-i", key]), /age: error: /);
       await assert.rejects(
-        unseal(cut, { identities: identity, passphrase: undefined }),
+        decrypt(cut, { identities: identity, passphrase: undefined }),
         /corrupt or truncated/,
       );
     });

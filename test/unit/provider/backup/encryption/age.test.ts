@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Stanza } from "age-encryption";
 import {
-  openSealing,
+  openCipher,
   passphraseIdentity,
   passphraseRecipient,
 } from "../../../../../provider/backup/encryption/age";
@@ -12,11 +12,11 @@ import {
   SealingError,
 } from "../../../../../provider/backup/ports";
 import { contentOf, failureOf, keyPair, sealed, sizes } from "./scenarios";
-import { collect, pieces } from "../support";
+import { collect, inChunks } from "../support";
 
 describe("openCipher", function () {
   it("writes files that the library decrypts for every recipient", async () => {
-    const [{ Decrypter }, cipher] = [await import("age-encryption"), await openSealing()];
+    const [{ Decrypter }, cipher] = [await import("age-encryption"), await openCipher()];
     const pairs = [await keyPair(), await keyPair()];
     const to = { recipients: pairs.map(({ recipient }) => recipient), passphrase: undefined };
     for (const size of sizes) {
@@ -30,7 +30,7 @@ describe("openCipher", function () {
   });
 
   it("decrypts the library's files, for any chunking", async () => {
-    const [{ Encrypter }, cipher] = [await import("age-encryption"), await openSealing()];
+    const [{ Encrypter }, cipher] = [await import("age-encryption"), await openCipher()];
     const { identity, recipient } = await keyPair();
     const encrypter = new Encrypter();
     encrypter.addRecipient(recipient);
@@ -38,14 +38,14 @@ describe("openCipher", function () {
     for (const size of sizes) {
       const file = await encrypter.encrypt(contentOf(size));
       for (const chunkSize of [1_048_576, 65_536, 1_001]) {
-        const content = await collect(cipher.unseal(pieces(file, chunkSize), by));
+        const content = await collect(cipher.decrypt(inChunks(file, chunkSize), by));
         assert.ok(content.equals(contentOf(size)), String(size));
       }
     }
   });
 
   it("never writes the same file twice", async () => {
-    const cipher = await openSealing();
+    const cipher = await openCipher();
     const to = { recipients: [(await keyPair()).recipient], passphrase: undefined };
     const [first, second] = [
       await sealed(cipher, contentOf(100), to),
@@ -55,18 +55,18 @@ describe("openCipher", function () {
   });
 
   it("returns nothing for a wrong identity, and quotes no key", async () => {
-    const cipher = await openSealing();
+    const cipher = await openCipher();
     const to = { recipients: [(await keyPair()).recipient], passphrase: undefined };
     const file = await sealed(cipher, contentOf(100), to);
     const invalid = (await keyPair()).identity;
     const by = { identities: invalid, passphrase: undefined };
-    const { given, message } = await failureOf(cipher.unseal(pieces(file), by));
+    const { given, message } = await failureOf(cipher.decrypt(inChunks(file), by));
     assert.equal(given.length, 0);
     assert.ok(!message.includes("AGE-"));
   });
 
   it("validates recipients before reading any content", async () => {
-    const cipher = await openSealing();
+    const cipher = await openCipher();
     let isRead = false;
     async function* content(): AsyncGenerator<Uint8Array> {
       isRead = true;
@@ -76,25 +76,25 @@ describe("openCipher", function () {
     assert.throws(() => {
       cipher.assertRecipients(to);
     }, SealingError);
-    await assert.rejects(cipher.encrypt({ size: 6, pieces: content() }, to), SealingError);
+    await assert.rejects(cipher.encrypt({ size: 6, chunks: content() }, to), SealingError);
     assert.equal(isRead, false);
   });
 
   it("closes its source when the reader stops", async () => {
-    const cipher = await openSealing();
+    const cipher = await openCipher();
     const { identity, recipient } = await keyPair();
     const to = { recipients: [recipient], passphrase: undefined };
     const file = await sealed(cipher, contentOf(300_000), to);
     let isEnded = false;
     async function* content(): AsyncGenerator<Uint8Array> {
       try {
-        yield* pieces(file, 1_000);
+        yield* inChunks(file, 1_000);
       } finally {
         isEnded = true;
       }
     }
     const by = { identities: identity, passphrase: undefined };
-    for await (const chunk of cipher.unseal(content(), by)) {
+    for await (const chunk of cipher.decrypt(content(), by)) {
       assert.ok(chunk.length > 0);
       break;
     }
@@ -109,15 +109,16 @@ describe("an encrypted file", () => {
   const size = chunkBytes + 100;
 
   async function scenario() {
-    const [cipher, { identity, recipient }] = [await openSealing(), await keyPair()];
+    const [cipher, { identity, recipient }] = [await openCipher(), await keyPair()];
     const content = contentOf(size);
     const file = await sealed(cipher, content, { recipients: [recipient], passphrase: undefined });
     const by = { identities: identity, passphrase: undefined };
-    const unseal = (altered: Uint8Array) => failureOf(cipher.unseal(pieces(altered, 10_000), by));
+    const decrypt = (altered: Uint8Array) =>
+      failureOf(cipher.decrypt(inChunks(altered, 10_000), by));
     return {
       content,
       file,
-      unseal,
+      decrypt,
       sealing: cipher,
       by,
       headerBytes: file.length - size - 2 * 16 - 16,
@@ -125,13 +126,13 @@ describe("an encrypted file", () => {
   }
 
   it("fails on any flipped bit, and yields nothing from that chunk", async () => {
-    const { content, file, unseal, headerBytes } = await scenario();
+    const { content, file, decrypt, headerBytes } = await scenario();
     await fc.assert(
       fc.asyncProperty(fc.nat({ max: file.length * 8 - 1 }), async (bit) => {
         const at = bit >> 3;
         const altered = Buffer.from(file);
         altered.writeUInt8(altered.readUInt8(at) ^ (1 << (bit & 7)), at);
-        const { given, message } = await unseal(altered);
+        const { given, message } = await decrypt(altered);
         assert.ok(at < headerBytes || message === "its content is corrupt or truncated");
         assert.ok(given.equals(content.subarray(0, given.length)));
         const good = Math.floor((at - headerBytes - 16) / (chunkBytes + 16)) * chunkBytes;
@@ -142,10 +143,10 @@ describe("an encrypted file", () => {
   });
 
   it("fails when truncated at any position", async () => {
-    const { content, file, unseal } = await scenario();
+    const { content, file, decrypt } = await scenario();
     await fc.assert(
       fc.asyncProperty(fc.nat({ max: file.length - 1 }), async (length) => {
-        const { given, message } = await unseal(file.subarray(0, length));
+        const { given, message } = await decrypt(file.subarray(0, length));
         assert.match(message, /truncated$/);
         assert.ok(given.length < content.length);
       }),
@@ -154,9 +155,9 @@ describe("an encrypted file", () => {
   });
 
   it("is distinguished from files that are not age files", async () => {
-    const { unseal } = await scenario();
+    const { decrypt } = await scenario();
     for (const other of ["", "SQLite format 3\0".repeat(10), "age-encryption.org/v2\n-> X"]) {
-      const { message } = await unseal(Buffer.from(other));
+      const { message } = await decrypt(Buffer.from(other));
       assert.match(message, /^it is not an age file, or/);
     }
   });
@@ -164,7 +165,7 @@ describe("an encrypted file", () => {
   it("reports why no identity can decrypt it", async () => {
     const { file, sealing: cipher } = await scenario();
     const errorFor = async (by: Identities) =>
-      (await failureOf(cipher.unseal(pieces(file), by))).message;
+      (await failureOf(cipher.decrypt(inChunks(file), by))).message;
     assert.equal(
       await errorFor({ identities: (await keyPair()).identity, passphrase: undefined }),
       "none of the identities can decrypt it",
@@ -182,22 +183,22 @@ describe("an encrypted file", () => {
       throw new Error("the disk is gone");
     };
     const to = { recipients: [(await keyPair()).recipient], passphrase: undefined };
-    const { pieces: encryptedChunks } = await cipher.encrypt({ size, pieces: failing() }, to);
+    const { chunks: encryptedChunks } = await cipher.encrypt({ size, chunks: failing() }, to);
     await assert.rejects(collect(encryptedChunks), /^Error: the disk is gone$/);
-    await assert.rejects(collect(cipher.unseal(failing(), by)), /^Error: the disk is gone$/);
+    await assert.rejects(collect(cipher.decrypt(failing(), by)), /^Error: the disk is gone$/);
   });
 });
 
 describe("an identity file", () => {
   const read = async (identities: string) => {
-    const cipher = await openSealing();
+    const cipher = await openCipher();
     const { identity, recipient } = await keyPair();
     const file = await sealed(cipher, contentOf(10), {
       recipients: [recipient],
       passphrase: undefined,
     });
     const by = { identities: identities.replaceAll("IDENTITY", identity), passphrase: undefined };
-    return collect(cipher.unseal(pieces(file), by));
+    return collect(cipher.decrypt(inChunks(file), by));
   };
 
   it("is parsed as age-keygen writes it, with any line endings", async () => {
@@ -222,7 +223,7 @@ describe("assertRecipients", () => {
   it("rejects the zero point as a key when encrypting", async () => {
     const to = { recipients: [`age1${"q".repeat(52)}5cu47z`], passphrase: undefined };
     await assert.rejects(
-      sealed(await openSealing(), contentOf(1), to),
+      sealed(await openCipher(), contentOf(1), to),
       new SealingError("one of the recipients is not a valid key"),
     );
   });
@@ -266,7 +267,7 @@ describe("assertRecipients", () => {
 });
 
 async function validationErrorFor(to: Partial<Recipients>): Promise<string> {
-  const cipher = await openSealing();
+  const cipher = await openCipher();
   try {
     cipher.assertRecipients({ recipients: [], passphrase: undefined, ...to });
     return "";

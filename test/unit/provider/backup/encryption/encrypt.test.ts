@@ -12,7 +12,7 @@ import {
   encryptInPlace,
 } from "../../../../../provider/backup/encryption/encrypt";
 import { once, digestOfBytes } from "../../../../../provider/backup/content";
-import { collect, pieces, turned, unheard, withFolder } from "../support";
+import { collect, inChunks, turned, unheard, withFolder } from "../support";
 
 const ports = {
   files: systemFiles,
@@ -78,7 +78,7 @@ describe("encryptFile", () => {
   it("writes only ciphertext, with mode 0600, and returns its size and checksum", async () => {
     await withFolder(async (dir) => {
       const path = join(dir, "working");
-      const clear = { size: etcd.length, pieces: pieces(etcd) };
+      const clear = { size: etcd.length, chunks: inChunks(etcd) };
       const encrypted = await encryptFile(unheard, { path, name: "a.snapshot", clear }, turned);
       assert.deepEqual(readdirSync(dir), ["a.snapshot.age"]);
       assert.equal(statSync(encrypted.path).mode & 0o777, 0o600);
@@ -101,7 +101,7 @@ describe("encryptFile", () => {
         yield await Promise.resolve(etcd);
         throw new Error("it broke");
       };
-      const clear = { size: 8, pieces: broken() };
+      const clear = { size: 8, chunks: broken() };
       const file = { path: join(dir, "working"), name: "a.snapshot", clear };
       await assert.rejects(encryptFile(unheard, file, turned), /it broke/);
       assert.deepEqual(readdirSync(dir), []);
@@ -131,12 +131,12 @@ describe("verifiedContent", () => {
     await withFolder(async (dir) => {
       const file = { path: join(dir, "demo.unproven"), ...digestOfBytes(etcd) };
       writeFileSync(file.path, etcd);
-      const { size, pieces } = verifiedContent(unheard, file);
-      assert.deepEqual([size, await collect(pieces)], [4, etcd]);
+      const { size, chunks } = verifiedContent(unheard, file);
+      assert.deepEqual([size, await collect(chunks)], [4, etcd]);
       for (const other of ["etcD", "etc", "etcd2", ""]) {
         writeFileSync(file.path, other);
         await assert.rejects(
-          collect(verifiedContent(unheard, file).pieces),
+          collect(verifiedContent(unheard, file).chunks),
           /demo\.unproven: it changed after it was verified[^]*Code: BACKUP_UNPROVEN$/,
         );
       }
@@ -150,7 +150,7 @@ describe("encryptInPlace", () => {
       const path = join(dir, "working");
       const etcd = Buffer.from("etcd");
       writeFileSync(path, etcd);
-      const file = { path, name: "a.snapshot", clear: { size: 4, pieces: once(etcd) } };
+      const file = { path, name: "a.snapshot", clear: { size: 4, chunks: once(etcd) } };
       const encrypted = await encryptInPlace(unheard, file, { encrypt: turned });
       const name = "a.snapshot.age";
       const sums = digestOfBytes(etcd.map((byte) => byte ^ 255));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type Recipients, type Sealing, SealingError } from "../../../../../provider/backup/ports";
-import { collect, pieces } from "../support";
+import { collect, inChunks } from "../support";
 
 /** Encrypts content, and checks that the result has the announced size. */
 export async function sealed(
@@ -8,8 +8,8 @@ export async function sealed(
   content: Uint8Array,
   to: Recipients,
 ): Promise<Buffer> {
-  const result = await cipher.encrypt({ size: content.length, pieces: pieces(content) }, to);
-  const file = await collect(result.pieces);
+  const result = await cipher.encrypt({ size: content.length, chunks: inChunks(content) }, to);
+  const file = await collect(result.chunks);
   assert.equal(file.length, result.size);
   return file;
 }

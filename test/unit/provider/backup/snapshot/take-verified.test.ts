@@ -19,7 +19,7 @@ function take(directory: string, saved: Uint8Array) {
     },
   };
   const talos = { machineConfiguration: unexpected };
-  const backupStores = { open: unexpected, openSealing: unexpected };
+  const backupStores = { open: unexpected, openCipher: unexpected };
   return takeVerifiedSnapshot(
     { ...unheard, talosctl: talosctl as Talosctl, talos, backupStores },
     {

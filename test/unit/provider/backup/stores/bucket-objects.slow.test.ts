@@ -55,8 +55,8 @@ describe("readObject", function () {
         return Promise.resolve();
       },
     };
-    const pieces = readObject(bucket, "a", { clock, signal });
-    return { proxy, pieces };
+    const chunks = readObject(bucket, "a", { clock, signal });
+    return { proxy, chunks };
   };
 
   const ranges = (proxy: FaultProxy) => proxy.seen.map(({ headers }) => headers.range);
@@ -64,10 +64,10 @@ describe("readObject", function () {
   for (const kind of ["cut", "stuck"] as const) {
     it(`resumes after the connection is ${kind}`, async () => {
       let requests = 0;
-      const { proxy, pieces } = await readThrough(() =>
+      const { proxy, chunks } = await readThrough(() =>
         requests++ < 2 ? { kind, after: 3_000_000 } : undefined,
       );
-      assert.deepEqual(await tallyOf(pieces), await tallyOf(contentOf(size)));
+      assert.deepEqual(await tallyOf(chunks), await tallyOf(contentOf(size)));
       const [first, second, third] = ranges(proxy);
       assert.equal(first, undefined);
       assert.match(second ?? "", /^bytes=[1-9]\d*-$/);
@@ -78,8 +78,8 @@ describe("readObject", function () {
   }
 
   it("gives up with an explanation if the store makes no progress", async () => {
-    const { pieces } = await readThrough(() => ({ kind: "cut", after: 10 }));
-    await assert.rejects(tallyOf(pieces), {
+    const { chunks } = await readThrough(() => ({ kind: "cut", after: 10 }));
+    await assert.rejects(tallyOf(chunks), {
       name: "StoreError",
       message: `s3://${setting.bucket}/clusters/demo/a: the store cannot be reached (ECONNRESET). Check the network between this machine and the store.`,
     });
@@ -94,14 +94,14 @@ describe("readObject", function () {
     setting = own;
     try {
       let requests = 0;
-      const { pieces } = await readThrough(() =>
+      const { chunks } = await readThrough(() =>
         requests++ === 0 ? { kind: "cut", after: 3_000_000 } : undefined,
       );
-      const first = await pieces.next();
+      const first = await chunks.next();
       assert.equal(first.done, false);
       await store.remove("a");
       await store.write("a", contentOf(size, "b"), {});
-      await assert.rejects(tallyOf(pieces), /PreconditionFailed \(HTTP 412\)/);
+      await assert.rejects(tallyOf(chunks), /PreconditionFailed \(HTTP 412\)/);
     } finally {
       setting = shared;
     }
@@ -109,21 +109,21 @@ describe("readObject", function () {
 
   it("rejects a response that ignores the range", async () => {
     let requests = 0;
-    const { pieces } = await readThrough(() =>
+    const { chunks } = await readThrough(() =>
       requests++ === 0
         ? { kind: "cut", after: 3_000_000 }
         : { kind: "answer", status: 200, body: "from the beginning" },
     );
-    await assert.rejects(tallyOf(pieces), /the store does not support range requests\.$/);
+    await assert.rejects(tallyOf(chunks), /the store does not support range requests\.$/);
   });
 
   it("stops immediately if aborted while stalled", async () => {
     const controller = new AbortController();
-    const { pieces } = await readThrough(
+    const { chunks } = await readThrough(
       () => ({ kind: "stuck", after: 100_000 }),
       controller.signal,
     );
-    const reading = tallyOf(pieces);
+    const reading = tallyOf(chunks);
     controller.abort(new Error("stopped"));
     await assert.rejects(reading, /^Error: stopped$/);
     assert.deepEqual(pauses, []);

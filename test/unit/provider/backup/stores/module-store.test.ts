@@ -18,9 +18,9 @@ exports.openStore = async ({ place, broken = {} }) => ({
   placeOf: (name) => place + "/" + name,
   assertWritable: async () => {},
   write: async (name, content) => {
-    const pieces = [];
-    for await (const piece of content) pieces.push(piece);
-    files.set(name, Buffer.concat(pieces));
+    const chunks = [];
+    for await (const chunk of content) chunks.push(chunk);
+    files.set(name, Buffer.concat(chunks));
   },
   read: async function* (name) {
     if (!files.has(name)) throw new Error("no such file.");

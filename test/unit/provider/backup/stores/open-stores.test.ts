@@ -14,7 +14,7 @@ describe("backupStores", () => {
     const stores = backupStores({ files: systemFiles, clock: systemClock });
     const store = await stores.open({ kind: "folder", directory: "/srv/backups" });
     assert.equal(store.placeOf("a"), "/srv/backups/a");
-    const cipher = await stores.openSealing();
+    const cipher = await stores.openCipher();
     assert.throws(() => {
       cipher.assertRecipients({ recipients: [], passphrase: undefined });
     });

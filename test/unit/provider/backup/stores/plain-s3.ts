@@ -97,15 +97,15 @@ export async function startPlainS3(refusal: Refusal): Promise<PlainS3> {
   };
 
   const server = createServer((incoming, outgoing) => {
-    const pieces: Buffer[] = [];
-    incoming.on("data", (chunk: Buffer) => pieces.push(chunk));
+    const chunks: Buffer[] = [];
+    incoming.on("data", (chunk: Buffer) => chunks.push(chunk));
     incoming.on("end", () => {
       const { method = "", url = "/", headers } = incoming;
       const request = {
         method,
         url: new URL(url, "http://store"),
         headers,
-        body: Buffer.concat(pieces),
+        body: Buffer.concat(chunks),
       };
       const { status, headers: responseHeaders, body = "" } = respond(request);
       outgoing.writeHead(status, { "content-length": Buffer.byteLength(body), ...responseHeaders });

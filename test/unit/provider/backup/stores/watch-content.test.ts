@@ -16,14 +16,14 @@ async function* chunksOf(...texts: readonly string[]): AsyncGenerator<Uint8Array
 describe("watchContent", () => {
   it("passes content through unchanged", async () => {
     const watched = watchContent(chunksOf("ab", "c"), { size: 3 });
-    assert.equal(await textOf(watched.pieces), "abc");
+    assert.equal(await textOf(watched.chunks), "abc");
     watched.rethrow();
   });
 
   it("fails if the content is longer or shorter than expected", async () => {
     for (const size of [2, 4]) {
       const watched = watchContent(chunksOf("ab", "c"), { size });
-      await assert.rejects(textOf(watched.pieces), {
+      await assert.rejects(textOf(watched.chunks), {
         name: "StoreError",
         message: `The content to write has 3 bytes instead of ${size.toString()}.`,
       });
@@ -37,15 +37,15 @@ describe("watchContent", () => {
       throw new Error("the member went away");
     };
     const watched = watchContent(broken(), {});
-    await assert.rejects(textOf(watched.pieces));
+    await assert.rejects(textOf(watched.chunks));
     assert.throws(watched.rethrow, /^Error: the member went away$/);
   });
 
   it("ignores errors that the reader throws into it", async () => {
     const watched = watchContent(chunksOf("a", "b"), {});
-    const pieces = watched.pieces[Symbol.asyncIterator]();
-    await pieces.next();
-    await assert.rejects(async () => pieces.throw?.(new Error("nobody reads on")));
+    const chunks = watched.chunks[Symbol.asyncIterator]();
+    await chunks.next();
+    await assert.rejects(async () => chunks.throw?.(new Error("nobody reads on")));
     watched.rethrow();
   });
 
@@ -56,7 +56,7 @@ describe("watchContent", () => {
       await new Promise(() => undefined);
     };
     const watched = watchContent(stuck(), { signal: controller.signal });
-    const read = textOf(watched.pieces);
+    const read = textOf(watched.chunks);
     controller.abort(new Error("stopped"));
     await assert.rejects(read, /^Error: stopped$/);
     assert.throws(watched.rethrow, /^Error: stopped$/);
@@ -71,7 +71,7 @@ describe("watchContent", () => {
         isClosed = true;
       }
     };
-    for await (const chunk of watchContent(source(), {}).pieces) {
+    for await (const chunk of watchContent(source(), {}).chunks) {
       assert.equal(chunk.length, 1);
       break;
     }

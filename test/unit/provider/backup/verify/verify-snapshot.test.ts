@@ -162,8 +162,8 @@ describe("verifySnapshotFile", () => {
 
 const sumOf = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 
-async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const chunk of pieces) yield await Promise.resolve(chunk);
+async function* chunksOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  for (const chunk of chunks) yield await Promise.resolve(chunk);
 }
 
 describe("snapshotSums", () => {
@@ -172,10 +172,10 @@ describe("snapshotSums", () => {
       fc.asyncProperty(
         fc.array(fc.uint8Array({ maxLength: 40 })),
         fc.nat({ max: 100 }),
-        async (pieces, databaseBytes) => {
-          const file = Buffer.concat(pieces);
+        async (chunks, databaseBytes) => {
+          const file = Buffer.concat(chunks);
           const database = file.subarray(0, databaseBytes);
-          assert.deepEqual(await snapshotSums(chunksOf(pieces), databaseBytes), {
+          assert.deepEqual(await snapshotSums(chunksOf(chunks), databaseBytes), {
             database: sumOf(database),
             file: sumOf(file),
             size: file.length,

@@ -36,7 +36,7 @@ async function logged(change: Partial<Request>): Promise<readonly string[]> {
   });
   const planned = await planFor(snapshot, request, { files: ports.files });
   const sealing = { assertRecipients: () => undefined };
-  const backupStores = { ...ports.backupStores, openSealing: () => Promise.resolve(sealing) };
+  const backupStores = { ...ports.backupStores, openCipher: () => Promise.resolve(sealing) };
   const dependencies = { ...ports, backupStores } as unknown as Dependencies;
   const progress: Progress = {
     ...ports.reporter,
