@@ -74,9 +74,9 @@ export function copyWorkloads(live: LiveWorkloads): CopiedWorkloads {
     ];
   });
   const covered = coveredPods(groups, index);
-  const pdbs = [...covered].map(([budget, pods]) => copyPdb(budget, pods));
-  const assumed = [...covered].filter(([budget, { all }]) => isOperatorUnknown(budget, all));
-  const operatorPdb = assumed.map(([budget]) => nameOf(budget));
+  const pdbs = [...covered].map(([pdb, pods]) => copyPdb(pdb, pods));
+  const assumed = [...covered].filter(([pdb, { all }]) => isOperatorUnknown(pdb, all));
+  const operatorPdb = assumed.map(([pdb]) => nameOf(pdb));
   return { workloads, pdbs, gaps: { ...findGaps(groups, live, index), operatorPdb } };
 }
 
@@ -131,14 +131,14 @@ function isOutside(pod: PlacedPodFacts, { nodes }: LiveWorkloads): boolean {
 }
 
 function indexOf({ budgets, volumes }: LiveWorkloads): Index {
-  const covering = budgets.flatMap((budget) => {
-    const names = new Set([...budget.pods, ...(budget.unreadyPods ?? []).map(({ name }) => name)]);
-    return [...names].map((name) => ({ namespace: budget.namespace, name, budget }));
+  const covering = budgets.flatMap((pdb) => {
+    const names = new Set([...pdb.pods, ...(pdb.unreadyPods ?? []).map(({ name }) => name)]);
+    return [...names].map((name) => ({ namespace: pdb.namespace, name, pdb }));
   });
   const byPod = groupBy(covering, nameOf);
   const byClaim = groupBy(volumes, ({ claim }) => (claim === undefined ? "" : nameOf(claim)));
   return {
-    pdbsOf: (pod) => (byPod.get(nameOf(pod)) ?? []).map(({ budget }) => budget),
+    pdbsOf: (pod) => (byPod.get(nameOf(pod)) ?? []).map(({ pdb }) => pdb),
     volumesOf: ({ namespace, name: pod, claims }) =>
       claims
         // An ephemeral volume is created again wherever the next pod runs.
@@ -209,11 +209,11 @@ interface Covered {
 function coveredPods(groups: readonly SortedGroup[], { pdbsOf }: Index): Map<BudgetFacts, Covered> {
   const covered = new Map<BudgetFacts, Covered>();
   const add = (pod: PlacedPodFacts, gained: number): void => {
-    for (const budget of pdbsOf(pod)) {
-      const entry = covered.get(budget) ?? { all: [], gained: 0 };
+    for (const pdb of pdbsOf(pod)) {
+      const entry = covered.get(pdb) ?? { all: [], gained: 0 };
       entry.all.push(pod);
       entry.gained += gained;
-      covered.set(budget, entry);
+      covered.set(pdb, entry);
     }
   };
   for (const { replicas, failing, surplus } of groups) {
@@ -225,26 +225,26 @@ function coveredPods(groups: readonly SortedGroup[], { pdbsOf }: Index): Map<Bud
 }
 
 /** The status has `maxUnavailable` and percentages resolved, and no workload is scaled during a simulation. */
-function copyPdb(budget: BudgetFacts, { all, gained }: Covered): CopiedPdb {
-  const { namespace, name, currentHealthy, desiredHealthy, letsUnreadyGo } = budget;
+function copyPdb(pdb: BudgetFacts, { all, gained }: Covered): CopiedPdb {
+  const { namespace, name, currentHealthy, desiredHealthy, letsUnreadyGo } = pdb;
   const isSatisfied = desiredHealthy > 0 && currentHealthy >= desiredHealthy;
   return {
     ...{ namespace, name, allowedDisruptions: currentHealthy + gained - desiredHealthy },
-    ...(isReleased(budget, all) && { releasesOnCordon: true }),
+    ...(isReleased(pdb, all) && { releasesOnCordon: true }),
     ...(letsUnreadyGo && !isSatisfied && { letsUnreadyGo }),
   };
 }
 
 /** Rook replaces the PDB of its OSDs by ones that leave out the node that is drained. */
-function isReleased(budget: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
-  if (isRook(budget)) return !budget.name.endsWith("-pdb");
+function isReleased(pdb: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
+  if (isRook(pdb)) return !pdb.name.endsWith("-pdb");
   return (
-    blockingPdbs(pods, [budget])[0]?.outlook === "on-cordon" || isOperatorUnknown(budget, pods)
+    blockingPdbs(pods, [pdb])[0]?.outlook === "on-cordon" || isOperatorUnknown(pdb, pods)
   );
 }
 
-function isOperatorUnknown(budget: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
-  return blockingPdbs(pods, [budget])[0]?.outlook === "operator";
+function isOperatorUnknown(pdb: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
+  return blockingPdbs(pods, [pdb])[0]?.outlook === "operator";
 }
 
 function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: Index): Gaps {

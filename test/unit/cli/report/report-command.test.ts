@@ -159,7 +159,7 @@ describe("the report command", () => {
       }
     });
 
-  it("opens a report and a rehearsal of 0.2.0 whole", async () => {
+  it("reads a report and a rehearsal of 0.2.0 completely", async () => {
     for (const name of ["report-stopped", "rehearsal"] as const) {
       writeFileSync(join(project, "old.json"), oldFile(name));
       assert.deepEqual(await shown("old.json"), JSON.parse(oldFile(name)));

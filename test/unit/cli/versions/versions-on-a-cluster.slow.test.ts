@@ -127,7 +127,7 @@ describe("versions, on a cluster", () => {
     assert.deepEqual([exitCode, refusals[0]?.code, stackFile()], [1, "PLAN_REFUSED", access]);
   });
 
-  it("answers for a secret version, but does not overwrite it", async () => {
+  it("lists upgrades for a secret version, but does not overwrite it", async () => {
     const text = `${access}  p:kubernetesVersion: { secure: "v1:a" }\n`;
     put(file, text);
     assert.equal((await versions()).exitCode, 2);
