@@ -98,7 +98,7 @@ describe("upgrades that need a hazard", () => {
     assertDone(result);
     checker.finish();
     assertNoViolation(simulation.sim);
-    assert.ok(result.changed.some((line) => /etcd snapshot .* was not proven/.test(line)));
+    assert.ok(result.changed.some((line) => /etcd snapshot .* was not verified/.test(line)));
     assert.match(result.backup?.problem ?? "", /checksum/);
   });
 });

@@ -75,7 +75,7 @@ describe("adoption and resumption", () => {
     assert.deepEqual((await engine.plan()).plan.lines, [
       "back up etcd before the first change",
       "uncordon node demo-worker-1, which an interrupted run left cordoned",
-      "remove the mark of an interrupted run from node demo-worker-2, which stays cordoned",
+      "remove the annotation of an interrupted run from node demo-worker-2, which stays cordoned",
     ]);
     const result = await engine.run();
     assertDone(result);

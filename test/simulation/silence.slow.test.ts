@@ -21,10 +21,10 @@ const synchronous: readonly string[] = ["talos.close", "talosInspection.access"]
 
 /** For these calls the error reports the missing result, not a timeout. */
 const reportedByEffect: Readonly<Record<string, RegExp>> = {
-  "talos.bootId": /it does not answer/,
-  "talos.etcdStatus": /does not answer|answers for/,
-  "talos.etcdMembers": /does not answer|answers for/,
-  "talos.etcdAlarms": /does not answer|answers for/,
+  "talos.bootId": /it is unreachable/,
+  "talos.etcdStatus": /does not respond/,
+  "talos.etcdMembers": /does not respond/,
+  "talos.etcdAlarms": /does not respond/,
   "talosctl.upgrade": /it has not rebooted yet/,
   "talosctl.version": /TALOSCTL_UNREADABLE/,
 };
@@ -124,7 +124,7 @@ function cordonsOf({ sim }: Stage): readonly string[] {
 function assertNamed(silent: string, { outcome }: SilentRun): void {
   if (outcome.kind === "done") return;
   const text = outcome.reasons.map((reason) => reason.text).join("\n");
-  const isNamed = /no answer after \d+ (?:min|s)|did not end within|was ended after/.test(text);
+  const isNamed = /no response after \d+ (?:min|s)|timed out after/.test(text);
   assert.ok(isNamed || reportedByEffect[silent]?.test(text) === true, `${silent}: ${text}`);
 }
 

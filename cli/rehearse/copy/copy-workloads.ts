@@ -238,9 +238,7 @@ function copyPdb(pdb: BudgetFacts, { all, gained }: Covered): CopiedPdb {
 /** Rook replaces the PDB of its OSDs by ones that leave out the node that is drained. */
 function isReleased(pdb: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
   if (isRook(pdb)) return !pdb.name.endsWith("-pdb");
-  return (
-    blockingPdbs(pods, [pdb])[0]?.outlook === "on-cordon" || isOperatorUnknown(pdb, pods)
-  );
+  return blockingPdbs(pods, [pdb])[0]?.outlook === "on-cordon" || isOperatorUnknown(pdb, pods);
 }
 
 function isOperatorUnknown(pdb: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {

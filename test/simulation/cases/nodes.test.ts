@@ -27,7 +27,7 @@ describe("a node that cannot be read", () => {
     const node = "demo-worker-2";
     const { preview, sim } = rebootedInto("node-stays-down", node, 3);
     const output = await preview();
-    assert.match(output, new RegExp(`gone for good, type: kubectl delete node ${node}`));
+    assert.match(output, new RegExp(`gone permanently, run: kubectl delete node ${node}`));
     sim.kubernetes.delete("Node", undefined, node);
     assert.match(await preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });
@@ -42,11 +42,11 @@ describe("a node that cannot be read", () => {
     const os = { upgradeType: "os", kubernetesVersion: undefined };
     assert.match(
       await preview(os),
-      /upgradeType: os .* and type: kubectl annotate node demo-worker-2/,
+      /upgradeType: os .* and run: kubectl annotate node demo-worker-2/,
     );
     assert.doesNotMatch(await preview({ ...os, nodes: others }), /WORKER_MISSING/);
     lock();
-    assert.match(await preview(), /upgrade-k8s asks every node.*upgradeType: os .*, and/);
+    assert.match(await preview(), /upgrade-k8s contacts every node.*upgradeType: os .*, and/);
     const done = await up(os);
     assert.equal(done.kind, "done", JSON.stringify(done));
     assert.ok(lines.some((line) => /demo-worker-2.*stays at Talos 1\.12\.0/.test(line)));
@@ -60,7 +60,7 @@ describe("a node that cannot be read", () => {
   it("gets no advice to delete it if it is a control-plane node", async () => {
     const { preview } = rebootedInto("node-stays-down", "demo-control-plane-3");
     const output = await preview();
-    assert.match(output, /If it stays away, repair it/);
+    assert.match(output, /If it stays down, repair it/);
     assert.doesNotMatch(output, /delete|remove it/);
   });
 

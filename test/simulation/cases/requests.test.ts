@@ -26,7 +26,7 @@ describe("an upgrade of only one component that is incompatible with the other",
     assert.match(reason, /\(TALOS_REFUSES_KUBERNETES\)$/);
     assert.match(
       reason,
-      /, or write upgradeType: "both" and kubernetesVersion: "1\.31\.14" \(pulumi config set /,
+      /, or set upgradeType: "both" and kubernetesVersion: "1\.31\.14" \(pulumi config set /,
     );
     const advised = { ...request, upgradeType: "both", kubernetesVersion: "1.31.14" };
     assert.deepEqual((await previewOn(tooOld, advised)).failures, []);
@@ -172,7 +172,7 @@ describe("a kubeconfig that cannot be used", () => {
     assert.ok(error instanceof UpgradeError);
     assert.equal(error.code, "KUBECONFIG_UNREADABLE", error.message);
     assert.match(error.message, /^The kubeconfig cannot be used\.\n/);
-    assert.match(error.message, /\nDo next: Correct it, or leave it out/);
+    assert.match(error.message, /\nDo next: Correct it, or omit it/);
     return error;
   };
 
@@ -186,7 +186,7 @@ describe("a kubeconfig that cannot be used", () => {
         for (const each of users) if (holder === "user") each.user[field] = output;
         for (const each of clusters) if (holder === "cluster") each.cluster[field] = output;
       });
-      assert.ok(message.includes(`${field} is not the base64 of a PEM ${kind}`), message);
+      assert.ok(message.includes(`${field} is not a base64-encoded PEM ${kind}`), message);
     }
   });
 

@@ -53,7 +53,7 @@ describe("the pulumi-talos-upgrade executable", () => {
   it("prints validation errors to stderr, without colours in a pipe", async () => {
     const { exitCode, stdout, stderr } = await run("path", "--form", "1.12.0/1.34.1");
     assert.deepEqual([exitCode, stdout], [1, ""]);
-    assert.match(stderr, /^The command line is wrong\.\n/);
+    assert.match(stderr, /^Invalid command line\.\n/);
     assert.ok(!stderr.includes("\u001b"));
     assert.doesNotMatch(stderr, /\n\s+at /);
   });

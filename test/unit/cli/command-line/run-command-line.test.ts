@@ -122,17 +122,17 @@ const run = (command: Command, line: string) =>
   answerTo(line.split(" "), { commands: [command], version: "1.2.3" }, plainTerminal("/"));
 
 describe("executeCommandLine", () => {
-  const all = `The command line is wrong.
+  const all = `Invalid command line.
 Why: 
   --form is not a flag of look: its flags are --from, --json, --help, --version
   --from needs a value
   --to is required
 
 Changed so far: nothing.
-Do next: Correct it. For help, type: pulumi-talos-upgrade look --help
+Do next: Correct it. For help, run: pulumi-talos-upgrade look --help
 Code: COMMAND_LINE_WRONG
 `;
-  const unknownCommand = /^The command line is wrong[^]*"loko" is not a com[^]*-upgrade --help\n/;
+  const unknownCommand = /^Invalid command line[^]*"loko" is not a com[^]*-upgrade --help\n/;
   const cases: readonly [string, Command, string, number, string | RegExp, string | RegExp][] = [
     ["returns the command's result", two, "look", 2, "two\n", ""],
     ["prints the version", two, "--version", 0, "1.2.3\n", ""],
@@ -161,7 +161,7 @@ Code: COMMAND_LINE_WRONG
       two,
       "look --json --from",
       1,
-      '{"refusals":[{"code":"COMMAND_LINE_WRONG","message":"The command line is wrong. --from needs a value Correct it. For help, type: pulumi-talos-upgrade look --help"}]}\n',
+      '{"refusals":[{"code":"COMMAND_LINE_WRONG","message":"Invalid command line. --from needs a value Correct it. For help, run: pulumi-talos-upgrade look --help"}]}\n',
       /--from needs a value/,
     ],
   ];
@@ -204,6 +204,6 @@ Code: COMMAND_LINE_WRONG
     const stream = { isTTY: true };
     const terminal = openTerminal({ directory: "/", variables: {}, stdout: {}, stderr: stream });
     const { stderr } = await answerTo(["x"], { commands: [two], version: "1.2.3" }, terminal);
-    assert.ok(stderr.startsWith("\u001b[31mThe command line is wrong.\u001b[39m\n"));
+    assert.ok(stderr.startsWith("\u001b[31mInvalid command line.\u001b[39m\n"));
   });
 });

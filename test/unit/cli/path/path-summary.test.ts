@@ -187,7 +187,7 @@ describe("readPair", () => {
 
   it("validates --to like a stack's request", () => {
     assert.deepEqual(reasonsOf("--to", "1.14.0-rc.1/1.36.1+k3s1"), [
-      `--to Talos "1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("talos", "1.14")}"`,
+      `--to Talos "1.14.0-rc.1" is a pre-release, and upgrades from it are not guaranteed to work: write a released version such as "${bundledPatch("talos", "1.14")}"`,
       '--to Kubernetes "1.36.1+k3s1" has a build suffix, which no published release has: write "1.36.1"',
     ]);
   });

@@ -125,9 +125,9 @@ config:
       `stacks/Pulumi.dev.yaml: talosVersion "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
       `--kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
       '--upgrade-type must be "k8s", "os" or "both"',
-      'stacks/Pulumi.dev.yaml: workers.parallel must be a whole number from 1 on, or a share from "1%" to "100%"',
-      '--allow names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
-      'stacks/Pulumi.dev.yaml: drains is no argument: did you mean "drain"?',
+      'stacks/Pulumi.dev.yaml: workers.parallel must be a positive integer, or a percentage from "1%" to "100%"',
+      '--allow is not a hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
+      'stacks/Pulumi.dev.yaml: drains is not an argument: did you mean "drain"?',
     ]);
   });
 
