@@ -11,7 +11,7 @@ import {
 import { describeDuration } from "../provider/model/text";
 import type { LeaseRequest } from "../provider/model/request";
 import { systemFiles } from "../provider/adapters/system/files";
-import type { Answer, Flag, Given, Prepared } from "./command-line/command";
+import type { CommandResult, Flag, ParsedArguments, PreparedCommand } from "./command-line/command";
 import { argumentFlags } from "./plan/flag-arguments";
 import { stackFlags } from "./plan/stack-flags";
 import type { Terminal } from "./command-line/terminal";
@@ -25,7 +25,7 @@ const question =
 type Confirm = ((question: string) => Promise<boolean>) | undefined;
 
 /** Shows the holder and breaks the lease after confirmation, unless another run has acquired it in the meantime. */
-export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise<Answer> {
+export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise<CommandResult> {
   const { leases, request, clock } = access;
   const found = await leases.read(request);
   if (!isHeld(found)) return succeeded(describeFree(request));
@@ -41,11 +41,11 @@ export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise
     : refused("", "Its holder released it, or another run took it. Nothing was changed.");
 }
 
-function succeeded(stdout: string): Answer {
+function succeeded(stdout: string): CommandResult {
   return { exitCode: 0, stdout, stderr: "" };
 }
 
-function refused(stdout: string, reason: string): Answer {
+function refused(stdout: string, reason: string): CommandResult {
   return { exitCode: 1, stdout, stderr: `${reason}\n` };
 }
 
@@ -95,10 +95,10 @@ export function withoutArguments(...names: readonly string[]) {
 
 /** Validates the cluster access flags. The returned command runs `action` with an open connection. */
 export async function prepareForLease(
-  given: Given,
+  given: ParsedArguments,
   terminal: Terminal,
-  action: (access: LeaseAccess) => Promise<Answer>,
-): Promise<Prepared> {
+  action: (access: LeaseAccess) => Promise<CommandResult>,
+): Promise<PreparedCommand> {
   // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
   const { readRequest } = await import("./plan/plan-request.js");
   const read = await readRequest(given, {
@@ -108,7 +108,7 @@ export async function prepareForLease(
   });
   if (read.kind === "invalid") return read;
   const { request } = read;
-  const open = async (): Promise<Answer> => {
+  const open = async (): Promise<CommandResult> => {
     const { dependencies } = await import("../provider/lifecycle.js");
     const cluster = await dependencies.openCluster(request);
     try {
@@ -118,11 +118,11 @@ export async function prepareForLease(
       cluster.close();
     }
   };
-  return { kind: "ready", answer: open };
+  return { kind: "ready", run: open };
 }
 
 /** Annotates the lease with a stop request, which the holder sees at its next renewal. */
-export async function requestStop(access: LeaseAccess, by: string): Promise<Answer> {
+export async function requestStop(access: LeaseAccess, by: string): Promise<CommandResult> {
   const { leases, request } = access;
   const lease = await writeRequest(access, by, await leases.read(request));
   if (lease === undefined) return { exitCode: 0, stdout: describeFree(request), stderr: "" };

@@ -1,6 +1,11 @@
 import { phaseNames } from "../provider/model/timeline";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { hasHolderEnded, holderIdentity, progressOn, recordMark } from "../provider/lease/lease";
+import {
+  hasHolderEnded,
+  holderIdentity,
+  progressOn,
+  recordAnnotation,
+} from "../provider/lease/lease";
 import { type LeaseRecord, parseRecord } from "../provider/lease/lease-record";
 import { steps } from "../provider/run/steps";
 
@@ -20,7 +25,7 @@ export function holderState(lease: LeaseFacts, now: number): HolderState {
 
 /** The record on the Lease, unless an earlier run left it. */
 export function recordOfHolder({ holder, annotations }: LeaseFacts): LeaseRecord | undefined {
-  const record = parseRecord(annotations[recordMark]);
+  const record = parseRecord(annotations[recordAnnotation]);
   return record !== undefined && holderIdentity(record.run) === holder ? record : undefined;
 }
 

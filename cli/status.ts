@@ -19,7 +19,7 @@ import type { LeaseFacts } from "../provider/ports/leases";
 import {
   type Listing,
   listStored,
-  type PlacedBackup,
+  type LocatedBackup,
 } from "../provider/backup/archive/read-backups";
 import { describeLease } from "./describe-lease";
 import { isHeld } from "./lease";
@@ -134,7 +134,7 @@ export interface Status {
   /** Undefined where the wanted versions are not given. */
   readonly planned: Planned | undefined;
   /** The newest of this cluster. */
-  readonly backup: PlacedBackup | undefined;
+  readonly backup: LocatedBackup | undefined;
   /** Stores and manifests that cannot be read: a newer one may lie there. */
   readonly unread: readonly Listing[];
 }

@@ -1,8 +1,14 @@
 import { counted, describeDuration, printable } from "../provider/model/text";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { heldSince, holderOf, progressOn, recordMark, renewedWhen } from "../provider/lease/lease";
+import {
+  heldSince,
+  holderOf,
+  progressOn,
+  recordAnnotation,
+  renewedWhen,
+} from "../provider/lease/lease";
 import { describeUnfinishedRun, parseRecord } from "../provider/lease/lease-record";
-import type { Answer } from "./command-line/command";
+import type { CommandResult } from "./command-line/command";
 import { wrapLine } from "./command-line/wrap";
 import { howToResume } from "./describe-lease";
 import { isHeld } from "./lease";
@@ -109,8 +115,8 @@ export function frameAsJson({ at, state, lease, nodes, problem }: Frame): object
 }
 
 /** How the run ended, and what to do next. */
-export function describeOutcome({ state, lease }: LastFrame): Answer {
-  const record = parseRecord(lease?.annotations[recordMark]);
+export function describeOutcome({ state, lease }: LastFrame): CommandResult {
+  const record = parseRecord(lease?.annotations[recordAnnotation]);
   const left = record?.hasEndedWell === false ? [describeUnfinishedRun(withStepTitle(record))] : [];
   switch (state) {
     case "succeeded":
@@ -128,10 +134,10 @@ export function describeOutcome({ state, lease }: LastFrame): Answer {
   }
 }
 
-function success(line: string): Answer {
+function success(line: string): CommandResult {
   return { exitCode: 0, stdout: `${line}\n`, stderr: "" };
 }
 
-function failure(...lines: readonly string[]): Answer {
+function failure(...lines: readonly string[]): CommandResult {
   return { exitCode: 1, stdout: "", stderr: `${lines.join("\n")}\n` };
 }

@@ -3,7 +3,7 @@ import { UpgradeError } from "../provider/errors/upgrade-error";
 import { PortError } from "../provider/ports";
 import type { LeaseFacts } from "../provider/ports/leases";
 import { createLeaseWatch } from "../provider/lease/await-turn";
-import { hasHolderEnded, recordMark } from "../provider/lease/lease";
+import { hasHolderEnded, recordAnnotation } from "../provider/lease/lease";
 import { parseRecord } from "../provider/lease/lease-record";
 import type { Dependencies, OpenCluster } from "../provider/lifecycle/dependencies";
 import { reasonOf } from "../provider/verify/wait-for";
@@ -108,7 +108,7 @@ function followHolder(clock: Pick<Dependencies["clock"], "now">, durationMs: num
 /** Only a run that succeeds removes the record from the Lease or marks it as ended (with-lease.ts). */
 function outcomeOf(held: LeaseFacts, released: LeaseFacts | undefined): Outcome {
   if (released === undefined) return "ended";
-  const [before, after] = [held, released].map(({ annotations }) => annotations[recordMark]);
+  const [before, after] = [held, released].map(({ annotations }) => annotations[recordAnnotation]);
   if (after === undefined) return before === undefined ? "ended" : "succeeded";
   const record = parseRecord(after);
   if (record?.hasEndedWell === false) return "unfinished";

@@ -4,7 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { scheduleObjects } from "./backup-schedule/schedule-objects";
 import {
   type EtcdBackupScheduleArgs,
-  longestClusterName,
+  maxClusterNameLength,
   readScheduleSettings,
 } from "./backup-schedule/schedule-settings";
 
@@ -49,7 +49,7 @@ export class EtcdBackupSchedule extends pulumi.ComponentResource {
 
 /** Stacks of different projects often have the same name. */
 function nameOfStack(): string {
-  return `${pulumi.getProject()}-${pulumi.getStack()}`.slice(0, longestClusterName);
+  return `${pulumi.getProject()}-${pulumi.getStack()}`.slice(0, maxClusterNameLength);
 }
 
 function within(parent: pulumi.Resource, dependsOn: pulumi.Resource[] = []) {

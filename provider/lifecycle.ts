@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { type InputContext, temporaryFolders } from "./backup/directory/validate-directory";
+import { type InputContext, temporaryDirectoriesOf } from "./backup/directory/validate-directory";
 import { imageFactory, imageRegistry } from "./adapters/image-factory/image-factory";
 import { assertCanHoldBackups } from "./backup/directory/backup-directory";
 import { backupStores } from "./backup/stores/open-stores";
@@ -15,11 +15,11 @@ import {
   beforeProcessEnd,
   openStopping,
   processEvents,
-  stopsOfProcess,
+  processStopSource,
 } from "./lifecycle/connect/provider-process";
 import { patchCache } from "./lifecycle/connect/patch-cache";
 import { openProgress } from "./lifecycle/connect/progress";
-import { placeOf } from "./lifecycle/connect/profile-file";
+import { resolveFile } from "./lifecycle/connect/profile-file";
 import { expandHome } from "./model/home-directory";
 import type { Files } from "./ports";
 import { FileError } from "./ports/file-error";
@@ -37,11 +37,11 @@ import {
   readPace,
 } from "./adapters/system/environment";
 import { systemFiles } from "./adapters/system/files";
-import { outside } from "./adapters/system/external";
+import { systemExternal } from "./adapters/system/external";
 import { openRunLog } from "./adapters/system/run-log";
 
 const clock = systemClock;
-const { variables, searchPath, cacheFolder } = readEnvironment();
+const { variables, searchPath, cacheDirectory } = readEnvironment();
 const temporaryDirectoriesVariable = "PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS";
 // Mount point names may not be valid UTF-8.
 const readMounts = () => readFile("/proc/self/mountinfo", "utf8").catch(() => undefined);
@@ -49,7 +49,7 @@ const readMounts = () => readFile("/proc/self/mountinfo", "utf8").catch(() => un
 const findMissingMount: Dependencies["missingMount"] =
   variables[temporaryDirectoriesVariable] === ""
     ? () => Promise.resolve(undefined)
-    : (path) => missingMount(path, { files: systemFiles, readMounts, placeOf });
+    : (path) => missingMount(path, { files: systemFiles, readMounts, placeOf: resolveFile });
 
 /** Refuses to create a backup directory under a mount point whose disk is not mounted. */
 const files: Files = {
@@ -70,11 +70,11 @@ const web = {
   environment: variables,
 };
 export const images = { registry: imageRegistry(web), factory: imageFactory(web) };
-const source = stopsOfProcess(processEvents);
+const source = processStopSource(processEvents);
 const provideTalosctl: Dependencies["withTalosctl"] = (options, work) =>
   withTalosctl(options, work, { clock, files, environment: readEnvironment });
 
-const external = outside({ clock, variables, searchPath });
+const external = systemExternal({ clock, variables, searchPath });
 const paced = pacedClock(clock, readPace(variables["PULUMI_TALOS_UPGRADE_PACE"]));
 
 /** The production dependencies. The CLI uses them too. */
@@ -99,7 +99,7 @@ export const dependencies: Dependencies = {
   beforeEnd: beforeProcessEnd,
   newHolder,
   assertCanHoldBackups,
-  placeOf,
+  placeOf: resolveFile,
   commitFile: async (path, message) =>
     (await import("./adapters/system/external.js")).commitFile(path, message, variables),
   missingMount: findMissingMount,
@@ -110,7 +110,7 @@ export const dependencies: Dependencies = {
   outside: external,
   toolVersion: ownVersion(),
   images,
-  patchCache: patchCache(cacheFolder, { files: systemFiles, clock }),
+  patchCache: patchCache(cacheDirectory, { files: systemFiles, clock }),
   publishSchematic: (question) => publishSchematic(question, images.factory),
   // Loaded lazily: a preview runs no steps, and they are a sixth of the code.
   run: async (upgrade) => (await import("./run/run.js")).runUpgrade(upgrade),
@@ -143,7 +143,7 @@ function findProjectDirectory(directory: string): string | undefined {
 /** The variable overrides the defaults. Entries are separated as in PATH. */
 function readTemporaryDirectories(): readonly string[] {
   const listed = variables[temporaryDirectoriesVariable];
-  if (listed === undefined) return temporaryFolders(variables, tmpdir());
+  if (listed === undefined) return temporaryDirectoriesOf(variables, tmpdir());
   return listed
     .split(delimiter)
     .filter((directory) => directory !== "")

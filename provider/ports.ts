@@ -3,7 +3,7 @@ import type { Fields } from "./model/fields";
 import type { EtcdMember } from "./model/snapshot";
 import type { KubernetesImages, MachineStage, Node, PendingService, Role } from "./model/node";
 import type { RebootMode } from "./model/request";
-import type { Beginning } from "./model/timeline";
+import type { PhaseStart } from "./model/timeline";
 import type { Version } from "./model/version";
 import type { ObjectCount } from "./ports/object-counts";
 import type { External } from "./ports/external";
@@ -230,7 +230,7 @@ export interface PodFacts {
   readonly deletionGraceSeconds?: number;
 }
 
-export interface BudgetFacts {
+export interface PdbFacts {
   readonly namespace: string;
   readonly name: string;
   /** Names of the pods that its selector matches. */
@@ -282,7 +282,7 @@ export interface KubernetesApi {
   systemPods(): Promise<readonly PodFacts[]>;
   podsOnNode(node: string): Promise<readonly PodFacts[]>;
   podsIn(namespace: string): Promise<readonly PodFacts[]>;
-  budgets(): Promise<readonly BudgetFacts[]>;
+  budgets(): Promise<readonly PdbFacts[]>;
   /** Object counts in the order of `countedResources`. Omits kinds that the credential may not list. */
   objectCounts(): Promise<readonly ObjectCount[]>;
   /** The raw objects, with dates and quantities unparsed; undefined if the API does not serve the kind. */
@@ -330,7 +330,7 @@ export interface Reporter {
   /** Receives every line of command output, for the run's log. Without it, they are dropped. */
   detail?(line: string): void;
   /** Records the start of a phase of the cluster, a node or a workload, for the timeline. */
-  begins?(beginning: Beginning): void;
+  begins?(beginning: PhaseStart): void;
   /** Names a wait from its start, until the returned function is called. Nothing is printed for a short one. */
   waits?(wait: { readonly what: string; readonly node?: string | undefined }): () => void;
 }

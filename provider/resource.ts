@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { DrainPolicy, Hazard, RebootMode, UpgradeType, Weekday } from "./model/request";
-import type { ProofLevel } from "./backup/settings";
+import type { VerificationLevel } from "./backup/settings";
 import type {
   FallbackState,
   LastUpgrade,
@@ -94,7 +94,7 @@ export interface BackupArgs {
    * the live cluster. `restore`: also restore it with the local etcdutl and etcd, and compare what the restored etcd
    * serves. Default `read`.
    */
-  proof?: pulumi.Input<ProofLevel>;
+  proof?: pulumi.Input<VerificationLevel>;
   /**
    * Where to store backups. Each copy is read back before the first change. Default: only `directory`. If `directory`
    * is not one of the stores, it holds the backup only until the stores have it.

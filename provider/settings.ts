@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
-import { meantArgument } from "./inputs/schema-errors";
-import { passAllOn, readProgramSources, readSetting } from "./settings/program-sources";
+import { suggestArgument } from "./inputs/schema-errors";
+import { passAllSettingsAdvice, readProgramSources, readSetting } from "./settings/program-sources";
 
 /** Warns about stack settings that are meant for a cluster but that the program never reads. */
 export function warnOfIgnoredSettings(cluster: string, given: object): void {
@@ -9,7 +9,7 @@ export function warnOfIgnoredSettings(cluster: string, given: object): void {
   if (ignored.length === 0) return;
   // Not logged to the cluster's row, which does not exist if validation fails, perhaps because of such a setting.
   void pulumi.log.warn(
-    `The upgrade of "${cluster}" ignores settings of the stack that this program does not read: ${ignored.join(", ")}. ${passAllOn}`,
+    `The upgrade of "${cluster}" ignores settings of the stack that this program does not read: ${ignored.join(", ")}. ${passAllSettingsAdvice}`,
   );
 }
 
@@ -25,7 +25,7 @@ export function ignoredSettings(given: object, programDirectory: string): readon
   const missing = settings
     .filter(({ namespace, name }) => isOurs(namespace) && !access.includes(name))
     .filter(({ name, value }) => !isSame((given as Record<string, unknown>)[name], value))
-    .flatMap(({ name }) => (meantArgument(name) === undefined ? [] : name));
+    .flatMap(({ name }) => (suggestArgument(name) === undefined ? [] : name));
   const program = missing.length === 0 ? undefined : readProgramSources(programDirectory);
   if (program === undefined || program.takesAll) return [];
   return missing.filter((name) => !program.names(name));

@@ -29,8 +29,8 @@ export const pulumi: Tool = {
   name: "pulumi",
   version: engineVersion,
   wanted: "3.198 or newer, below 4",
-  fits: (version) => satisfies(version, ">=3.198.0 <4.0.0-0", { includePrerelease: true }),
-  versionQuestion: { arguments: ["version"], pattern: /^v?(\d+\.\d+\.\d+\S*)/m },
+  accepts: (version) => satisfies(version, ">=3.198.0 <4.0.0-0", { includePrerelease: true }),
+  versionCommand: { arguments: ["version"], pattern: /^v?(\d+\.\d+\.\d+\S*)/m },
   companions: ["pulumi-language-nodejs", launcher],
   variables: [{ name: "PULUMI_TALOS_UPGRADE_PULUMI", isExact: true }],
   release: {
@@ -52,8 +52,8 @@ export function talosctl(version: string): Tool {
     name: "talosctl",
     version,
     wanted: version,
-    fits: (found) => found === version,
-    versionQuestion: {
+    accepts: (found) => found === version,
+    versionCommand: {
       arguments: ["version", "--client"],
       pattern: /^\s*(?:Tag:|Talos)\s+v(\S+)/m,
     },
@@ -95,8 +95,8 @@ export const etcd: Tool = {
   name: "etcd",
   version: etcdVersion,
   wanted: etcdVersion,
-  fits: (found) => found === etcdVersion,
-  versionQuestion: { arguments: ["--version"], pattern: /^etcd Version: (\S+)/m },
+  accepts: (found) => found === etcdVersion,
+  versionCommand: { arguments: ["--version"], pattern: /^etcd Version: (\S+)/m },
   companions: [],
   variables: [{ name: "PULUMI_TALOS_UPGRADE_ETCD", isExact: true }],
   release: {
@@ -123,7 +123,7 @@ export const etcd: Tool = {
 export const etcdutl: Tool = {
   ...etcd,
   name: "etcdutl",
-  versionQuestion: { arguments: ["version"], pattern: /^etcdutl version: (\S+)/m },
+  versionCommand: { arguments: ["version"], pattern: /^etcdutl version: (\S+)/m },
   variables: [{ name: "PULUMI_TALOS_UPGRADE_ETCDUTL", isExact: true }],
   builds: [
     {
@@ -144,8 +144,8 @@ export const kubeApiserver: Tool = {
   name: "kube-apiserver",
   version: kubernetesVersion,
   wanted: kubernetesVersion,
-  fits: (found) => found === kubernetesVersion,
-  versionQuestion: { arguments: ["--version"], pattern: /^Kubernetes v(\S+)/m },
+  accepts: (found) => found === kubernetesVersion,
+  versionCommand: { arguments: ["--version"], pattern: /^Kubernetes v(\S+)/m },
   companions: [],
   variables: [{ name: "PULUMI_TALOS_UPGRADE_KUBE_APISERVER", isExact: true }],
   release: {
@@ -185,8 +185,8 @@ export const age: Tool = {
   name: "age",
   version: ageVersion,
   wanted: "1.3",
-  fits: (found) => found.startsWith("1.3."),
-  versionQuestion: { arguments: ["--version"], pattern: /^v?(\d\S*)/m },
+  accepts: (found) => found.startsWith("1.3."),
+  versionCommand: { arguments: ["--version"], pattern: /^v?(\d\S*)/m },
   companions: [passphrasePlugin],
   variables: [{ name: "PULUMI_TALOS_UPGRADE_AGE", isExact: true }],
   release: undefined,
@@ -208,8 +208,8 @@ export const versitygw: Tool = {
   name: "versitygw",
   version: versitygwVersion,
   wanted: versitygwVersion,
-  fits: (found) => found === versitygwVersion,
-  versionQuestion: { arguments: ["--version"], pattern: /^Version\s*: v?(\S+)/m },
+  accepts: (found) => found === versitygwVersion,
+  versionCommand: { arguments: ["--version"], pattern: /^Version\s*: v?(\S+)/m },
   companions: [],
   variables: [{ name: "PULUMI_TALOS_UPGRADE_VERSITYGW", isExact: true }],
   release: {

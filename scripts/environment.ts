@@ -10,9 +10,9 @@ export interface HostEnvironment {
   readonly projectRoot: string;
   readonly progress: Progress;
   /** Timeout for a server's response headers. */
-  readonly answerMs: number;
+  readonly responseTimeoutMs: number;
   /** A download that receives no data for this long counts as interrupted. */
-  readonly silenceMs: number;
+  readonly idleTimeoutMs: number;
   /** Hosts that were unreachable and are not tried again. */
   readonly unreachable: Set<string>;
 }
@@ -22,11 +22,11 @@ export function currentHost(progress: Progress = quietProgress): HostEnvironment
   return {
     environment: process.env,
     platform,
-    cache: cacheFolder(process.env, platform),
+    cache: cacheDirectory(process.env, platform),
     projectRoot: projectRoot(),
     progress,
-    answerMs: 4_000,
-    silenceMs: 20_000,
+    responseTimeoutMs: 4_000,
+    idleTimeoutMs: 20_000,
     unreachable: new Set(),
   };
 }
@@ -78,14 +78,14 @@ function unsupported(system: string, processor: string): Error {
 }
 
 /** This project's cache directory, following the platform's convention. */
-export function cacheFolder(environment: NodeJS.ProcessEnv, { system }: Platform): string {
+export function cacheDirectory(environment: NodeJS.ProcessEnv, { system }: Platform): string {
   const home = environment.HOME ?? homedir();
   const usual = system === "darwin" ? join(home, "Library", "Caches") : join(home, ".cache");
   return join(environment.XDG_CACHE_HOME || usual, "pulumi-talos-upgrade");
 }
 
 /** `<cache>/<tool>/<version>/<platform>` */
-export function toolFolder(
+export function toolDirectory(
   cache: string,
   tool: { readonly name: string; readonly version: string },
   platform: Platform,

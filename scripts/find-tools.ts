@@ -1,5 +1,5 @@
-import { downloadWay, goBuildWay } from "./install-tool";
-import { cacheWay, environmentWay, pathWay } from "./look-up";
+import { downloadSource, goBuildSource } from "./install-tool";
+import { cacheSource, environmentSource, pathSource } from "./look-up";
 import { currentHost, type Progress, type HostEnvironment } from "./environment";
 import {
   type Attempt,
@@ -7,15 +7,15 @@ import {
   isToolMissing,
   type Tool,
   toolMissing,
-  type Way,
+  type ToolSource,
 } from "./tool";
 import { age, etcd, etcdutl, kubeApiserver, pulumi, talosctl, versitygw } from "./catalogue";
 
 /** Sources of an installed tool, in order of precedence. */
-export const lookUps: readonly Way[] = [environmentWay, pathWay, cacheWay];
+export const lookUps: readonly ToolSource[] = [environmentSource, pathSource, cacheSource];
 
 /** Downloads and builds come last. */
-export const allWays: readonly Way[] = [...lookUps, downloadWay, goBuildWay];
+export const allWays: readonly ToolSource[] = [...lookUps, downloadSource, goBuildSource];
 
 /** These install nothing, and reject if the binary is missing. */
 export const findPulumi = installationOf(pulumi);
@@ -48,15 +48,15 @@ function pathOf(tool: Tool) {
 /** Tries the sources in order. If none has the tool, the error gives the reason of each. */
 export async function getTool(
   tool: Tool,
-  ways: readonly Way[],
+  ways: readonly ToolSource[],
   host: HostEnvironment,
 ): Promise<Installation> {
   const need = needOfRun(tool, host);
   const attempts: Attempt[] = [];
   for (const way of ways) {
-    const outcome = await way.look(tool, host);
+    const outcome = await way.resolve(tool, host);
     if (outcome.kind === "found") return outcome.installation;
-    attempts.push({ way: way.name, reason: outcome.reason });
+    attempts.push({ source: way.name, reason: outcome.reason });
   }
   const error = toolMissing(tool, attempts);
   // A tool that the set-up must provide is an error, so that no test is skipped for it.
@@ -76,7 +76,7 @@ function needOfRun(tool: Tool, { environment }: HostEnvironment): Need | undefin
   if (need) return need;
   const reason = `all tests of "${purpose}" run without it, whatever is installed`;
   const advice = "have the test use a tool of this purpose, or change scripts/find-tools.ts.";
-  throw toolMissing(tool, [{ way: "purpose", reason }], advice);
+  throw toolMissing(tool, [{ source: "purpose", reason }], advice);
 }
 
 function needsOf(purpose: string): readonly Need[] {

@@ -7,7 +7,7 @@ import { extract, type Extract } from "tar-stream";
 import { execa } from "execa";
 import { coerce, gte } from "semver";
 import { downloadChecked, releasesAt } from "../provider/adapters/system/download";
-import { goProcessor, type HostEnvironment, toolFolder } from "./environment";
+import { goProcessor, type HostEnvironment, toolDirectory } from "./environment";
 import {
   found,
   type GoBuild,
@@ -16,13 +16,13 @@ import {
   type Outcome,
   type Release,
   type Tool,
-  type Way,
+  type ToolSource,
 } from "./tool";
-import { cacheWay, examine, markInstalled } from "./look-up";
+import { cacheSource, examine, markInstalled } from "./look-up";
 import { loadSetUp } from "./load-set-up";
 
 /** Downloads the official release. Accepts it only with the published SHA-256. */
-export const downloadWay: Way = { name: "download", look: downloadRelease };
+export const downloadSource: ToolSource = { name: "download", resolve: downloadRelease };
 
 async function downloadRelease(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   const { release } = tool;
@@ -56,7 +56,7 @@ async function downloadInto({ tool, release, host, address, directory }: Downloa
   const { checksums } = release;
   const list = typeof checksums === "string" ? checksums : checksums(host.platform);
   // After an interruption, the next attempt resumes this partial download.
-  const partialDirectory = `${toolFolder(host.cache, tool, host.platform)}.download`;
+  const partialDirectory = `${toolDirectory(host.cache, tool, host.platform)}.download`;
   await mkdir(partialDirectory, { recursive: true });
   const file = join(partialDirectory, basename(path));
   const published = { url: `${address}/${path}`, checksums: `${address}/${list}` };
@@ -88,7 +88,7 @@ async function writeEntries(entries: Extract, directory: string): Promise<void> 
 }
 
 /** Builds the Go module below `scripts/tools/`. Its go.sum pins every source. */
-export const goBuildWay: Way = { name: "go build", look: buildTool };
+export const goBuildSource: ToolSource = { name: "go build", resolve: buildTool };
 
 async function buildTool(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   const [first] = tool.builds;
@@ -185,7 +185,7 @@ export async function install(
   host: HostEnvironment,
   fill: (directory: string) => Promise<void>,
 ): Promise<Installation> {
-  const destination = toolFolder(host.cache, tool, host.platform);
+  const destination = toolDirectory(host.cache, tool, host.platform);
   const { withLock } = await loadSetUp("with-lock");
   const onWait = (holder: string) => {
     host.progress.note(
@@ -206,7 +206,7 @@ interface Installing {
 
 async function installLocked(installing: Installing): Promise<Installation> {
   const { tool, host, destination } = installing;
-  const already = await cacheWay.look(tool, host);
+  const already = await cacheSource.resolve(tool, host);
   if (already.kind === "found") return already.installation;
   const directory = `${destination}.new`;
   await rm(directory, { recursive: true, force: true });

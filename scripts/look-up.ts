@@ -3,7 +3,7 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { execa } from "execa";
-import { type HostEnvironment, toolFolder } from "./environment";
+import { type HostEnvironment, toolDirectory } from "./environment";
 import {
   found,
   type Installation,
@@ -11,11 +11,11 @@ import {
   type Outcome,
   type PathVariable,
   type Tool,
-  type Way,
+  type ToolSource,
 } from "./tool";
 
 /** A path from an environment variable. An invalid path is an error, because it was set on purpose. */
-export const environmentWay: Way = { name: "environment", look: findInEnvironment };
+export const environmentSource: ToolSource = { name: "environment", resolve: findInEnvironment };
 
 async function findInEnvironment(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   const { environment } = host;
@@ -43,10 +43,10 @@ async function findByVariable(
 }
 
 /** The first suitable binary on PATH. */
-export const pathWay: Way = { name: "PATH", look: findOnPath };
+export const pathSource: ToolSource = { name: "PATH", resolve: findOnPath };
 
 async function findOnPath(tool: Tool, { environment }: HostEnvironment): Promise<Outcome> {
-  const binaries = findProgram(tool.name, environment);
+  const binaries = findExecutables(tool.name, environment);
   if (binaries.length === 0) return missing(`no ${tool.name} on PATH`);
   const examined = await Promise.all(binaries.map((binary) => examine(binary, tool, environment)));
   const fitting = examined.find((each) => each.kind === "fits");
@@ -58,13 +58,13 @@ function reasonsOf(examined: readonly Examined[]): string {
 }
 
 /** Earlier downloads and builds in the cache. */
-export const cacheWay: Way = { name: "cache", look: findInCache };
+export const cacheSource: ToolSource = { name: "cache", resolve: findInCache };
 
 async function findInCache(
   tool: Tool,
   { cache, platform, environment }: HostEnvironment,
 ): Promise<Outcome> {
-  const directory = toolFolder(cache, tool, platform);
+  const directory = toolDirectory(cache, tool, platform);
   const binary = join(directory, tool.name);
   if (!existsSync(binary)) return missing(`nothing in ${directory}`);
   if (isInstalled(directory, tool)) return found({ binary, directory, version: tool.version });
@@ -90,7 +90,7 @@ export async function examine(
     return { kind: "broken", reason: `${binary} cannot be used: ${result.problem}` };
   }
   const { version } = result;
-  if (!tool.fits(version)) {
+  if (!tool.accepts(version)) {
     const reason = `${binary} is version ${version}, expected ${tool.wanted}`;
     return { kind: "unfit", version, reason };
   }
@@ -109,7 +109,8 @@ function missingCompanions(
   environment: NodeJS.ProcessEnv,
 ): readonly string[] {
   return tool.companions.filter(
-    (name) => !isExecutable(join(directory, name)) && findProgram(name, environment).length === 0,
+    (name) =>
+      !isExecutable(join(directory, name)) && findExecutables(name, environment).length === 0,
   );
 }
 
@@ -120,7 +121,7 @@ type VersionResult = { readonly version: string } | { readonly problem: string }
 async function readVersion(binary: string, tool: Tool): Promise<VersionResult> {
   const home = await mkdtemp(join(tmpdir(), "version-"));
   try {
-    const { arguments: args, pattern } = tool.versionQuestion;
+    const { arguments: args, pattern } = tool.versionCommand;
     const result = await execa(binary, args, {
       reject: false,
       timeout: 30_000,
@@ -140,7 +141,7 @@ function firstLine(text: string): string {
 }
 
 /** All executable files with this name on PATH, in order. */
-export function findProgram(name: string, environment: NodeJS.ProcessEnv): string[] {
+export function findExecutables(name: string, environment: NodeJS.ProcessEnv): string[] {
   const directories = (environment.PATH ?? "").split(delimiter).filter(Boolean);
   return directories.map((directory) => join(directory, name)).filter(isExecutable);
 }

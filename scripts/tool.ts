@@ -7,9 +7,9 @@ export interface Tool {
   readonly version: string;
   /** The suitable versions, for messages. */
   readonly wanted: string;
-  readonly fits: (version: string) => boolean;
+  readonly accepts: (version: string) => boolean;
   /** How to read the binary's version. */
-  readonly versionQuestion: {
+  readonly versionCommand: {
     readonly arguments: readonly string[];
     readonly pattern: RegExp;
   };
@@ -58,9 +58,9 @@ export interface Installation {
 }
 
 /** A source in which a tool is found, or from which it is installed. */
-export interface Way {
+export interface ToolSource {
   readonly name: string;
-  readonly look: (tool: Tool, host: HostEnvironment) => Promise<Outcome>;
+  readonly resolve: (tool: Tool, host: HostEnvironment) => Promise<Outcome>;
 }
 
 export type Outcome =
@@ -77,7 +77,7 @@ export function missing(reason: string): Outcome {
 
 /** A source that failed, and why. */
 export interface Attempt {
-  readonly way: string;
+  readonly source: string;
   readonly reason: string;
 }
 
@@ -85,8 +85,8 @@ const errorName = "ToolMissing";
 
 /** The error after all sources have failed, with their reasons and advice. The default advice is to install the tool. */
 export function toolMissing(tool: Tool, attempts: readonly Attempt[], advice?: string): Error {
-  const width = Math.max(...attempts.map(({ way }) => way.length), 0);
-  const tried = attempts.map(({ way, reason }) => `  ${way.padEnd(width)}  ${reason}`);
+  const width = Math.max(...attempts.map(({ source: way }) => way.length), 0);
+  const tried = attempts.map(({ source: way, reason }) => `  ${way.padEnd(width)}  ${reason}`);
   const variable = tool.variables[0]?.name ?? "";
   const lines = [
     `${tool.name} ${tool.wanted} is not available. Tried:`,

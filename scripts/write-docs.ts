@@ -9,7 +9,7 @@ import { hazardMeanings } from "../provider/plan/refusal";
 import { builtInMatrix } from "../provider/releases/matrix";
 import { steps } from "../provider/run/steps";
 import { checks } from "../provider/verify/checks";
-import { type ProofLevel, proofLevels } from "../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../provider/backup/settings";
 import { projectRoot } from "./project-root";
 import { type Member, readChoices, readDeclaration } from "./read-declaration";
 
@@ -58,12 +58,12 @@ function findingsPage(): string {
 /** Only the table of verification levels is generated. */
 function safetyPage(): string {
   const detected = JSON.parse(readText("test/simulation/noticed-defects.json")) as Readonly<
-    Record<string, readonly ProofLevel[]>
+    Record<string, readonly VerificationLevel[]>
   >;
-  const header = ["Snapshot defect", ...proofLevels.map((level) => `\`${level}\``)];
+  const header = ["Snapshot defect", ...verificationLevels.map((level) => `\`${level}\``)];
   const rows = Object.entries(detected).map(([defect, levels]) => [
     defect,
-    ...proofLevels.map((level) => (levels.includes(level) ? "yes" : "no")),
+    ...verificationLevels.map((level) => (levels.includes(level) ? "yes" : "no")),
   ]);
   return withSection(readText("docs/safety.md"), "verification levels", table(header, rows));
 }

@@ -9,7 +9,7 @@ import {
 } from "./control/simulator-arguments";
 import { describeEntry, describeSimulator, describeViolation } from "./control/simulator-state";
 import { type Simulator, startSimulator } from "./start-simulator";
-import { plantDefect } from "./cluster/defects/plant-defect";
+import { injectDefect } from "./cluster/defects/inject-defect";
 
 /** Starts a simulator and runs it until Ctrl-C. */
 async function main(): Promise<void> {
@@ -51,7 +51,7 @@ function readArguments(): SimulatorArguments {
 
 function injectDefects(simulator: Simulator, defects: SimulatorArguments["defects"]): void {
   try {
-    for (const defect of defects) plantDefect(simulator.sim, defect);
+    for (const defect of defects) injectDefect(simulator.sim, defect);
   } catch (error) {
     process.stderr.write(`--defect: ${error instanceof Error ? error.message : String(error)}\n`);
     process.exit(1);

@@ -8,7 +8,7 @@ import { readWithRetries } from "../provider/adapters/kubernetes/lazy-client";
 import type { Clock, Ports, Reporter } from "../provider/ports";
 import type { KubernetesInspection, TalosInspection } from "../provider/ports/inspection";
 import type { Journals, Leases } from "../provider/ports/leases";
-import { announceActs } from "./in-process/record-calls";
+import { withCallLogging } from "./in-process/record-calls";
 import { createLifeline, type Lifeline, requireKubernetesApi } from "./in-process/lifeline";
 import {
   backupStoresPort,
@@ -17,16 +17,16 @@ import {
   memoryFiles,
   restorationsPort,
 } from "./in-process/memory-files";
-import { outsidePort, type OutsideSimulated } from "./in-process/external-port";
+import { externalPort, type ExternalStubs } from "./in-process/external-port";
 import { talosApiPort, talosInspectionPort } from "./in-process/talos-api-port";
 import { type TalosctlFault, talosctlPort } from "./in-process/talosctl-port";
-import { answer } from "./kubernetes-api/answer-request";
+import { handleRequest } from "./kubernetes-api/handle-request";
 import { statusOf, toApiError } from "./kubernetes-api/api-error";
-import { beginning, settle, type VirtualClock } from "./cluster/clocks";
+import { simulationEpoch, settle, type VirtualClock } from "./cluster/clocks";
 import type { TalosctlCommand } from "./cluster/fault";
 import { kubernetesDelay } from "./cluster/faults/kubernetes-faults";
 import { clockOffset } from "./cluster/faults/upgrader-faults";
-import { evictPod } from "./cluster/kubernetes/budgets";
+import { evictPod } from "./cluster/kubernetes/pdbs";
 import type { SimulatedCluster } from "./cluster/types";
 
 export interface InProcessOptions {
@@ -38,7 +38,7 @@ export interface InProcessOptions {
   readonly talosctlFault?: (command: TalosctlCommand) => TalosctlFault | undefined;
   readonly onLine?: (line: ReportedLine) => void;
   /** The user's external commands and servers. By default they all succeed. */
-  readonly outside?: OutsideSimulated;
+  readonly outside?: ExternalStubs;
   /** Identifies this process in the log if there are several: the run ID in its lease. */
   readonly process?: string;
 }
@@ -84,12 +84,12 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
     files,
     restorations: restorationsPort(sim, lifeline, files),
     backupStores: backupStoresPort(files),
-    outside: outsidePort(lifeline, options.outside),
+    outside: externalPort(lifeline, options.outside),
     kill: () => {
       lifeline.cut();
     },
   };
-  return options.process === undefined ? ports : announceActs(sim, options.process, ports);
+  return options.process === undefined ? ports : withCallLogging(sim, options.process, ports);
 }
 
 const latencyMs = 2;
@@ -99,7 +99,7 @@ function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock
   const setting = {
     sim,
     operations: { evictPod },
-    calendar: (simulatedTime: number) => new Date(beginning + simulatedTime),
+    calendar: (simulatedTime: number) => new Date(simulationEpoch + simulatedTime),
     applied: new Map(),
   };
   const send = async (
@@ -112,7 +112,7 @@ function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock
     const url = new URL(path, "https://kubernetes");
     try {
       const request = { method, url, body: body ?? { mediaType: "", value: undefined } };
-      return answer(setting, request).body;
+      return handleRequest(setting, request).body;
     } catch (error) {
       const apiError = toApiError(error);
       throw new HttpFailure(apiError.code, JSON.stringify(statusOf(apiError)), {});
@@ -121,7 +121,7 @@ function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock
   const client: KubernetesClient = {
     get: (path) => send("GET", path),
     getText: async (path) => String(await send("GET", path)),
-    ask: ({ path, body, method = "POST", contentType = "application/json" }) =>
+    query: ({ path, body, method = "POST", contentType = "application/json" }) =>
       send(method, path, { mediaType: contentType, value: body }),
     write: async ({ method, path, contentType, body }) =>
       JSON.stringify(
@@ -171,7 +171,7 @@ export function recordingReporter(
 export function simulatedClockPort(sim: SimulatedCluster, lifeline: Lifeline): Clock {
   const offset = clockOffset(sim);
   return {
-    now: () => beginning + sim.clock.now() + offset,
+    now: () => simulationEpoch + sim.clock.now() + offset,
     sleep: (ms) => lifeline.wait(ms),
   };
 }

@@ -13,7 +13,7 @@ import {
   ownAccess,
   type Signing,
   signingFor,
-  today,
+  realNow,
 } from "./pki/access";
 import type { CertificateAuthority } from "./pki/certificate-authority";
 import { type RealPrograms, type RealServers, startRealServers } from "./processes/real-servers";
@@ -21,8 +21,8 @@ import { openTalosApi } from "./talos-api/talos-api";
 import { scaledClock, type SimulatedClock } from "./cluster/clocks";
 import { createCluster, type CreateClusterOptions } from "./cluster/create-cluster";
 import { operations, type Operations } from "./cluster/operations";
-import { demandUp } from "./cluster/play";
-import { recordFact } from "./cluster/record";
+import { requireUp } from "./cluster/procedure";
+import { recordEvent } from "./cluster/record";
 import type { SimulatedCluster } from "./cluster/types";
 
 export interface SimulatorOptions {
@@ -79,7 +79,7 @@ const defaultFactor = 0.04;
 export async function startSimulator(options: SimulatorOptions): Promise<Simulator> {
   const factor = options.factor ?? defaultFactor;
   const clock = scaledClock(factor);
-  const startedAt = today();
+  const startedAt = realNow();
   const calendar = (simulatedTime: number): Date => new Date(startedAt + simulatedTime * factor);
   const realClock = scaledClock(1);
   const admission = openAdmission(options.latencyMs ?? 0, realClock);
@@ -192,8 +192,8 @@ function mirrorsAt({ options }: SimulatedCluster, host: string): string {
 /** `MachineService.EtcdSnapshot` with an external file, such as the snapshot of a real etcd. */
 export function servedSnapshot(file: () => Uint8Array): Operations["snapshotEtcd"] {
   return (sim, node) => {
-    demandUp(node);
-    recordFact(sim, { node: node.name, action: "etcd-snapshot", detail: "external file" });
+    requireUp(node);
+    recordEvent(sim, { node: node.name, action: "etcd-snapshot", detail: "external file" });
     return file();
   };
 }

@@ -1,6 +1,5 @@
 # A stack's configuration, with every setting. Copy it to Pulumi.<stack>.yaml, keep what you need, and run
 #   pulumi stack init <stack>
-#   pulumi config set --secret talosconfig < talosconfig
 #   pulumi preview --diff
 # In your own project, replace pulumi-talos-upgrade with its name, and pass stackSettings() as the resource's arguments.
 config:

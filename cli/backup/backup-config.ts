@@ -6,7 +6,7 @@ import { readInCluster } from "../../provider/lifecycle/connect/read-access";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { anyVersions } from "../lease";
 import { rememberSecrets } from "../../provider/errors/redact";
-import { fromYaml, longestFile, yamlValue } from "../../provider/model/parse-yaml";
+import { fromYaml, maxFileLength, yamlValue } from "../../provider/model/parse-yaml";
 import { resolvePath } from "../../provider/model/home-directory";
 import { invisibleInYamlSyntax } from "../../provider/model/invisible-characters";
 
@@ -105,7 +105,7 @@ async function readValues(
   if (text === undefined) return "the file does not exist";
   if (typeof text !== "string") return text.message;
   rememberSecrets(text);
-  const read = fromYaml(text, longestFile, yamlValue);
+  const read = fromYaml(text, maxFileLength, yamlValue);
   if (read.kind === "problem") return `it ${read.problem}`;
   const invisible = invisibleInYamlSyntax(text);
   if (invisible !== undefined) return invisible;

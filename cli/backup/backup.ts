@@ -4,12 +4,18 @@ import type { BackupState } from "../../provider/model/state";
 import { indentContinuation } from "../../provider/model/text";
 import { readEnvironment } from "../../provider/adapters/system/environment";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  Failure,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { leaseFlags, withoutArguments } from "../lease";
 import type { ClusterToBackUp, BackupAccess } from "./open-cluster";
 import { backupSubjectOf } from "../../provider/backup/subject";
-import { proofLevels } from "../../provider/backup/settings";
+import { verificationLevels } from "../../provider/backup/settings";
 import type { TakenBackup } from "./take-now";
 import { resolvePath } from "../../provider/model/home-directory";
 
@@ -21,19 +27,19 @@ export const backupCommand: Command = {
     ...leaseFlags,
     config: {
       kind: "text",
-      means:
+      description:
         "settings file for scheduled backups; needs only the Talos role os:etcd:backup and applies the retention policy",
     },
     directory: {
       kind: "text",
-      means: "backup directory; default: the stack's backup.directory, or talos-backups",
+      description: "backup directory; default: the stack's backup.directory, or talos-backups",
     },
     level: {
       kind: "text",
-      means: `verification level: ${proofLevels.join(", ")}; default: the stack's backup.proof, or read`,
-      choices: proofLevels,
+      description: `verification level: ${verificationLevels.join(", ")}; default: the stack's backup.proof, or read`,
+      choices: verificationLevels,
     },
-    json: { kind: "switch", means: "print JSON on one line" },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
     ["backup", "with the settings of the selected stack"],
@@ -46,18 +52,18 @@ export const backupCommand: Command = {
   failureAsJson: backupFailureAsJson,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   const { texts } = given;
   const config = texts.get("config");
   const levelText = texts.get("level");
-  const level = proofLevels.find((each) => each === levelText);
+  const level = verificationLevels.find((each) => each === levelText);
   const levelErrors =
     levelText === undefined || level !== undefined
       ? []
       : [
           {
             property: "--level",
-            reason: `${JSON.stringify(levelText)} is not a verification level: use one of ${proofLevels.join(", ")}`,
+            reason: `${JSON.stringify(levelText)} is not a verification level: use one of ${verificationLevels.join(", ")}`,
           },
         ];
   const read =
@@ -84,13 +90,13 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
     config === undefined
       ? () => takeOnDemand(request, terminal)
       : () => takeOnSchedule({ ...request, clusterName }, terminal);
-  return { kind: "ready", answer: () => execute(given, take) };
+  return { kind: "ready", run: () => execute(given, take) };
 }
 
 /** `--directory` is validated like `backup.directory`, because it also gets a `.gitignore`. */
 async function validateDirectoryFlag(
   path: string,
-  { texts }: Given,
+  { texts }: ParsedArguments,
   { directory }: Terminal,
 ): Promise<readonly ValidationError[]> {
   const { validateBackup } = await import("../../provider/backup/directory/validate-directory.js");
@@ -115,7 +121,7 @@ type Read =
     }
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-async function readFlags(given: Given, terminal: Terminal): Promise<Read> {
+async function readFlags(given: ParsedArguments, terminal: Terminal): Promise<Read> {
   // Imported lazily to keep startup fast.
   const { readRequest } = await import("../plan/plan-request.js");
   return readRequest(given, {
@@ -125,7 +131,7 @@ async function readFlags(given: Given, terminal: Terminal): Promise<Read> {
   });
 }
 
-async function readConfig({ texts }: Given, { directory }: Terminal): Promise<Read> {
+async function readConfig({ texts }: ParsedArguments, { directory }: Terminal): Promise<Read> {
   const { readBackupConfig } = await import("./backup-config.js");
   const { variables } = readEnvironment();
   const host = { directory, files: systemFiles, variables };
@@ -165,7 +171,10 @@ async function takeOnSchedule(
   return takeAndRetain(request, { ...dependencies, open, progress });
 }
 
-async function execute({ switches }: Given, take: () => Promise<TakenBackup>): Promise<Answer> {
+async function execute(
+  { switches }: ParsedArguments,
+  take: () => Promise<TakenBackup>,
+): Promise<CommandResult> {
   const { backup, messages } = await take();
   const stdout = switches.has("json")
     ? `${JSON.stringify(backupAsJson(backup))}\n`

@@ -1,23 +1,29 @@
-import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  Failure,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import { leaseFlags } from "../lease";
 import type { Terminal } from "../command-line/terminal";
 import { bucketAccess, bucketFlags, parseStore } from "./restore/location";
 import { readStackStores } from "./stack-stores";
 import type { StoreSetting } from "../../provider/backup/settings";
 import { printable } from "../../provider/model/text";
-import type { Listing, PlacedBackup } from "../../provider/backup/archive/read-backups";
+import type { Listing, LocatedBackup } from "../../provider/backup/archive/read-backups";
 
 export const listBackupsCommand: Command = {
   name: "list-backups",
   summary: "list the backups in a directory, a bucket, or all stores of a stack",
   positional: {
     name: "store",
-    means: "directory or s3://bucket/prefix; default: the stack's stores",
+    description: "directory or s3://bucket/prefix; default: the stack's stores",
   },
   flags: {
     ...leaseFlags,
     ...bucketFlags,
-    json: { kind: "switch", means: "print JSON on one line" },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
     ["list-backups", "in the stores of the selected stack"],
@@ -29,29 +35,35 @@ export const listBackupsCommand: Command = {
   failureAsJson: listFailureAsJson,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   const { positional } = given;
   if (positional === undefined) return prepareForStack(given, terminal);
   const { directory } = terminal;
   const store = parseStore(positional, { directory, ...bucketAccess(given) });
   if (store === undefined)
     return invalid("is not a backup location: pass a directory or s3://bucket/prefix");
-  return { kind: "ready", answer: () => execute(given, [store]) };
+  return { kind: "ready", run: () => execute(given, [store]) };
 }
 
-function invalid(reason: string): Prepared {
+function invalid(reason: string): PreparedCommand {
   return { kind: "invalid", validationErrors: [{ property: "the store", reason }] };
 }
 
-async function prepareForStack(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepareForStack(
+  given: ParsedArguments,
+  terminal: Terminal,
+): Promise<PreparedCommand> {
   const read = await readStackStores(given, terminal);
   if (read === undefined)
     return invalid("is missing: pass a directory, s3://bucket/prefix, or --stack");
   if (read.kind === "invalid") return read;
-  return { kind: "ready", answer: () => execute(given, read.stores) };
+  return { kind: "ready", run: () => execute(given, read.stores) };
 }
 
-async function execute({ switches }: Given, stores: readonly StoreSetting[]): Promise<Answer> {
+async function execute(
+  { switches }: ParsedArguments,
+  stores: readonly StoreSetting[],
+): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { listStored } = await import("../../provider/backup/archive/read-backups.js");
   const listings = await listStored(dependencies.backupStores, stores);
@@ -110,14 +122,14 @@ export function describeListings(listings: readonly Listing[]): string {
   return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
-type Cluster = PlacedBackup["manifest"]["cluster"];
+type Cluster = LocatedBackup["manifest"]["cluster"];
 
 function nameWithUid({ name, uid }: Cluster): string {
   return `${name} (${uid})`;
 }
 
 function describeBackup(
-  { manifest, snapshotPlace, size, isComplete }: PlacedBackup,
+  { manifest, snapshotPlace, size, isComplete }: LocatedBackup,
   nameOf: (cluster: Cluster) => string,
 ): string {
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
@@ -169,7 +181,7 @@ export function listFailureAsJson({ message }: Failure): ListingAsJson {
   return { backups: [], failures: [{ place: null, reason: message }] };
 }
 
-function backupAsJson({ manifest, snapshotPlace, size, isComplete }: PlacedBackup): BackupAsJson {
+function backupAsJson({ manifest, snapshotPlace, size, isComplete }: LocatedBackup): BackupAsJson {
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
   return {
     place: snapshotPlace,

@@ -2,7 +2,12 @@ import { systemFiles } from "../../provider/adapters/system/files";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import type { Request } from "../../provider/model/request";
-import type { Answer, Command, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { leaseFlags, withoutArguments } from "../lease";
 import {
@@ -27,12 +32,12 @@ export const restoreHelpCommand: Command = {
     ...accessFlags,
     identity: {
       kind: "text",
-      means: "age identity file, for an encrypted snapshot; default identity.txt",
+      description: "age identity file, for an encrypted snapshot; default identity.txt",
     },
     ...bucketFlags,
     "other-cluster": {
       kind: "switch",
-      means: "print the commands even if the snapshot belongs to another cluster",
+      description: "print the commands even if the snapshot belongs to another cluster",
     },
   },
   examples: [
@@ -46,7 +51,7 @@ export const restoreHelpCommand: Command = {
   prepare,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   const located = readLocation(given.positional, terminal.directory);
   // Imported lazily to keep startup fast.
   const { readRequest } = await import("../plan/plan-request.js");
@@ -63,11 +68,11 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
     return { kind: "invalid", validationErrors: [...validationErrors, ...flagErrors] };
   }
   const { location } = located;
-  return { kind: "ready", answer: () => execute(given, { location, request: read.request }) };
+  return { kind: "ready", run: () => execute(given, { location, request: read.request }) };
 }
 
 /** A secret passed to the wrong flag must not end up in the script. */
-async function validationErrorsIn({ texts }: Given): Promise<readonly ValidationError[]> {
+async function validationErrorsIn({ texts }: ParsedArguments): Promise<readonly ValidationError[]> {
   const { path } = await import("../../provider/inputs/fields.js");
   const { endpoint } = await import("../../provider/backup/arguments.js");
   return Object.entries({ identity: path, endpoint }).flatMap(([flag, schema]) =>
@@ -79,9 +84,9 @@ async function validationErrorsIn({ texts }: Given): Promise<readonly Validation
 }
 
 async function execute(
-  given: Given,
+  given: ParsedArguments,
   { location, request }: { readonly location: BackupLocation; readonly request: Request },
-): Promise<Answer> {
+): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { openTalos } = await import("./open-cluster.js");
   const { requireFile } = await import("./restore/open-location.js");

@@ -1,4 +1,4 @@
-import type { Given } from "../command-line/command";
+import type { ParsedArguments } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
 import type { ValidationError } from "../../provider/inputs/validation-error";
@@ -11,7 +11,7 @@ type StackStores =
 
 /** Returns the backup stores of the given or selected stack, or undefined without one. Throws STACK_FILE_UNUSABLE. */
 export async function readStackStores(
-  given: Given,
+  given: ParsedArguments,
   terminal: Terminal,
 ): Promise<StackStores | undefined> {
   // Imported lazily, because they load the schema of all arguments.

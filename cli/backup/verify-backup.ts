@@ -1,11 +1,18 @@
-import type { Answer, Command, Failure, Flag, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  Failure,
+  Flag,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { stackFlags } from "../plan/stack-flags";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { printable } from "../../provider/model/text";
 import type { Files } from "../../provider/ports";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import { type ProofLevel, proofLevels } from "../../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../../provider/backup/settings";
 import {
   type BackupLocation,
   type BucketAccess,
@@ -21,14 +28,14 @@ import { resolvePath } from "../../provider/model/home-directory";
 
 /** Secrets are passed as files, because other users of the machine can see the command line. */
 const identityFlags: Readonly<Record<string, Flag>> = {
-  identity: { kind: "text", means: "age identity file, for an encrypted snapshot" },
+  identity: { kind: "text", description: "age identity file, for an encrypted snapshot" },
   "passphrase-file": {
     kind: "text",
-    means: "file whose first line is the passphrase, for a passphrase-encrypted snapshot",
+    description: "file whose first line is the passphrase, for a passphrase-encrypted snapshot",
   },
 };
 
-const defaultLevel: ProofLevel = "read";
+const defaultLevel: VerificationLevel = "read";
 
 export const verifyBackupCommand: Command = {
   name: "verify-backup",
@@ -38,12 +45,12 @@ export const verifyBackupCommand: Command = {
     ...stackFlags,
     level: {
       kind: "text",
-      means: `verification level: ${proofLevels.join(", ")}; default ${defaultLevel}`,
-      choices: proofLevels,
+      description: `verification level: ${verificationLevels.join(", ")}; default ${defaultLevel}`,
+      choices: verificationLevels,
     },
     ...identityFlags,
     ...bucketFlags,
-    json: { kind: "switch", means: "print JSON on one line" },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
     ["verify-backup talos-backups/demo.snapshot", "read every key"],
@@ -57,10 +64,10 @@ export const verifyBackupCommand: Command = {
   failureAsJson: verifyFailureAsJson,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   const located = readLocation(given.positional, terminal.directory);
   const levelText = given.texts.get("level") ?? defaultLevel;
-  const level = proofLevels.find((each) => each === levelText);
+  const level = verificationLevels.find((each) => each === levelText);
   if (located.kind === "invalid" || level === undefined) {
     const validationErrors = [
       ...(located.kind === "invalid" ? located.validationErrors : []),
@@ -73,13 +80,13 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (read?.kind === "invalid") return read;
   const { bucketOfStack } = await import("./restore/recovery.js");
   const bucket = bucketOfStack(location, bucketAccess(given), read?.stores ?? []);
-  return { kind: "ready", answer: () => execute(given, terminal, { location, level, bucket }) };
+  return { kind: "ready", run: () => execute(given, terminal, { location, level, bucket }) };
 }
 
 /** The stack only supplies a bucket's endpoint and region, so a selected stack that cannot be read is skipped. */
 async function storesFor(
   { kind }: BackupLocation,
-  given: Given,
+  given: ParsedArguments,
   terminal: Terminal,
 ): ReturnType<typeof readStackStores> {
   const { texts } = given;
@@ -94,27 +101,27 @@ async function storesFor(
 }
 
 function levelError(levelText: string): ValidationError {
-  const reason = `${JSON.stringify(levelText)} is not a verification level: use one of ${proofLevels.join(", ")}`;
+  const reason = `${JSON.stringify(levelText)} is not a verification level: use one of ${verificationLevels.join(", ")}`;
   return { property: "--level", reason };
 }
 
 async function execute(
-  given: Given,
+  given: ParsedArguments,
   { directory }: Terminal,
   wanted: {
     readonly location: BackupLocation;
-    readonly level: ProofLevel;
+    readonly level: VerificationLevel;
     readonly bucket: BucketAccess;
   },
-): Promise<Answer> {
+): Promise<CommandResult> {
   // Imported lazily to keep startup fast.
   const { dependencies } = await import("../../provider/lifecycle.js");
-  const { withScratchFolder } =
+  const { withTemporaryDirectory } =
     await import("../../provider/adapters/system/temporary-directory.js");
   const { verifySnapshot } = await import("./restore/verify-snapshot.js");
   const { UpgradeError } = await import("../../provider/errors/upgrade-error.js");
   const identities = await readIdentities(given, { directory, files: dependencies.files });
-  const verification = await withScratchFolder(({ path: scratch }) =>
+  const verification = await withTemporaryDirectory(({ path: scratch }) =>
     verifySnapshot(dependencies, { ...wanted, identities, scratch }),
   );
   const { place, problems } = verification;
@@ -190,7 +197,7 @@ export function verifyFailureAsJson({ message }: Failure): VerificationAsJson {
 
 /** Reads the identity and passphrase files. BACKUP_UNREADABLE omits the path, which may be the secret itself. */
 export async function readIdentities(
-  { texts }: Given,
+  { texts }: ParsedArguments,
   { directory, files }: { readonly directory: string; readonly files: Pick<Files, "readText"> },
 ): Promise<Identities | undefined> {
   const read = async (flag: string): Promise<string | undefined> => {

@@ -5,7 +5,7 @@ import type { Terminal } from "./terminal";
 type ExitCode = 0 | 1 | 2;
 
 /** The output and exit code of a command. Each text is empty or ends with a newline. */
-export interface Answer {
+export interface CommandResult {
   readonly exitCode: ExitCode;
   readonly stdout: string;
   readonly stderr: string;
@@ -15,7 +15,7 @@ export interface Answer {
 export interface Flag {
   readonly kind: "switch" | "text" | "list";
   /** Help text: one clause, without a full stop. */
-  readonly means: string;
+  readonly description: string;
   /** Values for shell completion. The command validates the flag itself. */
   readonly choices?: readonly string[];
 }
@@ -23,13 +23,13 @@ export interface Flag {
 /** The positional argument of a command. */
 export interface Positional {
   readonly name: string;
-  readonly means: string;
+  readonly description: string;
   /** The accepted values; omitted for a free-form argument, such as a file name. */
   readonly choices?: readonly string[];
 }
 
 /** The parsed arguments of a command, keyed by flag name without dashes. */
-export interface Given {
+export interface ParsedArguments {
   readonly texts: ReadonlyMap<string, string>;
   /** Values can also be comma-separated: `--allow a,b` equals `--allow a --allow b`. */
   readonly lists: ReadonlyMap<string, readonly string[]>;
@@ -39,11 +39,11 @@ export interface Given {
 
 interface ReadyCommand {
   readonly kind: "ready";
-  readonly answer: () => Promise<Answer>;
+  readonly run: () => Promise<CommandResult>;
 }
 
 /** The result of validating a command's arguments. */
-export type Prepared =
+export type PreparedCommand =
   | ReadyCommand
   /** All validation errors. Each property is a flag, with its dashes. */
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
@@ -67,7 +67,7 @@ export interface Command {
   readonly exitCodes?: string;
   /** Its stdout is a script to paste, so it is not redacted. The command itself rejects secrets in its flags. */
   readonly printsScript?: boolean;
-  readonly prepare: (given: Given, terminal: Terminal) => Promise<Prepared>;
+  readonly prepare: (given: ParsedArguments, terminal: Terminal) => Promise<PreparedCommand>;
   /** The `--json` output of a failed command, which has the same shape as that of a successful one. */
   readonly failureAsJson?: (failure: Failure) => unknown;
 }

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
-import type { Command, Flag, Given } from "./command";
+import type { Command, Flag, ParsedArguments } from "./command";
 import { wrapLine } from "./wrap";
 
 /** A parsed command line. Only its syntax has been checked. */
@@ -10,7 +10,7 @@ type CommandLine =
   | {
       readonly kind: "command";
       readonly command: Command;
-      readonly given: Given;
+      readonly given: ParsedArguments;
       readonly validationErrors: readonly ValidationError[];
     }
   | { readonly kind: "no-command"; readonly validationErrors: readonly ValidationError[] };
@@ -65,7 +65,7 @@ function tokensOf(words: readonly string[], flags: Command["flags"]): readonly T
 function read(
   tokens: readonly Token[],
   command: Command,
-): { readonly given: Given; readonly validationErrors: readonly ValidationError[] } {
+): { readonly given: ParsedArguments; readonly validationErrors: readonly ValidationError[] } {
   const options = tokens.filter((token) => token.kind === "option");
   const unknown = options.filter(({ name }) => !Object.hasOwn(command.flags, name));
   // A word after an unknown flag is assumed to be its value.
@@ -196,8 +196,9 @@ const defaultExitCodes =
 
 function commandHelp(command: Command, columns: number): string {
   const { summary, positional, flags, examples } = command;
-  const words = positional === undefined ? [] : [[positional.name, positional.means] as const];
-  const listed = Object.entries(flags).map(([name, { kind, means, choices }]) => {
+  const words =
+    positional === undefined ? [] : [[positional.name, positional.description] as const];
+  const listed = Object.entries(flags).map(([name, { kind, description: means, choices }]) => {
     const value = kind === "switch" ? "" : choices === undefined ? " <text>" : " <name>";
     return [`--${name}${value}`, means] as const;
   });

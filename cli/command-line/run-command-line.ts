@@ -7,8 +7,8 @@ import { adviceOf, UpgradeError } from "../../provider/errors/upgrade-error";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { indentContinuation } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
-import { askPerson, openTerminal, type Terminal } from "./terminal";
-import type { Answer, Command, Given } from "./command";
+import { promptYesNo, openTerminal, type Terminal } from "./terminal";
+import type { CommandResult, Command, ParsedArguments } from "./command";
 import { forTerminal } from "./output";
 import { wrapText } from "./wrap";
 import { logProgress, terminalProgress } from "./progress";
@@ -39,20 +39,20 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
       });
     },
     ...(isInteractive && {
-      confirm: (question: string) => askPerson(question, { input: stdin, output: stderr }),
+      confirm: (question: string) => promptYesNo(question, { input: stdin, output: stderr }),
     }),
   });
   // Deadline timers are unref'd. Without this one, a command that hangs would exit with 0 before its deadline.
   setInterval(() => undefined, 60_000);
   // Node would print the unredacted error with its chain of causes.
-  const crash = new Promise<Answer>((resolve) => {
+  const crash = new Promise<CommandResult>((resolve) => {
     process.on("uncaughtException", (error) => {
       resolve(forOutput(errorResult(error, terminal), terminal));
     });
   });
   const words = process.argv.slice(2);
   const result = await Promise.race([
-    answerTo(words, { commands, version: ownVersion() }, terminal),
+    executeCommandLine(words, { commands, version: ownVersion() }, terminal),
     crash,
   ]);
   progress.end();
@@ -77,15 +77,18 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
  * Parses and runs a command line. Returns its output with secrets redacted and untrusted control characters
  * escaped. Never throws.
  */
-export async function answerTo(
+export async function executeCommandLine(
   words: readonly string[],
   program: Omit<Program, "columns">,
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<CommandResult> {
   return forOutput(await dispatch(words, program, terminal), terminal);
 }
 
-function forOutput({ exitCode, stdout, stderr }: Answer, { widths }: Terminal): Answer {
+function forOutput(
+  { exitCode, stdout, stderr }: CommandResult,
+  { widths }: Terminal,
+): CommandResult {
   return {
     exitCode,
     stdout: forTerminal(stdout),
@@ -97,7 +100,7 @@ async function dispatch(
   words: readonly string[],
   program: Omit<Program, "columns">,
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<CommandResult> {
   rememberSecrets(JSON.stringify(words));
   const parsed = parseCommandLine(words, {
     ...program,
@@ -127,17 +130,17 @@ async function run(
     validationErrors,
   }: {
     readonly command: Command;
-    readonly given: Given;
+    readonly given: ParsedArguments;
     readonly validationErrors: readonly ValidationError[];
   },
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<CommandResult> {
   try {
     const prepared = await command.prepare(given, terminal);
     if (prepared.kind === "invalid")
       throw usageError(mergeErrors(validationErrors, prepared.validationErrors), command);
     if (validationErrors.length > 0) throw usageError(validationErrors, command);
-    return await prepared.answer();
+    return await prepared.run();
   } catch (error) {
     const result = errorResult(error, terminal);
     if (command.failureAsJson === undefined || !given.switches.has("json")) return result;
@@ -146,7 +149,7 @@ async function run(
   }
 }
 
-function errorResult(error: unknown, { stderr }: Terminal): Answer {
+function errorResult(error: unknown, { stderr }: Terminal): CommandResult {
   const { message, values } = toUpgradeError(error);
   const [title = "", ...rest] = Object.values(values)
     .map(String)

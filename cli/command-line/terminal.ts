@@ -28,7 +28,7 @@ export interface Paint {
   readonly strong: (text: string) => string;
   readonly faint: (text: string) => string;
   readonly good: (text: string) => string;
-  readonly doubtful: (text: string) => string;
+  readonly warn: (text: string) => string;
   readonly bad: (text: string) => string;
 }
 
@@ -57,7 +57,7 @@ const plain: Paint = {
   strong: identity,
   faint: identity,
   good: identity,
-  doubtful: identity,
+  warn: identity,
   bad: identity,
 };
 
@@ -65,7 +65,7 @@ const coloured: Paint = {
   strong: styled(1, 22),
   faint: styled(2, 22),
   good: styled(32, 39),
-  doubtful: styled(33, 39),
+  warn: styled(33, 39),
   bad: styled(31, 39),
 };
 
@@ -108,7 +108,7 @@ function identity(text: string): string {
 }
 
 /** Prompts for confirmation. Anything but yes, including end of input, means no. */
-export async function askPerson(
+export async function promptYesNo(
   question: string,
   streams: {
     readonly input: NodeJS.ReadableStream;

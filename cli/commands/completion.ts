@@ -1,12 +1,12 @@
 import { completionKey, programName } from "../command-line/parse-command-line";
-import type { Command, Prepared } from "../command-line/command";
+import type { Command, PreparedCommand } from "../command-line/command";
 
 const shells = ["bash", "zsh"] as const;
 
 export const completionCommand: Command = {
   name: "completion",
   summary: "print a script that completes commands, flags and hazards in bash or zsh",
-  positional: { name: "shell", means: "bash or zsh", choices: shells },
+  positional: { name: "shell", description: "bash or zsh", choices: shells },
   flags: {},
   examples: [
     ["completion bash >> ~/.bashrc", "for bash"],
@@ -17,7 +17,7 @@ export const completionCommand: Command = {
   prepare: ({ positional }) => Promise.resolve(prepare(positional)),
 };
 
-function prepare(wanted: string | undefined): Prepared {
+function prepare(wanted: string | undefined): PreparedCommand {
   const shell = shells.find((each) => each === wanted);
   if (shell === undefined) {
     const property = wanted === undefined ? "a shell" : JSON.stringify(wanted);
@@ -25,7 +25,7 @@ function prepare(wanted: string | undefined): Prepared {
     return { kind: "invalid", validationErrors: [{ property, reason }] };
   }
   const stdout = scripts[shell];
-  return { kind: "ready", answer: () => Promise.resolve({ exitCode: 0, stdout, stderr: "" }) };
+  return { kind: "ready", run: () => Promise.resolve({ exitCode: 0, stdout, stderr: "" }) };
 }
 
 /** Both scripts fall back to file names when there are no candidates. */

@@ -5,7 +5,12 @@ import { readMatrix } from "../../provider/lifecycle/connect/matrix-file";
 import { makePlan } from "../../provider/plan/make-plan";
 import { withAllowedHazards } from "../../provider/releases/advisories";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Answer, Command, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import { describeRefusals, readHazards } from "../command-line/describe-refusals";
 import type { Terminal } from "../command-line/terminal";
 import {
@@ -38,19 +43,19 @@ export const pathCommand: Command = {
   name: "path",
   summary: "show the shortest safe upgrade path between two pairs of versions, offline",
   flags: {
-    from: { kind: "text", means: "running versions: Talos/Kubernetes" },
-    to: { kind: "text", means: "requested versions: Talos/Kubernetes" },
+    from: { kind: "text", description: "running versions: Talos/Kubernetes" },
+    to: { kind: "text", description: "requested versions: Talos/Kubernetes" },
     nodes: {
       kind: "text",
-      means: "control-plane nodes and workers, such as 1+2; default 3",
+      description: "control-plane nodes and workers, such as 1+2; default 3",
     },
     allow: {
       kind: "list",
-      means: `accept a hazard, repeatable: ${hazards.join(", ")}`,
+      description: `accept a hazard, repeatable: ${hazards.join(", ")}`,
       choices: hazards,
     },
-    matrix: { kind: "text", means: "file with additional support matrix entries" },
-    json: { kind: "switch", means: "print JSON on one line" },
+    matrix: { kind: "text", description: "file with additional support matrix entries" },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   exitCodes: "0 if the versions are the same, 2 if there is a path, 1 if it is refused.",
   examples: [
@@ -66,7 +71,7 @@ export const pathCommand: Command = {
   failureAsJson: pathFailureAsJson,
 };
 
-function prepare(given: Given, terminal: Terminal): Prepared {
+function prepare(given: ParsedArguments, terminal: Terminal): PreparedCommand {
   const from = readPair("--from", given.texts.get("from"));
   const to = readPair("--to", given.texts.get("to"));
   const nodes = given.texts.get("nodes");
@@ -93,7 +98,7 @@ function prepare(given: Given, terminal: Terminal): Prepared {
     matrix: matrix === undefined ? undefined : resolvePath(terminal.directory, matrix),
     asJson: given.switches.has("json"),
   };
-  return { kind: "ready", answer: () => runPath(options, terminal) };
+  return { kind: "ready", run: () => runPath(options, terminal) };
 }
 
 function sizeError(text: string | undefined): ValidationError {
@@ -101,7 +106,7 @@ function sizeError(text: string | undefined): ValidationError {
   return { property: "--nodes", reason };
 }
 
-async function runPath(options: PathOptions, terminal: Terminal): Promise<Answer> {
+async function runPath(options: PathOptions, terminal: Terminal): Promise<CommandResult> {
   const { from, to, size, allow } = options;
   const matrix = await readMatrix(options.matrix, systemFiles);
   const cluster = syntheticCluster(from, size);
@@ -127,7 +132,7 @@ async function runPath(options: PathOptions, terminal: Terminal): Promise<Answer
   };
 }
 
-function exitCodeOf({ hops, refusals, advisories }: PathSummary): Answer["exitCode"] {
+function exitCodeOf({ hops, refusals, advisories }: PathSummary): CommandResult["exitCode"] {
   const isBlocked = advisories.some((each) => each.severity === "blocker" && !each.conditional);
   if (refusals.length > 0 || isBlocked) return 1;
   return hops.length === 0 ? 0 : 2;

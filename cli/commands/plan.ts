@@ -1,7 +1,12 @@
 import type { VersionPair } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Answer, Command, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import { describeRefusals } from "../command-line/describe-refusals";
 import type { Terminal } from "../command-line/terminal";
 import { argumentFlags } from "../plan/flag-arguments";
@@ -23,7 +28,7 @@ export const planCommand: Command = {
   flags: {
     ...stackFlags,
     ...argumentFlags,
-    json: { kind: "switch", means: "print JSON on one line" },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
     ["plan", "with the settings of the selected stack"],
@@ -38,19 +43,19 @@ export const planCommand: Command = {
   failureAsJson: planFailureAsJson,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
   const { readRequest } = await import("../plan/plan-request.js");
   const read = await readRequest(given, { ...terminal, files: systemFiles });
   if (read.kind === "invalid") return read;
   const asJson = given.switches.has("json");
-  return { kind: "ready", answer: () => runPlan(read.request, { asJson, terminal }) };
+  return { kind: "ready", run: () => runPlan(read.request, { asJson, terminal }) };
 }
 
 async function runPlan(
   request: Request,
   { asJson, terminal }: { readonly asJson: boolean; readonly terminal: Terminal },
-): Promise<Answer> {
+): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { previewUpgrade } = await import("../../provider/lifecycle/engine/preview.js");
   const view = viewOf(await previewUpgrade(request, dependencies), request);
@@ -68,7 +73,7 @@ async function runPlan(
   };
 }
 
-const exitCodes: Readonly<Record<Verdict, Answer["exitCode"]>> = {
+const exitCodes: Readonly<Record<Verdict, CommandResult["exitCode"]>> = {
   nothing: 0,
   pending: 2,
   refused: 1,

@@ -1,6 +1,6 @@
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Command, Given, Prepared } from "../command-line/command";
+import type { Command, ParsedArguments, PreparedCommand } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { argumentFlags } from "../plan/flag-arguments";
 import { stackFlags } from "../plan/stack-flags";
@@ -17,16 +17,20 @@ export const rehearseCommand: Command = {
   flags: {
     ...stackFlags,
     ...argumentFlags,
-    page: { kind: "text", means: `path of the HTML page; default: ${defaultPage}` },
+    page: { kind: "text", description: `path of the HTML page; default: ${defaultPage}` },
     runs: {
       kind: "text",
-      means: "number of simulation runs; default: one fault-free and one per failure scenario",
+      description:
+        "number of simulation runs; default: one fault-free and one per failure scenario",
     },
-    stories: { kind: "text", means: "alias of --runs" },
-    save: { kind: "text", means: "save the cluster to this file, without secrets" },
-    anonymous: { kind: "switch", means: "with --save: replace all names" },
-    from: { kind: "text", means: "simulate a saved cluster, offline and without preflight checks" },
-    json: { kind: "switch", means: "print JSON on one line" },
+    stories: { kind: "text", description: "alias of --runs" },
+    save: { kind: "text", description: "save the cluster to this file, without secrets" },
+    anonymous: { kind: "switch", description: "with --save: replace all names" },
+    from: {
+      kind: "text",
+      description: "simulate a saved cluster, offline and without preflight checks",
+    },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
     ["rehearse --stack production", "the upgrade that pulumi up would run"],
@@ -39,7 +43,7 @@ export const rehearseCommand: Command = {
   failureAsJson: rehearsalFailureAsJson,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   const { texts, switches } = given;
   const errors = validateRuns(texts);
   if (errors.length > 0) return { kind: "invalid", validationErrors: errors };
@@ -55,14 +59,14 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   // Loaded on demand, so that the other commands start without the simulator and the schema of all arguments.
   const { rehearseCluster, rehearseFile } = await import("../rehearse/run-rehearsal.js");
   const from = texts.get("from");
-  if (from !== undefined) return { kind: "ready", answer: () => rehearseFile(from, options) };
+  if (from !== undefined) return { kind: "ready", run: () => rehearseFile(from, options) };
   const { readRequest } = await import("../plan/plan-request.js");
   const read = await readRequest(given, { ...terminal, files: systemFiles, isStackWanted: true });
   if (read.kind === "invalid") return read;
-  return { kind: "ready", answer: () => rehearseCluster(read, options) };
+  return { kind: "ready", run: () => rehearseCluster(read, options) };
 }
 
-function validateRuns(texts: Given["texts"]): readonly ValidationError[] {
+function validateRuns(texts: ParsedArguments["texts"]): readonly ValidationError[] {
   const [name, alias] = ["runs", "stories"].filter((each) => texts.has(each));
   if (name === undefined) return [];
   if (alias !== undefined)

@@ -5,7 +5,12 @@ import { printable } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
 import { describeLimit, fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Answer, Command, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
 import type { StackSource } from "../plan/find-stack";
@@ -18,13 +23,13 @@ export const reportCommand: Command = {
   summary: "show the report of the last upgrade: nodes, durations, waits, checks and backup",
   positional: {
     name: "file",
-    means: `a report or the output of pulumi stack export, up to ${describeLimit(fileLimits.stateExport)}; default: the stack's newest report`,
+    description: `a report or the output of pulumi stack export, up to ${describeLimit(fileLimits.stateExport)}; default: the stack's newest report`,
   },
   flags: {
     ...stackFlags,
-    directory: { kind: "text", means: "backup directory; default: the stack's" },
-    page: { kind: "text", means: "write the report to this file as an HTML page" },
-    json: { kind: "switch", means: "print JSON on one line" },
+    directory: { kind: "text", description: "backup directory; default: the stack's" },
+    page: { kind: "text", description: "write the report to this file as an HTML page" },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
     ["report", "of the selected stack"],
@@ -36,13 +41,13 @@ export const reportCommand: Command = {
   prepare,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   const { directory } = terminal;
   const file = given.positional;
   if (file !== undefined)
     return {
       kind: "ready",
-      answer: () =>
+      run: () =>
         reportFromFile(resolvePath(directory, file), given, terminal).catch(handleFileError),
     };
   const directoryFlag = given.texts.get("directory");
@@ -50,7 +55,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (directoryFlag !== undefined && !namesStack)
     return {
       kind: "ready",
-      answer: () =>
+      run: () =>
         reportFromDirectory(
           { directory: resolvePath(directory, directoryFlag) },
           given,
@@ -77,16 +82,16 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
       : resolvePath(directory, directoryFlag);
   return {
     kind: "ready",
-    answer: () =>
+    run: () =>
       reportFromDirectory({ directory: backups, source }, given, terminal).catch(handleFileError),
   };
 }
 
 async function reportFromDirectory(
   { directory, source }: { readonly directory: string; readonly source?: StackSource | undefined },
-  given: Given,
+  given: ParsedArguments,
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<CommandResult> {
   // Loaded on demand, because they import the report schema.
   const { rehearsalOf } = await import("../../provider/report/report.js");
   const { findReports } = await import("../report/find-report.js");
@@ -124,7 +129,11 @@ function noteOn(others: readonly FoundReport[]): string {
   return `This is the newest report. Other clusters have reports too:\n${lines.join("")}`;
 }
 
-async function reportFromFile(file: string, given: Given, terminal: Terminal): Promise<Answer> {
+async function reportFromFile(
+  file: string,
+  given: ParsedArguments,
+  terminal: Terminal,
+): Promise<CommandResult> {
   const text = await systemFiles.readText(file, fileLimits.stateExport);
   if (text === undefined) return refused(`${file}: there is no such file.`);
   const { readReport } = await import("../../provider/report/report.js");
@@ -137,20 +146,20 @@ async function reportFromFile(file: string, given: Given, terminal: Terminal): P
 }
 
 /** A file that is too large, unreadable or unwritable is reported as an ordinary error, not as a crash. */
-function handleFileError(error: unknown): Answer {
+function handleFileError(error: unknown): CommandResult {
   if (!(error instanceof FileError)) throw error;
   return refused(`${error.message.replace(/^c/, "C")}.`);
 }
 
-function refused(reason: string): Answer {
+function refused(reason: string): CommandResult {
   return { exitCode: 1, stdout: "", stderr: `${reason}\n` };
 }
 
 async function renderReport(
   { report: stored, rehearsal }: ReportWithRehearsal,
-  { texts, switches }: Given,
+  { texts, switches }: ParsedArguments,
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<CommandResult> {
   const { isDone, withoutStaleAdvice } = await import("../../provider/report/report.js");
   // Reports written by 0.2.0 store the full error of every run.
   const report = { ...stored, runs: withoutStaleAdvice(stored.runs) };

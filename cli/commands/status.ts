@@ -1,7 +1,13 @@
 import type { Request } from "../../provider/model/request";
 import { systemClock } from "../../provider/adapters/system/clock";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
+import type {
+  CommandResult,
+  Command,
+  Failure,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { withoutArguments } from "../lease";
 import { argumentFlags } from "../plan/flag-arguments";
@@ -20,8 +26,11 @@ export const statusCommand: Command = {
     ...(kubeconfig && { kubeconfig }),
     ...(talos && { talos }),
     ...(kubernetes && { kubernetes }),
-    watch: { kind: "switch", means: "show the progress of each node until the upgrade ends" },
-    json: { kind: "switch", means: "print JSON on one line; with --watch, a line for each poll" },
+    watch: { kind: "switch", description: "show the progress of each node until the upgrade ends" },
+    json: {
+      kind: "switch",
+      description: "print JSON on one line; with --watch, a line for each poll",
+    },
   },
   examples: [
     ["status", "for the selected stack"],
@@ -34,7 +43,7 @@ export const statusCommand: Command = {
   failureAsJson,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
   const { findStack } = await import("../plan/find-stack.js");
   const { readRequestFrom } = await import("../plan/plan-request.js");
@@ -53,11 +62,15 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const { request } = read;
   const asJson = given.switches.has("json");
   if (given.switches.has("watch"))
-    return { kind: "ready", answer: () => watch(request, asJson, terminal) };
-  return { kind: "ready", answer: () => runStatus(request, isComplete, asJson) };
+    return { kind: "ready", run: () => watch(request, asJson, terminal) };
+  return { kind: "ready", run: () => runStatus(request, isComplete, asJson) };
 }
 
-async function watch(request: Request, asJson: boolean, terminal: Terminal): Promise<Answer> {
+async function watch(
+  request: Request,
+  asJson: boolean,
+  terminal: Terminal,
+): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { watchUpgrade } = await import("../watch.js");
   const { describeFrame, describeOutcome, frameAsJson } = await import("../watch-view.js");
@@ -69,7 +82,11 @@ async function watch(request: Request, asJson: boolean, terminal: Terminal): Pro
   return { ...describeOutcome(last), ...(asJson && { stdout: "" }) };
 }
 
-async function runStatus(request: Request, hasVersions: boolean, asJson: boolean): Promise<Answer> {
+async function runStatus(
+  request: Request,
+  hasVersions: boolean,
+  asJson: boolean,
+): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { readStatus, describeStatus, statusAsJson, verdictOf } = await import("../status.js");
   const status = await readStatus(request, hasVersions, dependencies);

@@ -7,7 +7,7 @@ export const unlockCommand: Command = {
   summary: "show which run holds a cluster's lease, and break it after confirmation",
   flags: {
     ...leaseFlags,
-    yes: { kind: "switch", means: "break the lease without confirmation" },
+    yes: { kind: "switch", description: "break the lease without confirmation" },
   },
   examples: [
     ["unlock --stack prod", "see who holds the lease"],

@@ -1,4 +1,10 @@
-import type { Command, Failure, Flag, Given, Prepared } from "../command-line/command";
+import type {
+  Command,
+  Failure,
+  Flag,
+  ParsedArguments,
+  PreparedCommand,
+} from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { argumentFlags } from "../plan/flag-arguments";
 import { stackFlags } from "../plan/stack-flags";
@@ -26,17 +32,17 @@ export const versionsCommand: Command = {
     ...stackFlags,
     write: {
       kind: "text",
-      means: "set the versions of a row in the stack file: patch, minor or newest",
+      description: "set the versions of a row in the stack file: patch, minor or newest",
       choices: ["patch", "minor", "newest"],
     },
-    from: { kind: "text", means: "running versions, instead of a cluster: Talos/Kubernetes" },
+    from: { kind: "text", description: "running versions, instead of a cluster: Talos/Kubernetes" },
     nodes: {
       kind: "list",
-      means: "upgrade Talos only on these nodes; with --from, the cluster size, such as 1+2",
+      description: "upgrade Talos only on these nodes; with --from, the cluster size, such as 1+2",
     },
     ...planFlags,
-    offline: { kind: "switch", means: "do not query the image factory for newer patches" },
-    json: { kind: "switch", means: "print JSON on one line" },
+    offline: { kind: "switch", description: "do not query the image factory for newer patches" },
+    json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
     ["versions --stack production", "the newest patches, next minors and newest releases"],
@@ -49,7 +55,7 @@ export const versionsCommand: Command = {
   failureAsJson,
 };
 
-async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   // Loaded only here, so that other commands start without the planner and the argument schema.
   const { readQuery } = await import("../versions/read-flags.js");
   const { runVersions } = await import("../versions/run-versions.js");
@@ -57,7 +63,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (query.kind === "invalid") return query;
   const { switches } = given;
   const options = { asJson: switches.has("json"), isOffline: switches.has("offline"), terminal };
-  return { kind: "ready", answer: () => runVersions(query, options) };
+  return { kind: "ready", run: () => runVersions(query, options) };
 }
 
 function failureAsJson(failure: Failure): SurveyAsJson {

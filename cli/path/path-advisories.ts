@@ -38,7 +38,7 @@ export function pathAdvisories(
 export function describeAdvisory(advisory: PathAdvisory, paint: Paint): readonly string[] {
   const { code, severity, conditional, message, remedy, source } = advisory;
   const label = conditional ? `may apply: ${severity} ${code}` : `${severity} ${code}`;
-  const painted = severity === "note" ? label : paint.doubtful(label);
+  const painted = severity === "note" ? label : paint.warn(label);
   return [
     painted,
     `  ${message}`,

@@ -69,7 +69,7 @@ export function describePath(summary: PathSummary, paint: Paint): string {
         .map((line) => `${" ".repeat(width + 2)}${line}`),
     ]),
     "",
-    describeSummary(hops, { durations: defaultDurations, workersAtOnce: 1 }),
+    describeSummary(hops, { durations: defaultDurations, workerConcurrency: 1 }),
     ...(advisories.some(({ conditional }) => conditional)
       ? ["To see which advisories apply to your cluster: npx pulumi-talos-upgrade plan"]
       : []),
@@ -89,7 +89,7 @@ function describeHop(hop: Hop, number: string, paint: Paint): string[] {
     `${number}. ${paint.strong(`${name} ${hop.from} → ${hop.to}`)}`,
     ...hop.reason.split("; ").map((clause) => `${indent}${paint.faint(clause)}`),
     ...hop.hazards.map(
-      (hazard) => `${indent}${paint.doubtful(`hazard ${hazard}`)}: ${hazardMeanings[hazard].means}`,
+      (hazard) => `${indent}${paint.warn(`hazard ${hazard}`)}: ${hazardMeanings[hazard].means}`,
     ),
   ];
 }

@@ -3,9 +3,9 @@ import { rememberSecrets } from "../../provider/errors/redact";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Files } from "../../provider/ports";
-import type { Given } from "../command-line/command";
+import type { ParsedArguments } from "../command-line/command";
 import type { CommandProgress } from "../command-line/progress";
-import { askPulumi, selectedStackName } from "./run-pulumi";
+import { readStackConfig, selectedStackName } from "./run-pulumi";
 import { type Arguments, nearestProjectFile } from "./stack-file";
 
 /** Where a command looks for its stack. */
@@ -39,7 +39,7 @@ export interface StackSource {
  * STACK_FILE_UNUSABLE if there is one that cannot be read: the default talosconfig may belong to another cluster.
  */
 export async function findStack(
-  given: Given,
+  given: ParsedArguments,
   search: StackSearch,
 ): Promise<StackSource | undefined> {
   const { directory, files, progress } = search;
@@ -50,13 +50,13 @@ export async function findStack(
   if (file !== undefined) return readStackFile(file, search);
   const path = join(directory, "Pulumi.yaml");
   if (stack !== undefined)
-    return { name: stack, path, text: await askPulumi(stack, search), isSelected: false };
+    return { name: stack, path, text: await readStackConfig(stack, search), isSelected: false };
   if (namesOwnCluster(given, search)) return undefined;
   const project = await nearestProjectFile(directory, files).catch(() => undefined);
   if (project === undefined) return undefined;
   try {
     const [text, name] = await Promise.all([
-      askPulumi(undefined, search),
+      readStackConfig(undefined, search),
       selectedStackName(search),
     ]);
     progress?.line(`Using the selected stack${name === undefined ? "" : ` ${name}`}.`);
@@ -68,7 +68,7 @@ export async function findStack(
 }
 
 /** A command line that is complete without a stack must not move to another cluster when someone selects one. */
-function namesOwnCluster({ texts }: Given, search: StackSearch): boolean {
+function namesOwnCluster({ texts }: ParsedArguments, search: StackSearch): boolean {
   const { defaults, isStackWanted, variables = {} } = search;
   // The command contacts no cluster.
   if (defaults?.["talosconfig"] !== undefined) return false;

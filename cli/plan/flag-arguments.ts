@@ -1,4 +1,4 @@
-import type { Flag, Given } from "../command-line/command";
+import type { Flag, ParsedArguments } from "../command-line/command";
 import { hazards } from "../../provider/model/request";
 import type { Arguments } from "./stack-file";
 import { resolvePath } from "../../provider/model/home-directory";
@@ -16,75 +16,76 @@ interface ArgumentFlag extends Flag {
 export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   talosconfig: {
     kind: "text",
-    means: "path of the talosconfig; default: TALOSCONFIG or ~/.talos/config, as for talosctl",
+    description:
+      "path of the talosconfig; default: TALOSCONFIG or ~/.talos/config, as for talosctl",
     argument: "talosconfigPath",
     isPath: true,
     replaces: ["talosconfig", "clusterStack", "clusterStackOutputs"],
   },
   context: {
     kind: "text",
-    means: "context of the talosconfig; default: its current one",
+    description: "context of the talosconfig; default: its current one",
     argument: "context",
   },
   kubeconfig: {
     kind: "text",
-    means: "path of a kubeconfig; default: the one from Talos",
+    description: "path of a kubeconfig; default: the one from Talos",
     argument: "kubeconfigPath",
     isPath: true,
     replaces: ["kubeconfig"],
   },
-  talos: { kind: "text", means: "requested Talos version", argument: "talosVersion" },
+  talos: { kind: "text", description: "requested Talos version", argument: "talosVersion" },
   kubernetes: {
     kind: "text",
-    means: "requested Kubernetes version",
+    description: "requested Kubernetes version",
     argument: "kubernetesVersion",
   },
   "upgrade-type": {
     kind: "text",
-    means: "what to upgrade: k8s, os or both; default both",
+    description: "what to upgrade: k8s, os or both; default both",
     choices: ["k8s", "os", "both"],
     argument: "upgradeType",
   },
   nodes: {
     kind: "list",
-    means: "upgrade Talos only on these nodes (names or addresses), repeatable",
+    description: "upgrade Talos only on these nodes (names or addresses), repeatable",
     argument: "nodes",
   },
   allow: {
     kind: "list",
-    means: `accept a hazard, repeatable: ${hazards.join(", ")}; or retry-fallback:<node>, a node that fell back`,
+    description: `accept a hazard, repeatable: ${hazards.join(", ")}; or retry-fallback:<node>, a node that fell back`,
     choices: hazards,
     argument: "allow",
   },
   "schematic-id": {
     kind: "text",
-    means: "Image Factory schematic for every node",
+    description: "Image Factory schematic for every node",
     argument: "schematicId",
     replaces: ["schematic", "installerImage"],
   },
   "installer-image": {
     kind: "text",
-    means: "installer image for every node, without tag",
+    description: "installer image for every node, without tag",
     argument: "installerImage",
     replaces: ["schematic", "schematicId", "factory"],
   },
-  factory: { kind: "text", means: "host of the image factory", argument: "factory" },
+  factory: { kind: "text", description: "host of the image factory", argument: "factory" },
   profile: {
     kind: "text",
-    means: "cluster profile to update after an upgrade",
+    description: "cluster profile to update after an upgrade",
     argument: "profile",
     isPath: true,
   },
   matrix: {
     kind: "text",
-    means: "file with additional support matrix entries",
+    description: "file with additional support matrix entries",
     argument: "supportMatrix",
     isPath: true,
   },
 };
 
 /** Converts flags to resource arguments. Relative paths are resolved against `directory`. */
-export function flagArguments({ texts, lists }: Given, directory: string): Arguments {
+export function flagArguments({ texts, lists }: ParsedArguments, directory: string): Arguments {
   const given = Object.entries(argumentFlags).flatMap(([name, { argument, isPath }]) => {
     const value = texts.get(name) ?? lists.get(name);
     if (value === undefined) return [];
@@ -96,7 +97,7 @@ export function flagArguments({ texts, lists }: Given, directory: string): Argum
 }
 
 /** The arguments that the given flags set or override. */
-export function replacedArguments({ texts, lists }: Given): ReadonlySet<string> {
+export function replacedArguments({ texts, lists }: ParsedArguments): ReadonlySet<string> {
   const given = Object.entries(argumentFlags).filter(
     ([name]) => texts.has(name) || lists.has(name),
   );

@@ -2,10 +2,10 @@ import { join } from "node:path";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
-import { completedByProfile } from "../../provider/lifecycle/connect/profile-file";
+import { applyProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";
-import { passAllOn, readProgramSources } from "../../provider/settings/program-sources";
-import type { Given } from "../command-line/command";
+import { passAllSettingsAdvice, readProgramSources } from "../../provider/settings/program-sources";
+import type { ParsedArguments } from "../command-line/command";
 import { findStack, type StackSearch, type StackSource } from "./find-stack";
 import { flagArguments, flagOf, replacedArguments } from "./flag-arguments";
 import {
@@ -44,14 +44,17 @@ interface Stack extends StackArguments {
  * Builds the request from the flags and the stack's settings; flags take precedence. Returns all validation errors,
  * each under the name of its flag or setting. Throws STACK_FILE_UNUSABLE.
  */
-export async function readRequest(given: Given, options: ReadOptions): Promise<ReadRequest> {
+export async function readRequest(
+  given: ParsedArguments,
+  options: ReadOptions,
+): Promise<ReadRequest> {
   return readRequestFrom(await findStack(given, options), given, options);
 }
 
 /** `readRequest` for a stack that was already looked up; `source` is undefined if there is none. */
 export async function readRequestFrom(
   source: StackSource | undefined,
-  given: Given,
+  given: ParsedArguments,
   options: ReadOptions,
 ): Promise<ReadRequest> {
   const stack = source && (await readStack(source, given, options));
@@ -60,7 +63,7 @@ export async function readRequestFrom(
     stack === undefined || (source?.isSelected === true && !namesCluster(stack));
   const hasAccess = (options.defaults?.["talosconfig"] ?? flags["talosconfigPath"]) !== undefined;
   const fallback = isDefaultAllowed && !hasAccess ? await defaultTalosconfig(options) : {};
-  const raw = await completedByProfile(
+  const raw = await applyProfile(
     { ...options.defaults, ...fallback, ...stack?.given, ...flags },
     options.files,
   );
@@ -122,7 +125,7 @@ async function defaultTalosconfig({ variables = {}, files }: ReadOptions): Promi
 
 async function readStack(
   { name, path, text }: StackSource,
-  given: Given,
+  given: ParsedArguments,
   { files, settings: wanted, progress }: ReadOptions,
 ): Promise<Stack> {
   const project = await findProject(path, files);
@@ -140,7 +143,7 @@ async function readStack(
   );
   if (ignored.length > 0)
     progress?.line(
-      `Ignoring settings that the program of ${name} does not read: ${ignored.join(", ")}. ${passAllOn}`,
+      `Ignoring settings that the program of ${name} does not read: ${ignored.join(", ")}. ${passAllSettingsAdvice}`,
     );
   return {
     name,

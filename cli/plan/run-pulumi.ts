@@ -14,7 +14,7 @@ interface PulumiOptions {
  * Returns a stack's settings, with decrypted secrets, in the format of Pulumi.<stack>.yaml. Defaults to the selected
  * stack. Throws STACK_FILE_UNUSABLE.
  */
-export async function askPulumi(
+export async function readStackConfig(
   stack: string | undefined,
   options: PulumiOptions,
 ): Promise<string> {

@@ -1,13 +1,13 @@
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { z } from "zod";
 import { argumentNames } from "../../provider/inputs/arguments-schema";
-import { argumentsOfComponent, meantArgument } from "../../provider/inputs/schema-errors";
+import { argumentsOfComponent, suggestArgument } from "../../provider/inputs/schema-errors";
 import { type ProgramSources, readSetting } from "../../provider/settings/program-sources";
 import {
   fromYaml,
-  longestFile,
+  maxFileLength,
   unreadableYaml,
-  withoutCircles,
+  rejectCircular,
   yamlDocument,
   yamlValue,
 } from "../../provider/model/parse-yaml";
@@ -28,7 +28,7 @@ export function useOf(name: string, program: ProgramSources | undefined): Use {
   const isArgument = [...(argumentNames[""] ?? []), ...argumentsOfComponent].includes(name);
   const isRead = program?.names(name) === true;
   const takesAll = program?.takesAll === true;
-  const isMisspelt = meantArgument(name) !== undefined;
+  const isMisspelt = suggestArgument(name) !== undefined;
   const isOwn = isMisspelt ? isRead && !takesAll : isRead || !takesAll;
   if (program?.owns(name) === true || (!isArgument && isOwn)) return "own";
   const isTaken = program === undefined || takesAll || isRead || accessSettings.includes(name);
@@ -90,7 +90,7 @@ function programDirectory(root: string, main: string | undefined): string {
 }
 
 function readYaml(text: string): unknown {
-  const read = fromYaml(text, longestFile, (yaml) => yamlValue(yaml));
+  const read = fromYaml(text, maxFileLength, (yaml) => yamlValue(yaml));
   return read.kind === "value" ? read.value : undefined;
 }
 
@@ -185,7 +185,7 @@ type StackSettings =
  * the project (pulumi v3.259.0 sdk/go/common/workspace/loaders.go).
  */
 export function readStackSettings(text: string, project: string): StackSettings {
-  const read = fromYaml(text, longestFile, (yaml) => ({
+  const read = fromYaml(text, maxFileLength, (yaml) => ({
     error: yamlDocument(yaml).errors[0],
     typed: configOf(yaml, "core"),
     written: configOf(yaml, "failsafe"),
@@ -215,7 +215,7 @@ export function readStackSettings(text: string, project: string): StackSettings 
 
 function configOf(text: string, schema: "core" | "failsafe"): Record<string, unknown> | undefined {
   const document = yamlDocument(text, { schema });
-  const root: unknown = withoutCircles(document.toJS({ maxAliasCount: 100 }));
+  const root: unknown = rejectCircular(document.toJS({ maxAliasCount: 100 }));
   if (!isObject(root) || !isObject(root["config"])) return undefined;
   return root["config"];
 }

@@ -4,11 +4,11 @@ import type { Flag } from "../command-line/command";
 export const stackFlags: Readonly<Record<string, Flag>> = {
   stack: {
     kind: "text",
-    means: "stack to read settings and secrets from; default: the selected stack",
+    description: "stack to read settings and secrets from; default: the selected stack",
   },
   "stack-file": {
     kind: "text",
-    means:
+    description:
       "read settings from this Pulumi.<stack>.yaml without running pulumi; flags override them",
   },
 };

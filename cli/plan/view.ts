@@ -1,9 +1,9 @@
 import type { Finding, Hop, Plan, Refusal, Severity } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
-import { isUnderWay } from "../../provider/lifecycle/engine/explain-concurrent-run";
+import { isUpgradeInProgress } from "../../provider/lifecycle/engine/explain-concurrent-run";
 import type { Preview } from "../../provider/lifecycle/engine/preview";
 import { type Drift, findDrift } from "../../provider/plan/lines/drift";
-import { describeFinding, findingsOnce } from "../../provider/lifecycle/engine/failures";
+import { describeFinding, mergeFindings } from "../../provider/lifecycle/engine/failures";
 
 import { nodeLabel } from "../../provider/plan/lines/fit-line";
 import type { Paint } from "../command-line/terminal";
@@ -12,7 +12,7 @@ import type { RefusalAsJson } from "../path/path-summary";
 import { counted, indentContinuation } from "../../provider/model/text";
 
 /** The result of planning against a live cluster. */
-export interface View {
+export interface PlanView {
   readonly clusterUid: string;
   readonly plan: Plan;
   readonly refusals: readonly Refusal[];
@@ -25,7 +25,7 @@ export type Verdict = "nothing" | "pending" | "refused";
 
 const severities = ["blocker", "warning", "note"] as const;
 
-export function viewOf({ snapshot, planned, findings }: Preview, request: Request): View {
+export function viewOf({ snapshot, planned, findings }: Preview, request: Request): PlanView {
   return {
     clusterUid: snapshot.clusterUid,
     plan: planned.plan,
@@ -37,15 +37,15 @@ export function viewOf({ snapshot, planned, findings }: Preview, request: Reques
   };
 }
 
-export function verdictOf({ plan, refusals, findings }: View): Verdict {
+export function verdictOf({ plan, refusals, findings }: PlanView): Verdict {
   const isBlocked = findings.some(({ severity }) => severity === "blocker");
   if (refusals.length > 0 || isBlocked) return "refused";
-  if (isUnderWay(findings)) return "pending";
+  if (isUpgradeInProgress(findings)) return "pending";
   return plan.changes.length === 0 ? "nothing" : "pending";
 }
 
 /** Human-readable output: the preview's lines, any drift that they omit, and findings by severity. */
-export function describeView(view: View, paint: Paint): string {
+export function describeView(view: PlanView, paint: Paint): string {
   const sections = [
     planSection(view, paint),
     driftSection(view, paint),
@@ -58,13 +58,13 @@ export function describeView(view: View, paint: Paint): string {
 }
 
 /** A one-line count of blockers; empty if there are none. */
-export function describeBlockers({ findings }: View, { bad }: Paint): string {
-  const blockers = findingsOnce(findings).filter(({ severity }) => severity === "blocker").length;
+export function describeBlockers({ findings }: PlanView, { bad }: Paint): string {
+  const blockers = mergeFindings(findings).filter(({ severity }) => severity === "blocker").length;
   if (blockers === 0) return "";
   return `${bad("Refused")}: ${counted(blockers, "blocker")} among the findings.\n`;
 }
 
-function planSection(view: View, { strong, good }: Paint): readonly string[] {
+function planSection(view: PlanView, { strong, good }: Paint): readonly string[] {
   const { lines } = view.plan;
   if (lines.length > 0) return lines.map((line, index) => (index === 0 ? strong(line) : line));
   return verdictOf(view) === "nothing"
@@ -73,17 +73,17 @@ function planSection(view: View, { strong, good }: Paint): readonly string[] {
 }
 
 /** A plan with hops already lists drift. */
-function driftSection({ plan, drift }: View, { strong, doubtful }: Paint): readonly string[] {
+function driftSection({ plan, drift }: PlanView, { strong, warn }: Paint): readonly string[] {
   if (plan.hops.length > 0 || drift.length === 0) return [];
   return [
     strong("Drift"),
-    ...drift.map(({ name, address, text }) => doubtful(`${nodeLabel(name, address)} ${text}`)),
+    ...drift.map(({ name, address, text }) => warn(`${nodeLabel(name, address)} ${text}`)),
   ];
 }
 
-function findingsSection({ findings }: View, paint: Paint): readonly string[] {
+function findingsSection({ findings }: PlanView, paint: Paint): readonly string[] {
   if (findings.length === 0) return [];
-  const lines = findingsOnce(findings).map((finding) => describeOne(finding, paint));
+  const lines = mergeFindings(findings).map((finding) => describeOne(finding, paint));
   return [paint.strong("Findings"), ...lines];
 }
 
@@ -92,12 +92,12 @@ function describeOne(finding: Finding, paint: Paint): string {
   return `${severity}  ${describeFinding(finding)}`;
 }
 
-function colourOf(severity: Severity, { bad, doubtful, faint }: Paint): (text: string) => string {
+function colourOf(severity: Severity, { bad, warn, faint }: Paint): (text: string) => string {
   switch (severity) {
     case "blocker":
       return bad;
     case "warning":
-      return doubtful;
+      return warn;
     case "note":
       return faint;
   }
@@ -125,7 +125,7 @@ type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
 /** `node` is null for a cluster-wide finding. */
 type FindingAsJson = Omit<Finding, "node"> & { readonly node: string | null };
 
-export function viewAsJson(view: View): ViewAsJson {
+export function viewAsJson(view: PlanView): ViewAsJson {
   const { clusterUid, plan, refusals, drift, findings } = view;
   return {
     verdict: verdictOf(view),

@@ -27,7 +27,7 @@ export function describeRehearsal(
 ): string {
   const { verdict, upgrade, runs } = rehearsal;
   const width = Math.min(columns, limits.columns);
-  const colour = { ready: paint.good, "ready-with-warnings": paint.doubtful, blocked: paint.bad };
+  const colour = { ready: paint.good, "ready-with-warnings": paint.warn, blocked: paint.bad };
   const sections = [
     [
       ...wrap(headlineOf(rehearsal), "", width).map((line) => paint.strong(colour[verdict](line))),
@@ -59,10 +59,10 @@ export function describeFinding({ severity, code, node, message }: RehearsalFind
 
 function findingLines(
   findings: readonly RehearsalFinding[],
-  { bad, doubtful, faint, good }: Paint,
+  { bad, warn, faint, good }: Paint,
   width: number,
 ): readonly string[] {
-  const colours = { blocker: bad, warning: doubtful, note: faint, passed: good };
+  const colours = { blocker: bad, warning: warn, note: faint, passed: good };
   const groups = groupBy(findings, ({ severity, code }) => `${severity} ${code}`);
   return [...groups.values()].flatMap((group) => {
     // What was not simulated is always named.

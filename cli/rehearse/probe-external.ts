@@ -1,11 +1,11 @@
 import { fieldsOf, parseJson, textIn } from "../../provider/model/fields";
 import type { Request } from "../../provider/model/request";
 import { PortError } from "../../provider/ports";
-import type { OutsideRequest } from "../../provider/ports/external";
+import type { ExternalRequest } from "../../provider/ports/external";
 import { type HttpClients, sendRequest } from "../../provider/ports/services";
 
 /** The result of probing an external service that the upgrade will call. */
-export interface Tried {
+export interface ProbeResult {
   readonly isGood: boolean;
   /** What was probed, and the outcome. */
   readonly text: string;
@@ -17,10 +17,10 @@ const deadlineMs = 10_000;
 const silenceMs = 60_000;
 
 /** Sends a test message to each webhook, and creates and deletes an Alertmanager silence. */
-export async function tryOutside(
+export async function probeExternal(
   { hooks, silences }: Pick<Request, "hooks" | "silences">,
   { cluster, now, ...clients }: { cluster: string; now: number } & HttpClients,
-): Promise<readonly Tried[]> {
+): Promise<readonly ProbeResult[]> {
   const urls = new Map(
     Object.entries(hooks).flatMap(([moment, all]) =>
       all.flatMap((hook, index) =>
@@ -29,7 +29,7 @@ export async function tryOutside(
     ),
   );
   const text = `${cluster}: this is a test message. An upgrade is being rehearsed, nothing is changed.`;
-  const webhooks = [...urls].map(async ([url, property]): Promise<Tried> => {
+  const webhooks = [...urls].map(async ([url, property]): Promise<ProbeResult> => {
     const { status, problem } = await probe(clients, {
       ...{ method: "POST", url, deadlineMs },
       body: { text, cluster, moment: "rehearsal" },
@@ -47,7 +47,7 @@ async function probeSilence(
   { alertmanager, matchers }: NonNullable<Request["silences"]>,
   now: number,
   clients: HttpClients,
-): Promise<Tried> {
+): Promise<ProbeResult> {
   const address = `${alertmanager.replace(/\/+$/, "")}/api/v2/silence`;
   const host = new URL(address).host;
   const { status, problem, body } = await probe(clients, {
@@ -71,7 +71,7 @@ async function probeSilence(
   return { isGood: true, text: `Alertmanager ${host} accepts silences`, remedy: "" };
 }
 
-async function probe(clients: HttpClients, request: OutsideRequest) {
+async function probe(clients: HttpClients, request: ExternalRequest) {
   try {
     const { status, text } = await sendRequest(clients, request);
     return { status, problem: `returned HTTP ${String(status)}`, body: text };

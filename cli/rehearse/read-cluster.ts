@@ -10,7 +10,7 @@ import { newestReport } from "../../provider/report/report";
 import type { Arguments } from "../plan/stack-file";
 import { calibrate } from "./calibrate";
 import { type ClusterCopy, readCopy } from "./cluster-copy";
-import { tryOutside } from "./probe-external";
+import { probeExternal } from "./probe-external";
 import type { Preflight } from "./verdict";
 
 /** The settings of the upgrade, parsed and as the user wrote them. */
@@ -72,7 +72,7 @@ async function inspect(
     const now = timeOfDay(dependencies.clock);
     const [copy, tried] = await Promise.all([
       readCopy(cluster, { snapshot, plan: planned.plan, request, given, matrix }),
-      tryOutside(request, { cluster: name, now, kubernetes, outside: dependencies.outside }),
+      probeExternal(request, { cluster: name, now, kubernetes, outside: dependencies.outside }),
     ]);
     return { copy, tried };
   } finally {

@@ -1,8 +1,8 @@
 import { counted } from "../../provider/model/text";
 import { titleOf } from "../report/describe-report";
 import { type Html, html } from "../report/html";
-import { pictureOf } from "../report/picture";
-import { drawPicture, page } from "../report/report-page";
+import { chartOf } from "../report/chart";
+import { drawChart, page } from "../report/report-page";
 import {
   describeFailure,
   describeFinding,
@@ -78,7 +78,7 @@ function listSection(heading: string, items: readonly (string | Html)[]): Html |
 
 function upgradeSection({ upgrade, findings, runs }: Rehearsal): Html | undefined {
   if (upgrade === null) return undefined;
-  const picture = pictureOf(upgrade.report);
+  const picture = chartOf(upgrade.report);
   const longest = upgrade.pauses.slice(0, maxWorkloadRows).map(({ workload }) => workload);
   const rows = picture.rows.filter(({ of, name }) => of !== "workload" || longest.includes(name));
   return html`<h2>Simulated upgrade (${counted(runs, "run")})</h2>
@@ -89,7 +89,7 @@ function upgradeSection({ upgrade, findings, runs }: Rehearsal): Html | undefine
             <dd>${text}</dd> `,
       )}
     </dl>
-    ${drawPicture({ ...picture, rows }, picture.length, upgrade.report)}
+    ${drawChart({ ...picture, rows }, picture.length, upgrade.report)}
     ${
       rows.length === picture.rows.length
         ? ""

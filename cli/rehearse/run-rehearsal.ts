@@ -3,12 +3,12 @@ import { printable, printableData } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
 import { fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Answer } from "../command-line/command";
+import type { CommandResult } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anonymized } from "./copy/anonymize";
 import { type ClusterCopy, parseSavedCluster, type SavedCluster } from "./copy/schema";
 import { describeRehearsal } from "./describe-rehearsal";
-import { keepRehearsal } from "./store-rehearsal";
+import { storeRehearsal } from "./store-rehearsal";
 import type { Settings } from "./read-cluster";
 import { rehearsalAsJson, rehearsalFailureAsJson } from "./rehearsal-json";
 import { rehearsalPage } from "./rehearsal-page";
@@ -28,14 +28,17 @@ export interface RehearsalOptions {
   readonly terminal: Terminal;
 }
 
-const exitCodes: Readonly<Record<Verdict, Answer["exitCode"]>> = {
+const exitCodes: Readonly<Record<Verdict, CommandResult["exitCode"]>> = {
   ready: 0,
   "ready-with-warnings": 2,
   blocked: 1,
 };
 
 /** Rehearses a saved cluster. It belongs to no stack, so the result is not stored for `report`. */
-export async function rehearseFile(from: string, options: RehearsalOptions): Promise<Answer> {
+export async function rehearseFile(
+  from: string,
+  options: RehearsalOptions,
+): Promise<CommandResult> {
   const saved = await readSavedCluster(resolvePath(options.terminal.directory, from));
   if (saved.kind === "invalid") {
     const message = `${from}: ${saved.problem}.`;
@@ -63,7 +66,7 @@ async function readSavedCluster(path: string): Promise<SavedCluster> {
 export async function rehearseCluster(
   settings: Settings,
   options: RehearsalOptions,
-): Promise<Answer> {
+): Promise<CommandResult> {
   // Loaded on demand: a saved cluster needs no API clients.
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { readCluster } = await import("./read-cluster.js");
@@ -80,7 +83,7 @@ export async function rehearseCluster(
   const rehearsal = assess({ preflight, simulated: { copy, simulation } });
   if (rehearsal.upgrade !== null) {
     const directory = settings.request.backupDirectory;
-    await keepRehearsal({ directory, clusterUid }, rehearsal.upgrade.report, dependencies.files);
+    await storeRehearsal({ directory, clusterUid }, rehearsal.upgrade.report, dependencies.files);
   }
   return respond(rehearsal, copy, options);
 }
@@ -121,7 +124,7 @@ async function respond(
   rehearsal: Rehearsal,
   copy: ClusterCopy | undefined,
   { page, json, terminal }: RehearsalOptions,
-): Promise<Answer> {
+): Promise<CommandResult> {
   const path = resolvePath(terminal.directory, page);
   const shown = printableData(rehearsal);
   const context = { releaseNotes: copy === undefined ? [] : releaseNotes(copy), now: Date.now() };

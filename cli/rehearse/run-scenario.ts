@@ -1,6 +1,6 @@
 import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
-import { type UpgradeError, withSingleStops } from "../../provider/errors/upgrade-error";
+import { type UpgradeError, collapseFullStops } from "../../provider/errors/upgrade-error";
 import { recordReport } from "../../provider/lifecycle/engine/record-report";
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
@@ -21,7 +21,7 @@ import { armFault } from "../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { restoreReleases } from "./saved-releases";
 import { type ClusterCopy, describeChange } from "./cluster-copy";
-import { buildSimulated } from "./copy/build-world";
+import { buildSimulated } from "./copy/build-cluster";
 import { requestOf } from "./copy/copy-request";
 import { leftLabels } from "./copy/install-workloads";
 
@@ -31,7 +31,7 @@ export interface Scenario {
   readonly faults: readonly { readonly kind: NodeFaultKind; readonly node: string }[];
 }
 
-export interface Told extends Scenario {
+export interface ScenarioResult extends Scenario {
   readonly report: UpgradeReport;
   /** The error that ended the run; undefined if it succeeded. */
   readonly problem:
@@ -52,7 +52,7 @@ export async function differenceInPlan(copy: ClusterCopy): Promise<string | unde
 }
 
 /** Simulates one upgrade in virtual time. */
-export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promise<Told> {
+export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promise<ScenarioResult> {
   const { sim, ports, request, settle, takeSnapshot, plan } = setUpSimulation(copy, scenario.seed);
   for (const fault of scenario.faults) armFault(sim, fault as Fault);
   const checker = attachChecker(sim, [neverBelowQuorum], {});
@@ -86,12 +86,12 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
   };
 }
 
-function describeProblem({ code, values }: UpgradeError): Told["problem"] {
+function describeProblem({ code, values }: UpgradeError): ScenarioResult["problem"] {
   const { title, why, next }: ErrorEntry = catalogue[code];
   return {
     code,
-    why: withSingleStops(`${title} ${why(values)}`),
-    next: withSingleStops(next(values)),
+    why: collapseFullStops(`${title} ${why(values)}`),
+    next: collapseFullStops(next(values)),
   };
 }
 

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { ClusterCopy } from "./cluster-copy";
 import { sampleWorkloads } from "./sample-workloads";
-import { differenceInPlan, type Scenario, type Told } from "./run-scenario";
+import { differenceInPlan, type Scenario, type ScenarioResult } from "./run-scenario";
 
 /** The results of the runs that finished, and why others did not. */
 export interface Simulation {
   /** In the order in which they were planned. */
-  readonly results: readonly Told[];
+  readonly results: readonly ScenarioResult[];
   /** Undefined if every run that was needed has a result. */
   readonly interruption:
     | { readonly kind: "not-run" | "crashed"; readonly reason: string }
@@ -24,7 +24,7 @@ export interface WorkerInput {
 }
 
 export type WorkerMessage =
-  | { readonly index: number; readonly result: Told }
+  | { readonly index: number; readonly result: ScenarioResult }
   | { readonly index: number; readonly crash: string };
 
 interface SimulationOptions {
@@ -57,7 +57,7 @@ async function runOnThreads(
   runs: readonly Scenario[],
   { onProgress, signal }: SimulationOptions,
 ): Promise<Simulation> {
-  const finished = new Map<number, Told>();
+  const finished = new Map<number, ScenarioResult>();
   const crashes: string[] = [];
   const workerData: WorkerInput = { copy, runs, next: new Int32Array(new SharedArrayBuffer(4)) };
   const workers = Array.from(
@@ -104,6 +104,6 @@ async function runOnThreads(
   return { results, interruption: { kind: "crashed", reason } };
 }
 
-function isFailedUpgrade({ faults, problem }: Told): boolean {
+function isFailedUpgrade({ faults, problem }: ScenarioResult): boolean {
   return faults.length === 0 && problem !== undefined;
 }

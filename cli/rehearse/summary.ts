@@ -1,15 +1,15 @@
 import type { UpgradeReport } from "../../provider/model/state";
 import { groupBy, nameOf } from "../../provider/model/text";
-import { type Picture, pictureOf, timeSpent } from "../report/picture";
+import { type Chart, chartOf, timeSpent } from "../report/chart";
 import type { ClusterCopy } from "./cluster-copy";
 import type { CopiedNode, CopiedWorkload } from "./copy/schema";
 import type { FailureKind } from "./scenarios";
-import type { Told } from "./run-scenario";
+import type { ScenarioResult } from "./run-scenario";
 
 /** What the simulation runs showed. */
 export interface Summary {
   /** The error of a fault-free run. If there is one, nothing else is reported. */
-  readonly problem: Told["problem"];
+  readonly problem: ScenarioResult["problem"];
   /** Undefined unless a fault-free run finished and none failed. */
   readonly upgrade: SimulatedUpgrade | undefined;
   readonly failures: readonly FailureOutcome[];
@@ -58,7 +58,7 @@ export function controlPlaneOf({ nodes }: ClusterCopy): readonly string[] {
 
 export function summarize(
   copy: ClusterCopy,
-  results: readonly Told[],
+  results: readonly ScenarioResult[],
   etcdVoters = controlPlaneOf(copy).length,
 ): Summary {
   const faultFree = results.filter(({ faults }) => faults.length === 0);
@@ -76,11 +76,11 @@ export function summarize(
 
 function medianUpgrade(
   copy: ClusterCopy,
-  runs: readonly Told[],
+  runs: readonly ScenarioResult[],
   isRedundant: boolean,
 ): SimulatedUpgrade | undefined {
   const byLength = runs
-    .map(({ report }) => ({ report, picture: pictureOf(report) }))
+    .map(({ report }) => ({ report, picture: chartOf(report) }))
     .toSorted((left, right) => left.picture.length - right.picture.length);
   const median = byLength[Math.floor(byLength.length / 2)];
   if (median === undefined) return undefined;
@@ -103,7 +103,7 @@ function medianUpgrade(
 }
 
 /** `outageMs` is how long the only node is down: that stops every workload, also those that the run does not watch. */
-function pausesOf(copy: ClusterCopy, { rows }: Picture, outageMs: number): readonly Pause[] {
+function pausesOf(copy: ClusterCopy, { rows }: Chart, outageMs: number): readonly Pause[] {
   const workloads = new Map(
     copy.workloads
       .filter(({ isFailing }) => isFailing !== true)
@@ -131,7 +131,7 @@ function reasonToPause(workload: CopiedWorkload | undefined): string {
 
 function outcomesOf(
   copy: ClusterCopy,
-  results: readonly Told[],
+  results: readonly ScenarioResult[],
   isRedundant: boolean,
 ): readonly FailureOutcome[] {
   const controlPlane = controlPlaneOf(copy);

@@ -1,4 +1,4 @@
-import { findingsOnce } from "../../provider/lifecycle/engine/failures";
+import { mergeFindings } from "../../provider/lifecycle/engine/failures";
 import type { Finding, Refusal, Severity } from "../../provider/model/plan";
 import { counted, describeDuration, listed } from "../../provider/model/text";
 import { programName } from "../command-line/parse-command-line";
@@ -13,7 +13,7 @@ import {
   type Summary,
   toleratesNodeLoss,
 } from "./summary";
-import type { Tried } from "./probe-external";
+import type { ProbeResult } from "./probe-external";
 
 export type Verdict = "ready" | "ready-with-warnings" | "blocked";
 
@@ -50,7 +50,7 @@ interface Estimate {
 export interface Preflight extends Estimate {
   readonly refusals: readonly Refusal[];
   readonly findings: readonly Finding[];
-  readonly tried: readonly Tried[];
+  readonly tried: readonly ProbeResult[];
   readonly etcdVoters: number;
 }
 
@@ -129,7 +129,7 @@ function preflightFindings({ refusals, findings, tried }: Preflight): readonly R
         nearest && `Nearest: Talos ${nearest.talos}, Kubernetes ${nearest.kubernetes}.`,
       ),
     ),
-    ...findingsOnce(findings).map(({ severity, code, node = null, message, remedy }) => ({
+    ...mergeFindings(findings).map(({ severity, code, node = null, message, remedy }) => ({
       ...finding(severity, code, message, remedy),
       node,
     })),

@@ -8,7 +8,7 @@ import { counted, describeDuration, printable, printableData } from "../../provi
 import { phaseName } from "../../provider/model/timeline";
 import { isDone } from "../../provider/report/report";
 import type { Terminal } from "../command-line/terminal";
-import { drawRow, letters, type Picture, pictureOf, type Row, timeSpent } from "./picture";
+import { drawRow, phaseSymbols, type Chart, chartOf, type Row, timeSpent } from "./chart";
 
 /** Shorter waits are not listed. */
 const minWaitMs = 30_000;
@@ -25,8 +25,8 @@ export function describeReport(
   { columns, stdout: paint }: Pick<Terminal, "columns" | "stdout">,
 ): string {
   const report = forDisplay(upgrade.report);
-  const picture = pictureOf(report);
-  const rehearsed = upgrade.rehearsal && pictureOf(forDisplay(upgrade.rehearsal));
+  const picture = chartOf(report);
+  const rehearsed = upgrade.rehearsal && chartOf(forDisplay(upgrade.rehearsal));
   const facts = [
     ...(rehearsed ? [["Rehearsed", describeRehearsed(picture, rehearsed)] as const] : []),
     ...factsOf(report, picture),
@@ -91,7 +91,7 @@ export function titleOf({ cluster, nodes, to }: UpgradeReport): string {
 }
 
 export function outcomeOf(report: UpgradeReport): string {
-  const { length } = pictureOf(report);
+  const { length } = chartOf(report);
   const interrupted = report.runs.length === 1 ? "" : ` in ${counted(report.runs.length, "run")}`;
   if (isDone(report)) return `Done after ${describeDuration(length)}${interrupted}.`;
   const { problem } = report.runs.at(-1) ?? {};
@@ -127,7 +127,7 @@ function localTime(at: string): Readonly<Record<"day" | "time" | "zone", string>
 /** Narrower bars show nothing; they get a line of their own instead. */
 const narrowestBar = 16;
 
-function drawNodes(report: UpgradeReport, picture: Picture, columns: number): readonly string[] {
+function drawNodes(report: UpgradeReport, picture: Chart, columns: number): readonly string[] {
   const noteOf = rowNotes(report);
   const rows = picture.rows.filter(({ of }) => of !== "cluster");
   const widest = (text: (row: Row) => string): number =>
@@ -141,7 +141,9 @@ function drawNodes(report: UpgradeReport, picture: Picture, columns: number): re
     const label = wrap(`${row.name}: ${noteOf(row)}`, columns - 2).map((line) => `  ${line}`);
     return bar === "" ? label : [...label, `    ${bar}`];
   });
-  const legend = Object.entries(letters).map(([does, letter]) => `${letter} ${phaseName(does)}`);
+  const legend = Object.entries(phaseSymbols).map(
+    ([does, letter]) => `${letter} ${phaseName(does)}`,
+  );
   return [...drawn, `  ${legend.join("  ")}`];
 }
 
@@ -170,11 +172,11 @@ function describeMove(before: NodeSystem, after: NodeSystem | null): string {
 }
 
 /** Compares the rehearsal with the actual upgrade. */
-export function describeRehearsed(real: Picture, rehearsed: Picture): string {
-  const namesIn = ({ rows }: Picture, of: Row["of"]): readonly string[] =>
+export function describeRehearsed(real: Chart, rehearsed: Chart): string {
+  const namesIn = ({ rows }: Chart, of: Row["of"]): readonly string[] =>
     rows.filter((row) => row.of === of && row.bars.length > 0).map(({ name }) => name);
   const nodes = [real, rehearsed].map((picture) => namesIn(picture, "node").join());
-  const pauseIn = ({ rows }: Picture, workload: string): string => {
+  const pauseIn = ({ rows }: Chart, workload: string): string => {
     const row = rows.find(({ of, name }) => of === "workload" && name === workload);
     return describeDuration(row === undefined ? 0 : timeSpent(row));
   };
@@ -191,7 +193,7 @@ export function describeRehearsed(real: Picture, rehearsed: Picture): string {
 type Fact = readonly [name: string, text: string];
 
 /** Everything that the timeline does not show. */
-export function factsOf(report: UpgradeReport, { rows }: Picture): readonly Fact[] {
+export function factsOf(report: UpgradeReport, { rows }: Chart): readonly Fact[] {
   const { checks, warnings, runs } = report;
   const waits = rows.flatMap(({ of, name, bars }) =>
     bars

@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { parseJson } from "../../provider/model/fields";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Given } from "../command-line/command";
+import type { ParsedArguments } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { runPulumi } from "../plan/run-pulumi";
 import type { StackSource } from "../plan/find-stack";
@@ -19,7 +19,7 @@ export type WantedStack =
 /** Identifies the stack by its state, or by the name of its file. Contacts no cluster. Throws STACK_FILE_UNUSABLE. */
 export async function readStack(
   source: StackSource | undefined,
-  { texts }: Given,
+  { texts }: ParsedArguments,
   terminal: Terminal,
 ): Promise<WantedStack> {
   if (source === undefined) return { kind: "none" };

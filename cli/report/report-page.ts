@@ -13,7 +13,7 @@ import {
   type ReportWithRehearsal,
 } from "./describe-report";
 import { Html, html } from "./html";
-import { type Bar, type Picture, pictureOf } from "./picture";
+import { type Bar, type Chart, chartOf } from "./chart";
 
 /** A self-contained, printable HTML page. */
 export function page(title: string, content: Html): string {
@@ -38,15 +38,15 @@ export function reportPage(upgrade: ReportWithRehearsal): string {
   const report = forDisplay(upgrade.report);
   const rehearsal = upgrade.rehearsal && forDisplay(upgrade.rehearsal);
   const title = titleOf(report);
-  const both = [report, rehearsal].flatMap((each) => (each === undefined ? [] : pictureOf(each)));
+  const both = [report, rehearsal].flatMap((each) => (each === undefined ? [] : chartOf(each)));
   const length = Math.max(...both.map((picture) => picture.length));
-  const [picture = pictureOf(report), rehearsed] = both;
+  const [picture = chartOf(report), rehearsed] = both;
   return page(
     title,
     html`<h1>${title}</h1>
       <p class="${isDone(report) ? "good" : "bad"}">${outcomeOf(report)}</p>
       ${describeRuns(report).map((run) => html`<p>${run}</p> `)}
-      ${drawPicture(picture, length, report)}
+      ${drawChart(picture, length, report)}
       <dl>
         ${factsOf(report, picture).map(
           ([name, text]) =>
@@ -59,14 +59,14 @@ export function reportPage(upgrade: ReportWithRehearsal): string {
         rehearsal &&
         html`<h2>Rehearsal</h2>
           <p>${describeRehearsed(picture, rehearsed)}</p>
-          ${drawPicture(rehearsed, length, rehearsal)}`
+          ${drawChart(rehearsed, length, rehearsal)}`
       }`,
   );
 }
 
 /** Draws a row of bars for the cluster, each node and each unavailable workload. `width` is in milliseconds. */
-export function drawPicture(
-  { rows, seams, length }: Picture,
+export function drawChart(
+  { rows, resumedAt, length }: Chart,
   width: number,
   report: Pick<UpgradeReport, "nodes">,
 ): Html {
@@ -85,7 +85,9 @@ export function drawPicture(
   };
   const ticks = ticksFor(width);
   // Every row draws each seam, so those within one percent of the width are drawn once.
-  const drawnSeams = [...new Map(seams.map((at) => [Math.round((100 * at) / width), at])).values()];
+  const drawnSeams = [
+    ...new Map(resumedAt.map((at) => [Math.round((100 * at) / width), at])).values(),
+  ];
   return html`<div class="picture">
       ${rows.map(
         (row) =>
@@ -101,7 +103,7 @@ export function drawPicture(
     </div>
     <p class="legend">
       ${kinds.map((kind) => html`<span><i class="${kind}"></i>${phaseName(kind)}</span> `)}
-      ${seams.length === 0 ? "" : html`<span><u></u>Resumed by the next run</span>`}
+      ${resumedAt.length === 0 ? "" : html`<span><u></u>Resumed by the next run</span>`}
     </p>`;
 }
 

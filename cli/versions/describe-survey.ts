@@ -135,13 +135,13 @@ function entry(heading: string, paragraphs: readonly string[], { columns }: Layo
 }
 
 function needs(options: readonly Option[], { allowed, isLive }: Survey, layout: Layout): string[] {
-  const { doubtful, bad } = layout.paint;
+  const { warn, bad } = layout.paint;
   const hazards = [...new Set(options.flatMap(({ needsAllow }) => needsAllow))].flatMap(
     (hazard) => {
       const rows = options.filter((option) => option.needsAllow.includes(hazard));
       const remedy = isLive ? allowCommand(allowed, hazard) : `--allow ${hazard}`;
       return entry(
-        `${doubtful("hazard")} ${hazard} (${labelsOf(rows)})`,
+        `${warn("hazard")} ${hazard} (${labelsOf(rows)})`,
         [`${hazardMeanings[hazard].means}. To accept this:`, remedy],
         layout,
       );
@@ -161,8 +161,8 @@ function advisories(
   { isLive }: Survey,
   layout: Layout,
 ): readonly string[] {
-  const { bad, doubtful, faint } = layout.paint;
-  const colours = { blocker: bad, warning: doubtful, note: faint };
+  const { bad, warn, faint } = layout.paint;
+  const colours = { blocker: bad, warning: warn, note: faint };
   return mergeAdvisories(options).flatMap((match) => {
     const { advisory, remedy = advisory.remedy, commands = [] } = match;
     const { code, severity, hazard, message, source } = advisory;

@@ -4,7 +4,7 @@ import { fieldsOf } from "../../provider/model/fields";
 import { invisibleInYamlSyntax } from "../../provider/model/invisible-characters";
 import {
   fromYaml,
-  longestFile,
+  maxFileLength,
   unreadableYaml,
   yamlDocument,
   yamlValue,
@@ -42,7 +42,7 @@ export function withStackVersions(text: string, project: string, versions: Stack
       const version = versions[name];
       if (version === undefined || edited.kind === "refused") return edited;
       const setting = { project, name, version };
-      const read = fromYaml(edited.text, longestFile, (yaml) => withSetting(yaml, setting));
+      const read = fromYaml(edited.text, maxFileLength, (yaml) => withSetting(yaml, setting));
       return read.kind === "value" ? read.value : refused(`it ${read.problem}`);
     },
     { kind: "edited", text },
@@ -189,7 +189,7 @@ function indentAt(text: string, offset: number): string {
 
 /** Catches what a text edit cannot foresee, such as an anchor that another setting refers to. */
 function changesOnly(key: string, version: Version, before: string, after: string): boolean {
-  const read = fromYaml(after, longestFile, (yaml) => yamlValue(yaml));
+  const read = fromYaml(after, maxFileLength, (yaml) => yamlValue(yaml));
   if (read.kind === "problem") return false;
   const old = fieldsOf(yamlValue(before));
   return [version, `v${version}`].some((value) =>

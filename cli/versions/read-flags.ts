@@ -3,7 +3,7 @@ import { parseRequest } from "../../provider/inputs/parse-request";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Given } from "../command-line/command";
+import type { ParsedArguments } from "../command-line/command";
 import { readHazards } from "../command-line/describe-refusals";
 import type { Terminal } from "../command-line/terminal";
 import { defaultSize, readPair, readSize } from "../path/path-summary";
@@ -32,11 +32,14 @@ const defaultFactory = "factory.talos.dev";
 const clusterFlags = ["stack", "stack-file", "talosconfig", "context", "kubeconfig", "write"];
 
 /** What the flags and the stack ask for, or all validation errors. Throws STACK_FILE_UNUSABLE. */
-export async function readQuery(given: Given, terminal: Terminal): Promise<Query | Invalid> {
+export async function readQuery(
+  given: ParsedArguments,
+  terminal: Terminal,
+): Promise<Query | Invalid> {
   return given.texts.has("from") ? readHypothetical(given, terminal) : readLive(given, terminal);
 }
 
-async function readLive(given: Given, terminal: Terminal): Promise<Query | Invalid> {
+async function readLive(given: ParsedArguments, terminal: Terminal): Promise<Query | Invalid> {
   const search = { ...terminal, files: systemFiles };
   const source = await findStack(given, search);
   const texts = new Map([...given.texts, ...Object.entries(placeholders)]);
@@ -70,7 +73,10 @@ function unknownLevel(text: string): string {
   return `${JSON.stringify(text)} is not a row: ${hint}`;
 }
 
-function readHypothetical({ texts, lists }: Given, { directory }: Terminal): Query | Invalid {
+function readHypothetical(
+  { texts, lists }: ParsedArguments,
+  { directory }: Terminal,
+): Query | Invalid {
   const from = readPair("--from", texts.get("from"));
   const nodes = lists.get("nodes")?.join(",");
   const size = nodes === undefined ? defaultSize : readSize(nodes);

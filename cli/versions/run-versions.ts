@@ -2,7 +2,7 @@ import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
-import type { Answer } from "../command-line/command";
+import type { CommandResult } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";
 import { describeSurvey } from "./describe-survey";
@@ -19,7 +19,7 @@ interface RunOptions {
   readonly terminal: Terminal;
 }
 
-export async function runVersions(query: Query, options: RunOptions): Promise<Answer> {
+export async function runVersions(query: Query, options: RunOptions): Promise<CommandResult> {
   const survey = await surveyFor(query, options);
   if (query.kind !== "live" || query.write === undefined) return respond(survey, options);
   const option = optionToWrite(survey, query.write.level);
@@ -57,7 +57,7 @@ function respond(
   survey: Survey,
   { asJson, terminal }: RunOptions,
   write?: { readonly option: Option; readonly written: Written },
-): Answer {
+): CommandResult {
   const exitCode = write === undefined ? exitCodeOf(survey) : 0;
   if (asJson) {
     const stdout = `${JSON.stringify(surveyAsJson(survey, write?.written))}\n`;
@@ -80,7 +80,7 @@ function describeWrite(option: Option, { file, versions, changed }: Written): re
   ];
 }
 
-function exitCodeOf({ rows, isComplete }: Survey): Answer["exitCode"] {
+function exitCodeOf({ rows, isComplete }: Survey): CommandResult["exitCode"] {
   const options = rows.filter((row) => row.kind === "option");
   if (options.some(({ hops }) => hops > 0)) return 2;
   if (rows.at(-1)?.kind === "none" || options.some(({ isBlocked }) => isBlocked)) return 1;

@@ -16,7 +16,7 @@ import type { Hazard, Request } from "../../provider/model/request";
 import { makePlan } from "../../provider/plan/make-plan";
 import type { Files } from "../../provider/ports";
 import { observeAfterRuns } from "../../provider/lease/earlier-runs";
-import { standingFallbacks } from "../../provider/lease/fallbacks";
+import { unresolvedFallbacks } from "../../provider/lease/fallbacks";
 import { matchAdvisories, withAllowedHazards } from "../../provider/releases/advisories";
 import { syntheticCluster, syntheticRequest } from "../path/synthetic-cluster";
 import type { ClusterSize } from "../path/path-summary";
@@ -94,7 +94,7 @@ export async function surveyCluster(
     const { matrix } = releases;
     // A factory that did not respond is not waited for again.
     const images = releases.notes.length === 0 ? dependencies.images : undefined;
-    const fallbacks = standingFallbacks(snapshot, { recorded: earlier.nodes });
+    const fallbacks = unresolvedFallbacks(snapshot, { recorded: earlier.nodes });
     // While another run is active, a node that is down is no fault for the user to repair.
     const activeRun = new Set<string>();
     const survey = await surveyVersions({

@@ -10,7 +10,7 @@ import {
   type Version,
 } from "../../provider/model/version";
 import { planDuration } from "../../provider/plan/lines/estimate";
-import { inOrder } from "../../provider/plan/refusal";
+import { sortHazards } from "../../provider/plan/refusal";
 import type { AdvisoryMatch } from "../../provider/releases/advisories";
 import { kubernetesMinorOf, talosMinorOf } from "../../provider/releases/matrix";
 import {
@@ -117,7 +117,7 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
     durationMs: planDuration(planned.plan, subject),
     refusals,
     advisories,
-    needsAllow: inOrder(obstacles.flatMap(({ hazard }) => hazard ?? [])),
+    needsAllow: sortHazards(obstacles.flatMap(({ hazard }) => hazard ?? [])),
     isBlocked: obstacles.some(({ hazard }) => hazard === undefined),
   };
 }

@@ -20,7 +20,7 @@ import {
   acceptsKubernetes,
   isPreRelease,
   kubernetesMinorOf,
-  passingVersion,
+  intermediateVersion,
   talosMinorOf,
 } from "../../provider/releases/matrix";
 
@@ -168,7 +168,7 @@ function candidates(component: Component, level: Level, cluster: Cluster): reado
 }
 
 function stableVersions(entries: readonly Minor[]): readonly Version[] {
-  return entries.flatMap((entry) => passingVersion(entry) ?? []);
+  return entries.flatMap((entry) => intermediateVersion(entry) ?? []);
 }
 
 function noCandidate(component: Component, cluster: Cluster): Target {

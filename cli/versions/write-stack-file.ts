@@ -1,8 +1,8 @@
 import { dirname, extname, join, relative } from "node:path";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import { placeOf } from "../../provider/lifecycle/connect/profile-file";
+import { resolveFile } from "../../provider/lifecycle/connect/profile-file";
 import { type Fields, fieldsOf } from "../../provider/model/fields";
-import { fromYaml, longestFile, yamlValue } from "../../provider/model/parse-yaml";
+import { fromYaml, maxFileLength, yamlValue } from "../../provider/model/parse-yaml";
 import { FileError } from "../../provider/ports/file-error";
 import { readProgramSources } from "../../provider/settings/program-sources";
 import { systemFiles } from "../../provider/adapters/system/files";
@@ -69,7 +69,7 @@ export async function writeStackVersions(
       if (origin !== undefined) throw refuse(`${name} ${origin}`);
     }
     if (edited.text === text) return { file, versions, changed: false };
-    const destination = await placeOf(path);
+    const destination = await resolveFile(path);
     // An atomic rename would replace it regardless.
     if ((destination.mode & 0o222) === 0) throw refuse("it is read-only");
     await systemFiles.writeText(destination.path, edited.text, destination.mode);
@@ -124,13 +124,13 @@ function settingIn(text: string, project: string, name: string): StackSetting | 
 }
 
 function fieldsIn(text: string): Fields {
-  const read = fromYaml(text, longestFile, (yaml) => yamlValue(yaml));
+  const read = fromYaml(text, maxFileLength, (yaml) => yamlValue(yaml));
   return read.kind === "value" ? fieldsOf(read.value) : {};
 }
 
 /** The source with an empty `config` if it has none yet, so that it reads as a stack without settings. */
 export function withConfigSection(source: StackSource): StackSource {
-  const read = fromYaml(source.text, longestFile, (yaml) => yamlValue(yaml));
+  const read = fromYaml(source.text, maxFileLength, (yaml) => yamlValue(yaml));
   const isMissing = read.kind === "value" && (fieldsOf(read.value)["config"] ?? null) === null;
   return isMissing ? { ...source, text: "config: {}" } : source;
 }

@@ -101,7 +101,7 @@ function rulesFor({ proof, lease }: ScheduleSettings) {
 function configOf({ backup, clusterName, lease, deadlineSeconds }: ScheduleSettings) {
   return {
     "backup.yaml": stringify({
-      talosconfigPath: `${talosFolder}/config`,
+      talosconfigPath: `${talosDirectory}/config`,
       inCluster: true,
       ...(clusterName === undefined ? {} : { clusterName }),
       ...(lease === undefined ? {} : { lease }),
@@ -141,7 +141,7 @@ function cronJob(name: string, settings: ScheduleSettings, metadata: { readonly 
 }
 
 /** Where Talos clients find their configuration in a pod (Talos v1.13.0, constants.go: ServiceAccountMountPath). */
-export const talosFolder = "/var/run/secrets/talos.dev";
+export const talosDirectory = "/var/run/secrets/talos.dev";
 
 const configDirectory = "/etc/pulumi-talos-upgrade";
 
@@ -200,7 +200,7 @@ function container(settings: ScheduleSettings, configPath: string) {
       limits: { memory: "512Mi" },
     },
     volumeMounts: [
-      { name: "talos", mountPath: talosFolder, readOnly: true },
+      { name: "talos", mountPath: talosDirectory, readOnly: true },
       { name: "config", mountPath: configDirectory, readOnly: true },
       { name: "working", mountPath: workingDirectory, subPath: "work" },
       { name: "working", mountPath: "/tmp", subPath: "tmp" },

@@ -88,11 +88,11 @@ const image = text.regex(
 );
 
 /** The limit of the command that runs in the pod (cli/backup/backup-config.ts). */
-export const longestClusterName = 100;
+export const maxClusterNameLength = 100;
 
 const clusterName = text
   .min(1, "must not be empty")
-  .max(longestClusterName, "must have at most 100 characters");
+  .max(maxClusterNameLength, "must have at most 100 characters");
 
 const workingSpace = text.regex(/^[1-9]\d{0,5}[MGT]i$/, "must be a quantity such as 10Gi");
 

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { path, positiveSeconds, text, wholeNumber } from "../inputs/fields";
+import { path, positiveSeconds, text, integerInRange } from "../inputs/fields";
 import {
-  type BackupKeeping,
-  proofLevels,
+  type BackupStorage,
+  verificationLevels,
   type Retention,
   type S3Setting,
   type ServerSideEncryption,
@@ -24,7 +24,7 @@ const group = { error: "must be an object" };
 /** Stack configuration passes numbers as strings. */
 function positiveInteger(max: number) {
   return z.unknown().transform((value, context) => {
-    const number = wholeNumber(value, 1, max);
+    const number = integerInRange(value, 1, max);
     if (number !== undefined) return number;
     context.addIssue(`must be a whole number from 1 to ${String(max)}`);
     return z.NEVER;
@@ -149,8 +149,8 @@ export const backupArguments = z
     {
       directory: path.optional(),
       proof: z
-        .enum(proofLevels, {
-          error: `must be ${proofLevels.map((level) => `"${level}"`).join(" or ")}`,
+        .enum(verificationLevels, {
+          error: `must be ${verificationLevels.map((level) => `"${level}"`).join(" or ")}`,
         })
         .optional(),
       stores: stores.optional(),
@@ -175,10 +175,10 @@ export type BackupArguments = z.output<typeof backupArguments>;
 export type StoreArguments = z.output<typeof store>;
 
 /** Applies defaults. Relative paths are resolved against the program's directory. */
-export function backupKeeping(
+export function backupStorageOf(
   given: BackupArguments | undefined,
   { programDirectory }: Pick<InputContext, "programDirectory">,
-): BackupKeeping {
+): BackupStorage {
   const stores = (given?.stores ?? []).map((store) => settingOf(store, programDirectory));
   return {
     stores,
@@ -232,7 +232,7 @@ function serverSideEncryptionOf({
 function encryptionOf(
   given: BackupArguments["encryption"],
   programDirectory: string,
-): BackupKeeping["encryption"] {
+): BackupStorage["encryption"] {
   if (given === undefined) return undefined;
   const { recipients = [], passphrasePath } = given;
   return {

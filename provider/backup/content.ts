@@ -3,7 +3,7 @@ import type { BackupPorts, Clock, Files, Reporter } from "../ports";
 import { type BackupStore, StoreError } from "./ports";
 
 /** Size and checksum of content. */
-export interface Tally {
+export interface Digest {
   /** Bytes. */
   readonly size: number;
   /** Hexadecimal SHA-256. */
@@ -14,7 +14,7 @@ interface DigestedStream {
   /** The same content. It can be read only once. */
   readonly content: AsyncIterable<Uint8Array>;
   /** Call it after the content has been consumed. */
-  readonly digest: () => Tally;
+  readonly digest: () => Digest;
 }
 
 /** Counts and hashes content while it is read. */
@@ -30,13 +30,13 @@ export function withDigest(content: AsyncIterable<Uint8Array>): DigestedStream {
 }
 
 /** Consumes the content. */
-export async function tallyOf(content: AsyncIterable<Uint8Array>): Promise<Tally> {
+export async function digestOf(content: AsyncIterable<Uint8Array>): Promise<Digest> {
   const { add, digest } = startDigest();
   for await (const chunk of content) add(chunk);
   return digest();
 }
 
-export function digestOfBytes(bytes: Uint8Array): Tally {
+export function digestOfBytes(bytes: Uint8Array): Digest {
   const { add, digest } = startDigest();
   add(bytes);
   return digest();
@@ -51,7 +51,7 @@ function startDigest() {
       hash.update(chunk);
       size += chunk.length;
     },
-    digest: (): Tally => ({ size, sha256: (sha256 ??= hash.digest("hex")) }),
+    digest: (): Digest => ({ size, sha256: (sha256 ??= hash.digest("hex")) }),
   };
 }
 
@@ -69,10 +69,10 @@ export async function readBack(
     size,
     sha256,
     signal,
-  }: Tally & { readonly name: string; readonly signal?: AbortSignal | undefined },
+  }: Digest & { readonly name: string; readonly signal?: AbortSignal | undefined },
 ): Promise<void> {
   const transfer = { what: `reading the backup back from ${store.place}`, total: size };
-  const found = await tallyOf(withProgress(ports, store.read(name, { signal }), transfer));
+  const found = await digestOf(withProgress(ports, store.read(name, { signal }), transfer));
   if (found.size === size && found.sha256 === sha256) return;
   throw new StoreError(
     `the file at ${store.placeOf(name)} differs from what was written: ${String(found.size)} of ${String(size)} bytes, SHA-256 ${found.sha256} instead of ${sha256}`,

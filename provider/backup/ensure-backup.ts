@@ -1,18 +1,18 @@
 import { reasonOf } from "../errors/upgrade-error";
 import type { BackupState } from "../model/state";
 import { type BackupPorts, timeOfDay } from "../ports";
-import { tallyOf } from "./content";
+import { digestOf } from "./content";
 import { removeFailedSnapshots, removeLeftovers } from "./archive/clear-unfinished";
 import { readBackups, type StoredBackup, warnOfUnread } from "./archive/read-backups";
 import { retainBackups } from "./archive/retain-backups";
 import type { BackupManifest } from "./manifest";
 import { type BackupStore, withStore } from "./ports";
-import { sealedTo } from "./encryption/encrypt";
+import { recipientsFingerprint } from "./encryption/encrypt";
 import {
   type BackupEncryption,
-  type BackupKeeping,
+  type BackupStorage,
   nameOf,
-  proofLevels,
+  verificationLevels,
   type StoreSetting,
   storesOf,
 } from "./settings";
@@ -20,7 +20,7 @@ import type { BackupSubject } from "./subject";
 import { type BackupOptions, takeBackup } from "./snapshot/take-backup";
 
 export interface EnsureBackupOptions extends BackupOptions {
-  readonly keeping: BackupKeeping;
+  readonly keeping: BackupStorage;
   /** Base names of the backups that an unfinished run may need. If it rejects, no backup is removed. */
   readonly needed: () => Promise<readonly string[]>;
 }
@@ -57,7 +57,7 @@ async function reuseBackup(
   ports: ReusePorts,
   options: ReuseOptions,
 ): Promise<BackupState | undefined> {
-  const recent = await findYoung(ports, options);
+  const recent = await findReusableBackup(ports, options);
   if (recent === undefined) return undefined;
   ports.reporter.status(`reading the backup ${recent.base} back`);
   const places: string[] = [];
@@ -93,7 +93,7 @@ interface RecentBackup {
  * Finds the newest reusable backup: younger than `maxAgeMs`, with the same contents as a new one, and present in the
  * required number of stores. Reads no snapshot. An unreachable store counts as empty.
  */
-export async function findYoung(
+export async function findReusableBackup(
   ports: ReusePorts,
   options: ReuseOptions,
 ): Promise<RecentBackup | undefined> {
@@ -141,7 +141,7 @@ function isReusable(
     age < (keeping.maxAgeMs ?? 0) &&
     manifest.versions.talos === versions.talos &&
     manifest.versions.kubernetes === versions.kubernetes &&
-    proofLevels.indexOf(manifest.proof) >= proofLevels.indexOf(proof) &&
+    verificationLevels.indexOf(manifest.proof) >= verificationLevels.indexOf(proof) &&
     manifest.encryption === (keeping.encryption === undefined ? "none" : "age")
   );
 }
@@ -175,7 +175,7 @@ function hasExpectedContent(
   return (
     isComplete &&
     nodes.every((node) => saved.has(node)) &&
-    manifest.sealedTo === sealedTo(encryption)
+    manifest.sealedTo === recipientsFingerprint(encryption)
   );
 }
 
@@ -188,7 +188,7 @@ async function locationIfIntact(
   try {
     return await withStore(backupStores, setting, async (store) => {
       const place = store.placeOf(snapshot.name);
-      const { size, sha256 } = await tallyOf(store.read(snapshot.name, { signal }));
+      const { size, sha256 } = await digestOf(store.read(snapshot.name, { signal }));
       if (size === snapshot.size && sha256 === snapshot.sha256) return place;
       reporter.warn(`The backup at ${place} does not match its manifest.`);
       return undefined;

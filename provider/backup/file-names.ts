@@ -47,7 +47,7 @@ function timeText(ms: number): string {
 }
 
 const snapshotSuffix = ".snapshot";
-export const manifestEnding = ".manifest.json";
+export const manifestSuffix = ".manifest.json";
 /** The extension that the age tool uses. */
 export const encryptedSuffix = ".age";
 
@@ -82,7 +82,7 @@ export function baseOfSnapshot(name: string): string | undefined {
 }
 
 /** The base name of the snapshot at a path or URL, verified or not. Undefined for other files. */
-export function baseOfPlace(place: string | undefined): string | undefined {
+export function baseOfLocation(place: string | undefined): string | undefined {
   const name = place?.split(/[/\\]/).at(-1) ?? "";
   return /^(.+)\.(?:snapshot|bad|untried|unproven)(?:\.age)?$/s.exec(name)?.[1];
 }
@@ -90,7 +90,7 @@ export function baseOfPlace(place: string | undefined): string | undefined {
 /** The name of a verified snapshot's manifest. */
 export function manifestNameFor(name: string): string | undefined {
   const base = baseOfSnapshot(name);
-  return base === undefined ? undefined : `${base}${manifestEnding}`;
+  return base === undefined ? undefined : `${base}${manifestSuffix}`;
 }
 
 /** Whether stores accept this file name. */
@@ -119,7 +119,7 @@ export function expectedManifestName(name: string, clusterName: string): string 
   const base = /^(\d+-\d{8}T\d{6}Z)\.(?:snapshot|.+\.machine-configuration\.yaml)(?:\.age)?$/.exec(
     afterClusterName(name, clusterName),
   )?.[1];
-  return base === undefined ? undefined : `${safeName(clusterName)}-${base}${manifestEnding}`;
+  return base === undefined ? undefined : `${safeName(clusterName)}-${base}${manifestSuffix}`;
 }
 
 export const unfinishedKinds = ["bad", "untried", "unproven"] as const;

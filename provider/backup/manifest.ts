@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { parseVersion, type Version } from "../model/version";
 import { parseJson } from "../model/fields";
-import { type ProofLevel, proofLevels } from "./settings";
+import { type VerificationLevel, verificationLevels } from "./settings";
 
 /** Describes a backup and is stored next to it in every store. Contains no secrets. */
 export interface BackupManifest {
@@ -31,7 +31,7 @@ export interface BackupManifest {
     /** Undefined if verification did not count them. */
     readonly keys: number | undefined;
   };
-  readonly proof: ProofLevel;
+  readonly proof: VerificationLevel;
   readonly encryption: "none" | "age";
   /** See `recipientsFingerprint`. Undefined if not encrypted. */
   readonly sealedTo?: string | undefined;
@@ -71,7 +71,7 @@ export function manifestText(manifest: BackupManifest): string {
 
 /** Returns undefined if the text is not a valid manifest. Never throws. */
 export function parseManifest(given: string): BackupManifest | undefined {
-  if (given.length > longestManifest) return undefined;
+  if (given.length > maxManifestLength) return undefined;
   const parsed = schema.safeParse(parseJson(given));
   if (!parsed.success) return undefined;
   const { cluster, members, versions, takenAt, tool, etcd, proof, encryption } = parsed.data;
@@ -94,7 +94,7 @@ export function parseManifest(given: string): BackupManifest | undefined {
 }
 
 /** In characters. Enough for several hundred control-plane nodes. */
-export const longestManifest = 262_144;
+export const maxManifestLength = 262_144;
 
 const kind = "pulumi-talos-upgrade/backup";
 
@@ -119,7 +119,7 @@ const schema = z.object({
   takenAt: z.iso.datetime().transform(Date.parse),
   tool: text,
   etcd: z.object({ revision: count, keys: count.optional() }),
-  proof: z.enum(proofLevels),
+  proof: z.enum(verificationLevels),
   encryption: z.enum(["none", "age"]),
   sealedTo: hash.optional(),
   snapshot: file.extend({ plain: z.object({ size: count, sha256: hash }) }),

@@ -54,7 +54,7 @@ export interface BackupStore {
 export interface BackupStores {
   /** Does not access the store yet. Rejects with UpgradeError BACKUP_STORE_UNUSABLE for an invalid setting. */
   readonly open: (setting: StoreSetting) => Promise<BackupStore>;
-  readonly openCipher: () => Promise<Sealing>;
+  readonly openCipher: () => Promise<Cipher>;
 }
 
 /** Opens a store, runs `work`, and closes the store. */
@@ -124,7 +124,7 @@ export interface Identities {
 }
 
 /** An encryption or decryption failure. The message contains no secrets. */
-export class SealingError extends Error {
+export class EncryptionError extends Error {
   override readonly name = "EncryptionError";
 }
 
@@ -137,7 +137,7 @@ export interface SizedContent {
 }
 
 /** Streaming encryption in the age-encryption.org/v1 format. */
-export interface Sealing {
+export interface Cipher {
   /** Throws EncryptionError for an invalid recipient. */
   assertRecipients(to: Recipients): void;
   /** Rejects with EncryptionError before reading any content. */

@@ -1,10 +1,10 @@
 /** How thoroughly a backup is verified. Each level includes the previous one. */
-export const proofLevels = ["checksum", "read", "restore"] as const;
+export const verificationLevels = ["checksum", "read", "restore"] as const;
 
-export type ProofLevel = (typeof proofLevels)[number];
+export type VerificationLevel = (typeof verificationLevels)[number];
 
 /** Backup storage settings, with defaults applied. */
-export interface BackupKeeping {
+export interface BackupStorage {
   /** Empty if the backup directory itself is the store. */
   readonly stores: readonly StoreSetting[];
   /** How many stores must have a backup before the first change. */
@@ -78,7 +78,7 @@ export function storesOf({
   keeping,
 }: {
   readonly directory: string;
-  readonly keeping: Pick<BackupKeeping, "stores">;
+  readonly keeping: Pick<BackupStorage, "stores">;
 }): readonly StoreSetting[] {
   return keeping.stores.length === 0 ? [{ kind: "folder", directory }] : keeping.stores;
 }

@@ -2,8 +2,8 @@ import { allowCommand } from "../errors/config-command";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Request } from "../model/request";
 import { counted, listed, nameOf } from "../model/text";
-import type { BudgetFacts, PodFacts } from "../ports";
-import { isHeldBy, operatorOf } from "../ports/inspection";
+import type { PdbFacts, PodFacts } from "../ports";
+import { canBeBlockedBy, operatorOf } from "../ports/inspection";
 
 /** What has to happen before a PodDisruptionBudget that allows no disruption permits the eviction of its pods. */
 export type Outlook =
@@ -27,7 +27,7 @@ export const statusLagMs = 20_000;
 
 /** A PodDisruptionBudget that allows no disruption, with the pods that it blocks on one node. */
 export interface BlockingPdb {
-  readonly budget: BudgetFacts;
+  readonly budget: PdbFacts;
   readonly pods: readonly PodFacts[];
   readonly outlook: Outlook;
 }
@@ -35,19 +35,19 @@ export interface BlockingPdb {
 /** The PDBs that block the eviction of any of the pods of one node right now. */
 export function blockingPdbs(
   pods: readonly PodFacts[],
-  budgets: readonly BudgetFacts[],
+  budgets: readonly PdbFacts[],
   brokenPods?: Request["brokenPods"],
 ): readonly BlockingPdb[] {
   return budgets.flatMap((budget) => {
     if (budget.disruptionsAllowed >= 1) return [];
-    const blocked = pods.filter((pod) => !pod.terminating && isHeldBy(pod, budget));
+    const blocked = pods.filter((pod) => !pod.terminating && canBeBlockedBy(pod, budget));
     if (blocked.length === 0) return [];
     return [{ budget, pods: blocked, outlook: outlookOf(budget, blocked, brokenPods) }];
   });
 }
 
 function outlookOf(
-  budget: BudgetFacts,
+  budget: PdbFacts,
   blocked: readonly PodFacts[],
   brokenPods: Request["brokenPods"],
 ): Outlook {
@@ -73,12 +73,12 @@ function outlookOf(
 const releaseOnCordon = ["InstanceManager", "VirtualMachineInstance"];
 
 /** Longhorn deletes these PDBs once no volume is in use (longhorn-manager: controller/kubernetes_pdb_controller.go). */
-function isLonghornSidecar({ namespace, name }: BudgetFacts): boolean {
+function isLonghornSidecar({ namespace, name }: PdbFacts): boolean {
   return namespace.includes("longhorn") && ["csi-attacher", "csi-provisioner"].includes(name);
 }
 
 /** Whether an operator may replace or remove the PDB during the drain, so that its pods need no other node. */
-export function isManaged(budget: BudgetFacts, pods: readonly PodFacts[]): boolean {
+export function isManaged(budget: PdbFacts, pods: readonly PodFacts[]): boolean {
   const [first] = pods;
   if (pods.some(isDatabasePrimary))
     return (budget.siblingPods ?? []).some(({ node }) => node !== first?.node);
@@ -88,7 +88,7 @@ export function isManaged(budget: BudgetFacts, pods: readonly PodFacts[]): boole
 }
 
 /** The monitors' PDB has no owner reference. */
-export function isRook({ name, controller }: BudgetFacts): boolean {
+export function isRook({ name, controller }: PdbFacts): boolean {
   return controller?.kind === "CephCluster" || /^rook-ceph-(?:mon-pdb$|osd)/.test(name);
 }
 
@@ -105,7 +105,7 @@ function isDatabasePrimary({ labels }: PodFacts): boolean {
 }
 
 function switchoverOutlook(
-  { siblingPods = [] }: BudgetFacts,
+  { siblingPods = [] }: PdbFacts,
   [primary]: readonly PodFacts[],
   isFailing: (pod: PodFacts) => boolean,
 ): Outlook {
@@ -129,7 +129,7 @@ export function describeBlockingPdb({ budget, pods, outlook }: BlockingPdb): str
   return `${blocks}: ${needs}${unready.length === 0 ? "" : `; not ready: ${listed(unready)}`}`;
 }
 
-function unreadyReplicas({ unreadyPods = [], siblingPods = [] }: BudgetFacts): readonly PodFacts[] {
+function unreadyReplicas({ unreadyPods = [], siblingPods = [] }: PdbFacts): readonly PodFacts[] {
   return [...unreadyPods, ...siblingPods.filter(({ ready }) => !ready)];
 }
 

@@ -56,7 +56,7 @@ export function renderError(
   const entry: ErrorEntry = catalogue[code];
   return [
     entry.title,
-    `Why: ${withSingleStops(entry.why(values))}`,
+    `Why: ${collapseFullStops(entry.why(values))}`,
     `Changed so far: ${changed.length === 0 ? "nothing." : changed.join("; ") + "."}`,
     `Do next: ${adviceOf(code, values)}`,
     `Code: ${code}`,
@@ -77,7 +77,7 @@ export function withoutChanges({ message }: UpgradeError): string {
 }
 
 /** A quoted reason may end with a full stop already. */
-export function withSingleStops(text: string): string {
+export function collapseFullStops(text: string): string {
   return text.replace(/(?<=[^\s.])\.\.(?=\s|$)/g, ".");
 }
 
@@ -112,7 +112,7 @@ const codes: Readonly<Record<string, ErrorCode>> = {
 };
 
 /** The error code and values for an unreadable node. */
-export function whyUnreadable({ name, address, role = "", reason, cause = "" }: Unreadable): {
+export function unreadableNodeError({ name, address, role = "", reason, cause = "" }: Unreadable): {
   readonly code: ErrorCode;
   readonly values: ErrorValues;
 } {

@@ -20,7 +20,7 @@ export interface Expression {
 type Compiled =
   | { readonly kind: "expression"; readonly expression: Expression }
   /** `reason` is a clause without a full stop. */
-  | { readonly kind: "mistake"; readonly reason: string };
+  | { readonly kind: "invalid"; readonly reason: string };
 
 /** Loaded lazily, since most stacks have no expressions. */
 function loadCel(): typeof Cel {
@@ -39,14 +39,14 @@ export function compileExpression(text: string): Compiled {
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     return {
-      kind: "mistake",
+      kind: "invalid",
       reason: `is not valid CEL: ${message.replace(/^<input>:(\d+):(\d+)/, "line $1, column $2")}`,
     };
   }
   const [unknownName] = names.unbound;
   if (unknownName !== undefined)
     return {
-      kind: "mistake",
+      kind: "invalid",
       reason: `uses the unknown variable "${unknownName}" (available: ${roots.join(", ")})`,
     };
   const problemWith = (object: Fields): string | undefined => {

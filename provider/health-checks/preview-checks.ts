@@ -36,7 +36,7 @@ export async function previewChecks(
 }
 
 /** Warns about missing executables of hooks and health checks. Not a blocker: an earlier hook may install them. */
-export async function previewPrograms(
+export async function previewExecutables(
   { hooks, healthChecks, programDirectory }: Request,
   outside: Pick<External, "problemWithProgram">,
 ): Promise<readonly Finding[]> {

@@ -3,7 +3,7 @@ import { type Fields, fieldsOf, isFields, parseJson, textIn } from "../model/fie
 import type { Expectation, PrometheusCheck } from "../model/request";
 import { describeDuration } from "../model/text";
 import { PortError } from "../ports";
-import type { OutsideResponse } from "../ports/external";
+import type { ExternalResponse } from "../ports/external";
 import type { HttpClients } from "../ports/services";
 
 export interface CheckFailure {
@@ -44,7 +44,7 @@ export async function runPrometheusCheck(
 }
 
 /** Requests a path below `/api/v1/`. Throws PortError. */
-type Get = (path: string) => Promise<OutsideResponse>;
+type Get = (path: string) => Promise<ExternalResponse>;
 
 async function evaluate(
   get: Get,

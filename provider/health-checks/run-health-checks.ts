@@ -1,7 +1,7 @@
 import { type Fields, fieldsOf, textIn } from "../model/fields";
 import type { CommandCheck, HealthCheck, ObjectCheck } from "../model/request";
 import { isSelected } from "../model/kubernetes-objects";
-import { programIn } from "../model/text";
+import { executableOf } from "../model/text";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
 import type { ServiceProxy } from "../ports/services";
 import type { External } from "../ports/external";
@@ -18,7 +18,7 @@ interface Clients {
 }
 
 /** A health check that failed or could not be evaluated. */
-export interface Closed extends CheckFailure {
+export interface FailedCheck extends CheckFailure {
   readonly check: HealthCheck;
 }
 
@@ -26,7 +26,7 @@ export interface Closed extends CheckFailure {
 export async function runHealthChecks(
   checks: readonly HealthCheck[],
   clients: Clients,
-): Promise<readonly Closed[]> {
+): Promise<readonly FailedCheck[]> {
   const list = sharedLists(checks, clients.kubernetes);
   const results = await Promise.all(
     checks.map(async (check) => {
@@ -49,7 +49,7 @@ export function nameOfCheck(check: HealthCheck): string {
     case "prometheus":
       return `Prometheus query ${check.query}`;
     case "command":
-      return `command ${programIn(check.command)}`;
+      return `command ${executableOf(check.command)}`;
   }
 }
 
@@ -103,7 +103,7 @@ async function problemWithObjects(
   list: ListObjects,
 ): Promise<string | undefined> {
   const compiled = compileExpression(check.expression);
-  if (compiled.kind === "mistake") return `the expression ${compiled.reason}`;
+  if (compiled.kind === "invalid") return `the expression ${compiled.reason}`;
   const all = await list(check);
   const { apiVersion, objectKind } = check;
   if (all === undefined) return `the API server does not serve ${objectKind} in ${apiVersion}`;

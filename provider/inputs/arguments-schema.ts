@@ -5,7 +5,7 @@ import { backupArguments } from "../backup/arguments";
 import { coerce } from "./coerce";
 import { isContent, path, positiveSeconds, readParallelism, text } from "./fields";
 import {
-  chosenLabels,
+  labelSelectorArgument,
   healthCheck,
   healthChecks,
   hooksArguments,
@@ -148,12 +148,12 @@ export const argumentsSchema = z.strictObject({
         waitSeconds: seconds.optional(),
         barePods: drainPolicy.optional(),
         localData: drainPolicy.optional(),
-        leave: chosenLabels.optional(),
+        leave: labelSelectorArgument.optional(),
       },
       group,
     )
     .optional(),
-  brokenPods: chosenLabels.optional(),
+  brokenPods: labelSelectorArgument.optional(),
   varyingResources: z
     .array(z.string({ error: "must be text" }), { error: "must be a list of resource names" })
     .optional(),

@@ -65,4 +65,4 @@ export const defaultStorage: Request["storage"] = "warn";
 export const defaultOnUnreachable: Request["onUnreachable"] = "warn";
 
 /** Relative to the Pulumi program, so that it lasts as long as the stack's own files. */
-export const defaultBackupFolder = "talos-backups";
+export const defaultBackupDirectory = "talos-backups";

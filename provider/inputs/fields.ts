@@ -11,7 +11,7 @@ export function positiveSeconds(value: unknown): number | undefined {
 }
 
 /** Parses an integer within the bounds from a number or a string. Undefined if invalid. */
-export function wholeNumber(value: unknown, min: number, max: number): number | undefined {
+export function integerInRange(value: unknown, min: number, max: number): number | undefined {
   const number = readNumber(value);
   if (number === undefined || !Number.isInteger(number)) return undefined;
   return number >= min && number <= max ? number : undefined;

@@ -41,7 +41,7 @@ const httpUrl = text.refine(
 const labels = z.record(z.string(), z.string());
 
 /** A label selector, in the syntax of `kubectl -l` or as a Kubernetes LabelSelector object. */
-export const chosenLabels = z.union(
+export const labelSelectorArgument = z.union(
   [
     text.transform((value, context): LabelSelector => {
       const parsed = parseLabelSelector(value);
@@ -69,7 +69,7 @@ export const chosenLabels = z.union(
 
 const expression = text.superRefine((value, context) => {
   const compiled = compileExpression(value);
-  if (compiled.kind === "mistake") context.addIssue(`${compiled.reason}`);
+  if (compiled.kind === "invalid") context.addIssue(`${compiled.reason}`);
 });
 
 const limit = z.number({ error: "must be a number" });
@@ -100,7 +100,7 @@ export const healthCheck = z.strictObject(
     kind: text.optional(),
     name: text.optional(),
     namespace: text.optional(),
-    labelSelector: chosenLabels.optional(),
+    labelSelector: labelSelectorArgument.optional(),
     expr: expression.optional(),
     prometheus: prometheus.optional(),
     command: command.optional(),
@@ -197,7 +197,7 @@ function toHook(given: z.output<typeof hook>, context: z.core.$RefinementCtx): H
   return z.NEVER;
 }
 
-export function withoutGaps(given: z.output<typeof hooksArguments> | undefined): Hooks {
+export function withEmptyHookLists(given: z.output<typeof hooksArguments> | undefined): Hooks {
   return Object.fromEntries(
     hookMoments.map((moment) => [moment, given?.[moment] ?? []]),
   ) as unknown as Hooks;

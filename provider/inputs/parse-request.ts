@@ -14,7 +14,7 @@ import {
   validateBackup,
   type InputContext,
 } from "../backup/directory/validate-directory";
-import { backupKeeping } from "../backup/arguments";
+import { backupStorageOf } from "../backup/arguments";
 import {
   defaultBackupProof,
   defaultDrain,
@@ -26,10 +26,10 @@ import {
   defaultUpgradeType,
   defaultWorkersParallel,
 } from "./defaults";
-import { withoutGaps } from "./health-checks";
+import { withEmptyHookLists } from "./health-checks";
 import { type ValidationError, withInvisibleCharacter } from "./validation-error";
 import type { Allowance } from "./run-arguments";
-import { holdsUnknown, isObject, type Known, knownPart, mayBeUnknown } from "./unknown-values";
+import { containsUnknown, isObject, type Known, knownPart, mayBeUnknown } from "./unknown-values";
 import { isNeeded, versionErrors } from "./requested-versions";
 
 type ParsedInputs =
@@ -56,7 +56,7 @@ export function parseRequest(
     return { kind: "invalid", validationErrors: tooDeep.map((property) => ({ property, reason })) };
   }
   const known = knownPart(given) as Known;
-  const isUnknown = (name: string): boolean => holdsUnknown(given[name]);
+  const isUnknown = (name: string): boolean => containsUnknown(given[name]);
   const parsed = argumentsSchema.safeParse(known);
   const validationErrors = [
     ...(parsed.success ? [] : schemaErrors(parsed.error.issues)).filter(
@@ -125,7 +125,7 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     backupDirectory: backupDirectory(data.backup?.directory, context),
     programDirectory: context.programDirectory,
     backupProof: data.backup?.proof ?? defaultBackupProof,
-    backupKeeping: backupKeeping(data.backup, context),
+    backupKeeping: backupStorageOf(data.backup, context),
     workersParallel: data.workers?.parallel ?? defaultWorkersParallel,
     workerGroups: data.workers?.groups ?? [],
     rebootMode: data.rebootMode ?? defaultRebootMode,
@@ -160,7 +160,7 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
       waitMs: data.lease?.waitSeconds ?? defaultLease.waitMs,
     },
     healthChecks: data.healthChecks ?? [],
-    hooks: withoutGaps(data.hooks),
+    hooks: withEmptyHookLists(data.hooks),
     silences: data.silences,
     storage: data.storage ?? defaultStorage,
     soakMs: data.workers?.soakSeconds ?? 0,

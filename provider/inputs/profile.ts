@@ -2,7 +2,7 @@ import { type Document, isAlias, isMap, isScalar, type Scalar } from "yaml";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { ErrorValues } from "../errors/error-entry";
 import { invisibleInYaml } from "../model/invisible-characters";
-import { fromYaml, longestFile, unreadableYaml, yamlDocuments } from "../model/parse-yaml";
+import { fromYaml, maxFileLength, unreadableYaml, yamlDocuments } from "../model/parse-yaml";
 import type { ProfileVersions } from "../model/plan";
 import { parseVersion, type Version } from "../model/version";
 import { versionInStyleOf } from "../model/version-scalar";
@@ -76,7 +76,7 @@ export function updateProfile(
 }
 
 function parse(text: string, path: string): Profile {
-  const read = fromYaml(text, longestFile, (yaml) => yamlDocuments(yaml));
+  const read = fromYaml(text, maxFileLength, (yaml) => yamlDocuments(yaml));
   if (read.kind === "problem") throw unusable(path, `it ${read.problem}`, { cause: "syntax" });
   const documents = read.value;
   const error = documents.flatMap(({ errors }) => errors)[0];

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { type Hazard, hazards, type MaintenanceWindow, weekdays } from "../model/request";
-import { wholeNumber } from "./fields";
+import { integerInRange } from "./fields";
 import { closestName } from "./validation-error";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
@@ -75,7 +75,7 @@ export const leaseNamespace = z
 
 /** In milliseconds. */
 export const leaseSeconds = z.unknown().transform((value, context) => {
-  const seconds = wholeNumber(value, minDuration, maxDuration);
+  const seconds = integerInRange(value, minDuration, maxDuration);
   if (seconds !== undefined) return seconds * 1000;
   context.addIssue(
     `must be a whole number of seconds from ${minDuration} to ${maxDuration}, such as 120`,
@@ -85,7 +85,7 @@ export const leaseSeconds = z.unknown().transform((value, context) => {
 
 /** In milliseconds. */
 export const waitSeconds = z.unknown().transform((value, context) => {
-  const seconds = wholeNumber(value, 0, maxWait);
+  const seconds = integerInRange(value, 0, maxWait);
   if (seconds !== undefined) return seconds * 1000;
   context.addIssue(`must be a whole number of seconds from 0 to ${maxWait} (a week), such as 1800`);
   return z.NEVER;

@@ -32,7 +32,7 @@ function hintFor(group: string, name: string): string {
   const [first = ""] = name.split(".");
   if (name !== first && names.includes(first))
     return `, because of the dot in its name: set it with \`pulumi config set --path\`, so that it becomes a part of ${first}`;
-  const suggestion = meantArgument(name, group);
+  const suggestion = suggestArgument(name, group);
   if (suggestion !== undefined) return `: did you mean "${suggestion}"?`;
   // The arguments of a backup store depend on its kind.
   if (names.length === 0) return "";
@@ -41,7 +41,7 @@ function hintFor(group: string, name: string): string {
 }
 
 /** Suggests the intended argument: a name in the same group, or the full path of one in another group. */
-export function meantArgument(name: string, group = ""): string | undefined {
+export function suggestArgument(name: string, group = ""): string | undefined {
   const elsewhere = Object.entries(argumentNames).flatMap(([parent, names]) =>
     names.map((each) => ({
       name: each,

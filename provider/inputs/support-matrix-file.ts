@@ -1,6 +1,6 @@
 import type { Document } from "yaml";
 import type { z } from "zod";
-import { fromYaml, longestFile, unreadableYaml, yamlDocument } from "../model/parse-yaml";
+import { fromYaml, maxFileLength, unreadableYaml, yamlDocument } from "../model/parse-yaml";
 import type { MatrixAdditions } from "../model/releases";
 import { parseReleaseData } from "../releases/schema";
 import { closestName, type ValidationError, nameOfKey } from "./validation-error";
@@ -17,7 +17,7 @@ export function parseMatrixAdditions(
   text: string,
   path: string,
 ): MatrixAdditions | ValidationError[] {
-  const read = fromYaml(text, longestFile, (yaml) => yamlDocument(yaml, { schema: "failsafe" }));
+  const read = fromYaml(text, maxFileLength, (yaml) => yamlDocument(yaml, { schema: "failsafe" }));
   if (read.kind === "problem") return [{ property, reason: `${path}: ${read.problem}` }];
   const document = read.value;
   const error = document.errors[0];

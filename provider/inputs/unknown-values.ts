@@ -2,10 +2,10 @@
 export const unknownValue = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
 /** Whether the value is unknown or contains an unknown value at any depth. */
-export function holdsUnknown(value: unknown): boolean {
+export function containsUnknown(value: unknown): boolean {
   if (value === unknownValue) return true;
-  if (Array.isArray(value)) return value.some(holdsUnknown);
-  return isObject(value) && Object.values(value).some(holdsUnknown);
+  if (Array.isArray(value)) return value.some(containsUnknown);
+  return isObject(value) && Object.values(value).some(containsUnknown);
 }
 
 /** The value without its unknown and absent parts. An unknown list element becomes undefined, to preserve indexes. */
@@ -22,7 +22,8 @@ export function knownPart(value: unknown): unknown {
 /** Whether an error at a path such as `backup.stores[0].bucket` may be caused by an unknown value or sibling. */
 export function mayBeUnknown(value: unknown, path: string): boolean {
   const [name, ...rest] = path.split(/[.[\]]+/).filter((part) => part !== "");
-  if (name === undefined || typeof value !== "object" || value === null) return holdsUnknown(value);
+  if (name === undefined || typeof value !== "object" || value === null)
+    return containsUnknown(value);
   const part: unknown = (value as Readonly<Record<string, unknown>>)[name];
   const hasUnknownSibling =
     isObject(part) && rest.length === 1 && Object.values(part).includes(unknownValue);

@@ -4,7 +4,7 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import { type Clock, PortError, type Reporter } from "../ports";
 import type { LeaseFacts, Leases } from "../ports/leases";
 import { describeDuration } from "../model/text";
-import { type Look, waitFor } from "../verify/wait-for";
+import { type PollResult, waitFor } from "../verify/wait-for";
 import { hasHolderEnded, heldError, holderOf, renewalOf } from "./lease";
 
 const pollIntervalMs = 5_000;
@@ -18,11 +18,11 @@ export interface LeasePorts {
 }
 
 /** A run that waits for another run to release the lease. */
-export interface Waiting {
+export interface LeaseWait {
   readonly request: LeaseRequest;
   readonly observe: () => Promise<ClusterSnapshot>;
   /** How long to wait for the cluster to stabilize after the holder has died. */
-  readonly restMs: number;
+  readonly stabilizeMs: number;
   /** Returns an error to cancel the wait. */
   readonly interruption: () => UpgradeError | undefined;
 }
@@ -40,7 +40,7 @@ export type MayBeTaken = (found: LeaseFacts) => Promise<boolean>;
  */
 export async function awaitTurn<T>(
   ports: LeasePorts,
-  turn: Waiting,
+  turn: LeaseWait,
   attempt: (mayBeTaken: MayBeTaken) => Promise<T | undefined>,
 ): Promise<T> {
   const { clock } = ports;
@@ -60,7 +60,7 @@ export async function awaitTurn<T>(
   }
 }
 
-function createTakeoverCheck(ports: LeasePorts, turn: Waiting): MayBeTaken {
+function createTakeoverCheck(ports: LeasePorts, turn: LeaseWait): MayBeTaken {
   const watch = createLeaseWatch(ports.clock, turn.request.durationMs);
   let stableAtRenewal: string | undefined;
   return async (found) => {
@@ -81,7 +81,7 @@ function createTakeoverCheck(ports: LeasePorts, turn: Waiting): MayBeTaken {
 /** Returns early if the holder turns out to be alive, for example after its machine was suspended. */
 async function waitAfterDeadHolder(
   ports: LeasePorts,
-  turn: Waiting,
+  turn: LeaseWait,
   found: LeaseFacts,
 ): Promise<void> {
   const aliveError = heldError(found, { now: ports.clock.now(), remainingMs: 0 });
@@ -92,9 +92,9 @@ async function waitAfterDeadHolder(
     return turn.observe();
   };
   const interruption = () => turn.interruption() ?? (isAlive ? aliveError : undefined);
-  const wait = { observe, holder: holderOf(found), deadlineMs: turn.restMs, interruption };
+  const wait = { observe, holder: holderOf(found), deadlineMs: turn.stabilizeMs, interruption };
   try {
-    await waitUntilQuiet(ports, wait);
+    await waitUntilStable(ports, wait);
   } catch (error) {
     if (error !== aliveError) throw error;
   }
@@ -103,7 +103,7 @@ async function waitAfterDeadHolder(
 /** Reports which run is being waited for. Throws LEASE_HELD if waiting is disabled or has timed out. */
 function reportOrRefuseWait(
   { clock, reporter }: LeasePorts,
-  { request }: Waiting,
+  { request }: LeaseWait,
   { found, seen }: { readonly found: LeaseFacts; readonly seen: LeaseStatus },
 ): void {
   const { mayBeAbandoned, remainingMs, watchedMs } = seen;
@@ -200,7 +200,7 @@ interface QuietWait {
  *
  * @throws UpgradeError LEASE_TAKEOVER_UNSAFE at the deadline, or the interruption's error.
  */
-export async function waitUntilQuiet(
+export async function waitUntilStable(
   ports: { readonly clock: Clock; readonly reporter: Reporter },
   { observe, holder, deadlineMs, interruption }: QuietWait,
 ): Promise<void> {
@@ -212,7 +212,7 @@ export async function waitUntilQuiet(
     passIntervalMs: stableForMs,
     sameIn: (facts: string) => facts,
     interruption,
-    look: async () => checkStable(await observe()),
+    poll: async () => checkStable(await observe()),
   });
   if (result.kind === "passed") return;
   throw new UpgradeError("LEASE_TAKEOVER_UNSAFE", {
@@ -220,7 +220,7 @@ export async function waitUntilQuiet(
   });
 }
 
-function checkStable(snapshot: ClusterSnapshot): Look<string> {
+function checkStable(snapshot: ClusterSnapshot): PollResult<string> {
   const unreadable = snapshot.unreadable.map(
     ({ name, reason }) => `${name} cannot be read: ${reason}`,
   );

@@ -1,7 +1,7 @@
 import { UpgradeError } from "../errors/upgrade-error";
 import { PortError } from "../ports";
 import type { LeaseFacts } from "../ports/leases";
-import { awaitTurn, type LeasePorts, type Waiting } from "./await-turn";
+import { awaitTurn, type LeasePorts, type LeaseWait } from "./await-turn";
 import {
   hasHolderEnded,
   type Holder,
@@ -13,7 +13,7 @@ import {
 } from "./lease";
 import { releaseLease } from "./hold-lease";
 
-export interface Claim extends Waiting {
+export interface Claim extends LeaseWait {
   readonly holder: Holder;
 }
 
@@ -95,7 +95,7 @@ function translateError(error: unknown, { request }: Claim): unknown {
  *
  * @throws The errors of `awaitTurn`.
  */
-export async function outwaitHolder(ports: LeasePorts, turn: Waiting): Promise<boolean> {
+export async function waitForRelease(ports: LeasePorts, turn: LeaseWait): Promise<boolean> {
   const { leases, reporter } = ports;
   let wasHeld = false;
   return awaitTurn(ports, turn, async (mayBeTaken) => {

@@ -4,7 +4,7 @@ import { fieldsOf, parseJson } from "../model/fields";
 import type { Request } from "../model/request";
 import { type Files, PortError } from "../ports";
 import { journalKey, type Journals } from "../ports/leases";
-import { type LeaseRecord, longestRecord, parseRecord } from "./lease-record";
+import { type LeaseRecord, maxRecordLength, parseRecord } from "./lease-record";
 
 /** The result of reading a run record from one location. */
 export interface FoundRecord {
@@ -32,11 +32,11 @@ export async function readEarlierFormats(sources: LegacySources): Promise<readon
   const key = journalKey(request.lease);
   const path = join(request.backupDirectory, fileName(clusterUid));
   const [shared, own] = await Promise.all([
-    readPlace(`the ConfigMap ${key.namespace}/${key.name}`, {
+    readRecordFrom(`the ConfigMap ${key.namespace}/${key.name}`, {
       read: () => journals.read(key).catch(unlessForbidden),
       remove: () => journals.remove(key),
     }),
-    readPlace(path, { read: () => readText(path, files), remove: () => files.remove(path) }),
+    readRecordFrom(path, { read: () => readText(path, files), remove: () => files.remove(path) }),
   ]);
   return [shared, describesOtherRun(shared, own) ? own : { ...own, record: nodesOnly(own.record) }];
 }
@@ -53,7 +53,7 @@ interface FoundJournal extends FoundRecord {
 }
 
 /** Reads a record from one location. `name` is used in messages. Never throws. */
-export async function readPlace(
+export async function readRecordFrom(
   name: string,
   { read, remove }: { read: () => Promise<string | undefined>; remove?: () => Promise<void> },
 ): Promise<FoundJournal> {
@@ -88,7 +88,7 @@ function nodesOnly(record: LeaseRecord | undefined): LeaseRecord | undefined {
 }
 
 /** UTF-8 uses at most 4 bytes per character. */
-const maxFileBytes = 4 * longestRecord;
+const maxFileBytes = 4 * maxRecordLength;
 
 async function readText(path: string, files: Files): Promise<string | undefined> {
   const size = (await files.size(path)) ?? 0;

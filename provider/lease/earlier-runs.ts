@@ -1,18 +1,18 @@
-import { baseOfPlace } from "../backup/file-names";
+import { baseOfLocation } from "../backup/file-names";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { Files } from "../ports";
 import { journalKey, type Journals, type Leases } from "../ports/leases";
-import { type FoundRecord, readEarlierFormats, readPlace } from "./earlier-formats";
-import { leaseName, recordMark } from "./lease";
-import type { LeaseRecord, MarkedNode } from "./lease-record";
+import { type FoundRecord, readEarlierFormats, readRecordFrom } from "./earlier-formats";
+import { leaseName, recordAnnotation } from "./lease";
+import type { LeaseRecord, AnnotatedNode } from "./lease-record";
 
 /** What earlier runs left behind. */
 export interface EarlierRuns {
   /** The records of unfinished runs, without duplicates. The lease's comes first. */
   readonly records: readonly LeaseRecord[];
   /** The nodes that any earlier run left annotated, without duplicates. */
-  readonly nodes: readonly MarkedNode[];
+  readonly nodes: readonly AnnotatedNode[];
   /** One clause for each record that was unreadable, now or when one of these runs overwrote it. */
   readonly unread: readonly string[];
   /** Each deletes a record in the format of an earlier release, and throws if that fails. */
@@ -32,9 +32,9 @@ export async function readEarlierRuns(
   { leases, ...sources }: RecordSources,
 ): Promise<EarlierRuns> {
   const { lease } = request;
-  const read = async () => (await leases.read(lease))?.annotations[recordMark];
+  const read = async () => (await leases.read(lease))?.annotations[recordAnnotation];
   const [onLease, earlier] = await Promise.all([
-    readPlace(`the lease ${leaseName(lease)}`, { read }),
+    readRecordFrom(`the lease ${leaseName(lease)}`, { read }),
     readEarlierFormats({ request, clusterUid, ...sources }),
   ]);
   const found: readonly FoundRecord[] = [onLease, ...earlier];
@@ -69,8 +69,8 @@ export async function observeAfterRuns(
   return { snapshot, earlier };
 }
 
-function mergeByNode(nodes: readonly MarkedNode[]): readonly MarkedNode[] {
-  const known = new Map<string, MarkedNode>();
+function mergeByNode(nodes: readonly AnnotatedNode[]): readonly AnnotatedNode[] {
+  const known = new Map<string, AnnotatedNode>();
   for (const node of nodes) {
     const before = known.get(node.node);
     known.set(node.node, { ...node, ...before, fallback: before?.fallback ?? node.fallback });
@@ -83,15 +83,15 @@ function mergeByNode(nodes: readonly MarkedNode[]): readonly MarkedNode[] {
  * unreadable, in which case no backup may be deleted.
  */
 export function neededBackups(earlier: EarlierRuns): Promise<readonly string[]> {
-  if (earlier.unread.length === 0) return Promise.resolve(toldBackups(earlier));
+  if (earlier.unread.length === 0) return Promise.resolve(knownBackups(earlier));
   const reasons = earlier.unread.join("; ");
   return Promise.reject(new Error(`an unfinished run may need them: ${reasons}`));
 }
 
 /** The backups that the readable records name. */
-export function toldBackups({ records }: Pick<EarlierRuns, "records">): readonly string[] {
+export function knownBackups({ records }: Pick<EarlierRuns, "records">): readonly string[] {
   const names = records.map(({ backup, neededBackups }) => [
-    baseOfPlace(backup) ?? [],
+    baseOfLocation(backup) ?? [],
     neededBackups,
   ]);
   return [...new Set(names.flat(2))];

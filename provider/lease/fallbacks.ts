@@ -1,9 +1,9 @@
 import {
-  attemptMark,
+  attemptAnnotation,
   type Fallback,
   type FallbackKind,
   fallbackKinds,
-  fallbackMark,
+  fallbackAnnotation,
   type UpgradeAttempt,
 } from "../model/fallback";
 import { fieldsOf, parseJson, textIn } from "../model/fields";
@@ -11,10 +11,10 @@ import { extensionsWithout, installerContents, runsImage } from "../model/images
 import type { Node } from "../model/node";
 import { type NodesOf, unreadNodes } from "../model/snapshot";
 import { parseBuildVersion } from "../model/version";
-import type { MarkedNode } from "./lease-record";
+import type { AnnotatedNode } from "./lease-record";
 
 /** A fallback that the node has not recovered from. */
-export interface StandingFallback extends Fallback {
+export interface UnresolvedFallback extends Fallback {
   /** Known only from a run record. It blocks plans until it is cleared by name, and has no other effect on them. */
   readonly isHint?: true;
 }
@@ -24,22 +24,22 @@ export interface FallbackSources {
   /** Those in Pulumi's state. */
   readonly stored?: readonly Fallback[] | undefined;
   /** Nodes in the records of runs. */
-  readonly recorded?: readonly MarkedNode[];
+  readonly recorded?: readonly AnnotatedNode[];
 }
 
 /**
  * Every unresolved fallback, sorted by node. The Node annotation takes precedence over Pulumi's state, and the state
  * over a run record. A node that has left the cluster has none.
  */
-export function standingFallbacks(
+export function unresolvedFallbacks(
   snapshot: NodesOf,
   { stored = [], recorded = [] }: FallbackSources = {},
-): readonly StandingFallback[] {
+): readonly UnresolvedFallback[] {
   const inState = new Map(stored.map((fallback) => [fallback.node, fallback]));
   const inRecords = new Map(recorded.map((recordedNode) => [recordedNode.node, recordedNode]));
   const seen = snapshot.nodes.map((node) => {
     const known = node.fallback ?? inState.get(node.name);
-    if (known !== undefined && !hasOvercome(node, known)) return known;
+    if (known !== undefined && !hasRecovered(node, known)) return known;
     return hintOf(recordedFallback(inRecords.get(node.name), node));
   });
   const unseen = unreadNodes(snapshot).map(
@@ -50,12 +50,15 @@ export function standingFallbacks(
     .toSorted((left, right) => (left.node < right.node ? -1 : 1));
 }
 
-function hintOf(fallback: Fallback | undefined): StandingFallback | undefined {
+function hintOf(fallback: Fallback | undefined): UnresolvedFallback | undefined {
   return fallback && { ...fallback, isHint: true };
 }
 
 /** Used only if the annotations are gone, as on a Node that was deleted and registered again. Annotations are newer. */
-function recordedFallback(recordedNode: MarkedNode | undefined, node: Node): Fallback | undefined {
+function recordedFallback(
+  recordedNode: AnnotatedNode | undefined,
+  node: Node,
+): Fallback | undefined {
   if (recordedNode === undefined || (node.attempt ?? node.fallback) !== undefined) return undefined;
   const attempt = readAttempt(recordedNode.attempt);
   const outcome = attempt === undefined ? undefined : evaluateAttempt(attempt, node);
@@ -63,11 +66,11 @@ function recordedFallback(recordedNode: MarkedNode | undefined, node: Node): Fal
   if (outcome?.kind === "booted") return undefined;
   const fallback = lastFallback(recordedNode);
   if (fallback === undefined || runsThirdVersion(node, fallback)) return undefined;
-  return hasOvercome(node, fallback) ? undefined : fallback;
+  return hasRecovered(node, fallback) ? undefined : fallback;
 }
 
 /** Ignores a fallback of an unknown image: it would block every image, and a record alone must not do that. */
-function lastFallback(recordedNode: MarkedNode | undefined): Fallback | undefined {
+function lastFallback(recordedNode: AnnotatedNode | undefined): Fallback | undefined {
   const fallback = recordedNode && readFallback(recordedNode.node, recordedNode.fallback);
   return fallback?.image === "" ? undefined : fallback;
 }
@@ -80,7 +83,7 @@ function runsThirdVersion(node: Node, { from, image, bootId }: Fallback): boolea
 }
 
 /** Whether the record is the only evidence that the node fell back, or that the outcome of its attempt is unknown. */
-export function isOpen(recordedNode: MarkedNode, snapshot: NodesOf): boolean {
+export function isOpen(recordedNode: AnnotatedNode, snapshot: NodesOf): boolean {
   const node = snapshot.nodes.find(({ name }) => name === recordedNode.node);
   if (node === undefined) {
     const isUnread = unreadNodes(snapshot).some(({ name }) => name === recordedNode.node);
@@ -93,7 +96,7 @@ export function isOpen(recordedNode: MarkedNode, snapshot: NodesOf): boolean {
 }
 
 /** Whether the node now runs the failed image with all its extensions, or was only unreachable. */
-export function hasOvercome(node: Node, fallback: Fallback): boolean {
+export function hasRecovered(node: Node, fallback: Fallback): boolean {
   if (hasNotRebooted(node, fallback)) return true;
   return runsImage(node, fallback.image) && !lacksExtensions(node, fallback);
 }
@@ -130,12 +133,12 @@ type BootedNode = Pick<
  * Reads the outcome of earlier upgrades from a node's annotations. An attempt whose outcome no run observed is newer
  * than a recorded fallback, so it takes precedence.
  */
-export function readMarks(
+export function readUpgradeAnnotations(
   annotations: Readonly<Record<string, string>>,
   node: BootedNode,
 ): Pick<Node, "fallback" | "attempt"> {
-  const recorded = readFallback(node.name, annotations[fallbackMark]);
-  const attempt = readAttempt(annotations[attemptMark]);
+  const recorded = readFallback(node.name, annotations[fallbackAnnotation]);
+  const attempt = readAttempt(annotations[attemptAnnotation]);
   if (attempt === undefined) return { fallback: recorded };
   const outcome = evaluateAttempt(attempt, node);
   switch (outcome.kind) {

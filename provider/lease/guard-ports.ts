@@ -1,10 +1,10 @@
 import { UpgradeError } from "../errors/upgrade-error";
-import { attemptMark, fallbackMark } from "../model/fallback";
-import { cordonMark } from "../model/node";
+import { attemptAnnotation, fallbackAnnotation } from "../model/fallback";
+import { cordonAnnotation } from "../model/node";
 import type { Clock, KubernetesApi, Ports, Reporter, Talosctl } from "../ports";
 import { waitFor } from "../verify/wait-for";
-import type { Holding } from "./hold-lease";
-import type { Marks } from "./lease-record";
+import type { HeldLease } from "./hold-lease";
+import type { AnnotationChanges } from "./lease-record";
 
 /** Evictions and annotations come in bursts. A lease renewed this recently is not renewed again for them. */
 const freshMs = 5_000;
@@ -15,7 +15,7 @@ const intervalMs = 5_000;
 /**
  * Called with the Node annotations that the run record must include: before they are set, and after they are removed.
  */
-export type NoteMarks = (node: string, changes: Marks) => void;
+export type RecordAnnotations = (node: string, changes: AnnotationChanges) => void;
 
 /**
  * Wraps the ports of a run that holds the lease. Before each mutation it verifies that the lease is still held and
@@ -23,7 +23,7 @@ export type NoteMarks = (node: string, changes: Marks) => void;
  *
  * In addition to their own errors, mutations throw UpgradeError LEASE_LOST, and talosctl commands LEASE_UNPROVEN.
  */
-export function guardPorts(ports: Ports, holding: Holding, note: NoteMarks): Ports {
+export function guardPorts(ports: Ports, holding: HeldLease, note: RecordAnnotations): Ports {
   return {
     ...ports,
     kubernetes: guardKubernetes(ports.kubernetes, holding, note),
@@ -33,8 +33,8 @@ export function guardPorts(ports: Ports, holding: Holding, note: NoteMarks): Por
 
 function guardKubernetes(
   kubernetes: KubernetesApi,
-  holding: Holding,
-  note: NoteMarks,
+  holding: HeldLease,
+  note: RecordAnnotations,
 ): KubernetesApi {
   const { inFlight } = holding;
   // A request without a response may still take effect.
@@ -43,7 +43,7 @@ function guardKubernetes(
     freshness: number,
     send: () => Promise<T>,
   ): Promise<T> => {
-    await holding.prove(freshness);
+    await holding.verify(freshness);
     holding.unsettled.add(what);
     try {
       return await send();
@@ -60,13 +60,13 @@ function guardKubernetes(
     note(node, changes.set);
     await write();
     note(node, changes.removed);
-    if (annotations[cordonMark] === null) settle(holding, node);
+    if (annotations[cordonAnnotation] === null) settle(holding, node);
   };
   return {
     ...kubernetes,
     patchNode: (node, patch) =>
       withRecordedAnnotations(node, patch.annotations, async () => {
-        if (typeof patch.annotations[cordonMark] === "string") inFlight.add(node);
+        if (typeof patch.annotations[cordonAnnotation] === "string") inFlight.add(node);
         await guarded(`a change of ${node}`, 0, () => kubernetes.patchNode(node, patch));
       }),
     annotateNode: (node, annotations) =>
@@ -85,14 +85,14 @@ function guardKubernetes(
 type Annotations = Readonly<Record<string, string | null>>;
 
 const names = [
-  ["cordon", cordonMark],
-  ["attempt", attemptMark],
-  ["fallback", fallbackMark],
+  ["cordon", cordonAnnotation],
+  ["attempt", attemptAnnotation],
+  ["fallback", fallbackAnnotation],
 ] as const;
 
 function trackedChanges(annotations: Annotations): {
-  readonly set: Marks;
-  readonly removed: Marks;
+  readonly set: AnnotationChanges;
+  readonly removed: AnnotationChanges;
 } {
   const found = names.flatMap(([name, key]) => {
     const value = annotations[key];
@@ -110,17 +110,17 @@ function trackedChanges(annotations: Annotations): {
  * A node is done once its cordon is removed. Reboots are tracked by address, so they are cleared when all nodes are
  * done.
  */
-function settle({ inFlight, unsettled }: Holding, node: string): void {
+function settle({ inFlight, unsettled }: HeldLease, node: string): void {
   inFlight.delete(node);
   if (inFlight.size === 0) unsettled.clear();
 }
 
-function guardTalosctl(ports: Ports, holding: Holding): Talosctl {
+function guardTalosctl(ports: Ports, holding: HeldLease): Talosctl {
   const { talosctl } = ports;
   const guarded = async <T>(what: string, run: () => Promise<T>): Promise<T> => {
     holding.inFlight.add(what);
     try {
-      await proveOrWait(ports, holding);
+      await verifyLeaseOrWait(ports, holding);
       holding.unsettled.add(what);
       return await run();
     } finally {
@@ -141,7 +141,7 @@ function guardTalosctl(ports: Ports, holding: Holding): Talosctl {
     forfeitLeadership: (node, options) =>
       guarded(`etcd's leadership on ${node}`, () => talosctl.forfeitLeadership(node, options)),
     pullImage: async (node, image, options) => {
-      await holding.prove(freshMs);
+      await holding.verify(freshMs);
       return talosctl.pullImage(node, image, options);
     },
   };
@@ -153,16 +153,16 @@ function guardTalosctl(ports: Ports, holding: Holding): Talosctl {
  *
  * @throws UpgradeError LEASE_LOST, LEASE_UNPROVEN.
  */
-export async function proveOrWait(
+export async function verifyLeaseOrWait(
   ports: { readonly clock: Clock; readonly reporter: Reporter },
-  holding: Holding,
+  holding: HeldLease,
 ): Promise<void> {
   const result = await waitFor(ports, {
     what: "confirmation that this run still holds the cluster's lease",
     deadlineMs: apiTimeoutMs,
     intervalMs,
-    look: async () => {
-      await holding.prove(0);
+    poll: async () => {
+      await holding.verify(0);
       return { kind: "passed", value: undefined };
     },
   });

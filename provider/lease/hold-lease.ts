@@ -5,17 +5,17 @@ import type { LeaseFacts, Leases } from "../ports/leases";
 import type { LeasePorts } from "./await-turn";
 import {
   holderOf,
-  inFlightMark,
+  inFlightAnnotation,
   leaseName,
   lineOf,
-  progressMark,
+  progressAnnotation,
   progressText,
-  recordMark,
+  recordAnnotation,
   type RunProgress,
   type StopRequest,
   stopRequestedOn,
   withHolderEnded,
-  withMarks,
+  withAnnotations,
   withoutHolder,
 } from "./lease";
 
@@ -35,11 +35,11 @@ export interface LeaseListener {
 
 interface ProgressPublisher {
   /** Renews the lease early, so that watchers see the new progress. */
-  readonly isNews: () => void;
+  readonly notifyChanged: () => void;
 }
 
 /** An acquired lease. It is renewed in the background until it is released. */
-export interface Holding {
+export interface HeldLease {
   /**
    * Call before a mutation. Renews the lease, unless the last renewal is less than `freshMs` old and included the
    * current record. If the renewal fails, the lease still counts as held until it expires by the local clock, and an
@@ -48,18 +48,18 @@ export interface Holding {
    * @throws UpgradeError LEASE_LOST. If the lease has expired or lacks the record and cannot be renewed: PortError, or
    * the UpgradeError for unusable credentials.
    */
-  prove(freshMs: number): Promise<void>;
+  verify(freshMs: number): Promise<void>;
   /**
    * Sets the serialized `LeaseRecord` for later runs; an empty string removes it. It is written before the next
    * mutation, or on release at the latest. Until the first call, the record of the previous run is kept.
    */
-  keep(record: string): void;
+  setRecord(record: string): void;
   /** What is being changed now. Shown to the next holder if this process dies. */
   readonly inFlight: Set<string>;
   /** Operations that continue without this process. The next run must wait for the cluster to stabilize first. */
   readonly unsettled: Set<string>;
   /** Sets the source of the progress that each renewal publishes. */
-  tell(progress: () => RunProgress): ProgressPublisher;
+  publishProgress(progress: () => RunProgress): ProgressPublisher;
   /** Releases the lease, however the run ended. Never throws. */
   release(): Promise<void>;
   /**
@@ -97,7 +97,7 @@ export function holdLease(
   ports: LeasePorts,
   claimed: LeaseFacts,
   listener: LeaseListener,
-): Holding {
+): HeldLease {
   const held: Held = {
     ports,
     holder: claimed.holder,
@@ -115,17 +115,17 @@ export function holdLease(
     isOver: false,
     hasSeenStopRequest: false,
   };
-  const next = inTurn();
+  const next = createQueue();
   void renewLoop(held, next);
   return {
-    prove: (freshMs) => next(() => verifyHeld(held, freshMs)),
-    keep: (record) => (held.record = record),
+    verify: (freshMs) => next(() => verifyHeld(held, freshMs)),
+    setRecord: (record) => (held.record = record),
     inFlight: held.inFlight,
     unsettled: held.unsettled,
-    tell: (progress) => {
+    publishProgress: (progress) => {
       held.progress = progress;
       return {
-        isNews: () => {
+        notifyChanged: () => {
           if (ports.clock.now() - held.verifiedAt >= progressIntervalMs)
             void next(() => tryToRenew(held));
         },
@@ -148,7 +148,7 @@ export function holdLease(
 }
 
 /** Returns a queue that runs tasks one at a time, in order. A failed task does not block the next. */
-export function inTurn(): <T>(work: () => Promise<T>) => Promise<T> {
+export function createQueue(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {
     const turn = last.then(work, work);
@@ -157,7 +157,7 @@ export function inTurn(): <T>(work: () => Promise<T>) => Promise<T> {
   };
 }
 
-async function renewLoop(held: Held, next: ReturnType<typeof inTurn>): Promise<void> {
+async function renewLoop(held: Held, next: ReturnType<typeof createQueue>): Promise<void> {
   const { clock } = held.ports;
   let pauseMs = held.durationMs / 3;
   for (;;) {
@@ -221,11 +221,14 @@ async function renew(held: Held, attempt: number): Promise<boolean> {
   const { record } = held;
   const annotations = {
     ...runRecordAnnotations(held),
-    [inFlightMark]: lineOf([...held.inFlight].join(", ")),
-    ...(held.progress && { [progressMark]: progressText(held.progress()) }),
+    [inFlightAnnotation]: lineOf([...held.inFlight].join(", ")),
+    ...(held.progress && { [progressAnnotation]: progressText(held.progress()) }),
   };
   try {
-    held.live = await leases.replace({ ...withMarks(held.live, annotations), renewedAt: now });
+    held.live = await leases.replace({
+      ...withAnnotations(held.live, annotations),
+      renewedAt: now,
+    });
     held.verifiedAt = now;
     held.writtenRecord = record;
     return true;
@@ -237,7 +240,7 @@ async function renew(held: Held, attempt: number): Promise<boolean> {
 }
 
 function runRecordAnnotations({ record }: Held): Readonly<Record<string, string>> {
-  return record === undefined ? {} : { [recordMark]: record };
+  return record === undefined ? {} : { [recordAnnotation]: record };
 }
 
 async function readAgain(held: Held): Promise<void> {
@@ -268,11 +271,11 @@ async function leave(held: Held): Promise<string> {
   const { live, inFlight, unsettled } = held;
   const known = [...new Set([...inFlight, ...unsettled])].join(", ");
   const prefix = `${known === "" ? "" : `In flight: ${known}. `}The lease ${leaseName(live)}`;
-  const annotations = { ...runRecordAnnotations(held), [inFlightMark]: lineOf(known) };
+  const annotations = { ...runRecordAnnotations(held), [inFlightAnnotation]: lineOf(known) };
   const isIdle = unsettled.size === 0;
   try {
     await replaceWhileHeld(held.ports.leases, live, (lease) => {
-      const annotated = withMarks(lease, annotations);
+      const annotated = withAnnotations(lease, annotations);
       return isIdle ? withoutHolder(annotated) : withHolderEnded(annotated);
     });
     return isIdle
@@ -300,7 +303,9 @@ export async function releaseLease(
   for (let attempt = 0; attempt < releaseAttempts; attempt += 1) {
     if (attempt > 0) await clock.sleep(releasePauseMs);
     try {
-      await replaceWhileHeld(leases, held, (lease) => withoutHolder(withMarks(lease, annotations)));
+      await replaceWhileHeld(leases, held, (lease) =>
+        withoutHolder(withAnnotations(lease, annotations)),
+      );
       return;
     } catch (error) {
       reason = error instanceof Error ? error.message : String(error);

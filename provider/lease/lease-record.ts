@@ -7,7 +7,7 @@ import { type Holder, holderIdentity, holderOf, lineOf } from "./lease";
  * In characters of up to 3 bytes each. An object's annotations are limited to 256 KiB in total (Kubernetes:
  * ValidateAnnotationsSize).
  */
-export const longestRecord = 65_536;
+export const maxRecordLength = 65_536;
 
 const maxNodes = 64;
 const maxNameLength = 253;
@@ -42,13 +42,13 @@ export interface LeaseRecord {
   readonly neededBackups: readonly string[];
   /** One clause for each earlier record that was unreadable and has been overwritten. At most 4 are stored. */
   readonly unread: readonly string[];
-  readonly nodes: readonly MarkedNode[];
+  readonly nodes: readonly AnnotatedNode[];
   /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
   readonly patches?: readonly Version[];
 }
 
 /** A node that a run has annotated, with the value of each annotation; undefined if it is not set. */
-export interface MarkedNode {
+export interface AnnotatedNode {
   readonly node: string;
   /** When it was first annotated, in milliseconds since 1970. */
   readonly since: number;
@@ -59,18 +59,18 @@ export interface MarkedNode {
 }
 
 /** Changes to a Node's annotations. An undefined value removes one. */
-export type Marks = Partial<Pick<MarkedNode, "cordon" | "attempt" | "fallback">>;
+export type AnnotationChanges = Partial<Pick<AnnotatedNode, "cordon" | "attempt" | "fallback">>;
 
 /** Applies annotation changes to a node in the record. `since` is used if the node was not annotated before. */
-export function noteMarks(
+export function recordAnnotations(
   record: LeaseRecord,
   node: string,
-  { marks, since }: { readonly marks: Marks; readonly since: number },
+  { marks, since }: { readonly marks: AnnotationChanges; readonly since: number },
 ): LeaseRecord {
   if (Object.keys(marks).length === 0) return record;
   const empty = { node, since, cordon: undefined, attempt: undefined, fallback: undefined };
   const known = record.nodes.find((each) => each.node === node) ?? empty;
-  const changed: MarkedNode = { ...known, ...marks };
+  const changed: AnnotatedNode = { ...known, ...marks };
   const others = record.nodes.filter((each) => each.node !== node);
   const isAnnotated = (changed.cordon ?? changed.attempt ?? changed.fallback) !== undefined;
   return { ...record, nodes: isAnnotated ? [...others, changed] : others };
@@ -81,14 +81,14 @@ export function recordText(record: LeaseRecord): string {
   const nodes = [...record.nodes].sort(fallbacksFirst).slice(0, maxNodes).map(fitNode);
   for (let count = nodes.length; count > 0; count -= 1) {
     const text = render({ ...record, nodes: nodes.slice(0, count) });
-    if (text.length <= longestRecord) return text;
+    if (text.length <= maxRecordLength) return text;
   }
   return render({ ...record, nodes: [] });
 }
 
 /** Parses the output of `recordText`, skipping malformed parts. Undefined if it is unusable. Never throws. */
 export function parseRecord(text: string | undefined): LeaseRecord | undefined {
-  if (text === undefined || text.length > longestRecord) return undefined;
+  if (text === undefined || text.length > maxRecordLength) return undefined;
   const fields = fieldsOf(parseJson(text));
   const clusterUid = shortText(fields["clusterUid"], maxNameLength);
   const startedAt = timeOf(fields["startedAt"]);
@@ -134,11 +134,11 @@ function render(record: LeaseRecord): string {
   return JSON.stringify(fields);
 }
 
-function fallbacksFirst(left: MarkedNode, right: MarkedNode): number {
+function fallbacksFirst(left: AnnotatedNode, right: AnnotatedNode): number {
   return Number(left.fallback === undefined) - Number(right.fallback === undefined);
 }
 
-function fitNode({ node, since, cordon, attempt, fallback }: MarkedNode): MarkedNode {
+function fitNode({ node, since, cordon, attempt, fallback }: AnnotatedNode): AnnotatedNode {
   const [cordonText, attemptText, fallbackText] = [cordon, attempt, fallback].map((value) =>
     fit(value, maxAnnotationLength),
   );
@@ -169,9 +169,9 @@ function textsOf(value: unknown, max: number): readonly string[] {
 }
 
 /** If a node is listed twice, the first entry wins. */
-function nodesOf(value: unknown): readonly MarkedNode[] {
+function nodesOf(value: unknown): readonly AnnotatedNode[] {
   const items = Array.isArray(value) ? (value as readonly unknown[]).slice(0, maxNodes) : [];
-  const nodes = new Map<string, MarkedNode>();
+  const nodes = new Map<string, AnnotatedNode>();
   for (const each of items.map(fieldsOf)) {
     const node = shortText(each["node"], maxNameLength);
     const since = timeOf(each["since"]);
@@ -204,7 +204,7 @@ function timeOf(value: unknown): number | undefined {
 const maxListedNodes = 10;
 
 /** The message for the run that follows an unfinished one. */
-export function describeLeftRun(record: LeaseRecord): string {
+export function describePreviousRun(record: LeaseRecord): string {
   return `${describeUnfinishedRun(record)} This run plans from the current state of the cluster.`;
 }
 

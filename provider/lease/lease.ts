@@ -21,13 +21,13 @@ export interface StopRequest {
 }
 
 /** Lease annotation: a stop request, as JSON. */
-export const stopRequestMark = "talos-upgrade.pulumi.com/stop-requested";
+export const stopRequestAnnotation = "talos-upgrade.pulumi.com/stop-requested";
 
 /** Lease annotation: what the holder is changing, as human-readable text. */
-export const inFlightMark = "talos-upgrade.pulumi.com/in-flight";
+export const inFlightAnnotation = "talos-upgrade.pulumi.com/in-flight";
 
 /** Lease annotation: the holder's progress, as JSON. */
-export const progressMark = "talos-upgrade.pulumi.com/progress";
+export const progressAnnotation = "talos-upgrade.pulumi.com/progress";
 
 /**
  * The progress of a run: an overview such as `2/5 done, ~4 min`, the cluster-wide activity, and a row for each node.
@@ -51,7 +51,7 @@ export function progressText({ overview, doing, rows }: RunProgress): string {
 
 /** Empty if the holder publishes no progress, as in older releases. */
 export function progressOn({ annotations }: Pick<LeaseFacts, "annotations">): RunProgress {
-  const { overview, doing, rows } = fieldsOf(parseJson(annotations[progressMark] ?? ""));
+  const { overview, doing, rows } = fieldsOf(parseJson(annotations[progressAnnotation] ?? ""));
   const entries = Object.entries(fieldsOf(rows));
   return {
     overview: lineOf(textIn(overview) ?? ""),
@@ -65,10 +65,10 @@ export function progressOn({ annotations }: Pick<LeaseFacts, "annotations">): Ru
 }
 
 /** Lease annotation: the `LeaseRecord` of the last run that changed anything. It outlasts the release of the lease. */
-export const recordMark = "talos-upgrade.pulumi.com/run";
+export const recordAnnotation = "talos-upgrade.pulumi.com/run";
 
 /** Lease annotation: the identity of a holder that has exited. It is ignored if the lease has a different holder. */
-export const endedMark = "talos-upgrade.pulumi.com/holder-ended";
+export const holderEndedAnnotation = "talos-upgrade.pulumi.com/holder-ended";
 
 /** The largest valid date (ECMAScript: Time Values and Time Range), in milliseconds since 1970. */
 const maxDateMs = 8_640_000_000_000_000;
@@ -99,14 +99,14 @@ export function holderOf({ holder }: Pick<LeaseFacts, "holder">): string {
 
 /** What the holder last reported to be changing; empty if nothing. */
 export function inFlightOn({ annotations }: Pick<LeaseFacts, "annotations">): string {
-  return lineOf(annotations[inFlightMark] ?? "");
+  return lineOf(annotations[inFlightAnnotation] ?? "");
 }
 
 /** The stop request on the lease, if any. A malformed one counts too. */
 export function stopRequestedOn({
   annotations,
 }: Pick<LeaseFacts, "annotations">): StopRequest | undefined {
-  const text = annotations[stopRequestMark];
+  const text = annotations[stopRequestAnnotation];
   if (text === undefined) return undefined;
   const { by, at } = fieldsOf(parseJson(text));
   return {
@@ -122,20 +122,20 @@ export function renewalOf({ uid, holder, renewedAt }: LeaseFacts): string {
 
 /** Whether the holder has annotated that it will neither renew the lease nor start another change. */
 export function hasHolderEnded({ holder, annotations }: LeaseFacts): boolean {
-  return holder !== "" && annotations[endedMark] === holder;
+  return holder !== "" && annotations[holderEndedAnnotation] === holder;
 }
 
 /** Annotates that the holder has exited. */
 export function withHolderEnded(lease: LeaseFacts): LeaseFacts {
-  return withMarks(lease, { [endedMark]: lease.holder });
+  return withAnnotations(lease, { [holderEndedAnnotation]: lease.holder });
 }
 
 export function withStopRequest(lease: LeaseFacts, request: StopRequest): LeaseFacts {
-  return withMarks(lease, { [stopRequestMark]: JSON.stringify(request) });
+  return withAnnotations(lease, { [stopRequestAnnotation]: JSON.stringify(request) });
 }
 
 /** Sets annotations and keeps all others. An empty value removes one. */
-export function withMarks(
+export function withAnnotations(
   lease: LeaseFacts,
   changes: Readonly<Record<string, string>>,
 ): LeaseFacts {
@@ -147,9 +147,14 @@ export function withMarks(
 /** Removes the holder and its annotations. The run record is kept. */
 export function withoutHolder(lease: LeaseFacts): LeaseFacts {
   const free = { holder: "", durationMs: undefined, acquiredAt: undefined, renewedAt: undefined };
-  const keys = [inFlightMark, progressMark, stopRequestMark, endedMark];
+  const keys = [
+    inFlightAnnotation,
+    progressAnnotation,
+    stopRequestAnnotation,
+    holderEndedAnnotation,
+  ];
   const ofHolder = Object.fromEntries(keys.map((key) => [key, ""]));
-  return { ...withMarks(lease, ofHolder), ...free };
+  return { ...withAnnotations(lease, ofHolder), ...free };
 }
 
 function wordOf(text: string): string {

@@ -1,5 +1,5 @@
-import type { ImagePorts, Questions } from "../adapters/image-factory/http";
-import type { ReleaseQuestion } from "../adapters/image-factory/planned-images";
+import type { ImagePorts, ImageQueries } from "../adapters/image-factory/http";
+import type { ReleaseQuery } from "../adapters/image-factory/planned-images";
 import type { InputContext } from "../backup/directory/validate-directory";
 import type { Finding, Plan } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
@@ -19,8 +19,8 @@ import type { ChangedInputs } from "../adapters/system/detailed-diff";
 import type { RunLog } from "../adapters/system/run-log";
 import type { VersionsAhead } from "../adapters/talosctl/find-talosctl";
 import type { PatchCache } from "./connect/patch-cache";
-import type { FilePlace } from "./connect/profile-file";
-import type { TalosctlLoan } from "./connect/with-talosctl";
+import type { ResolvedFile } from "./connect/profile-file";
+import type { TalosctlSelection } from "./connect/with-talosctl";
 
 /** A connection to a cluster, for the duration of one provider call. */
 export interface OpenCluster {
@@ -72,7 +72,7 @@ export interface Progress extends Reporter {
 }
 
 /** The input of the preflight checks: a plan and its cluster. */
-export interface Rehearsal {
+export interface PreflightRequest {
   readonly cluster: OpenCluster;
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
@@ -80,7 +80,7 @@ export interface Rehearsal {
   /** The release data that the plan was made with. */
   readonly matrix: SupportMatrix;
   /** The responses of factories and registries that planning already has. */
-  readonly questions?: Questions | undefined;
+  readonly questions?: ImageQueries | undefined;
   /** The prefetched talosctl versions. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
 }
@@ -112,13 +112,13 @@ export interface Dependencies {
   readonly openCluster: (request: Request) => Promise<OpenCluster>;
   /** Provides a talosctl that suits the cluster and the request. Throws UpgradeError if there is none. */
   readonly withTalosctl: <T>(
-    options: TalosctlLoan,
+    options: TalosctlSelection,
     work: (talosctl: Talosctl) => Promise<T>,
   ) => Promise<T>;
   /** Prefetches what preflight checks need from talosctl, while the cluster is being observed. Never throws. */
   readonly prepareTalosctl?: (request: Request) => Promise<VersionsAhead>;
   /** Runs the preflight checks. Changes nothing. */
-  readonly rehearse: (input: Rehearsal) => Promise<readonly Finding[]>;
+  readonly rehearse: (input: PreflightRequest) => Promise<readonly Finding[]>;
   /**
    * Registers a handler that has a few seconds to run when this process is terminated, and prints its message.
    * Returns a function that unregisters it.
@@ -141,7 +141,7 @@ export interface Dependencies {
   /** The version of this package. */
   readonly toolVersion: string;
   /** Resolves a file's symbolic links. Throws if it does not exist. */
-  readonly placeOf: (path: string) => Promise<FilePlace>;
+  readonly placeOf: (path: string) => Promise<ResolvedFile>;
   /** Commits a file. Returns the reason if that fails. If omitted, nothing is committed. */
   readonly commitFile?: (path: string, message: string) => Promise<string | undefined>;
   /** Image factories and registries. Without them, plans use the release data alone. */
@@ -149,6 +149,6 @@ export interface Dependencies {
   /** Keeps the patches that previews chose. Without it, each preview and run chooses again. */
   readonly patchCache?: PatchCache;
   /** Uploads the request's schematic to the factories of the plan's images. Throws UpgradeError. */
-  readonly publishSchematic: (question: ReleaseQuestion) => Promise<void>;
+  readonly publishSchematic: (question: ReleaseQuery) => Promise<void>;
   readonly run: typeof runUpgrade;
 }

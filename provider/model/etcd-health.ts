@@ -1,5 +1,12 @@
 import type { Severity } from "./plan";
-import { hasLeader, membersOf, nodeOfMember, quorumOf, type SeenEtcd, survivesLoss } from "./etcd";
+import {
+  hasLeader,
+  membersOf,
+  nodeOfMember,
+  quorumOf,
+  type ObservedEtcd,
+  survivesLoss,
+} from "./etcd";
 import { applyLagOf, type EtcdMember, type EtcdView } from "./snapshot";
 import { groupBy } from "./text";
 
@@ -42,7 +49,7 @@ const statusCommand = "talosctl etcd status -n <control-plane node>";
  * cluster is detected from the member lists: a member's ID is a hash of its peer URLs and its cluster (etcd v3.6
  * server/etcdserver/api/membership/member.go).
  */
-export function judgeEtcd(observed: SeenEtcd): readonly EtcdProblem[] {
+export function findEtcdProblems(observed: ObservedEtcd): readonly EtcdProblem[] {
   const members = membersOf(observed.etcd);
   if (members.every(({ isLearner }) => isLearner))
     return [...alarms(observed), ...missingVoters(observed)];
@@ -56,7 +63,7 @@ export function judgeEtcd(observed: SeenEtcd): readonly EtcdProblem[] {
 }
 
 /** The problems to report if no member list contains a voter. */
-function missingVoters(observed: SeenEtcd): readonly EtcdProblem[] {
+function missingVoters(observed: ObservedEtcd): readonly EtcdProblem[] {
   const unresponsive = observed.nodes.filter(
     ({ name, role }) => role === "controlplane" && !observed.etcd.some(({ node }) => node === name),
   );
@@ -74,7 +81,7 @@ function problem(fact: EtcdFact, node: string | undefined, obstacle: Obstacle): 
  * After NOSPACE, etcd rejects writes until the alarm is disarmed, so neither a cordon nor `upgrade-k8s` would work.
  * CORRUPT means that members hold different data (etcd v3.6 documentation, "Maintenance").
  */
-function alarms(observed: SeenEtcd): readonly EtcdProblem[] {
+function alarms(observed: ObservedEtcd): readonly EtcdProblem[] {
   const raised = [...new Set(observed.etcd.flatMap((view) => view.alarms))].toSorted();
   return raised.map((alarm) => {
     const member = membersOf(observed.etcd).find(({ id }) => alarm.includes(id));
@@ -97,7 +104,7 @@ function alarms(observed: SeenEtcd): readonly EtcdProblem[] {
 }
 
 /** For a learner, other problems are expected and are not reported. */
-function memberProblems(member: EtcdMember, observed: SeenEtcd): readonly EtcdProblem[] {
+function memberProblems(member: EtcdMember, observed: ObservedEtcd): readonly EtcdProblem[] {
   const view = observed.etcd.find(({ memberId }) => memberId === member.id);
   const node = nodeOfMember(member, observed);
   const label = node === undefined ? `member ${member.name || member.id}` : `on ${node}`;
@@ -118,7 +125,7 @@ function learnerProblem(label: string, node: string | undefined): EtcdProblem {
 function absentMember(
   member: EtcdMember,
   node: string | undefined,
-  observed: SeenEtcd,
+  observed: ObservedEtcd,
 ): EtcdProblem {
   const hasStarted = member.name !== "";
   if (node === undefined) {
@@ -135,14 +142,14 @@ function absentMember(
   });
 }
 
-function unresponsiveMember(node: string, observed: SeenEtcd): EtcdProblem {
+function unresponsiveMember(node: string, observed: ObservedEtcd): EtcdProblem {
   return problem("no-answer", node, {
     what: `etcd on ${node} does not respond`,
     remedy: `Check with: talosctl service etcd -n ${addressOf(node, observed)}. Get it running again first.`,
   });
 }
 
-function viewProblems(view: EtcdView, observed: SeenEtcd): readonly EtcdProblem[] {
+function viewProblems(view: EtcdView, observed: ObservedEtcd): readonly EtcdProblem[] {
   const { node } = view;
   const lag = applyLagOf(view, observed.etcd);
   const remedy = `If this persists, check with: talosctl logs etcd -n ${addressOf(node, observed)}.`;
@@ -158,7 +165,7 @@ function viewProblems(view: EtcdView, observed: SeenEtcd): readonly EtcdProblem[
 /** Control-plane nodes that are in no member list (talos#9789, talos#8759). */
 function nodesWithoutMember(
   members: readonly EtcdMember[],
-  observed: SeenEtcd,
+  observed: ObservedEtcd,
 ): readonly EtcdProblem[] {
   const served = new Set(members.map((member) => nodeOfMember(member, observed)));
   const names = [
@@ -181,7 +188,7 @@ function nodesWithoutMember(
 }
 
 /** The views that disagree with the majority. In a tie, the first node's view counts as the majority. */
-function differingLists(observed: SeenEtcd): readonly EtcdProblem[] {
+function differingLists(observed: ObservedEtcd): readonly EtcdProblem[] {
   const views = observed.etcd
     .filter(({ members, isLearner }) => members.length > 0 || !isLearner)
     .toSorted((left, right) => (left.node < right.node ? -1 : 1));
@@ -197,7 +204,7 @@ function differingLists(observed: SeenEtcd): readonly EtcdProblem[] {
     );
 }
 
-function differenceOf(view: EtcdView, majority: EtcdView, observed: SeenEtcd): Obstacle {
+function differenceOf(view: EtcdView, majority: EtcdView, observed: ObservedEtcd): Obstacle {
   const onlyIn = (one: EtcdView, other: EtcdView) =>
     one.members
       .filter(({ id }) => !other.members.some((member) => member.id === id))
@@ -217,7 +224,7 @@ function differenceOf(view: EtcdView, majority: EtcdView, observed: SeenEtcd): O
   };
 }
 
-function sameIdsDiffer(view: EtcdView, majority: EtcdView, observed: SeenEtcd): Obstacle {
+function sameIdsDiffer(view: EtcdView, majority: EtcdView, observed: ObservedEtcd): Obstacle {
   const differing = view.members.flatMap((member) => {
     const other = majority.members.find(({ id }) => id === member.id);
     if (other === undefined || lineOf(other) === lineOf(member)) return [];
@@ -235,7 +242,7 @@ function sameIdsDiffer(view: EtcdView, majority: EtcdView, observed: SeenEtcd): 
 }
 
 /** How to confirm that a member is dead and remove it. Empty for a member that responds. */
-function removalAdvice({ id, peerUrls }: EtcdMember, { etcd }: SeenEtcd): readonly string[] {
+function removalAdvice({ id, peerUrls }: EtcdMember, { etcd }: ObservedEtcd): readonly string[] {
   if (etcd.some(({ memberId }) => memberId === id)) return [];
   const where = peerUrls.length === 0 ? "" : ` (${peerUrls.join(", ")})`;
   return [
@@ -243,7 +250,7 @@ function removalAdvice({ id, peerUrls }: EtcdMember, { etcd }: SeenEtcd): readon
   ];
 }
 
-function addressOf(node: string, { nodes, unreadable }: SeenEtcd): string {
+function addressOf(node: string, { nodes, unreadable }: ObservedEtcd): string {
   return [...nodes, ...unreadable].find(({ name }) => name === node)?.address ?? node;
 }
 
@@ -276,7 +283,7 @@ function disagreements(views: readonly EtcdView[]): readonly EtcdProblem[] {
 }
 
 /** Whether quorum survives the loss of one voter. It does not with one or two voters. */
-export function judgeLoss(views: readonly EtcdView[]): readonly EtcdProblem[] {
+export function checkMemberLoss(views: readonly EtcdView[]): readonly EtcdProblem[] {
   const voters = membersOf(views).filter(({ isLearner }) => !isLearner).length;
   if (survivesLoss(voters)) return [];
   return [
@@ -288,7 +295,7 @@ export function judgeLoss(views: readonly EtcdView[]): readonly EtcdProblem[] {
 }
 
 /** Merges obstacles, without duplicate remedies. */
-export function summed(obstacles: readonly Obstacle[]): Obstacle {
+export function mergeObstacles(obstacles: readonly Obstacle[]): Obstacle {
   return {
     what: obstacles.map(({ what }) => what).join("; "),
     remedy: [...new Set(obstacles.map(({ remedy }) => remedy))].join(" "),

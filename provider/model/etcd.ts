@@ -1,7 +1,7 @@
 import type { ClusterSnapshot, EtcdMember, EtcdView } from "./snapshot";
 
 /** etcd as its members report it, and the nodes that it may run on. */
-export type SeenEtcd = Pick<ClusterSnapshot, "etcd" | "nodes" | "unreadable">;
+export type ObservedEtcd = Pick<ClusterSnapshot, "etcd" | "nodes" | "unreadable">;
 
 /** The union of all member lists, sorted by ID. A member has its name if any list has it. */
 export function membersOf(views: readonly EtcdView[]): readonly EtcdMember[] {
@@ -13,7 +13,7 @@ export function membersOf(views: readonly EtcdView[]): readonly EtcdMember[] {
 }
 
 /** The node that runs a member: the one that reports its ID, or else the one that matches its name or peer address. */
-export function nodeOfMember(member: EtcdMember, observed: SeenEtcd): string | undefined {
+export function nodeOfMember(member: EtcdMember, observed: ObservedEtcd): string | undefined {
   const view = observed.etcd.find(({ memberId }) => memberId === member.id);
   if (view !== undefined) return view.node;
   const hosts = member.peerUrls.map((url) => (URL.canParse(url) ? new URL(url).hostname : url));
@@ -28,7 +28,7 @@ export function hasLeader({ leaderId }: Pick<EtcdView, "leaderId">): boolean {
 }
 
 /** Each member's leader and term. Two polls count as consecutive only if this is unchanged. */
-export function steadinessOf(views: readonly EtcdView[]): string {
+export function leadershipFingerprint(views: readonly EtcdView[]): string {
   return views
     .map(({ node, leaderId, raftTerm }) => `${node} ${leaderId} ${raftTerm}`)
     .toSorted()

@@ -33,7 +33,7 @@ export interface Fallback {
 }
 
 /** Annotation of a Node that fell back; its value is the `Fallback` as JSON, without the node's name. */
-export const fallbackMark = "talos-upgrade.pulumi.com/fallback";
+export const fallbackAnnotation = "talos-upgrade.pulumi.com/fallback";
 
 /**
  * An upgrade that a node was sent. The annotation stays on the Node until the upgrade is verified, so that the next
@@ -51,7 +51,7 @@ export interface UpgradeAttempt {
 }
 
 /** Annotation of a Node that is being upgraded; its value is the `UpgradeAttempt` as JSON. */
-export const attemptMark = "talos-upgrade.pulumi.com/upgrade-attempt";
+export const attemptAnnotation = "talos-upgrade.pulumi.com/upgrade-attempt";
 
 export type Amounts = Readonly<Record<string, number>>;
 

@@ -1,5 +1,5 @@
 import { type ConfiguredComponent, disables, type KubernetesImages, type Node } from "./node";
-import { remembered } from "./memoize";
+import { memoize } from "./memoize";
 import { parseBuildVersion, type Version } from "./version";
 import { groupBy } from "./text";
 
@@ -24,7 +24,7 @@ const digestPattern = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[0-9a-fA-F]{32,}$/;
  * Parses a reference by the grammar of distribution/reference; undefined if it is invalid. The first path component
  * is a registry if it contains a dot or a colon or is `localhost`, so that a port is not parsed as a tag.
  */
-export const parseImageReference = remembered(1_000, (text): ImageReference | undefined => {
+export const parseImageReference = memoize(1_000, (text): ImageReference | undefined => {
   const [named, digest, ...rest] = text.trim().split("@");
   if (named === undefined || rest.length > 0) return undefined;
   if (digest !== undefined && !digestPattern.test(digest)) return undefined;
@@ -192,7 +192,7 @@ export function extensionsWithout(
 }
 
 /** The default repositories of `upgrade-k8s` (Talos v1.9 to v1.14 pkg/machinery/constants/constants.go). */
-export const stockRepositories: Readonly<Record<ConfiguredComponent, string>> = {
+export const defaultRepositories: Readonly<Record<ConfiguredComponent, string>> = {
   kubelet: "ghcr.io/siderolabs/kubelet",
   "kube-apiserver": "registry.k8s.io/kube-apiserver",
   "kube-controller-manager": "registry.k8s.io/kube-controller-manager",
@@ -218,7 +218,7 @@ export interface ImageSource {
 export function imageSources(
   nodes: readonly Pick<Node, "name" | "role" | "configuration">[],
 ): readonly ImageSource[] {
-  return (Object.keys(stockRepositories) as ConfiguredComponent[]).flatMap((component) => {
+  return (Object.keys(defaultRepositories) as ConfiguredComponent[]).flatMap((component) => {
     if (component === "kube-proxy" && nodes.some((node) => disables(node, component))) return [];
     const runs = nodes.filter(({ role }) => component === "kubelet" || role === "controlplane");
     const repositories = groupBy(runs, ({ configuration }) =>
@@ -234,7 +234,7 @@ export function imageSources(
 
 function repositoryOf(component: ConfiguredComponent, image: string | undefined): string {
   const parsed = parseImageReference(image ?? "");
-  if (parsed === undefined) return stockRepositories[component];
+  if (parsed === undefined) return defaultRepositories[component];
   const { registry, repository } = parsed;
   const name = registry === undefined ? repository : `${registry}/${repository}`;
   const [former, now] = formerNames.find(([old]) => name.startsWith(old)) ?? ["", ""];
@@ -242,13 +242,13 @@ function repositoryOf(component: ConfiguredComponent, image: string | undefined)
 }
 
 /** The custom repositories, for components on which all nodes agree. */
-export function ownRepositories(nodes: Parameters<typeof imageSources>[0]): KubernetesImages {
+export function customRepositories(nodes: Parameters<typeof imageSources>[0]): KubernetesImages {
   const sources = groupBy(imageSources(nodes), ({ component }) => component);
   return Object.fromEntries(
     [...sources].flatMap(([component, [source, ...others]]) =>
       source === undefined ||
       others.length > 0 ||
-      source.repository === stockRepositories[source.component]
+      source.repository === defaultRepositories[source.component]
         ? []
         : [[component, source.repository]],
     ),

@@ -1,5 +1,5 @@
 /** Caches up to `limit` results; the oldest goes first. Errors are not cached. */
-export function remembered<T>(limit: number, find: (text: string) => T): (text: string) => T {
+export function memoize<T>(limit: number, find: (text: string) => T): (text: string) => T {
   const known = new Map<string, { readonly result: T }>();
   return (text) => {
     const found = known.get(text);

@@ -229,10 +229,10 @@ export function isSameMachine(
  * Annotation of a Node that we cordoned. Its value, `true` or `false`, says whether the Node was unschedulable before,
  * so that any later run can restore what it found.
  */
-export const cordonMark = "talos-upgrade.pulumi.com/cordoned";
+export const cordonAnnotation = "talos-upgrade.pulumi.com/cordoned";
 
 /** Annotation that Talos sets on a Node that its own drain cordoned (node_apply.go, v1.9 to v1.14). */
-export const talosCordonMark = "talos.dev/cordoned";
+export const talosCordonAnnotation = "talos.dev/cordoned";
 
 /** Whether the node is schedulable once the cordons of a killed run are undone, which a run does first. */
 export function takesPods({
@@ -246,4 +246,4 @@ export function takesPods({
 }
 
 /** Annotation with which a user excludes a Node from all upgrades; its value is the reason. */
-export const lockMark = "talos-upgrade.pulumi.com/locked";
+export const lockAnnotation = "talos-upgrade.pulumi.com/locked";

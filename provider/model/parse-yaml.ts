@@ -89,10 +89,10 @@ type FromYaml<T> =
   | { readonly kind: "problem"; readonly problem: string };
 
 /** Maximum length of a user-written file, in characters. Parsing much more takes minutes. */
-export const longestFile = 250_000;
+export const maxFileLength = 250_000;
 
 /** Maximum length of a response from a cluster, in characters. CRDs can have a few million. */
-export const longestAnswer = 8_000_000;
+export const maxResponseLength = 8_000_000;
 
 /** Parses YAML with the given function. Anything that it throws becomes a problem. */
 export function fromYaml<T>(
@@ -131,8 +131,8 @@ export function unreadableYaml(
 }
 
 /** Rejects circular values, which aliases can create. For use within `fromYaml`. */
-export function withoutCircles<T>(value: T): T {
-  if (isDeeperThan(deepest, value)) throw new Error("circular value");
+export function rejectCircular<T>(value: T): T {
+  if (isDeeperThan(maxYamlDepth, value)) throw new Error("circular value");
   return value;
 }
 
@@ -144,7 +144,7 @@ function problem(text: string): FromYaml<never> {
  * Maximum nesting depth: more than any real document, less than the stack allows. Near the stack limit V8 aborts the
  * process instead of throwing (Node 20, "RegExpCompiler Allocation failed").
  */
-export const deepest = 400;
+export const maxYamlDepth = 400;
 
 /** Whether a YAML text may be nested too deeply to parse. It never underestimates the depth. */
 export function isTooDeep(text: string): boolean {
@@ -164,7 +164,7 @@ export function isTooDeep(text: string): boolean {
     }
     if (character === "[" || character === "{") brackets += 1;
     if (character === "]" || character === "}") brackets = Math.max(0, brackets - 1);
-    if (columns.length + brackets > deepest) return true;
+    if (columns.length + brackets > maxYamlDepth) return true;
   }
   return false;
 }

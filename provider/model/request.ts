@@ -1,4 +1,4 @@
-import type { BackupKeeping, ProofLevel } from "../backup/settings";
+import type { BackupStorage, VerificationLevel } from "../backup/settings";
 import type { LabelSelector } from "./kubernetes-objects";
 import type { Version } from "./version";
 
@@ -89,8 +89,8 @@ export interface Request {
   /** Absolute path of the Pulumi program's directory. */
   readonly programDirectory: string;
   /** The verification level that a backup must reach before the first change. */
-  readonly backupProof: ProofLevel;
-  readonly backupKeeping: BackupKeeping;
+  readonly backupProof: VerificationLevel;
+  readonly backupKeeping: BackupStorage;
   readonly workersParallel: Parallelism;
   /** Label selectors of the worker groups, in order. Workers that match none go last. */
   readonly workerGroups: readonly string[];

@@ -1,5 +1,5 @@
 import type { FallbackKind } from "./fallback";
-import type { ProofLevel } from "../backup/settings";
+import type { VerificationLevel } from "../backup/settings";
 import type { Role } from "./node";
 import type { Track } from "./timeline";
 import type { Version } from "./version";
@@ -38,7 +38,7 @@ export interface BackupState {
   /** 0 if it could not be read. */
   etcdRevision: number;
   /** The verification level; absent if it was not verified, and in state that an older version wrote. */
-  proof?: ProofLevel;
+  proof?: VerificationLevel;
   /** Number of keys; absent if they were not counted. */
   keys?: number;
   /** All locations of the backup; absent if `path` is the only one. */

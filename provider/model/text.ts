@@ -16,7 +16,7 @@ export function nameOf(object: { readonly namespace: string; readonly name: stri
 }
 
 /** The executable of a command. Arguments may be secret, and some users put them in the first item. */
-export function programIn([first = ""]: readonly string[]): string {
+export function executableOf([first = ""]: readonly string[]): string {
   return /^[\p{L}\p{N}_.:\\/+~-]+/u.exec(first)?.[0] ?? "a program";
 }
 

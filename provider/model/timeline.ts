@@ -18,7 +18,7 @@ export interface Stretch {
 }
 
 /** The start of a phase, which ends the previous phase of the same track. */
-export interface Beginning extends Pick<Track, "of" | "name"> {
+export interface PhaseStart extends Pick<Track, "of" | "name"> {
   /** Undefined if the track is finished. */
   readonly does: string | undefined;
 }

@@ -1,5 +1,5 @@
 import semver, { SemVer } from "semver";
-import { remembered } from "./memoize";
+import { memoize } from "./memoize";
 
 /** A version without a leading `v`, such as `1.13.0` or `1.14.0-rc.1`. Only `parseVersion` makes one. */
 export type Version = string;
@@ -8,7 +8,7 @@ export type Version = string;
 const cacheSize = 1_000;
 
 /** Reads `1.13.0` or `v1.13.0`; anything that is not a full version gives undefined. */
-export const parseVersion = remembered(cacheSize, (text): Version | undefined => {
+export const parseVersion = memoize(cacheSize, (text): Version | undefined => {
   const match = /^v?(\d+\.\d+\.\d+(?:-[0-9A-Za-z.-]+)?)$/.exec(text.trim());
   return match?.[1] !== undefined && semver.valid(match[1]) !== null ? match[1] : undefined;
 });
@@ -25,14 +25,14 @@ export interface BuildVersion {
  * Splits `v1.14.0-rc.1-3-g0123abc` into release and suffix. Talos takes its version from `git describe` (v1.13.0
  * Makefile, TAG), and semver would sort such a build before its release. Only alpha, beta and rc are pre-releases.
  */
-export const parseBuildVersion = remembered(cacheSize, (text): BuildVersion | undefined => {
+export const parseBuildVersion = memoize(cacheSize, (text): BuildVersion | undefined => {
   const pattern = /^(v?\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)([-+_][\w.+-]+)?$/;
   const [, name = "", suffix = ""] = pattern.exec(text.trim()) ?? [];
   const release = parseVersion(name);
   return release === undefined ? undefined : { release, suffix };
 });
 
-const partsOf = remembered(cacheSize, (version) => new SemVer(version));
+const partsOf = memoize(cacheSize, (version) => new SemVer(version));
 
 /** Negative when `left` is the older one, zero when equal, positive when it is the newer one. */
 export function compareVersions(left: Version, right: Version): number {

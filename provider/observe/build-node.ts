@@ -1,20 +1,20 @@
 import { parseImageReference } from "../model/images";
 import {
   type ControlPlaneComponent,
-  cordonMark,
+  cordonAnnotation,
   disables,
   type Extension,
-  lockMark,
+  lockAnnotation,
   type Node,
   type Schematic,
-  talosCordonMark,
+  talosCordonAnnotation,
 } from "../model/node";
 import type { ClusterSnapshot, ComponentPod } from "../model/snapshot";
 import { parseBuildVersion, type Version } from "../model/version";
 import type { ExtensionFacts, KubernetesNodeFacts, PodFacts } from "../ports";
 import type { Candidate } from "./find-candidates";
 import type { NodeIdentity, TalosNodeFacts } from "./read-node";
-import { readMarks } from "../lease/fallbacks";
+import { readUpgradeAnnotations } from "../lease/fallbacks";
 
 /** What Talos and Kubernetes report about one node. */
 interface NodeSources {
@@ -60,12 +60,12 @@ export function buildNode(sources: NodeSources): Node {
     ),
     kubernetesReady: kubernetes.ready,
     unschedulable: kubernetes.unschedulable,
-    cordonMark: annotations[cordonMark],
-    cordonedByTalos: annotations[talosCordonMark] === "true",
+    cordonMark: annotations[cordonAnnotation],
+    cordonedByTalos: annotations[talosCordonAnnotation] === "true",
     labels: kubernetes.labels,
-    lock: annotations[lockMark],
+    lock: annotations[lockAnnotation],
   };
-  return { ...node, ...readMarks(annotations, node) };
+  return { ...node, ...readUpgradeAnnotations(annotations, node) };
 }
 
 /**

@@ -7,7 +7,7 @@ import type {
   OptionalComponent,
   Role,
 } from "../model/node";
-import { remembered } from "../model/memoize";
+import { memoize } from "../model/memoize";
 import type { TalosApi } from "../ports";
 import { type Fields, isFields } from "../model/fields";
 import { documentReader, type ReadDocuments } from "./read-documents";
@@ -49,7 +49,7 @@ function documentReaderOf(connection: object): ReadDocuments {
 }
 
 function newReader(readDocuments: ReadDocuments): ReadConfiguration {
-  return remembered(maxCachedConfigurations, (text) => {
+  return memoize(maxCachedConfigurations, (text) => {
     const documents = readDocuments(text);
     const type = textIn(mainSection(documents, "machine"), "type");
     return {
@@ -249,21 +249,24 @@ type Connection = Pick<TalosApi, "machineConfiguration">;
 const cache = new WeakMap<Connection, Map<string, string>>();
 
 /** Caches the machine configuration that an observation read from the node at this address. */
-export function keepConfiguration(connection: Connection, address: string, text: string): void {
+export function cacheConfiguration(connection: Connection, address: string, text: string): void {
   const texts = cache.get(connection) ?? new Map<string, string>();
   texts.set(address, text);
   cache.set(connection, texts);
 }
 
 /** The cached machine configuration, or else the node's current one. Secret. Throws PortError. */
-export async function seenConfiguration(connection: Connection, address: string): Promise<string> {
+export async function cachedConfiguration(
+  connection: Connection,
+  address: string,
+): Promise<string> {
   return cache.get(connection)?.get(address) ?? connection.machineConfiguration(address);
 }
 
 /** The documents of `cachedConfiguration`. Secret. Throws PortError. */
-export async function seenDocuments(
+export async function cachedDocuments(
   connection: Connection,
   address: string,
 ): Promise<readonly Fields[]> {
-  return documentReaderOf(connection)(await seenConfiguration(connection, address));
+  return documentReaderOf(connection)(await cachedConfiguration(connection, address));
 }

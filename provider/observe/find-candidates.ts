@@ -1,7 +1,7 @@
 import { UpgradeError } from "../errors/upgrade-error";
 import {
-  cordonMark,
-  lockMark,
+  cordonAnnotation,
+  lockAnnotation,
   type Role,
   type StrayNode,
   takesPods,
@@ -112,7 +112,7 @@ function onlyNodeAt(
 }
 
 /** Throws NODE_UNKNOWN if `nodes` has an entry that neither Talos nor Kubernetes knows. */
-export function refuseStrangers({ members, kubernetesNodes, named }: KnownNodes): void {
+export function assertKnownNodes({ members, kubernetesNodes, named }: KnownNodes): void {
   const all = [...members, ...kubernetesNodes];
   const strangers = (named ?? []).filter(
     (text) => !all.some((node) => hasNameOrAddress(node, text)),
@@ -164,26 +164,37 @@ export function strayNodes(
       const successor = ready || address === "" ? undefined : readyByAddress.get(address);
       const isForeign = osImage !== "" && !talosName.test(osImage) && !discovered.has(name);
       if (successor === undefined && !isForeign) return [];
-      return [{ name, address, osImage, successor, takesPods: mayTakePods(node) }];
+      return [{ name, address, osImage, successor, takesPods: isSchedulableNode(node) }];
     })
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
 /** An unreadable worker that can be skipped because `nodes` or a lock excludes it. Undefined for any other node. */
-export function spareNode(
+export function skippableWorker(
   { name, role, cause, reason, address }: UnreadableNode,
   { kubernetesNodes, named }: Pick<KnownNodes, "kubernetesNodes" | "named">,
 ): StrayNode | undefined {
   const node = kubernetesNodes.find((each) => each.name === name);
   if (node?.role !== "worker" || role !== "worker" || cause === "another-machine") return undefined;
   const isNamed = named?.some((text) => hasNameOrAddress(node, text)) ?? true;
-  if (isNamed && node.annotations[lockMark] === undefined) return undefined;
+  if (isNamed && node.annotations[lockAnnotation] === undefined) return undefined;
   const { osImage, kubeletVersion } = node;
   const spared = { reason, talosVersion: talosVersionIn(osImage) ?? "", kubeletVersion };
-  return { name, address, osImage, successor: undefined, takesPods: mayTakePods(node), spared };
+  return {
+    name,
+    address,
+    osImage,
+    successor: undefined,
+    takesPods: isSchedulableNode(node),
+    spared,
+  };
 }
 
 /** Whether Kubernetes can schedule pods on the node now. */
-export function mayTakePods({ ready, unschedulable, annotations }: KubernetesNodeFacts): boolean {
-  return ready && takesPods({ unschedulable, cordonMark: annotations[cordonMark] });
+export function isSchedulableNode({
+  ready,
+  unschedulable,
+  annotations,
+}: KubernetesNodeFacts): boolean {
+  return ready && takesPods({ unschedulable, cordonMark: annotations[cordonAnnotation] });
 }

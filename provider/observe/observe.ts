@@ -1,4 +1,4 @@
-import { UpgradeError, whyUnreadable } from "../errors/upgrade-error";
+import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
 import type { Node, StrayNode, UnreadableNode } from "../model/node";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot, EtcdView } from "../model/snapshot";
@@ -6,7 +6,7 @@ import { type KubernetesNodeFacts, type PodFacts, PortError, type Ports } from "
 import { requestLimiter } from "../ports/requests";
 import { allMembers, presentMembers } from "./discovered-members";
 import { type EtcdViewAt, readEtcdViews } from "./read-etcd-views";
-import { askWholeCluster, type WholeCluster, type WholeClusterPorts } from "./read-cluster";
+import { startClusterReads, type ClusterReads, type ClusterReadPorts } from "./read-cluster";
 import {
   type NodeIdentity,
   readIdentity,
@@ -14,24 +14,24 @@ import {
   type TalosNodeFacts,
 } from "./read-node";
 import { buildNode, splitKubeProxy } from "./build-node";
-import { configurationReader, keepConfiguration } from "./configuration-reader";
+import { configurationReader, cacheConfiguration } from "./configuration-reader";
 import {
   type Candidate,
   findCandidates,
-  mayTakePods,
-  refuseStrangers,
-  spareNode,
+  isSchedulableNode,
+  assertKnownNodes,
+  skippableWorker,
   strayNodes,
 } from "./find-candidates";
 
 interface ObservePorts extends Pick<Ports, "talos" | "clock"> {
-  readonly kubernetes: WholeClusterPorts["kubernetes"];
+  readonly kubernetes: ClusterReadPorts["kubernetes"];
 }
 
 interface ObserveOptions {
   readonly onCandidates?: OnCandidates | undefined;
   /** Cluster-wide reads that are already in flight. By default `observe` starts them. */
-  readonly whole?: WholeCluster | undefined;
+  readonly whole?: ClusterReads | undefined;
 }
 
 interface NodeRead {
@@ -64,7 +64,7 @@ type Reading =
 export async function observe(
   ports: ObservePorts,
   request: Pick<Request, "nodes">,
-  { onCandidates, whole = askWholeCluster(ports) }: ObserveOptions = {},
+  { onCandidates, whole = startClusterReads(ports) }: ObserveOptions = {},
 ): Promise<ClusterSnapshot> {
   const { candidates, kubernetesNodes, strays, gone } = await findNodes(ports, request, whole);
   onCandidates?.(candidates);
@@ -84,7 +84,7 @@ export async function observe(
   const unread = joined.filter((node) => "reason" in node).sort(byName);
   if (nodes.length === 0) throw emptyCluster(unread);
   const skipped = unread.flatMap(
-    (node) => spareNode(node, { kubernetesNodes, named: request.nodes }) ?? [],
+    (node) => skippableWorker(node, { kubernetesNodes, named: request.nodes }) ?? [],
   );
   const isSkipped = (name: string) => skipped.some((node) => node.name === name);
   const etcd = nodes.flatMap((node) => viewsOf(node, views));
@@ -118,10 +118,10 @@ interface FoundNodes {
 async function findNodes(
   { talos }: ObservePorts,
   { nodes: named }: Pick<Request, "nodes">,
-  clusterReads: WholeCluster,
+  clusterReads: ClusterReads,
 ): Promise<FoundNodes> {
   const [first, allNodes] = await Promise.all([clusterReads.members, clusterReads.kubernetesNodes]);
-  refuseStrangers({ members: first, kubernetesNodes: allNodes, named });
+  assertKnownNodes({ members: first, kubernetesNodes: allNodes, named });
   const strays = strayNodes(allNodes, first);
   const isStray = ({ name }: { readonly name: string }) =>
     strays.some((node) => node.name === name);
@@ -139,7 +139,7 @@ async function read({ talos }: ObservePorts, candidate: Candidate): Promise<Read
     const { address } = candidate;
     const readConfiguration = configurationReader(talos);
     const facts = await readTalosNodeFacts(talos, address, (text) => {
-      keepConfiguration(talos, address, text);
+      cacheConfiguration(talos, address, text);
       return readConfiguration(text);
     });
     const identity = await readIdentity(talos, candidate, facts);
@@ -211,7 +211,7 @@ function withKubernetesStatus(
 ): UnreadableNode {
   const known = nodesByName.get(node.name);
   if (known === undefined) return node;
-  if (mayTakePods(known)) return { ...node, takesPods: true };
+  if (isSchedulableNode(known)) return { ...node, takesPods: true };
   const isDown = !known.ready && node.role === "worker" && node.cause === undefined;
   return isDown ? { ...node, cause: "away" } : node;
 }
@@ -278,7 +278,7 @@ function emptyCluster(unreadable: readonly UnreadableNode[]): UpgradeError {
   // If a machine responds, the cluster is not down and waiting does not help.
   const responding = unreadable.find(({ cause }) => cause !== undefined && cause !== "away");
   if (responding !== undefined) {
-    const { code, values } = whyUnreadable(responding);
+    const { code, values } = unreadableNodeError(responding);
     return new UpgradeError(code, { values });
   }
   const reasons = unreadable.map(({ name, reason }) => `${name}: ${reason}`).join("; ");

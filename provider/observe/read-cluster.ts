@@ -9,7 +9,7 @@ import {
 import { UpgradeError } from "../errors/upgrade-error";
 
 /** The cluster-wide reads of an observation. Each fails with CLUSTER_UNREACHABLE. */
-export interface WholeCluster extends KubernetesReads {
+export interface ClusterReads extends KubernetesReads {
   readonly members: Promise<readonly DiscoveredMember[]>;
 }
 
@@ -19,23 +19,23 @@ interface KubernetesReads {
   readonly clusterUid: Promise<string>;
 }
 
-export interface WholeClusterPorts {
+export interface ClusterReadPorts {
   readonly talos: Pick<TalosApi, "members">;
   readonly kubernetes: Pick<KubernetesApi, "nodes" | "systemPods" | "clusterUid">;
 }
 
-export function askWholeCluster({ talos, kubernetes }: WholeClusterPorts): WholeCluster {
-  const members = askMembers(talos);
-  return { members, ...askWholeKubernetes(kubernetes, kubernetes.clusterUid()) };
+export function startClusterReads({ talos, kubernetes }: ClusterReadPorts): ClusterReads {
+  const members = readMembers(talos);
+  return { members, ...startKubernetesReads(kubernetes, kubernetes.clusterUid()) };
 }
 
 /** The machines that Talos discovery lists. */
-export function askMembers(talos: WholeClusterPorts["talos"]): WholeCluster["members"] {
+export function readMembers(talos: ClusterReadPorts["talos"]): ClusterReads["members"] {
   return reachable("Talos API", talos.members());
 }
 
 /** `clusterUid` is passed in, since it is needed elsewhere too. */
-export function askWholeKubernetes(
+export function startKubernetesReads(
   kubernetes: Pick<KubernetesApi, "nodes" | "systemPods">,
   clusterUid: Promise<string>,
 ): KubernetesReads {

@@ -1,7 +1,7 @@
 import { type Fields, isFields } from "../model/fields";
-import { remembered } from "../model/memoize";
+import { memoize } from "../model/memoize";
 import { PortError } from "../ports";
-import { fromYaml, longestAnswer, withoutCircles, yamlDocuments } from "../model/parse-yaml";
+import { fromYaml, maxResponseLength, rejectCircular, yamlDocuments } from "../model/parse-yaml";
 
 /** Parses the documents that are maps. Throws a PortError, which quotes none of the text, for invalid YAML. */
 export type ReadDocuments = (configuration: string) => readonly Fields[];
@@ -14,7 +14,7 @@ const maxCachedSections = 5_000;
  * section separately. The cache contains secrets, so release the parser with the connection.
  */
 export function documentReader(): ReadDocuments {
-  const parseSection = remembered(maxCachedSections, parseMap);
+  const parseSection = memoize(maxCachedSections, parseMap);
   return (configuration) =>
     readBySections(configuration, parseSection) ?? readAtOnce(configuration);
 }
@@ -92,12 +92,12 @@ function readAtOnce(configuration: string): Fields[] {
 
 function parseDocuments(text: string): unknown[] | undefined {
   // The parser also throws for an alias without an anchor.
-  const read = fromYaml(text, longestAnswer, valuesOf);
+  const read = fromYaml(text, maxResponseLength, valuesOf);
   return read.kind === "value" ? read.value : undefined;
 }
 
 function valuesOf(text: string): unknown[] | undefined {
   const documents = yamlDocuments(text);
   if (documents.some(({ errors }) => errors.length > 0)) return undefined;
-  return documents.map((document) => withoutCircles(document.toJS() as unknown));
+  return documents.map((document) => rejectCircular(document.toJS() as unknown));
 }

@@ -1,6 +1,6 @@
 import type { EtcdView } from "../model/snapshot";
 import { type Clock, PortError, type TalosApi } from "../ports";
-import { letCatchUp } from "../ports/waiting";
+import { waitForCatchUp } from "../ports/waiting";
 
 type EtcdReads = Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms">;
 
@@ -28,7 +28,7 @@ export async function readEtcdViews(
   const views = results.flatMap((view) => (view === undefined ? [] : [{ ...view, alarms }]));
   const ask = async (view: EtcdViewAt) =>
     (await ignorePortError(talos.etcdStatus(view.address))) ?? view;
-  return letCatchUp({ clock, ask }, views);
+  return waitForCatchUp({ clock, ask }, views);
 }
 
 /** Queries the default endpoint first, then each member in turn until one responds. */

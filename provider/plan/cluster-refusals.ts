@@ -1,5 +1,5 @@
-import { whyUnreadable } from "../errors/upgrade-error";
-import { lockMark } from "../model/node";
+import { unreadableNodeError } from "../errors/upgrade-error";
+import { lockAnnotation } from "../model/node";
 import type { Hop, Refusal } from "../model/plan";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
@@ -11,7 +11,7 @@ import { requestedNodes } from "./requested";
 export function unreadableRefusals(snapshot: ClusterSnapshot): readonly Refusal[] {
   return snapshot.unreadable
     .toSorted((left, right) => (left.name < right.name ? -1 : 1))
-    .map((node) => refuse(whyUnreadable(node)));
+    .map((node) => refuse(unreadableNodeError(node)));
 }
 
 /**
@@ -31,7 +31,7 @@ export function strayRefusals(
     if (spared !== undefined) {
       const { reason } = spared;
       return refuse(
-        whyUnreadable({ name: node, address, role: "worker", reason, cause: "spared" }),
+        unreadableNodeError({ name: node, address, role: "worker", reason, cause: "spared" }),
       );
     }
     return refuse({ code: "NODE_NOT_TALOS", values: { node, address, system } });
@@ -51,7 +51,7 @@ export function lockRefusals(
     .toSorted((left, right) => (left.name < right.name ? -1 : 1))
     .flatMap(({ name, lock }) => {
       if (lock === undefined) return [];
-      return [refuse({ code: "NODE_LOCKED", values: { node: name, lock, mark: lockMark } })];
+      return [refuse({ code: "NODE_LOCKED", values: { node: name, lock, mark: lockAnnotation } })];
     });
 }
 

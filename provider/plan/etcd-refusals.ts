@@ -1,5 +1,5 @@
 import { membersOf, quorumOf, survivesLoss } from "../model/etcd";
-import { type EtcdFact, judgeEtcd, summed } from "../model/etcd-health";
+import { type EtcdFact, findEtcdProblems, mergeObstacles } from "../model/etcd-health";
 import { type PendingChange, type Refusal, takesLegacyPath, type UpgradeNode } from "../model/plan";
 import type { ClusterSnapshot } from "../model/snapshot";
 import { refuse } from "./refusal";
@@ -57,9 +57,9 @@ const permanentProblems: ReadonlySet<EtcdFact> = new Set<EtcdFact>([
 ]);
 
 function unhealthyRefusal(snapshot: ClusterSnapshot): Refusal[] {
-  const problems = judgeEtcd(snapshot).filter(({ fact }) => permanentProblems.has(fact));
+  const problems = findEtcdProblems(snapshot).filter(({ fact }) => permanentProblems.has(fact));
   if (problems.length === 0) return [];
-  const { remedy } = summed(problems);
+  const { remedy } = mergeObstacles(problems);
   const known = membersOf(snapshot.etcd).filter(({ isLearner }) => !isLearner).length;
   const voters = known === 0 ? voterCount(snapshot) : known;
   const values = { problems: problems.map(({ what }) => what).join(". "), voters, remedy };

@@ -5,15 +5,15 @@ import type { Hop, ClearFallback, Refusal, UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, type NodesOf, unreadNodes } from "../model/snapshot";
 import {
-  hasOvercome,
+  hasRecovered,
   lacksExtensions,
   missingExtensions,
-  type StandingFallback,
+  type UnresolvedFallback,
 } from "../lease/fallbacks";
 import { refuse } from "./refusal";
 
 /** The fallbacks that block the plan, sorted by node name. */
-export function holdingFallbacks(
+export function blockingFallbacks(
   hops: readonly Hop[],
   active: readonly Fallback[],
   { retryFallback }: Pick<Request, "retryFallback">,
@@ -90,14 +90,14 @@ function nameOf(change: Hop["changes"][number]): string[] {
 function hasStaleAnnotation(node: Node, retried: readonly string[]): boolean {
   const { name, fallback, attempt } = node;
   if (fallback === undefined) return attempt !== undefined;
-  return hasOvercome(node, fallback) || retried.includes(name);
+  return hasRecovered(node, fallback) || retried.includes(name);
 }
 
 /**
  * A warning for each unused `retry-fallback` entry. Left in place, it would retry the node's next fallback
  * immediately.
  */
-export function idleRetries(
+export function unusedRetryWarnings(
   snapshot: NodesOf,
   active: readonly Fallback[],
   { retryFallback }: Pick<Request, "retryFallback">,
@@ -145,7 +145,7 @@ export function owedExtensions(node: RunningSystem): readonly string[] | undefin
 /** The snapshot with each node's active fallback attached. */
 export function withFallbacks(
   snapshot: ClusterSnapshot,
-  active: readonly StandingFallback[],
+  active: readonly UnresolvedFallback[],
 ): ClusterSnapshot {
   const byNode = new Map(
     active.filter(({ isHint }) => isHint !== true).map((one) => [one.node, one]),

@@ -20,7 +20,7 @@ import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
 import { mergeByNode } from "../model/text";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
-import { type StandingFallback, standingFallbacks } from "../lease/fallbacks";
+import { type UnresolvedFallback, unresolvedFallbacks } from "../lease/fallbacks";
 import {
   containerRefusals,
   lockRefusals,
@@ -29,11 +29,11 @@ import {
 } from "./cluster-refusals";
 import {
   fallbackRefusals,
-  holdingFallbacks,
+  blockingFallbacks,
   planFallbackClearing,
   withFallbacks,
 } from "./fallbacks";
-import { allowLine, hazardRefusals, inOrder, missingHazards, refuse } from "./refusal";
+import { allowLine, hazardRefusals, sortHazards, missingHazards, refuse } from "./refusal";
 import { describePlan } from "./lines/describe";
 import { isNamed, pathRequest } from "./requested";
 import { findPath } from "./path/find-path";
@@ -48,7 +48,7 @@ export interface PlanContext {
   /** Durations measured by the last run. They affect only the estimates. */
   readonly durations?: StepDurations;
   /** All active fallbacks. Defaults to those in the snapshot. */
-  readonly fallbacks?: readonly StandingFallback[];
+  readonly fallbacks?: readonly UnresolvedFallback[];
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksLeft?: boolean;
 }
@@ -62,13 +62,13 @@ export function makePlan(
   request: Request,
   context: PlanContext = {},
 ): Planned {
-  const { fallbacks = standingFallbacks(observed), matrix = builtInMatrix } = context;
+  const { fallbacks = unresolvedFallbacks(observed), matrix = builtInMatrix } = context;
   const snapshot = withFallbacks(observed, fallbacks);
   const planInput = { snapshot, request };
   const path = findPath(pathRequest(snapshot, request), matrix);
   const { hops, refusals: imageRefusals } = planHops(path.hops, { ...planInput, matrix });
   const changes = changesOf(hops, { snapshot: observed, request, context });
-  const hazards = inOrder(hops.flatMap((hop) => hop.hazards));
+  const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
   const permanent = [
     ...unreadableRefusals(snapshot),
     ...containerRefusals(snapshot, request, path.hops),
@@ -103,7 +103,7 @@ interface PlanParts {
 }
 
 interface AllowParts extends Omit<PlanParts, "context"> {
-  readonly fallbacks: readonly StandingFallback[];
+  readonly fallbacks: readonly UnresolvedFallback[];
 }
 
 /** The refusals that `allow` can override. Each includes the complete value to set. */
@@ -112,7 +112,7 @@ function allowRefusals(
   { snapshot, request, fallbacks }: AllowParts,
 ): readonly Refusal[] {
   const { allow, retryFallback } = request;
-  const blocking = holdingFallbacks(hops, fallbacks, request);
+  const blocking = blockingFallbacks(hops, fallbacks, request);
   const retried = [...retryFallback, ...blocking.map(({ node }) => node)];
   const line = allowLine(allow, missingHazards(hops, allow), retried);
   return [

@@ -7,7 +7,7 @@ import { compareVersions, minorDistance, type Version } from "../model/version";
 import { builtInMatrix } from "../releases/matrix";
 import { hasControlPlaneDowntime } from "./etcd-refusals";
 import { owedExtensions, owedSchematic } from "./fallbacks";
-import { inOrder } from "./refusal";
+import { sortHazards } from "./refusal";
 import { installerImage } from "./images/installer-image";
 import {
   imageReader,
@@ -16,7 +16,7 @@ import {
   readImage,
 } from "./images/lost-extensions";
 import type { PathHop } from "./path/search-space";
-import { type HopUp, takesMinor } from "./path/moves";
+import { type HopUp, includesMinor } from "./path/moves";
 import { needsLegacyPath, requestedNodes, waitsForImage } from "./requested";
 
 interface PlannedHops {
@@ -34,7 +34,7 @@ interface PlanState {
 }
 
 /** Adds the changes to each hop of the path. `from` is the version that a node runs after the previous hops. */
-export function planHops(path: readonly PathHop[], context: PlanSetting): PlannedHops {
+export function planHops(path: readonly PathHop[], context: PlanInput): PlannedHops {
   const start: PlanState = {
     nodes: requestedNodes(context.snapshot, context.request),
     hops: [],
@@ -51,13 +51,13 @@ export function planHops(path: readonly PathHop[], context: PlanSetting): Planne
   return { hops, refusals: deduplicate([...refusals.values()]) };
 }
 
-function addKubernetesHop(state: PlanState, path: PathHop, context: PlanSetting): PlanState {
+function addKubernetesHop(state: PlanState, path: PathHop, context: PlanInput): PlanState {
   const changes = [planKubernetes(path, context.request)];
   const hazards = hopHazards({ path, changes }, new Map(), context);
   return { ...state, hops: [...state.hops, { ...path, hazards, changes }] };
 }
 
-function addTalosHop(state: PlanState, hop: PathHop, context: PlanSetting): PlanState {
+function addTalosHop(state: PlanState, hop: PathHop, context: PlanInput): PlanState {
   const { request, matrix = builtInMatrix } = context;
   const isDowngrade = hop.hazards.includes("downgrade");
   const eligible = state.nodes.filter(({ name }) => !state.refusals.has(name));
@@ -104,7 +104,7 @@ function deduplicate(refusals: readonly Refusal[]): Refusal[] {
 }
 
 /** The inputs of a plan. */
-export interface PlanSetting {
+export interface PlanInput {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
   /** The bundled release data by default. */
@@ -115,7 +115,7 @@ export interface PlanSetting {
 function hopHazards(
   hop: { readonly path: PathHop; readonly changes: Hop["changes"] },
   nodes: ReadonlyMap<string, Node>,
-  { snapshot, request }: PlanSetting,
+  { snapshot, request }: PlanInput,
 ): readonly Hazard[] {
   const { path, changes } = hop;
   const mayLose = changes.some(
@@ -124,7 +124,7 @@ function hopHazards(
       mayLoseExtensions(change, nodes.get(change.node), request),
   );
   const prunes = changes.some((change) => change.kind === "upgrade-kubernetes" && change.prune);
-  return inOrder([
+  return sortHazards([
     ...path.hazards,
     ...(hasControlPlaneDowntime(changes, snapshot) ? (["control-plane-downtime"] as const) : []),
     ...(mayLose ? (["generic-image"] as const) : []),
@@ -219,7 +219,7 @@ function takesPart(
   { request, move, hop }: { request: Request; move: HopTarget; hop: HopUp },
 ): boolean {
   if (move.isDowngrade) return order > 0;
-  if (order !== 0) return order < 0 && takesMinor(minor(node.talosVersion), hop);
+  if (order !== 0) return order < 0 && includesMinor(minor(node.talosVersion), hop);
   return move.to === request.talosVersion && waitsForImage(node, request);
 }
 

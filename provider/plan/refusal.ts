@@ -93,7 +93,7 @@ export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
 };
 
 /** Deduplicates hazards and sorts them in their canonical order. */
-export function inOrder(named: Iterable<Hazard>): readonly Hazard[] {
+export function sortHazards(named: Iterable<Hazard>): readonly Hazard[] {
   const names = new Set(named);
   return hazards.filter((hazard) => names.has(hazard));
 }
@@ -105,7 +105,7 @@ export function allowLine(
   retried: readonly string[] = [],
 ): string {
   const nodes = [...new Set(retried)].map((node) => `retry-fallback:${node}`);
-  const names = [...inOrder([...allowed, ...missing]), ...nodes];
+  const names = [...sortHazards([...allowed, ...missing]), ...nodes];
   const list = names.map((name) => `"${name}"`).join(", ");
   return `allow: [${list}] in the program, or run: ${allowCommand(names)}`;
 }
@@ -115,7 +115,7 @@ export function missingHazards(
   hops: readonly Pick<Hop, "hazards">[],
   allow: readonly Hazard[],
 ): readonly Hazard[] {
-  const all = inOrder(hops.flatMap((hop) => hop.hazards));
+  const all = sortHazards(hops.flatMap((hop) => hop.hazards));
   return all.filter((hazard) => !allow.includes(hazard));
 }
 

@@ -1,17 +1,17 @@
 /** The commands and HTTP requests that the user configured: hooks, health checks and silences. */
 export interface External {
   /** Runs a command without a shell, in a minimal environment plus the given variables. A failure is returned, not thrown. */
-  run(program: OutsideProgram): Promise<ProgramEnd>;
+  run(program: ExternalCommand): Promise<ExternalCommandResult>;
   /**
    * Why `run` would not find a command's executable, including where it searched: a clause without a full stop.
    * Undefined if it would be found.
    */
   problemWithProgram(command: readonly string[], directory: string): Promise<string | undefined>;
   /** Sends a request and returns the response, whatever its status. Throws PortError if there is none. */
-  send(request: OutsideRequest): Promise<OutsideResponse>;
+  send(request: ExternalRequest): Promise<ExternalResponse>;
 }
 
-export interface OutsideProgram {
+export interface ExternalCommand {
   readonly command: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly deadlineMs: number;
@@ -22,14 +22,14 @@ export interface OutsideProgram {
   readonly secretsFolder?: string;
 }
 
-export interface ProgramEnd {
+export interface ExternalCommandResult {
   /** Only 0 is success. Undefined if it was killed or did not start. */
   readonly exitCode: number | undefined;
   /** How it ended and its last output, redacted. */
   readonly outcome: string;
 }
 
-export interface OutsideRequest {
+export interface ExternalRequest {
   readonly method: "GET" | "POST" | "DELETE";
   /** Credentials in the URL are sent as a header. */
   readonly url: string;
@@ -38,7 +38,7 @@ export interface OutsideRequest {
   readonly deadlineMs: number;
 }
 
-export interface OutsideResponse {
+export interface ExternalResponse {
   readonly status: number;
   readonly text: string;
 }

@@ -67,7 +67,7 @@ export function unusableFile(error: FileError): UpgradeError {
  * The last `limit` lines of a command's stderr, oldest first. For a Go panic, returns its reason instead of the stack
  * trace.
  */
-export function ownWords(stderr: string, limit: number): readonly string[] {
+export function lastErrorLines(stderr: string, limit: number): readonly string[] {
   const lines = stderr.split("\n").map((line) => line.trim());
   const reason = lines.find((line) => /^(?:panic|fatal error): /.test(line));
   if (reason !== undefined) return [reason];

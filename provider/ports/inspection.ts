@@ -1,5 +1,5 @@
 import type { LabelSelector } from "../model/kubernetes-objects";
-import type { BudgetFacts, PodFacts } from "../ports";
+import type { PdbFacts, PodFacts } from "../ports";
 
 /** A partition of a node. */
 export interface VolumeFacts {
@@ -155,32 +155,32 @@ export interface KubernetesInspection {
  * Whether a pod must be evicted before its node goes down. Mirror pods, DaemonSet pods and finished pods need not be.
  * Shared by the drain and the preflight checks.
  */
-export function mustLeave(pod: Pick<PodFacts, "isMirror" | "controller" | "phase">): boolean {
+export function needsEviction(pod: Pick<PodFacts, "isMirror" | "controller" | "phase">): boolean {
   if (pod.isMirror || pod.controller?.kind === "DaemonSet") return false;
   return !hasFinished(pod);
 }
 
 /** Whether a PDB covers a pod. */
-export function isGuardedBy(
+export function isCoveredBy(
   { namespace, name }: Pick<PodFacts, "namespace" | "name">,
-  pdb: BudgetFacts,
+  pdb: PdbFacts,
 ): boolean {
   return pdb.namespace === namespace && pdb.pods.includes(name);
 }
 
 /** Whether a PDB can block the pod's eviction (Kubernetes: pkg/registry/core/pod/storage/eviction.go). */
-export function isHeldBy(
+export function canBeBlockedBy(
   pod: Pick<PodFacts, "namespace" | "name" | "ready">,
-  pdb: BudgetFacts,
+  pdb: PdbFacts,
 ): boolean {
-  return isGuardedBy(pod, pdb) && (pod.ready || !pdb.letsUnreadyGo);
+  return isCoveredBy(pod, pdb) && (pod.ready || !pdb.letsUnreadyGo);
 }
 
 const builtInKinds = ["Deployment", "ReplicaSet", "StatefulSet", "ReplicationController", "Job"];
 
 /** The kind of the custom controller that owns the PDB or one of its pods. Such an operator may delete the PDB. */
 export function operatorOf(
-  pdb: Pick<BudgetFacts, "controller">,
+  pdb: Pick<PdbFacts, "controller">,
   pods: readonly Pick<PodFacts, "controller">[],
 ): string | undefined {
   const controllers = [pdb, ...pods].flatMap(({ controller }) => controller?.kind ?? []);

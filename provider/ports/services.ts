@@ -1,5 +1,5 @@
 import { type KubernetesApi, PortError } from "../ports";
-import type { External, OutsideRequest, OutsideResponse } from "./external";
+import type { External, ExternalRequest, ExternalResponse } from "./external";
 
 /** The API server's proxy to Services, whose names resolve only inside the cluster. */
 export interface ServiceProxy {
@@ -8,10 +8,10 @@ export interface ServiceProxy {
    * the Service's response whatever its status, and undefined for a URL outside the cluster. Throws PortError if the
    * API server refuses the request or cannot reach the Service.
    */
-  callService(request: ServiceRequest): Promise<OutsideResponse | undefined>;
+  callService(request: ServiceRequest): Promise<ExternalResponse | undefined>;
 }
 
-export type ServiceRequest = Omit<OutsideRequest, "deadlineMs">;
+export type ServiceRequest = Omit<ExternalRequest, "deadlineMs">;
 
 export interface HttpClients {
   /** Without it, every request is sent directly. */
@@ -25,8 +25,8 @@ export interface HttpClients {
  */
 export async function sendRequest(
   { kubernetes, outside }: HttpClients,
-  request: OutsideRequest,
-): Promise<OutsideResponse> {
+  request: ExternalRequest,
+): Promise<ExternalResponse> {
   try {
     const response = await kubernetes?.callService?.(request);
     if (response !== undefined) return response;

@@ -2,7 +2,7 @@ import { applyLagOf, type EtcdView } from "../model/snapshot";
 import type { Clock } from "../ports";
 
 /** A timeout. Adapters translate it into their own errors. */
-export class NoAnswer extends Error {
+export class ResponseTimeoutError extends Error {
   constructor(ms: number) {
     super(`no response after ${ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1000} s`}`);
     this.name = "ResponseTimeoutError";
@@ -13,7 +13,7 @@ export class NoAnswer extends Error {
  * Waits for something that may hang, such as a network file system, a command or user code. Rejects with ResponseTimeoutError
  * after `ms`. The work is not cancelled; a late result is ignored.
  */
-export async function answerWithin<Result>(ms: number, work: Promise<Result>): Promise<Result> {
+export async function withTimeout<Result>(ms: number, work: Promise<Result>): Promise<Result> {
   const alarm = alarmAfter(ms);
   alarm.start();
   return firstOf(work, alarm);
@@ -23,7 +23,7 @@ export async function answerWithin<Result>(ms: number, work: Promise<Result>): P
  * A timeout for a consumer of a stream. It restarts for each chunk and excludes the wait for the source. On timeout the
  * stream throws ResponseTimeoutError, so that the consumer can clean up.
  */
-export async function answerWhileFed<Chunk, Result>(
+export async function withConsumerTimeout<Chunk, Result>(
   ms: number,
   content: AsyncIterable<Chunk>,
   take: (content: AsyncIterable<Chunk>) => Promise<Result>,
@@ -35,7 +35,7 @@ export async function answerWhileFed<Chunk, Result>(
       alarm.start();
       yield chunk;
       alarm.stop();
-      if (alarm.hasRung()) throw new NoAnswer(ms);
+      if (alarm.hasRung()) throw new ResponseTimeoutError(ms);
     }
     alarm.start();
   };
@@ -44,7 +44,7 @@ export async function answerWhileFed<Chunk, Result>(
 }
 
 /** Applies a timeout to each chunk. A source that hangs is closed without waiting for it. */
-export async function* piecesWithin<Chunk>(
+export async function* withChunkTimeout<Chunk>(
   ms: number,
   chunks: AsyncIterable<Chunk>,
 ): AsyncGenerator<Chunk> {
@@ -53,7 +53,7 @@ export async function* piecesWithin<Chunk>(
   try {
     for (;;) {
       isReading = true;
-      const next = await answerWithin(ms, source.next());
+      const next = await withTimeout(ms, source.next());
       isReading = false;
       if (next.done === true) return;
       yield next.value;
@@ -73,7 +73,7 @@ interface Alarm {
 }
 
 function alarmAfter(ms: number): Alarm {
-  let ring: (reason: NoAnswer) => void;
+  let ring: (reason: ResponseTimeoutError) => void;
   let isRung = false;
   let timer: NodeJS.Timeout | undefined;
   const rings = new Promise<never>((_resolve, reject) => {
@@ -86,7 +86,7 @@ function alarmAfter(ms: number): Alarm {
     stop();
     timer = setTimeout(() => {
       isRung = true;
-      ring(new NoAnswer(ms));
+      ring(new ResponseTimeoutError(ms));
     }, ms);
     timer.unref();
   };
@@ -112,7 +112,7 @@ const attempts = 10;
  * Polls lagging members for up to a second, until they have applied what was committed at the first poll. A member
  * that keeps up therefore passes even under constant writes.
  */
-export async function letCatchUp<View extends Progress>(
+export async function waitForCatchUp<View extends Progress>(
   { clock, ask }: { readonly clock: Pick<Clock, "sleep">; readonly ask: QueryStatus<View> },
   views: readonly View[],
 ): Promise<readonly View[]> {

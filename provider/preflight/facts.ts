@@ -5,7 +5,7 @@ import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import {
-  type BudgetFacts,
+  type PdbFacts,
   type Clock,
   type KubernetesApi,
   type PodFacts,
@@ -21,7 +21,7 @@ import {
   type FeatureStage,
   type KubernetesInspection,
   type ManifestFacts,
-  mustLeave,
+  needsEviction,
   type NodeCapacityFacts,
   type OwnPod,
   type PersistentVolumeFacts,
@@ -36,7 +36,7 @@ import { isAtLeastMinor } from "../model/version";
 import { minorNumber } from "../releases/matrix";
 
 /** A failed read. The checks that depend on it are skipped. */
-export interface Unread {
+export interface FailedRead {
   /** Such as `the PodDisruptionBudgets`. */
   readonly what: string;
   /** The node name, if the read was for one node. */
@@ -47,8 +47,8 @@ export interface Unread {
 
 /** The kubelets' Lease renewal times, and the local time before and after the request, in Unix milliseconds. */
 export interface LeaseFacts {
-  readonly askedAt: number;
-  readonly answeredAt: number;
+  readonly requestedAt: number;
+  readonly respondedAt: number;
   readonly renewals: readonly { readonly node: string; readonly renewedAt: number }[];
 }
 
@@ -90,7 +90,7 @@ export interface Facts {
   /** Local time in Unix milliseconds. */
   readonly now: number;
   readonly access: AccessFacts | undefined;
-  readonly budgets: readonly BudgetFacts[] | undefined;
+  readonly budgets: readonly PdbFacts[] | undefined;
   readonly pods: readonly PlacedPodFacts[] | undefined;
   readonly capacities: readonly NodeCapacityFacts[] | undefined;
   readonly persistentVolumes: readonly PersistentVolumeFacts[] | undefined;
@@ -111,7 +111,7 @@ export interface Facts {
   /** Why `talosctl upgrade-k8s` cannot reach the Kubernetes API. Absent if it can. */
   readonly unreachedByTalosctl?: string | undefined;
   readonly rejected: readonly RejectedConfiguration[];
-  readonly unread: readonly Unread[];
+  readonly unread: readonly FailedRead[];
 }
 
 /** A read that may fail. */
@@ -126,7 +126,7 @@ interface Attempt<Result> {
 /** Runs a read. If the port fails, records the failure in `unread` and returns undefined. */
 export type Attempts = <Result>(attempt: Attempt<Result>) => Promise<Result | undefined>;
 
-export function attemptsNotedIn(unread: Unread[]): Attempts {
+export function recordFailedReads(unread: FailedRead[]): Attempts {
   return async ({ what, node, read }) => {
     try {
       return await read();
@@ -164,7 +164,7 @@ export interface DrainedNode {
 export function drainedNodes(facts: Facts): readonly DrainedNode[] {
   const { pods: all = [], request } = facts;
   const leaving = groupBy(
-    all.filter((pod) => mustLeave(pod) && !isSelected(request.leftPods, pod.labels)),
+    all.filter((pod) => needsEviction(pod) && !isSelected(request.leftPods, pod.labels)),
     ({ node }) => node,
   );
   return rebootedNodes(facts).flatMap(({ name }) => {

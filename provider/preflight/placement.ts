@@ -1,5 +1,5 @@
 import { takesPods } from "../model/node";
-import { remembered } from "../model/memoize";
+import { memoize } from "../model/memoize";
 import { groupBy, nameOf } from "../model/text";
 import {
   type Capacity,
@@ -34,7 +34,7 @@ function accepts(
  * Returns whether another node could run a pod, going by its volumes, node selector, tolerations and requests. A node
  * that is not Ready counts, because it may recover in time. If capacities could not be read, the result is always true.
  */
-export function placeFinder(facts: Facts): (pod: PlacedPodFacts) => boolean {
+export function rescheduleCheck(facts: Facts): (pod: PlacedPodFacts) => boolean {
   const { capacities, snapshot, persistentVolumes = [] } = facts;
   if (capacities === undefined) return () => true;
   const cordonAnnotations = new Map(
@@ -44,7 +44,7 @@ export function placeFinder(facts: Facts): (pod: PlacedPodFacts) => boolean {
     takesPods({ unschedulable, cordonMark: cordonAnnotations.get(node) }),
   );
   const taints = new Map(capacities.map((capacity) => [capacity.node, capacity.taints]));
-  const localClaims = remembered(Infinity, (node) => volumesOnlyOn(node, persistentVolumes));
+  const localClaims = memoize(Infinity, (node) => volumesOnlyOn(node, persistentVolumes));
   const canScaleUp = hasAutoscaler(facts);
   return (pod) => {
     if (pod.claims.some((name) => localClaims(pod.node).has(nameOf({ ...pod, name }))))
@@ -74,7 +74,7 @@ function hasAutoscaler({ customResources = [], pods = [] }: Facts): boolean {
 /**
  * Returns a function that finds the pods of a node that do not fit on the other nodes when all are evicted together.
  */
-export function roomFinder(
+export function capacityCheck(
   facts: Facts,
 ): (node: string, pods: readonly PlacedPodFacts[]) => readonly PlacedPodFacts[] {
   const destinations = destinationsOf(facts).filter(({ capacity }) =>

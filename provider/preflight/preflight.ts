@@ -7,10 +7,10 @@ import {
   expiringCertificates,
   missingPermissions,
   ownNode,
-  wayOfTalosctl,
+  talosctlConnectivity,
   weakRole,
 } from "./rules/access";
-import { blockingBudgets, manyBudgets } from "./rules/pdbs";
+import { blockingBudgets, overlappingPdbs } from "./rules/pdbs";
 import { changedObjects, otherManagers } from "./rules/changed-objects";
 import { defaultImages } from "./rules/default-images";
 import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-components";
@@ -20,11 +20,11 @@ import {
   bootingNodes,
   clockSkew,
   closedWindows,
-  humanCordons,
+  manualCordons,
   nodesAhead,
-  sparedNodes,
+  skippedWorkers,
   stagedConfigurations,
-  unreadFacts,
+  failedReads,
 } from "./rules/nodes";
 import { refusedPods, rejectedConfigurations, removedApis, staleObjects } from "./rules/objects";
 import {
@@ -32,7 +32,7 @@ import {
   lastReplicas,
   localVolumes,
   longGracePeriods,
-  roomElsewhere,
+  insufficientCapacity,
   runningJobs,
 } from "./rules/pods";
 import { refusedSettings } from "./rules/refused-settings";
@@ -43,7 +43,7 @@ import { failClosedWebhooks } from "./rules/webhooks";
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
  * content and order, and contain no secrets.
  */
-export async function rehearse(input: PreflightInput): Promise<readonly Finding[]> {
+export async function runPreflight(input: PreflightInput): Promise<readonly Finding[]> {
   const { plan } = input;
   if (kubernetesMoves(plan).length === 0 && nodeMoves(plan).length === 0) return [];
   return findingsOf(await readFacts(input));
@@ -63,7 +63,7 @@ export const rules: readonly Rule[] = [
   closedWindows,
   weakRole,
   missingPermissions,
-  wayOfTalosctl,
+  talosctlConnectivity,
   expiringCertificates,
   otherManagers,
   ownNode,
@@ -74,16 +74,16 @@ export const rules: readonly Rule[] = [
   bootingNodes,
   disabledStaticPods,
   unmanagedKubeProxy,
-  humanCordons,
-  sparedNodes,
+  manualCordons,
+  skippedWorkers,
   stagedConfigurations,
   blockingBudgets,
-  manyBudgets,
+  overlappingPdbs,
   failClosedWebhooks,
   refusedPods,
   localVolumes,
   longGracePeriods,
-  roomElsewhere,
+  insufficientCapacity,
   lastReplicas,
   evictedLeftPods,
   runningJobs,
@@ -99,7 +99,7 @@ export const rules: readonly Rule[] = [
   defaultImages,
   changedObjects,
   staleObjects,
-  unreadFacts,
+  failedReads,
 ];
 
 /** Evaluates all rules and sorts the findings. */

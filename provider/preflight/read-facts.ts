@@ -1,5 +1,5 @@
 import { readFailClosedWebhooks } from "../disruption/webhooks";
-import { type BudgetFacts, PortError, timeOfDay } from "../ports";
+import { type PdbFacts, PortError, timeOfDay } from "../ports";
 import type {
   ApiCall,
   DeprecatedCalls,
@@ -10,7 +10,7 @@ import type {
 } from "../ports/inspection";
 import {
   type Attempts,
-  attemptsNotedIn,
+  recordFailedReads,
   type Facts,
   isSingleNode,
   kubernetesMoves,
@@ -18,7 +18,7 @@ import {
   type LeaseFacts,
   rebootedNodes,
   type PreflightInput,
-  type Unread,
+  type FailedRead,
 } from "./facts";
 import { builtInMatrix } from "../releases/matrix";
 import { readManifests } from "./read-manifests";
@@ -29,8 +29,8 @@ import { readRejected } from "./read-rejected";
  */
 export async function readFacts(input: PreflightInput): Promise<Facts> {
   const { snapshot, plan, request, ports } = input;
-  const unread: Unread[] = [];
-  const attempt = attemptsNotedIn(unread);
+  const unread: FailedRead[] = [];
+  const attempt = recordFailedReads(unread);
   const webhooks = readWebhooks(input, attempt);
   const { matrix = builtInMatrix } = input;
   const featureStages =
@@ -73,7 +73,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
 }
 
 interface ClusterFacts {
-  readonly budgets: readonly BudgetFacts[] | undefined;
+  readonly budgets: readonly PdbFacts[] | undefined;
   readonly pods: readonly PlacedPodFacts[] | undefined;
   readonly capacities: readonly NodeCapacityFacts[] | undefined;
   readonly persistentVolumes: readonly PersistentVolumeFacts[] | undefined;
@@ -150,9 +150,9 @@ async function probeTalosctlAccess({ plan, goAsTalosctl: connect }: PreflightInp
 }
 
 async function readLeases({ ports }: PreflightInput): Promise<LeaseFacts> {
-  const askedAt = timeOfDay(ports.clock);
+  const requestedAt = timeOfDay(ports.clock);
   const renewals = await ports.kubernetes.nodeLeases();
-  return { askedAt, answeredAt: timeOfDay(ports.clock), renewals };
+  return { requestedAt, respondedAt: timeOfDay(ports.clock), renewals };
 }
 
 async function readVolumes(

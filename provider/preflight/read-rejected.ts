@@ -48,7 +48,7 @@ async function validateGroup(
     read: async () => validate(await ports.talos.machineConfiguration(address), modeOf(first)),
   });
   if (complaint === undefined) return [];
-  return [{ nodes: nodes.map((node) => node.name), complaint: withoutValues(complaint) }];
+  return [{ nodes: nodes.map((node) => node.name), complaint: redactValues(complaint) }];
 }
 
 function groupKey(node: Node): string {
@@ -74,7 +74,7 @@ const unknownDocument = /"([A-Z]\w*)" "(v\w+)": not registered/g;
  * of the configuration as YAML, including values, and it quotes what it cannot parse (observed with `talosctl validate`
  * 1.9.5 to 1.13.0).
  */
-export function withoutValues(complaint: string): string {
+export function redactValues(complaint: string): string {
   const parts: string[] = [];
   let isYaml = false;
   for (const line of complaint.split("\n")) {

@@ -105,7 +105,7 @@ function hasMinor({ from, to }: MinorRange, version: Version): boolean {
 }
 
 /** The target of an intermediate hop in this minor. Undefined if no stable release is known. */
-export function passingVersion(entry: Pick<Minor, "latest">): Version | undefined {
+export function intermediateVersion(entry: Pick<Minor, "latest">): Version | undefined {
   return isPreRelease(entry.latest) ? undefined : entry.latest;
 }
 
@@ -123,7 +123,7 @@ export function isBetween(
 }
 
 /** Whether a bad release affects a node that runs these versions of Kubernetes. */
-export function holdsWith(release: BadRelease, kubernetes: readonly Version[]): boolean {
+export function affectsKubernetes(release: BadRelease, kubernetes: readonly Version[]): boolean {
   const { kubernetes: range } = release;
   return range === undefined || kubernetes.some((version) => isInRange(version, range));
 }

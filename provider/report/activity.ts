@@ -1,7 +1,7 @@
 import { redact } from "../errors/redact";
 import type { Plan } from "../model/plan";
 import { describeDuration } from "../model/text";
-import { type Beginning, phaseName } from "../model/timeline";
+import { type PhaseStart, phaseName } from "../model/timeline";
 import type { Clock, Reporter } from "../ports";
 
 /** What a run is doing right now. Each text for something in progress includes its elapsed time. */
@@ -53,7 +53,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
     subjects.set(name, subject);
     return subject;
   };
-  const beginNode = ({ name, does }: Beginning): void => {
+  const beginNode = ({ name, does }: PhaseStart): void => {
     const now = clock.now();
     const subject = touch(name);
     const { phase } = subject;
@@ -68,7 +68,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
     touch("").status = undefined;
     touch(name);
   };
-  const beginStep = ({ does }: Beginning): void => {
+  const beginStep = ({ does }: PhaseStart): void => {
     for (const subject of subjects.values()) subject.status = undefined;
     touch("").phase = does === undefined ? undefined : { name: does, since: clock.now() };
   };

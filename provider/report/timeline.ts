@@ -1,5 +1,5 @@
 import { redact } from "../errors/redact";
-import type { Beginning, Stretch, Track } from "../model/timeline";
+import type { PhaseStart, Stretch, Track } from "../model/timeline";
 import type { Clock, Reporter } from "../ports";
 
 /** The recorded history of a run. */
@@ -23,7 +23,7 @@ interface ActivePhase {
  * Records a run from what it reports, with secrets redacted. `earlier` holds the tracks of an interrupted run to
  * continue.
  */
-export function followRun(
+export function recordTimeline(
   reporter: Reporter,
   clock: Pick<Clock, "now">,
   earlier: readonly Track[] = [],
@@ -43,9 +43,9 @@ export function followRun(
     }
     Object.assign(now, { reason, since: clock.now() });
   };
-  const isNew = ({ of, name, does }: Beginning): boolean =>
+  const isNew = ({ of, name, does }: PhaseStart): boolean =>
     active.get(keyOf({ of, name }))?.stretch.does !== does;
-  const begin = ({ of, name, does }: Beginning): void => {
+  const begin = ({ of, name, does }: PhaseStart): void => {
     const key = keyOf({ of, name });
     const before = active.get(key);
     wait(key, undefined);

@@ -1,4 +1,4 @@
-import { baseOfPlace } from "../backup/file-names";
+import { baseOfLocation } from "../backup/file-names";
 import type { BackupState, UpgradeBackup, UpgradeReport } from "../model/state";
 import type { LeaseRecord } from "../lease/lease-record";
 
@@ -36,5 +36,5 @@ export function withBackup(
 }
 
 function isSame(one: Located, other: Located): boolean {
-  return (baseOfPlace(one.path) ?? one.path) === (baseOfPlace(other.path) ?? other.path);
+  return (baseOfLocation(one.path) ?? one.path) === (baseOfLocation(other.path) ?? other.path);
 }

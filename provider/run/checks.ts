@@ -1,5 +1,5 @@
 import { UpgradeError } from "../errors/upgrade-error";
-import { steadinessOf } from "../model/etcd";
+import { leadershipFingerprint } from "../model/etcd";
 import { isSameMachine, type Node } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
@@ -12,7 +12,7 @@ import {
   runChecks,
 } from "../verify/check";
 import { waitFor } from "../verify/wait-for";
-import { runHealthChecks, type Closed, nameOfCheck } from "../health-checks/run-health-checks";
+import { runHealthChecks, type FailedCheck, nameOfCheck } from "../health-checks/run-health-checks";
 import { warmUpMs } from "../health-checks/prometheus";
 import type { HealthCheck } from "../model/request";
 import type { RunState } from "./run-state";
@@ -58,7 +58,7 @@ export async function waitForResults(
     consecutivePasses: awaited.consecutivePasses ?? checkPasses,
     sameIn: ({ leaderAndTerm }) => leaderAndTerm,
     ...(awaited.interruption === undefined ? {} : { interruption: awaited.interruption }),
-    look: async () => {
+    poll: async () => {
       const checked = await checkNow(run, awaited.checks);
       const failures = failuresOf(checked.results);
       if (failures.length === 0) return { kind: "passed", value: checked };
@@ -107,7 +107,10 @@ async function checkOnce(run: RunState, checks: readonly Check[]): Promise<Check
   // A node whose upgrade finished during the observation may have been read before it finished.
   const inFlight = new Set([...expected.inFlight, ...inFlightAtStart]);
   const subject = { snapshot, expected: { ...expected, inFlight }, talos, kubernetes };
-  return { results: await runChecks(checks, subject), leaderAndTerm: steadinessOf(snapshot.etcd) };
+  return {
+    results: await runChecks(checks, subject),
+    leaderAndTerm: leadershipFingerprint(snapshot.etcd),
+  };
 }
 
 /** Runs one call at a time. Callers that arrive meanwhile share the next call, so no result predates its request. */
@@ -145,7 +148,7 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
     before: withoutRemovedWorkers(run.before, now),
     talosVersions: run.record.upgraded,
     schematics: run.record.schematics,
-    leftBoots: run.record.leftBoots,
+    previousBootIds: run.record.previousBootIds,
     extensionsMayGo: run.request.allow.includes("generic-image"),
     // A replacement also applies to every later version, so the last upgrade lists them all.
     replacedExtensions: run.record.begun.findLast((change) => "image" in change)
@@ -202,13 +205,13 @@ const confirmMs = 10_000;
 const rescheduleMs = 5 * 60_000;
 
 /** What is added to a check's timeout, because the run itself may have restarted the check's Prometheus. */
-function graceFor({ monitoring }: Closed, { record }: RunState): number {
+function graceFor({ monitoring }: FailedCheck, { record }: RunState): number {
   if (monitoring === "warming-up") return rescheduleMs + warmUpMs;
   return monitoring === "unavailable" && record.begun.length > 0 ? rescheduleMs : 0;
 }
 
 /** Decides whether a check has failed for too long. A grace period, once granted, lasts for the rest of the wait. */
-function timeoutTracker(run: RunState): (failure: Closed, failingMs: number) => boolean {
+function timeoutTracker(run: RunState): (failure: FailedCheck, failingMs: number) => boolean {
   const granted = new Map<HealthCheck, number>();
   return (failure, failingMs) => {
     const { check, monitoring } = failure;
@@ -229,7 +232,7 @@ function timeoutTracker(run: RunState): (failure: Closed, failingMs: number) => 
  *
  * @throws UpgradeError HEALTH_CHECK_CLOSED with the failures, RUN_STOPPED.
  */
-export async function requireOwnChecks(
+export async function requireHealthChecks(
   run: RunState,
   before: string,
   node?: string,
@@ -243,7 +246,7 @@ export async function requireOwnChecks(
   let last = new Map<HealthCheck, number>();
   let beforeLast = last;
   const isOverdue = timeoutTracker(run);
-  const failedError = (failed: readonly Closed[]): UpgradeError =>
+  const failedError = (failed: readonly FailedCheck[]): UpgradeError =>
     new UpgradeError("HEALTH_CHECK_CLOSED", { values: { before, checks: describe(failed) } });
   await waitFor(ports, {
     ...(node === undefined ? {} : { node }),
@@ -254,7 +257,7 @@ export async function requireOwnChecks(
     consecutivePasses: 2,
     passIntervalMs: confirmMs,
     interruption: () => stopError(run, before),
-    look: async () => {
+    poll: async () => {
       const now = ports.clock.now();
       const failed = await runHealthChecks(checks, {
         ...ports,
@@ -278,6 +281,6 @@ export async function requireOwnChecks(
   });
 }
 
-function describe(failed: readonly Closed[]): string {
+function describe(failed: readonly FailedCheck[]): string {
   return failed.map(({ check, reason }) => `${nameOfCheck(check)}: ${reason}`).join("; ");
 }

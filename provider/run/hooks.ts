@@ -1,10 +1,10 @@
 import { catalogue, type ErrorCode } from "../errors/catalogue";
 import type { ErrorEntry } from "../errors/error-entry";
 import { redact } from "../errors/redact";
-import { UpgradeError, withSingleStops } from "../errors/upgrade-error";
+import { UpgradeError, collapseFullStops } from "../errors/upgrade-error";
 import type { Hook, HookMoment } from "../model/request";
 import type { UpgradeNode } from "../model/plan";
-import { programIn } from "../model/text";
+import { executableOf } from "../model/text";
 import { lowestVersions } from "../observe/summary";
 import { sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";
@@ -59,7 +59,7 @@ export function factsOfEnd(run: RunState, error: UpgradeError | undefined): Hook
   if (error === undefined) return { ...facts, outcome: "done" };
   const { title, why, next }: ErrorEntry = catalogue[error.code];
   const [reason, advice] = [`${title} ${why(error.values)}`, next(error.values)].map((text) =>
-    redact(withSingleStops(text)).slice(0, maxTextLength),
+    redact(collapseFullStops(text)).slice(0, maxTextLength),
   );
   return { ...facts, outcome: error.code, reason, next: advice };
 }
@@ -80,7 +80,7 @@ async function runCommand(
   const { clock, outside, reporter } = run.ports;
   const isBefore = facts.moment.startsWith("before");
   const subject = facts.node === undefined ? "" : `${facts.node}: `;
-  const what = `${facts.moment} hook ${programIn(command)}`;
+  const what = `${facts.moment} hook ${executableOf(command)}`;
   const endWait = reporter.waits?.({ node: facts.node, what: `the ${what}` });
   reporter.status(`${subject}waiting for the ${what}`);
   const environment = variablesOf(facts);
@@ -121,7 +121,7 @@ function variablesOf(facts: HookFacts): Record<string, string> {
 const webhookMs = 10_000;
 
 /** Notifies the webhooks without running any command hooks. */
-export function tellWebhooks(run: RunState, facts: HookFacts): void {
+export function notifyWebhooks(run: RunState, facts: HookFacts): void {
   for (const hook of run.request.hooks[facts.moment])
     if (hook.kind === "webhook") notifyWebhook(run, hook, facts);
 }

@@ -22,7 +22,7 @@ export async function replan(run: RunState): Promise<void> {
     what: "the cluster to be readable",
     deadlineMs: readableMs,
     intervalMs,
-    look: async () => {
+    poll: async () => {
       const snapshot = withInFlight(await run.observe(), run.snapshot, run.record.inFlight);
       const [node] = snapshot.unreadable;
       if (node !== undefined) {
@@ -69,7 +69,7 @@ async function adoptSnapshot(run: RunState, snapshot: ClusterSnapshot): Promise<
   forgetReplaced(run, snapshot);
   run.snapshot = snapshot;
   run.planned = planned;
-  requireSettling(run, plan, planned.plan);
+  limitPlanGrowth(run, plan, planned.plan);
 }
 
 function warnOfRemovedNodes({ ports, snapshot: before }: RunState, now: ClusterSnapshot): void {
@@ -85,7 +85,7 @@ function forgetReplaced({ record, snapshot: before }: RunState, now: ClusterSnap
     if (other !== undefined && isSameMachine(node, other)) continue;
     record.upgraded.delete(node.name);
     record.schematics.delete(node.name);
-    record.leftBoots.delete(node.name);
+    record.previousBootIds.delete(node.name);
   }
 }
 
@@ -95,16 +95,16 @@ function forgetReplaced({ record, snapshot: before }: RunState, now: ClusterSnap
  *
  * @throws UpgradeError CLUSTER_KEEPS_CHANGING.
  */
-export function requireSettling(run: RunState, before: Plan, after: Plan): void {
+export function limitPlanGrowth(run: RunState, before: Plan, after: Plan): void {
   const known = new Set(before.changes.map(changeKey));
-  noteAdded(
+  recordAdded(
     run,
     after.changes.filter((change) => isUpgrade(change) && !known.has(changeKey(change))),
   );
 }
 
 /** Counts changes that are new since the previous plan, or are pending again although this run has made them. */
-export function noteAdded(run: RunState, added: readonly PendingChange[]): void {
+export function recordAdded(run: RunState, added: readonly PendingChange[]): void {
   if (added.length === 0) return;
   run.record.additions += 1;
   // A node with a different kubelet has joined, so the cluster no longer runs one Kubernetes version.

@@ -6,7 +6,7 @@ import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from ".
 import type { Version } from "../model/version";
 import type { Ports } from "../ports";
 import type { Stopping } from "../ports/external";
-import { UpgradeError, whyUnreadable } from "../errors/upgrade-error";
+import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
 import type { Node } from "../model/node";
 
 /** The inputs and dependencies of a run, assembled by the lifecycle. */
@@ -50,7 +50,7 @@ export interface Timing {
 /** Problems that predate the run, and are therefore not waited for. */
 interface Baseline {
   /** `namespace/name` of the PodDisruptionBudgets that allowed no disruption. */
-  readonly closedPdbs: ReadonlySet<string>;
+  readonly blockingPdbs: ReadonlySet<string>;
   /** UIDs of the pods that were not ready. */
   readonly unreadyPods: ReadonlySet<string>;
 }
@@ -72,9 +72,9 @@ interface RunRecord {
   /** Names of the nodes whose earlier fallback this run cleared. */
   readonly cleared: Set<string>;
   /** The previous boot id of each node that this run has upgraded. */
-  readonly leftBoots: Map<string, string>;
+  readonly previousBootIds: Map<string, string>;
   /** What each node must have again after its upgrade. */
-  readonly belongings: Map<string, WorkloadBaseline>;
+  readonly workloadBaselines: Map<string, WorkloadBaseline>;
   /** Names of the nodes that are being upgraded right now. */
   readonly inFlight: Set<string>;
   /** Workloads whose second replica did not become ready in time. They are not waited for again. */
@@ -119,8 +119,8 @@ export function newRecord(): RunRecord {
     begun: [],
     upgraded: new Map(),
     schematics: new Map(),
-    leftBoots: new Map(),
-    belongings: new Map(),
+    previousBootIds: new Map(),
+    workloadBaselines: new Map(),
     fallbacks: new Map(),
     cleared: new Set(),
     inFlight: new Set(),
@@ -167,7 +167,7 @@ export function requireNothing(): void {
 export function requireReadableCluster({ snapshot }: RunState): void {
   const [node] = snapshot.unreadable;
   if (node === undefined) return;
-  const { code, values } = whyUnreadable(node);
+  const { code, values } = unreadableNodeError(node);
   throw new UpgradeError(code, { values });
 }
 

@@ -8,7 +8,7 @@ import {
   toUpgradeError,
 } from "./run-result";
 import { withoutLeftPods } from "./drain/pods";
-import { factsOfEnd, flushWebhooks, runHooks, tellWebhooks } from "./hooks";
+import { factsOfEnd, flushWebhooks, runHooks, notifyWebhooks } from "./hooks";
 import { replan } from "./replan";
 import {
   changeKey,
@@ -17,7 +17,7 @@ import {
   requireAllowed,
   requireProgress,
 } from "./progress";
-import { keepSilence } from "./silence";
+import { maintainSilence } from "./silence";
 import { throwIfStopped } from "./stopping";
 import { oneAtATime } from "./checks";
 import { newRecord, type RunState, type Step, type UpgradeRun } from "./run-state";
@@ -35,7 +35,7 @@ import { warnOfLeftManifests } from "./steps/upgrade-kubernetes";
 export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   const started = upgrade.ports.clock.now();
   const run = await begin(upgrade);
-  const endSilence = hasClusterChanges(run.planned.plan) ? keepSilence(run) : undefined;
+  const endSilence = hasClusterChanges(run.planned.plan) ? maintainSilence(run) : undefined;
   try {
     warnOfLeftManifests(run);
     for (const step of steps.first) {
@@ -141,7 +141,7 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
     await run.onHooks?.(false);
     if (areHooksLeft) run.planned = await run.plan(run.snapshot);
   } else if (error !== undefined) {
-    tellWebhooks(run, factsOfEnd(run, error));
+    notifyWebhooks(run, factsOfEnd(run, error));
   }
   await flushWebhooks(run);
 }

@@ -1,7 +1,7 @@
 import { fieldsOf, parseJson, textIn } from "../model/fields";
 import type { Request } from "../model/request";
 import { timeOfDay } from "../ports";
-import type { OutsideRequest, OutsideResponse } from "../ports/external";
+import type { ExternalRequest, ExternalResponse } from "../ports/external";
 import { isRefusedByApiServer, sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";
 
@@ -19,16 +19,16 @@ interface Silence {
 }
 
 type Send = (
-  method: OutsideRequest["method"],
+  method: ExternalRequest["method"],
   path: string,
   body?: unknown,
-) => Promise<OutsideResponse>;
+) => Promise<ExternalResponse>;
 
 /**
  * Silences the expected alerts for the duration of the run, and returns the function that ends the silence. A failure
  * never stops the run (Alertmanager: api/v2/api.go).
  */
-export function keepSilence({ ports, request, clusterName }: RunState): () => Promise<void> {
+export function maintainSilence({ ports, request, clusterName }: RunState): () => Promise<void> {
   const { silences } = request;
   if (silences === undefined) return () => Promise.resolve();
   const { clock, reporter } = ports;

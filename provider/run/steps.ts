@@ -1,7 +1,7 @@
 import type { Step } from "./run-state";
 import { awaitRecovery, upgradeControlPlaneNodes, upgradeWorkers } from "./steps/upgrade-nodes";
 import {
-  askOwnChecks,
+  runUserHealthChecks,
   backUpEtcd,
   beginHooks,
   checkTalosctl,
@@ -19,7 +19,7 @@ export const steps = {
   /** Once, before the first hop. */
   first: [
     checkHealth,
-    askOwnChecks,
+    runUserHealthChecks,
     checkDrains,
     recordVersions,
     backUpEtcd,

@@ -1,5 +1,5 @@
 import type { Clock, CommandOptions, CommandResult } from "../ports";
-import { ownWords } from "../ports/file-error";
+import { lastErrorLines } from "../ports/file-error";
 import { describeDuration } from "../model/text";
 
 /** A talosctl process that runs in the background. `result` and `failure` are undefined until it has exited. */
@@ -36,7 +36,7 @@ export function startCommand(command: Promise<CommandResult>): StartedCommand {
 const pauseMs = 5_000;
 
 /** Waits up to `lingerMs` for a command to exit, so that its remaining output is logged. */
-export async function letEnd(
+export async function waitForExit(
   clock: Clock,
   command: StartedCommand,
   lingerMs: number,
@@ -94,7 +94,7 @@ const maxLineLength = 300;
  * manifests there, which may contain Secrets.
  */
 export function describeOutcome(result: CommandResult): string {
-  const words = ownWords(result.stderr, maxLines)
+  const words = lastErrorLines(result.stderr, maxLines)
     .map((line) => withoutQuote(line).slice(0, maxLineLength))
     .join(" | ");
   const { explanation } = result;

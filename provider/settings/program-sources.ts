@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
 /** What to change in a program that reads only some settings. */
-export const passAllOn =
+export const passAllSettingsAdvice =
   "To pass on all settings, give the resource stackSettings() from pulumi-talos-upgrade as its arguments.";
 
 /** Which settings a Pulumi program reads, judging by its source. */

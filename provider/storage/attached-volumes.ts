@@ -70,9 +70,9 @@ export interface StorageRisk {
 export type StorageReads = Pick<KubernetesApi, "objects">;
 
 /** A node that is about to go down, and the nodes that are already down. */
-export interface Leaving {
+export interface NodeOutage {
   readonly node: string;
-  readonly away: readonly string[];
+  readonly down: readonly string[];
   /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;
 }

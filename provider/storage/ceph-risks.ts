@@ -1,7 +1,7 @@
 import { describeDuration, groupBy } from "../model/text";
 import { type Fields, fieldsOf, isReady, listOf, textIn } from "../model/fields";
 import {
-  type Leaving,
+  type NodeOutage,
   type StorageReads,
   type StorageRisk,
   unlessForbidden,
@@ -29,7 +29,7 @@ interface Cluster {
  */
 export async function cephRisks(
   kubernetes: StorageReads,
-  leaving: Leaving,
+  leaving: NodeOutage,
 ): Promise<readonly StorageRisk[] | undefined> {
   const list = (kind: string, apiVersion = "ceph.rook.io/v1") =>
     kubernetes.objects({ apiVersion, kind, namespace: undefined });
@@ -86,7 +86,7 @@ function clusterOf(cluster: Fields, pods: readonly Fields[]): Cluster {
   };
 }
 
-function statusRisks(cluster: Cluster, { node, away, now }: Leaving): readonly Reason[] {
+function statusRisks(cluster: Cluster, { node, down: away, now }: NodeOutage): readonly Reason[] {
   const { status, osds, monitors } = cluster;
   const hasOsd = osds.some(isOn([node]));
   if (!hasOsd && !monitors.some(isOn([node]))) return [];
@@ -144,7 +144,10 @@ function changedAt(pod: Fields): number {
 }
 
 /** Quorum is a majority of all monitors, including those that are down. */
-function monitorRisks({ status, monitors }: Cluster, { node, away }: Leaving): readonly Reason[] {
+function monitorRisks(
+  { status, monitors }: Cluster,
+  { node, down: away }: NodeOutage,
+): readonly Reason[] {
   const all = [...groupBy(monitors, monitorOf).values()];
   const others = all.filter((pods) => !pods.some(isOn([node])));
   if (others.length === all.length) return [];

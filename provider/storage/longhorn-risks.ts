@@ -1,8 +1,8 @@
 import { type Fields, fieldsOf, isReady, textIn } from "../model/fields";
-import { cordonMark } from "../model/node";
+import { cordonAnnotation } from "../model/node";
 import { groupBy } from "../model/text";
 import {
-  type Leaving,
+  type NodeOutage,
   type StorageReads,
   type StorageRisk,
   unlessForbidden,
@@ -17,7 +17,7 @@ interface Piece {
   readonly isHealthy: boolean;
 }
 
-interface Context extends Leaving {
+interface Context extends NodeOutage {
   /** Names of the Ready nodes. Longhorn lists a detached volume's replica as healthy long after its node has died. */
   readonly up: ReadonlySet<unknown>;
   /** Nodes that stay cordoned during the run. Longhorn does not count their replicas as protected. */
@@ -46,7 +46,7 @@ const policies = [
  */
 export async function longhornRisks(
   kubernetes: StorageReads,
-  leaving: Leaving,
+  leaving: NodeOutage,
 ): Promise<readonly StorageRisk[] | undefined> {
   const list = (kind: string, apiVersion = "longhorn.io/v1beta2") =>
     kubernetes.objects({ apiVersion, kind, namespace: undefined });
@@ -108,7 +108,7 @@ function isBlockedPermanently(risk: StorageRisk): boolean {
 
 /** The run undoes its own cordon, unless the annotation shows that the node was cordoned before. */
 function staysCordoned({ metadata, spec }: Fields): boolean {
-  const wasCordoned = fieldsOf(fieldsOf(metadata)["annotations"])[cordonMark];
+  const wasCordoned = fieldsOf(fieldsOf(metadata)["annotations"])[cordonAnnotation];
   return fieldsOf(spec)["unschedulable"] === true && wasCordoned !== "false";
 }
 
@@ -152,7 +152,7 @@ function volumeRisk(
   pieces: readonly Piece[],
   context: Context,
 ): readonly StorageRisk[] {
-  const { node, away, up } = context;
+  const { node, down: away, up } = context;
   const elsewhere = pieces.filter((piece) => piece.node !== node);
   const unclear = unclearVolume(volume, { pieces, isHere: elsewhere.length < pieces.length });
   if (unclear !== undefined) return [{ kind: "unclear", reason: unclear, command }];

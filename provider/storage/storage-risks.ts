@@ -6,7 +6,7 @@ import type { Finding, Plan } from "../model/plan";
 import { hasPreparingHook, type Request } from "../model/request";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
 import {
-  type Leaving,
+  type NodeOutage,
   type StorageReads,
   type StorageRisk,
   unlessForbidden,
@@ -25,9 +25,9 @@ const systems = [
  */
 export async function storageRisks(
   kubernetes: StorageReads,
-  { node, away, now }: Leaving,
+  { node, down, now }: NodeOutage,
 ): Promise<readonly StorageRisk[]> {
-  const leaving = { node, now, away: away.filter((name) => name !== node) };
+  const leaving = { node, now, down: down.filter((name) => name !== node) };
   const risks = await Promise.all(
     systems.map(async ({ definition, risksOf }) => {
       const found = await risksOf(kubernetes, leaving);
@@ -104,7 +104,7 @@ export async function previewStorage({
     evictsInstanceManager(kubernetes, node, request.leftPods).catch(() => false);
   const findings: Finding[] = [];
   for (const node of nodes) {
-    const risks = await storageRisks(kubernetes, { node, away: [], now }).catch(
+    const risks = await storageRisks(kubernetes, { node, down: [], now }).catch(
       (error: unknown) => {
         if (error instanceof PortError) return error;
         throw error;

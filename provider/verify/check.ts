@@ -18,7 +18,7 @@ export interface Expectation {
   /** The schematic id of each node whose schematic was changed on purpose; undefined if its image does not name one. */
   readonly schematics: ReadonlyMap<string, string | undefined>;
   /** The previous boot id of each upgraded node. */
-  readonly leftBoots: ReadonlyMap<string, string>;
+  readonly previousBootIds: ReadonlyMap<string, string>;
   /** The request allows `generic-image`. */
   readonly extensionsMayGo: boolean;
   /** Extensions that the images of this run replace. */
@@ -56,7 +56,7 @@ export function skipped(reason: string): CheckResult {
 }
 
 /** The nodes to check: all except those that are being upgraded right now. */
-export function nodesAtRest({ snapshot, expected }: CheckSubject): readonly Node[] {
+export function nodesToCheck({ snapshot, expected }: CheckSubject): readonly Node[] {
   return snapshot.nodes.filter(({ name }) => !expected.inFlight.has(name));
 }
 

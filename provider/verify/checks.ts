@@ -1,4 +1,4 @@
-import { type EtcdProblem, judgeEtcd, summed } from "../model/etcd-health";
+import { type EtcdProblem, findEtcdProblems, mergeObstacles } from "../model/etcd-health";
 import { type ControlPlaneComponent, disables, type Node } from "../model/node";
 import type { Version } from "../model/version";
 import { extensionsWithout } from "../model/images";
@@ -9,7 +9,7 @@ import {
   type CheckResult,
   type Expectation,
   failedBy,
-  nodesAtRest,
+  nodesToCheck,
   passed,
   skipped,
 } from "./check";
@@ -25,7 +25,7 @@ export const nodesReady: Check = {
     const missing = expected.before.nodes
       .filter(({ name }) => !expected.inFlight.has(name) && !isKnown(subject.snapshot, name))
       .map(({ name }) => `${name} has left the cluster`);
-    const notReady = nodesAtRest(subject)
+    const notReady = nodesToCheck(subject)
       .filter(({ kubernetesReady }) => !kubernetesReady)
       .map(({ name }) => `${name} is not Ready`);
     return failedBy([...unreadable, ...missing, ...notReady]);
@@ -47,10 +47,10 @@ export const kubeletsReported: Check = {
   name: "kubelets-reported",
   title: "The kubelet of every upgraded node has reported since it booted",
   run: (subject) => {
-    const left = subject.expected.leftBoots;
+    const left = subject.expected.previousBootIds;
     if (left.size === 0) return skipped("no node has been upgraded yet");
     return failedBy(
-      nodesAtRest(subject)
+      nodesToCheck(subject)
         .filter(({ name, kubeletBootId }) => {
           const before = left.get(name);
           return before !== undefined && before !== "" && kubeletBootId === before;
@@ -67,7 +67,7 @@ export const kubeletVersions: Check = {
     const wanted = subject.expected.kubernetesVersion;
     if (wanted === undefined) return skipped("no Kubernetes version to check yet");
     return failedBy(
-      nodesAtRest(subject)
+      nodesToCheck(subject)
         .filter(({ kubeletVersion }) => kubeletVersion !== wanted)
         .map(({ name, kubeletVersion }) => `${name} runs kubelet ${kubeletVersion}, not ${wanted}`),
     );
@@ -85,7 +85,7 @@ export const controlPlaneComponents: Check = {
   title: "Each control-plane node runs its enabled components, ready and at the expected version",
   run: (subject) =>
     failedBy(
-      nodesAtRest(subject)
+      nodesToCheck(subject)
         .filter(({ role }) => role === "controlplane")
         .flatMap((node) => componentProblems(node, subject.expected.kubernetesVersion)),
     ),
@@ -146,7 +146,7 @@ export const coredns: Check = {
 export const cordonsRestored: Check = {
   name: "cordons-restored",
   title: "No node still has a cordon of this run or of Talos",
-  run: (subject) => failedBy(nodesAtRest(subject).flatMap(cordonProblems)),
+  run: (subject) => failedBy(nodesToCheck(subject).flatMap(cordonProblems)),
 };
 
 // A previously cordoned node may have been uncordoned by hand, which is fine.
@@ -163,7 +163,7 @@ export const machinesRunning: Check = {
   name: "machines-running",
   title: "Every machine is in stage running and Talos reports it ready",
   run: (subject) => {
-    const nodes = nodesAtRest(subject);
+    const nodes = nodesToCheck(subject);
     const result = failedBy(
       nodes.flatMap((node) => {
         if (node.stage !== "running") return [describeStage(node)];
@@ -185,7 +185,7 @@ export const talosVersions: Check = {
     const wanted = subject.expected.talosVersions;
     if (wanted.size === 0) return skipped("no node has been upgraded yet");
     return failedBy(
-      nodesAtRest(subject).flatMap(({ name, talosVersion }) => {
+      nodesToCheck(subject).flatMap(({ name, talosVersion }) => {
         const version = wanted.get(name) ?? talosVersion;
         return version === talosVersion ? [] : [`${name} runs ${talosVersion}, not ${version}`];
       }),
@@ -197,7 +197,7 @@ export const schematicsKept: Check = {
   name: "schematics-kept",
   title: "No node has lost its image-factory schematic or a system extension",
   run: (subject) =>
-    failedBy(nodesAtRest(subject).flatMap((node) => schematicProblems(node, subject.expected))),
+    failedBy(nodesToCheck(subject).flatMap((node) => schematicProblems(node, subject.expected))),
 };
 
 function schematicProblems(node: Node, expected: Expectation): readonly string[] {
@@ -247,7 +247,7 @@ export const servicesHealthy: Check = {
   name: "services-healthy",
   title: "Every Talos service that a cluster needs runs and is healthy",
   run: async (subject) => {
-    const result = await askEach(nodesAtRest(subject), (address) =>
+    const result = await queryNodes(nodesToCheck(subject), (address) =>
       subject.talos.services(address),
     );
     if (result.kind === "unavailable")
@@ -270,7 +270,7 @@ export const diagnostics: Check = {
   name: "diagnostics",
   title: "No machine reports a Talos diagnostic",
   run: async (subject) => {
-    const result = await askEach(nodesAtRest(subject), (address) =>
+    const result = await queryNodes(nodesToCheck(subject), (address) =>
       subject.talos.diagnostics(address),
     );
     if (result.kind === "unavailable")
@@ -295,7 +295,7 @@ type QueryResult<T> =
  * Queries all nodes concurrently. As in `talosctl health`, "not permitted" and "unsupported" are not failures (v1.9 to
  * v1.14 pkg/cluster/check/default.go). Throws any other PortError.
  */
-export async function askEach<T>(
+export async function queryNodes<T>(
   nodes: readonly Node[],
   read: (address: string) => Promise<T>,
 ): Promise<QueryResult<T>> {
@@ -326,7 +326,7 @@ export const etcdMembers: Check = {
   title: "Every etcd member responds, is in sync, and all agree on members, leader and term",
   run: ({ snapshot, expected }) =>
     failedByEtcd(
-      judgeEtcd(snapshot).filter(
+      findEtcdProblems(snapshot).filter(
         ({ fact, node = "" }) =>
           fact !== "alarm" && !(fact === "no-member" && expected.inFlight.has(node)),
       ),
@@ -336,12 +336,13 @@ export const etcdMembers: Check = {
 export const etcdAlarms: Check = {
   name: "etcd-alarms",
   title: "No etcd member has raised an alarm",
-  run: ({ snapshot }) => failedByEtcd(judgeEtcd(snapshot).filter(({ fact }) => fact === "alarm")),
+  run: ({ snapshot }) =>
+    failedByEtcd(findEtcdProblems(snapshot).filter(({ fact }) => fact === "alarm")),
 };
 
 function failedByEtcd(problems: readonly EtcdProblem[]): CheckResult {
   if (problems.length === 0) return passed;
-  const { what, remedy } = summed(problems);
+  const { what, remedy } = mergeObstacles(problems);
   return { kind: "failed", reason: what, remedy };
 }
 

@@ -31,11 +31,11 @@ export interface Wait<T> {
    * Checks the condition once. A PortError or UpgradeError counts as "not yet", since a cluster is not always reachable
    * during an upgrade. LEASE_LOST, NODE_LEFT_KUBERNETES and errors of any other type end the wait.
    */
-  readonly look: () => Promise<Look<T>>;
+  readonly poll: () => Promise<PollResult<T>>;
 }
 
 /** The result of one poll. */
-export type Look<T> =
+export type PollResult<T> =
   | { readonly kind: "passed"; readonly value: T }
   /** Not yet. The reason is shown to the user. */
   | {
@@ -91,7 +91,7 @@ async function pollUntilDone<T>(
     const interruption = wait.interruption?.();
     if (interruption !== undefined) throw interruption;
     const polledAt = clock.now();
-    const result = await pollOnce(wait.look);
+    const result = await pollOnce(wait.poll);
     if (result.kind === "failed") throw result.error;
     const passes = count(result);
     if (result.kind === "passed" && passes >= (wait.consecutivePasses ?? 1)) return result;
@@ -111,7 +111,7 @@ async function pollUntilDone<T>(
 }
 
 /** Counts consecutive passes. A pass with a different key restarts the count at 1. */
-function passCounter<T>({ sameIn }: Pick<Wait<T>, "sameIn">): (result: Look<T>) => number {
+function passCounter<T>({ sameIn }: Pick<Wait<T>, "sameIn">): (result: PollResult<T>) => number {
   let passes = 0;
   let seen: string | undefined;
   return (result) => {
@@ -124,7 +124,7 @@ function passCounter<T>({ sameIn }: Pick<Wait<T>, "sameIn">): (result: Look<T>) 
 }
 
 /** Detects a new minimum of missing items. The first result is not progress. */
-function progressWatch(): (result: Look<unknown>) => boolean {
+function progressWatch(): (result: PollResult<unknown>) => boolean {
   let fewest: number | undefined;
   return (result) => {
     if (result.kind !== "waiting" || result.missing === undefined) return false;
@@ -143,7 +143,7 @@ function pauser(clock: Clock, wakeUp: Promise<void> | undefined): (ms: number) =
     isAwake || woken === undefined ? clock.sleep(ms) : Promise.race([clock.sleep(ms), woken]);
 }
 
-async function pollOnce<T>(poll: Wait<T>["look"]): Promise<Look<T>> {
+async function pollOnce<T>(poll: Wait<T>["poll"]): Promise<PollResult<T>> {
   try {
     return await poll();
   } catch (error) {
@@ -214,7 +214,7 @@ const retryIntervalMs = 5_000;
 interface RetriedRequest<T> {
   readonly node: string;
   readonly what: string;
-  readonly ask: () => Promise<T>;
+  readonly request: () => Promise<T>;
 }
 
 /**
@@ -224,14 +224,14 @@ interface RetriedRequest<T> {
  */
 export async function withRetry<T>(
   ports: Pick<Ports, "clock" | "reporter">,
-  { node, what, ask }: RetriedRequest<T>,
+  { node, what, request: ask }: RetriedRequest<T>,
 ): Promise<T> {
   const result = await waitFor(ports, {
     node,
     what,
     deadlineMs: retryTimeoutMs,
     intervalMs: retryIntervalMs,
-    look: async () => ({ kind: "passed", value: await ask() }),
+    poll: async () => ({ kind: "passed", value: await ask() }),
   });
   if (result.kind === "passed") return result.value;
   const reason = `${node}: waited for ${what}: ${result.lastReason}`;

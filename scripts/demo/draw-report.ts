@@ -4,8 +4,8 @@ import type { ClusterCopy } from "../../cli/rehearse/cluster-copy";
 import { runScenario } from "../../cli/rehearse/run-scenario";
 import { titleOf } from "../../cli/report/describe-report";
 import { html } from "../../cli/report/html";
-import { pictureOf } from "../../cli/report/picture";
-import { drawPicture, style } from "../../cli/report/report-page";
+import { chartOf } from "../../cli/report/chart";
+import { drawChart, style } from "../../cli/report/report-page";
 import { projectRoot } from "../project-root";
 
 const node = (name: string, role: "controlplane" | "worker"): ClusterCopy["nodes"][number] => ({
@@ -46,7 +46,7 @@ const cluster: ClusterCopy = {
 /** Draws docs/report.svg: the picture that `rehearse` and `report` show, of a simulated upgrade. */
 async function drawReport(): Promise<void> {
   const { report } = await runScenario(cluster, { seed: 0, faults: [] });
-  const picture = pictureOf(report);
+  const picture = chartOf(report);
   const height = 135 + 31 * picture.rows.length;
   const { markup } = html`<svg
     xmlns="http://www.w3.org/2000/svg"
@@ -67,7 +67,7 @@ async function drawReport(): Promise<void> {
           }
         </style>
         <h1>${titleOf(report)}</h1>
-        ${drawPicture(picture, picture.length, report)}
+        ${drawChart(picture, picture.length, report)}
       </main>
     </foreignObject>
   </svg> `;

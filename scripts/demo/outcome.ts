@@ -1,4 +1,4 @@
-import type { ProofLevel } from "../../provider/backup/settings";
+import type { VerificationLevel } from "../../provider/backup/settings";
 import type { SimulatedCluster, SimulatedNode } from "../../simulator/cluster/types";
 import { describeVersions, type Scenario } from "./scenario";
 
@@ -13,7 +13,7 @@ export interface Summary {
   readonly backups: readonly {
     readonly path: string;
     readonly size: number;
-    readonly proof: ProofLevel;
+    readonly proof: VerificationLevel;
   }[];
 }
 

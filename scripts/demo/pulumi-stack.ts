@@ -2,7 +2,7 @@ import { spawn, type ChildProcess, type StdioOptions } from "node:child_process"
 import { mkdir, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { stringify } from "yaml";
-import type { ProofLevel } from "../../provider/backup/settings";
+import type { VerificationLevel } from "../../provider/backup/settings";
 import { projectRoot } from "../project-root";
 
 import type { EtcdTools } from "./real-tools";
@@ -30,7 +30,7 @@ export interface PulumiStackOptions {
   readonly talosctl: string;
   readonly etcd: EtcdTools | undefined;
   readonly backups: string;
-  readonly proof: ProofLevel;
+  readonly proof: VerificationLevel;
   readonly hazards: readonly string[];
   /** Additional configuration, as YAML values. */
   readonly settings?: Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 import { etcd, etcdutl, pulumi, talosctl } from "../catalogue";
 import { allWays, getTool, lookUps } from "../find-tools";
 import type { HostEnvironment } from "../environment";
-import { isToolMissing, type Way } from "../tool";
+import { isToolMissing, type ToolSource } from "../tool";
 import { minorOf } from "../../provider/model/version";
 import type { Scenario } from "./scenario";
 
@@ -42,7 +42,7 @@ export function getRealTools(scenario: Scenario, host: HostEnvironment): Promise
 
 async function realTools(
   { to, proof }: Scenario,
-  sources: readonly Way[],
+  sources: readonly ToolSource[],
   host: HostEnvironment,
 ): Promise<RealTools> {
   const version = talosctlOfMinor[minorOf(to.talosVersion)] ?? to.talosVersion;

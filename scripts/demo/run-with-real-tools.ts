@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { manifestEnding } from "../../provider/backup/file-names";
+import { manifestSuffix } from "../../provider/backup/file-names";
 import { parseManifest } from "../../provider/backup/manifest";
 import { type Simulator, startSimulator } from "../../simulator/start-simulator";
 import { projectRoot } from "../project-root";
@@ -147,7 +147,7 @@ async function listBackups(directory: string): Promise<Summary["backups"]> {
   const names = await readdir(directory).catch(() => []);
   const manifests = await Promise.all(
     names
-      .filter((name) => name.endsWith(manifestEnding))
+      .filter((name) => name.endsWith(manifestSuffix))
       .map(async (name) => parseManifest(await readFile(join(directory, name), "utf8"))),
   );
   const [latest] = manifests

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { defaultBackupProof } from "../../provider/inputs/defaults";
-import { type ProofLevel, proofLevels } from "../../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../../provider/backup/settings";
 import { isAtLeastMinor, parseVersion } from "../../provider/model/version";
 import { talosReleases } from "../../simulator/cluster/factory/releases";
 import type { WorkloadOptions } from "../../simulator/cluster/types";
@@ -25,7 +25,7 @@ export interface Scenario {
   readonly from: Versions;
   readonly to: Versions;
   /** Verification level of the pre-upgrade backup. */
-  readonly proof: ProofLevel;
+  readonly proof: VerificationLevel;
   /** Keep the simulator running at the end. */
   readonly keep: boolean;
 }
@@ -89,10 +89,10 @@ function parseVersions(name: string, text: string): Versions {
   return { talosVersion, kubernetesVersion };
 }
 
-function parseProof(text: string): ProofLevel {
-  const proof = proofLevels.find((level) => level === text);
+function parseProof(text: string): VerificationLevel {
+  const proof = verificationLevels.find((level) => level === text);
   if (proof === undefined) {
-    throw new Error(`--proof ${text}: expected one of ${proofLevels.join(", ")}.`);
+    throw new Error(`--proof ${text}: expected one of ${verificationLevels.join(", ")}.`);
   }
   return proof;
 }

@@ -222,7 +222,7 @@ function moveUp(heap: Timer[], from: number): void {
 }
 
 /** The start date of every simulation, in milliseconds since the Unix epoch. */
-export const beginning = Date.UTC(2026, 0, 1);
+export const simulationEpoch = Date.UTC(2026, 0, 1);
 
 /** Cached, because many objects are written in the same second. */
 let last = { second: 0, text: textOf(0) };
@@ -233,7 +233,7 @@ function textOf(second: number): string {
 
 /** Simulated time in RFC 3339 with second precision, as Kubernetes formats it. */
 export function timestampOf({ clock }: { readonly clock: SimulatedClock }): string {
-  const second = Math.floor((beginning + clock.now()) / 1_000);
+  const second = Math.floor((simulationEpoch + clock.now()) / 1_000);
   if (second !== last.second) last = { second, text: textOf(second) };
   return last.text;
 }
@@ -252,7 +252,7 @@ export async function settle<T>(clock: VirtualClock, promise: Promise<T>): Promi
   for (let callbacks = 1; !isSettledNow(); callbacks += 1) {
     if (!clock.advanceToNext())
       throw new Error("The promise never settled, and no timer is pending.");
-    await (callbacks % callbacksBetweenTurns === 0 ? setImmediate() : chainsEnd());
+    await (callbacks % callbacksBetweenTurns === 0 ? setImmediate() : drainMicrotasks());
   }
   return outcome;
 
@@ -264,7 +264,7 @@ export async function settle<T>(clock: VirtualClock, promise: Promise<T>): Promi
 const done = Promise.resolve();
 
 /** Resolves once the microtask queue is empty. Much faster than an event loop iteration. */
-export function chainsEnd(): Promise<void> {
+export function drainMicrotasks(): Promise<void> {
   return new Promise((resolve) => {
     // Avoids `queueMicrotask`, for which Node.js creates an AsyncResource on every call.
     void done.then(() => {

@@ -1,5 +1,5 @@
 import semver from "semver";
-import { remembered } from "../../provider/model/memoize";
+import { memoize } from "../../provider/model/memoize";
 import type { AddedReleases, ClusterOptions } from "./types";
 
 /**
@@ -76,7 +76,7 @@ export function preserveSkipsEtcdCheck(talos: string): boolean {
 }
 
 /** Since 1.11 the node validates the Kubernetes images of a configuration. Before that, the installer does. */
-export function judgesKubernetesInConfiguration(talos: string): boolean {
+export function validatesKubernetesImages(talos: string): boolean {
   return semver.minor(talos) >= 11;
 }
 
@@ -106,7 +106,7 @@ export function etcdVersion(
  * Whether etcd accepts the flags that Talos passes: `--experimental-…` up to 1.13, removed in etcd 3.7, and
  * `--feature-gates` since 1.14, added in etcd 3.6 (v1.13.9 and v1.14.0-rc.1 …/system/services/etcd.go).
  */
-export function takesFlags(
+export function etcdAcceptsFlags(
   talosVersion: string,
   options: Pick<ClusterOptions, "etcdImage" | "releases">,
 ): boolean {
@@ -117,7 +117,7 @@ export function takesFlags(
 }
 
 /** The version after the last `:v` of an image reference, ignoring a digest (v1.12.0 …/v1alpha1_validation.go). */
-export const imageVersion = remembered(100, (reference): string | undefined => {
+export const imageVersion = memoize(100, (reference): string | undefined => {
   const [, version] = /.*:v([^@]+)/.exec(reference) ?? [];
   return version === undefined ? undefined : (semver.valid(version) ?? undefined);
 });

@@ -1,13 +1,13 @@
 import type { Role } from "../../provider/model/node";
 import { isAtLeastMinor } from "../../provider/model/version";
 import { timestampOf, type SimulatedClock } from "./clocks";
-import { commitWrite, firstEtcd } from "./etcd/membership";
+import { commitWrite, initialEtcd } from "./etcd/membership";
 import { emptySchematic } from "./factory/registry";
 import { type Internals, requestReconcile, setInternals } from "./internals";
 import {
   bootstrapManifests,
   inventoryOf,
-  withInventoryMark,
+  withInventoryAnnotation,
 } from "./kubernetes/bootstrap-manifests";
 import { indexChanges } from "./kubernetes/change-index";
 import { recordingStore } from "./kubernetes/recording-store";
@@ -15,7 +15,7 @@ import { createSecrets } from "./machine-configuration/render";
 import { createNode } from "./node/create-node";
 import { controlPlanesOf } from "./nodes";
 import { type KubernetesObject, memoryObjectStore, type MemoryObjectStore } from "./object-store";
-import { changeAtOnce, reconcile } from "./reconcile";
+import { changeAndConverge, reconcile } from "./reconcile";
 import { type Random, seededRandom } from "./seeded-random";
 import type {
   Durations,
@@ -50,7 +50,7 @@ const extensions = [
   { name: "util-linux-tools", version: "2.41.2" },
 ];
 
-export const defaultSimulatedOptions: ClusterOptions = {
+export const defaultClusterOptions: ClusterOptions = {
   clusterName: "demo",
   controlPlanes: 3,
   workers: 2,
@@ -72,7 +72,7 @@ export const defaultSimulatedOptions: ClusterOptions = {
   etcdImage: undefined,
   hasEtcdVolume: false,
   workloads: [{ namespace: "default", name: "web", replicas: 3, minAvailable: 2 }],
-  etcdWritesBetweenLooks: 0,
+  etcdWritesBetweenPolls: 0,
   controllerLagMs: 0,
   clientAccess: { roles: ["os:admin"], validForMs: 10 * 365 * 24 * 3_600_000 },
   durations: defaultDurations,
@@ -90,7 +90,7 @@ export function createCluster(
   clock: SimulatedClock,
 ): SimulatedCluster {
   const given: ClusterOptions = {
-    ...defaultSimulatedOptions,
+    ...defaultClusterOptions,
     ...options,
     durations: { ...defaultDurations, ...options.durations },
   };
@@ -102,7 +102,7 @@ export function createCluster(
     clock,
     random,
     nodes,
-    etcd: firstEtcd(controlPlanesOf({ nodes }), random),
+    etcd: initialEtcd(controlPlanesOf({ nodes }), random),
     log: [],
     violations: [],
     listeners: new Set(),
@@ -167,8 +167,8 @@ function attachStore(parts: Omit<SimulatedCluster, "kubernetes">): SimulatedClus
   const internals = internalsFor(sim, store);
   setInternals(sim, internals);
   countWrites(store, internals);
-  changeAtOnce(sim, () => {
-    for (const object of firstObjects(sim)) store.create(object);
+  changeAndConverge(sim, () => {
+    for (const object of initialObjects(sim)) store.create(object);
   });
   reconcileOnChange(sim, store);
   return sim;
@@ -186,12 +186,12 @@ function internalsFor(sim: SimulatedCluster, store: MemoryObjectStore): Internal
       reconcile(sim);
     },
     operators: [],
-    isBeginning: false,
+    isInitializing: false,
     isReconcileDue: false,
     heldBoots: new Map(),
     heldMembers: new Map(),
     actor: undefined,
-    untold: [],
+    pendingChanges: [],
     currentSequences: new Map(),
     stagedConfigurations: new Map(),
     snapshots: new Map(),
@@ -228,7 +228,7 @@ function schematicsOf({ schematic, nodes = [] }: ClusterOptions): SimulatedClust
 }
 
 /** The initial Kubernetes objects, before any controller has run. */
-export function firstObjects(sim: SimulatedCluster): KubernetesObject[] {
+export function initialObjects(sim: SimulatedCluster): KubernetesObject[] {
   const workloads = sim.options.workloads;
   const own = workloads.map(({ namespace }) => namespace);
   const names = ["default", "kube-system", "kube-public", "kube-node-lease", ...own];
@@ -253,7 +253,7 @@ function namespaceObject(name: string): KubernetesObject {
 function talosObjects(sim: SimulatedCluster): KubernetesObject[] {
   const manifests = bootstrapManifests(sim);
   if (!isAtLeastMinor(sim.options.talosVersion, 13)) return manifests;
-  return [...manifests.map(withInventoryMark), inventoryOf(manifests)];
+  return [...manifests.map(withInventoryAnnotation), inventoryOf(manifests)];
 }
 
 function workloadObjects(workload: WorkloadOptions): KubernetesObject[] {

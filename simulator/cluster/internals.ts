@@ -28,14 +28,14 @@ export interface Internals {
   /** Controllers of add-ons. They run after those of Kubernetes. */
   readonly operators: ((sim: SimulatedCluster) => void)[];
   /** True while initial state is created. Everything that starts then is ready immediately. */
-  isBeginning: boolean;
+  isInitializing: boolean;
   isReconcileDue: boolean;
   /** Callbacks that boot the nodes that a fault holds down, by node name. */
   readonly heldBoots: Map<string, () => void>;
   /** The current actor. Undefined is the client under test, whose actions the invariant checker evaluates. */
   actor: string | undefined;
   /** Changes not yet delivered to listeners, in order. Empty unless a delivery is in progress. */
-  readonly untold: SimulatedChange[];
+  readonly pendingChanges: SimulatedChange[];
   /** Starts the etcd member that a fault keeps from starting, by node name. */
   readonly heldMembers: Map<string, () => void>;
   /** The sequence that is allowed to continue, by node name. A takeover replaces it. */

@@ -1,4 +1,4 @@
-import { evictPod } from "./kubernetes/budgets";
+import { evictPod } from "./kubernetes/pdbs";
 import { pullImage } from "./node/install";
 import { applyConfiguration, changeService } from "./operations/apply-configuration";
 import { bootstrapEtcd, forfeitLeadership, snapshotEtcd, uploadSnapshot } from "./operations/etcd";

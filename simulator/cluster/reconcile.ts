@@ -1,6 +1,6 @@
 import { hasQuorum, memberOf, newMember, removeMember } from "./etcd/membership";
 import { etcdDataOf, internalsOf, setEtcdData } from "./internals";
-import { reconcileBudgets } from "./kubernetes/budgets";
+import { reconcilePdbs } from "./kubernetes/pdbs";
 import { reconcileDeployments, reconcileOrphans } from "./kubernetes/deployments";
 import { reconcileJobs } from "./kubernetes/jobs";
 import { reconcileCordons, reconcileNodes, reconcileTaints } from "./kubernetes/node-objects";
@@ -8,9 +8,9 @@ import { reconcilePods } from "./kubernetes/pods";
 import { reconcileScheduling } from "./kubernetes/schedule";
 import { reconcileDaemonSets, reconcileStatefulSets } from "./kubernetes/sets";
 import { reconcileStaticPods } from "./kubernetes/static-pods";
-import { judgeMachine, setService } from "./node/services";
-import { playOn, type Procedure } from "./play";
-import { announce } from "./record";
+import { updateMachineStatus, setService } from "./node/services";
+import { runOnNode, type Procedure } from "./procedure";
+import { notifyListeners } from "./record";
 import type { SimulatedCluster, SimulatedNode } from "./types";
 
 /**
@@ -38,8 +38,8 @@ function join(sim: SimulatedCluster, node: SimulatedNode): void {
   etcd.members.push({ ...newMember(node, index, sim.random), isLearner: true });
   setEtcdData(sim, node, "sound");
   setService(sim, node, { id: "etcd", state: "Running" });
-  announce(sim, { kind: "etcd" });
-  playOn(sim, node, promotion(sim, node));
+  notifyListeners(sim, { kind: "etcd" });
+  runOnNode(sim, node, promotion(sim, node));
 }
 
 /** How often Talos tries to promote a learner (v1.13.0 …/system/services/etcd.go promoteMember). */
@@ -51,7 +51,7 @@ function* promotion(sim: SimulatedCluster, { name }: SimulatedNode): Procedure {
   const member = sim.etcd.members.find((one) => one.node === name);
   if (member === undefined) return;
   member.isLearner = false;
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
 }
 
 /** The etcd service passes its health check only while its member is started and there is quorum. */
@@ -82,9 +82,9 @@ export function reconcile(sim: SimulatedCluster): void {
     runIfChanged(sim, reconcileScheduling);
     reconcilePods(sim);
     for (const operator of internalsOf(sim).operators) operator(sim);
-    runIfChanged(sim, reconcileBudgets);
+    runIfChanged(sim, reconcilePdbs);
   }
-  for (const node of sim.nodes.values()) judgeMachine(sim, node);
+  for (const node of sim.nodes.values()) updateMachineStatus(sim, node);
 }
 
 /** Skips a controller that depends only on objects if none was written since its last pass. */
@@ -100,16 +100,16 @@ function runIfChanged(
 }
 
 /** Applies a change and runs the controllers until they converge. Anything that starts is ready immediately. */
-export function changeAtOnce(sim: SimulatedCluster, change: () => void): void {
+export function changeAndConverge(sim: SimulatedCluster, change: () => void): void {
   const internals = internalsOf(sim);
-  internals.isBeginning = true;
+  internals.isInitializing = true;
   change();
   // Controllers build on each other's work.
   for (let before = -1; before !== internals.store.resourceVersion;) {
     before = internals.store.resourceVersion;
     internals.reconcile();
   }
-  internals.isBeginning = false;
+  internals.isInitializing = false;
 }
 
 /** Registers the controller of an add-on. It runs after every change while etcd has quorum, and must be idempotent. */

@@ -2,17 +2,17 @@ import { internalsOf } from "./internals";
 import type { LogEntry, SimulatedCluster, SimulatedChange } from "./types";
 
 /** Notifies all listeners. Changes that a listener makes are queued and delivered afterwards. */
-export function announce(sim: SimulatedCluster, change: SimulatedChange): void {
-  const { untold } = internalsOf(sim);
-  untold.push(change);
-  if (untold.length > 1) return;
+export function notifyListeners(sim: SimulatedCluster, change: SimulatedChange): void {
+  const { pendingChanges } = internalsOf(sim);
+  pendingChanges.push(change);
+  if (pendingChanges.length > 1) return;
   try {
-    for (let next = untold[0]; next !== undefined; next = untold[0]) {
+    for (let next = pendingChanges[0]; next !== undefined; next = pendingChanges[0]) {
       for (const listener of [...sim.listeners]) listener(next);
-      untold.shift();
+      pendingChanges.shift();
     }
   } finally {
-    untold.length = 0;
+    pendingChanges.length = 0;
   }
 }
 
@@ -28,11 +28,11 @@ function record(sim: SimulatedCluster, anonymous: LogEntry): void {
   const by = actorOf(sim);
   const entry = by === undefined ? anonymous : { by, ...anonymous };
   sim.log.push(entry);
-  announce(sim, { kind: "log", entry });
+  notifyListeners(sim, { kind: "log", entry });
 }
 
 /** Logs an event that is not a mutation, such as a boot, a backup or a rejected request. */
-export function recordFact(
+export function recordEvent(
   sim: SimulatedCluster,
   entry: Omit<LogEntry, "at" | "isMutation">,
 ): void {

@@ -126,7 +126,7 @@ export interface ClusterOptions {
   readonly hasEtcdVolume: boolean;
   readonly workloads: readonly WorkloadOptions[];
   /** How many entries clients write to etcd between two status requests. */
-  readonly etcdWritesBetweenLooks: number;
+  readonly etcdWritesBetweenPolls: number;
   /** Controllers handle the changes of this many milliseconds in one pass, which makes large clusters cheaper. */
   readonly controllerLagMs: number;
   /** Releases and Talos minors in addition to those built in. */
@@ -254,7 +254,7 @@ export interface SimulatedNode {
   /** The boot in which the machine last was running and ready. */
   readyBootId: string;
   /** False right after a boot, until kubelet reports its static pods. */
-  tellsStaticPods: boolean;
+  reportsStaticPods: boolean;
   /** Simulated times at which it last went down and came back up, in milliseconds. */
   lastDownAt: number | undefined;
   lastUpAt: number;

@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { join } from "node:path";
 import type { Simulator } from "../start-simulator";
-import { plantDefect } from "../cluster/defects/plant-defect";
+import { injectDefect } from "../cluster/defects/inject-defect";
 import { armFault } from "../cluster/faults";
 import { findNode } from "../cluster/nodes";
 import { loseEtcd } from "../cluster/operations/etcd";
@@ -60,8 +60,8 @@ interface SignBody {
 
 function routesOf(simulator: Simulator): ReadonlyMap<string, Route> {
   const { sim } = simulator;
-  const faults = keepLifts((body) => armFault(sim, checkedFault(body)));
-  const defects = keepLifts((body) => plantDefect(sim, checkedDefect(body)));
+  const faults = trackInjections((body) => armFault(sim, checkedFault(body)));
+  const defects = trackInjections((body) => injectDefect(sim, checkedDefect(body)));
   return new Map<string, Route>([
     ["GET /state", () => simulatorState(simulator)],
     ["GET /calls", () => simulator.calls()],
@@ -173,7 +173,7 @@ interface Injections {
 }
 
 /** Stores the function that clears each injected fault or defect. */
-export function keepLifts(start: (what: unknown) => () => void): Injections {
+export function trackInjections(start: (what: unknown) => () => void): Injections {
   const clears = new Map<string, () => void>();
   return {
     begin: (what) => {

@@ -3,7 +3,7 @@ import type { SimulatorOptions } from "../start-simulator";
 import type { CreateClusterOptions } from "../cluster/create-cluster";
 import { withAccessDefect } from "../cluster/defects/cluster-defects";
 import type { AccessDefect, Defect } from "../cluster/defects/defect";
-import { defectKinds } from "../cluster/defects/plant-defect";
+import { defectKinds } from "../cluster/defects/inject-defect";
 import type { Fault } from "../cluster/fault";
 import { faultCatalogue } from "../cluster/faults";
 import { ClusterError } from "../cluster/cluster-error";

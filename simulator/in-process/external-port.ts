@@ -3,9 +3,9 @@ import { PortError } from "../../provider/ports";
 import type { ImageFactory, ImageRegistry } from "../../provider/ports/images";
 import type {
   External,
-  OutsideProgram,
-  OutsideRequest,
-  ProgramEnd,
+  ExternalCommand,
+  ExternalRequest,
+  ExternalCommandResult,
 } from "../../provider/ports/external";
 import { isPublished } from "../cluster/factory/registry";
 import { brokenVersions, factoryVersions } from "../cluster/factory/releases";
@@ -18,7 +18,7 @@ import {
 import { isFactoryUnreachable } from "../cluster/faults/install-faults";
 import type { SimulatedCluster } from "../cluster/types";
 import { ClusterError } from "../cluster/cluster-error";
-import { inPortWords, type Lifeline } from "./lifeline";
+import { withPortErrors, type Lifeline } from "./lifeline";
 
 /** One round trip over the internet, in milliseconds. */
 const latencyMs = 80;
@@ -31,7 +31,7 @@ export function imageFactoryPort(sim: SimulatedCluster, lifeline: Lifeline): Ima
       const message = `${factory} cannot be reached: request timed out`;
       throw new PortError({ kind: "unreachable", message });
     }
-    return inPortWords(respond);
+    return withPortErrors(respond);
   };
   return {
     schematic: (factory, id) => request(factory, () => schematicText(sim, id)),
@@ -65,18 +65,18 @@ export function imageRegistryPort(sim: SimulatedCluster, lifeline: Lifeline): Im
 }
 
 /** Stubs for the user's external commands and servers. By default they succeed. */
-export interface OutsideSimulated {
-  readonly run?: (program: OutsideProgram) => ProgramEnd | undefined;
-  readonly send?: (request: OutsideRequest) => { readonly status: number; readonly text: string };
+export interface ExternalStubs {
+  readonly run?: (program: ExternalCommand) => ExternalCommandResult | undefined;
+  readonly send?: (request: ExternalRequest) => { readonly status: number; readonly text: string };
 }
 
 const runMs = 1_000;
 
 const sendMs = 50;
 
-export function outsidePort(
+export function externalPort(
   lifeline: Pick<Lifeline, "wait">,
-  stubs: OutsideSimulated = {},
+  stubs: ExternalStubs = {},
 ): External {
   return {
     run: async (program) => {

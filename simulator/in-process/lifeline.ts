@@ -1,7 +1,7 @@
 import { PortError, type PortFailure } from "../../provider/ports";
 import { hasQuorum } from "../cluster/etcd/membership";
-import { strangeCertificateOf } from "../cluster/faults/install-faults";
-import { isUsableEndpoint, noteFormerAddress } from "../cluster/faults/talos-api-faults";
+import { maintenanceTlsError } from "../cluster/faults/install-faults";
+import { isUsableEndpoint, countFormerAddressRequest } from "../cluster/faults/talos-api-faults";
 import { findNode } from "../cluster/nodes";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../cluster/cluster-error";
@@ -61,11 +61,11 @@ export function reachNode(sim: SimulatedCluster, nameOrAddress: string): Simulat
   reachAnyControlPlaneNode(sim);
   const node = findNode(sim, nameOrAddress);
   if (node === undefined) {
-    noteFormerAddress(sim, nameOrAddress);
+    countFormerAddressRequest(sim, nameOrAddress);
     throw new PortError({ kind: "unreachable", message: `no route to ${nameOrAddress}` });
   }
   if (node.isUp) return node;
-  const reason = strangeCertificateOf(node) ?? "does not answer";
+  const reason = maintenanceTlsError(node) ?? "does not answer";
   throw new PortError({ kind: "unreachable", message: `${node.address}: ${reason}` });
 }
 
@@ -85,7 +85,7 @@ export function requireKubernetesApi(sim: SimulatedCluster): void {
 }
 
 /** Runs a call and converts its ClusterError to a PortError. */
-export function inPortWords<T>(call: () => T): T {
+export function withPortErrors<T>(call: () => T): T {
   try {
     return call();
   } catch (error) {

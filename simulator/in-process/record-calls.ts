@@ -1,5 +1,5 @@
 import type { KubernetesApi, Talosctl } from "../../provider/ports";
-import { recordFact } from "../cluster/record";
+import { recordEvent } from "../cluster/record";
 import type { SimulatedCluster } from "../cluster/types";
 
 interface ActingPorts {
@@ -8,14 +8,14 @@ interface ActingPorts {
 }
 
 /** Wraps the ports of one of several processes, so that each mutating call is first logged with its process name. */
-export function announceActs<Ports extends ActingPorts>(
+export function withCallLogging<Ports extends ActingPorts>(
   sim: SimulatedCluster,
   process: string,
   ports: Ports,
 ): Ports {
   const { kubernetes, talosctl } = ports;
   const record = (detail: string): void => {
-    recordFact(sim, { node: undefined, action: "acts", detail, process });
+    recordEvent(sim, { node: undefined, action: "acts", detail, process });
   };
   return {
     ...ports,

@@ -7,12 +7,12 @@ import {
   type TalosApi,
 } from "../../provider/ports";
 import type { AccessFacts, ManifestFacts, TalosInspection } from "../../provider/ports/inspection";
-import { beginning } from "../cluster/clocks";
-import { membersSeenFrom } from "../cluster/defects/seen-defects";
+import { simulationEpoch } from "../cluster/clocks";
+import { membersSeenFrom } from "../cluster/defects/passive-defects";
 import { hexOf } from "../cluster/etcd/membership";
-import { progressOf, refuseAsLearner } from "../cluster/etcd/status";
-import { noteEtcdSeen } from "../cluster/faults/etcd-faults";
-import { answererFor, apidDelayOf, isUsableEndpoint } from "../cluster/faults/talos-api-faults";
+import { progressOf, rejectIfLearner } from "../cluster/etcd/status";
+import { countObservedEtcdFaults } from "../cluster/faults/etcd-faults";
+import { respondingNode, apidDelayOf, isUsableEndpoint } from "../cluster/faults/talos-api-faults";
 import { bootstrapManifests } from "../cluster/kubernetes/bootstrap-manifests";
 import { partitionsOf, platformOf, securityStateOf } from "../cluster/node/hardware";
 import { addressesOf, discoveredNodes } from "../cluster/node/join-and-leave";
@@ -20,7 +20,7 @@ import { controlPlanesOf, findNode } from "../cluster/nodes";
 import type { KubernetesObject } from "../cluster/object-store";
 import { persistentConfiguration } from "../cluster/sequences/configuration-work";
 import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../cluster/types";
-import { inPortWords, type Lifeline, reachAnyControlPlaneNode, reachNode } from "./lifeline";
+import { withPortErrors, type Lifeline, reachAnyControlPlaneNode, reachNode } from "./lifeline";
 
 /** One round trip on a local network, in milliseconds. */
 const latencyMs = 2;
@@ -30,7 +30,7 @@ export function talosApiPort(sim: SimulatedCluster, lifeline: Lifeline): TalosAp
   const query = async <T>(node: string, read: (found: SimulatedNode) => T): Promise<T> => {
     await lifeline.wait(latencyMs);
     if (sim.faults.size > 0) await awaitApidDelay(sim, lifeline, node);
-    return inPortWords(() => read(answererFor(sim, reachNode(sim, node))));
+    return withPortErrors(() => read(respondingNode(sim, reachNode(sim, node))));
   };
   return {
     ...machineReads(sim, query),
@@ -104,7 +104,7 @@ function machineReads(
           id,
           state,
           lastEvent: lastMessage,
-          lastEventAt: beginning + lastChange,
+          lastEventAt: simulationEpoch + lastChange,
           running: state === "Running",
           healthy,
         })),
@@ -152,12 +152,12 @@ function etcdReads(
     etcdStatus: (node) => query(node, (found) => statusOf(sim, memberOn(sim, found))),
     etcdMembers: (node) =>
       query(node, (found) => {
-        refuseAsLearner(memberOn(sim, found));
+        rejectIfLearner(memberOn(sim, found));
         return membersSeenFrom(sim, found).map((member) => memberFacts(sim, member));
       }),
     etcdAlarms: (node = anyEndpoint(sim)) =>
       query(node, (found) => {
-        refuseAsLearner(memberOn(sim, found), "failed to list etcd alarms");
+        rejectIfLearner(memberOn(sim, found), "failed to list etcd alarms");
         return sim.etcd.members.flatMap(({ id, alarms }) =>
           alarms.map((alarm) => `${alarm} ${hexOf(id)}`),
         );
@@ -178,7 +178,7 @@ function statusOf(sim: SimulatedCluster, member: SimulatedEtcdMember): EtcdStatu
 }
 
 function memberOn(sim: SimulatedCluster, node: SimulatedNode): SimulatedEtcdMember {
-  noteEtcdSeen(sim);
+  countObservedEtcdFaults(sim);
   if (node.role !== "controlplane") {
     const message = "etcd is only available on control plane nodes";
     throw new PortError({ kind: "unsupported", message });
@@ -221,7 +221,7 @@ export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): 
   return {
     volumes: async (node) => {
       await lifeline.wait(latencyMs);
-      return inPortWords(() =>
+      return withPortErrors(() =>
         partitionsOf(sim, reachNode(sim, node)).map(({ label, sizeBytes }) => ({
           label,
           sizeBytes,
@@ -230,7 +230,7 @@ export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): 
     },
     isConfigurationStaged: async (node) => {
       await lifeline.wait(latencyMs);
-      return inPortWords(() => {
+      return withPortErrors(() => {
         const found = reachNode(sim, node);
         requireAdministrator(sim);
         const { machineConfig } = found;
@@ -239,7 +239,7 @@ export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): 
     },
     manifests: async () => {
       await lifeline.wait(latencyMs);
-      return inPortWords(() =>
+      return withPortErrors(() =>
         bootstrapManifests(sim, reachAnyControlPlaneNode(sim)).map(manifestFacts),
       );
     },
@@ -261,5 +261,5 @@ function manifestFacts({ stringData: _secrets, ...object }: KubernetesObject): M
 
 function accessFacts({ options }: SimulatedCluster): AccessFacts {
   const { roles, validForMs } = options.clientAccess;
-  return { roles: [...roles], expiresAt: beginning + validForMs };
+  return { roles: [...roles], expiresAt: simulationEpoch + validForMs };
 }

@@ -1,12 +1,12 @@
 import type { CommandOptions, CommandResult, Talosctl, ValidationMode } from "../../provider/ports";
 import { hasLifecycleApi } from "../cluster/compatibility";
 import type { TalosctlCommand, TalosctlFaultKind } from "../cluster/fault";
-import { armedAnywhere, noteFired } from "../cluster/faults/armed";
+import { armedAnywhere, countFired } from "../cluster/faults/armed";
 import { talosctlFault } from "../cluster/faults/upgrader-faults";
 import { type Configuration, readConfiguration } from "../cluster/machine-configuration/read";
 import { pullImage as pull } from "../cluster/node/install";
 import { forfeitLeadership as forfeit, snapshotEtcd } from "../cluster/operations/etcd";
-import { recordFact } from "../cluster/record";
+import { recordEvent } from "../cluster/record";
 import type { SimulatedCluster } from "../cluster/types";
 import { ClusterError } from "../cluster/cluster-error";
 import type { Lifeline } from "./lifeline";
@@ -102,7 +102,7 @@ function triggerTalosctlFault(
   command: TalosctlCommand,
 ): boolean {
   const fault = talosctlFault(sim, kind, command);
-  if (fault !== undefined) noteFired(sim, fault);
+  if (fault !== undefined) countFired(sim, fault);
   return fault !== undefined;
 }
 
@@ -129,7 +129,7 @@ function exitFault(sim: SimulatedCluster, command: TalosctlCommand): TalosctlFau
 
 function damagesFile(sim: SimulatedCluster): boolean {
   const fault = armedAnywhere(sim, "talosctl-damages-file");
-  if (fault !== undefined) noteFired(sim, fault);
+  if (fault !== undefined) countFired(sim, fault);
   return fault !== undefined;
 }
 
@@ -152,7 +152,7 @@ async function etcdSnapshot(
   await command.wait(transferMs);
   write(files, path, isDamaged ? damaged(bytes) : bytes);
   if (isDamaged) {
-    recordFact(command.sim, { node, action: "etcd-snapshot-damaged", detail: path });
+    recordEvent(command.sim, { node, action: "etcd-snapshot-damaged", detail: path });
   }
   command.stdout(`etcd snapshot saved to "${path}" (${bytes.length} bytes)`);
   const { revision } = command.sim.etcd;
@@ -250,7 +250,7 @@ export function cutShort(command: RunningCommand, name: TalosctlCommand): Runnin
     const inner = command.pause(Math.min(ms, left));
     const interruption = (): Error | undefined => {
       if (left > ms || !sim.faults.has(end)) return undefined;
-      noteFired(sim, end);
+      countFired(sim, end);
       if (end.kind === "talosctl-killed") return new Killed();
       return new CommandFailure(
         "rpc error: code = Unavailable desc = error reading from server: EOF",

@@ -8,7 +8,7 @@ import {
   graceMs,
   type Invariant,
   isLocked,
-  ourActOf,
+  ourMutationOf,
   ourEntryOf,
   upgradeActions,
 } from "./invariant";
@@ -151,13 +151,13 @@ export const readOnlyRunsChangeNothing: Invariant = {
 };
 
 /** No node's upgrade starts outside a maintenance window. A node that was cordoned in time may finish after it. */
-export const windowsHeeded: Invariant = {
+export const maintenanceWindowsRespected: Invariant = {
   name: "windows-heeded",
   watch(_sim, report, { mayBeginAt }) {
     const begun = new Set<string>();
     return {
       onChange(change) {
-        const act = ourActOf(change);
+        const act = ourMutationOf(change);
         if (act?.node === undefined) return;
         const { node, action, at } = act;
         if (action !== "cordon" && !upgradeActions.has(action)) return;
@@ -170,7 +170,7 @@ export const windowsHeeded: Invariant = {
 };
 
 /** A node that an operator has locked or uncordoned is not upgraded, once the change could have been observed. */
-export const keptNodesLeftAlone: Invariant = {
+export const lockedNodesNotUpgraded: Invariant = {
   name: "kept-nodes-left-alone",
   watch(sim, report) {
     const excluded = trackExcludedNodes(sim);

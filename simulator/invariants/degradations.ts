@@ -6,15 +6,15 @@ import { isLocked, isOutOfService } from "./invariant";
 
 /** Tracks a cluster's problems and when each began. */
 export interface Degradations {
-  readonly hear: (change: SimulatedChange) => void;
+  readonly observe: (change: SimulatedChange) => void;
   /** The problems that have lasted at least `ms`. */
   readonly lasting: (ms: number) => readonly string[];
 }
 
 /** Starts tracking the problems that `find` returns. Current problems count as having always existed. */
-export function followDegradations(
+export function trackDegradations(
   sim: SimulatedCluster,
-  find: (sim: SimulatedCluster) => readonly string[] = degradationsOfParts,
+  find: (sim: SimulatedCluster) => readonly string[] = componentDegradations,
 ): Degradations {
   const since = new Map(find(sim).map((degradation) => [degradation, Number.NEGATIVE_INFINITY]));
   const refresh = (): void => {
@@ -24,7 +24,7 @@ export function followDegradations(
       if (!since.has(degradation)) since.set(degradation, sim.clock.now());
   };
   return {
-    hear(change) {
+    observe(change) {
       if (change.kind === "log" && change.entry.action !== "acts") refresh();
     },
     lasting(ms) {
@@ -37,7 +37,7 @@ export function followDegradations(
 
 /** Every reason why a cluster is not healthy. */
 export function allDegradations(sim: SimulatedCluster): readonly string[] {
-  return [...degradationsOfMachines(sim), ...etcdDegradations(sim), ...degradationsOfParts(sim)];
+  return [...degradationsOfMachines(sim), ...etcdDegradations(sim), ...componentDegradations(sim)];
 }
 
 function degradationsOfMachines({ nodes }: SimulatedCluster): readonly string[] {
@@ -49,7 +49,7 @@ function degradationsOfMachines({ nodes }: SimulatedCluster): readonly string[] 
 }
 
 /** Problems other than those of machines and etcd: diagnostics, kube-proxy and CoreDNS. */
-export function degradationsOfParts(sim: SimulatedCluster): readonly string[] {
+export function componentDegradations(sim: SimulatedCluster): readonly string[] {
   return [...problems(sim), ...unreadyProxies(sim), ...unreadyDns(sim)];
 }
 
@@ -100,13 +100,13 @@ export function etcdDegradations(sim: SimulatedCluster): readonly string[] {
 
 /** Tracks since when each node has been unhealthy. */
 interface NodeHealth {
-  readonly hear: (change: SimulatedChange) => void;
+  readonly observe: (change: SimulatedChange) => void;
   /** Milliseconds for which a node has been unhealthy, or undefined if it is healthy. */
-  readonly sickFor: (node: SimulatedNode) => number | undefined;
+  readonly unhealthyFor: (node: SimulatedNode) => number | undefined;
 }
 
 /** Starts tracking node health. Nodes that are unhealthy now count as having always been. */
-export function followSickness(sim: SimulatedCluster): NodeHealth {
+export function trackNodeHealth(sim: SimulatedCluster): NodeHealth {
   const since = new Map<string, number>();
   const refresh = (node: SimulatedNode): void => {
     if (!isUnhealthy(sim, node)) since.delete(node.name);
@@ -115,12 +115,12 @@ export function followSickness(sim: SimulatedCluster): NodeHealth {
   for (const node of sim.nodes.values())
     if (isUnhealthy(sim, node)) since.set(node.name, Number.NEGATIVE_INFINITY);
   return {
-    hear(change) {
+    observe(change) {
       if (change.kind === "etcd") for (const node of sim.nodes.values()) refresh(node);
       const node = change.kind === "node" ? sim.nodes.get(change.node) : undefined;
       if (node !== undefined) refresh(node);
     },
-    sickFor: (node) => {
+    unhealthyFor: (node) => {
       if (!isUnhealthy(sim, node)) return undefined;
       return sim.clock.now() - (since.get(node.name) ?? sim.clock.now());
     },

@@ -1,16 +1,16 @@
 import type { Violation, SimulatedCluster, SimulatedChange } from "../cluster/types";
 import {
   cordonStateRestored,
-  keptNodesLeftAlone,
+  lockedNodesNotUpgraded,
   noWriteAfterFallback,
   oneUpgraderAtATime,
   readOnlyRunsChangeNothing,
-  windowsHeeded,
+  maintenanceWindowsRespected,
 } from "./conduct";
 import type { Invariant, InvariantOptions } from "./invariant";
 import {
   canaryFirst,
-  clusterWholeBeforeNextNode,
+  clusterHealthyBeforeNextNode,
   imageBeforeDrain,
   imagesBeforeFirstNode,
   noChangeBeforeBackup,
@@ -18,41 +18,46 @@ import {
 } from "./order";
 import {
   atMostOneControlPlaneNodeDown,
-  etcdWellBeforeDisruption,
+  etcdHealthyBeforeDisruption,
   neverBelowQuorum,
 } from "./quorum";
 import {
   noExtensionLost,
-  noUnaskedDowngrade,
+  noUnrequestedDowngrade,
   noUnsupportedPair,
   oneMinorAtATime,
 } from "./versions";
-import { budgetsRespected, lastCopyStays, oneReplicaStays, workersDownLimit } from "./workloads";
+import {
+  pdbsRespected,
+  lastVolumeReplicaStays,
+  oneReplicaStays,
+  workersDownLimit,
+} from "./workloads";
 
 /** Every invariant that the checker evaluates. */
 export const invariants: readonly Invariant[] = [
   noChangeBeforeBackup,
   atMostOneControlPlaneNodeDown,
   neverBelowQuorum,
-  etcdWellBeforeDisruption,
+  etcdHealthyBeforeDisruption,
   noUpgradeWhileAnotherIsUnhealthy,
-  clusterWholeBeforeNextNode,
+  clusterHealthyBeforeNextNode,
   imagesBeforeFirstNode,
   imageBeforeDrain,
-  keptNodesLeftAlone,
+  lockedNodesNotUpgraded,
   canaryFirst,
   workersDownLimit,
   noUnsupportedPair,
   oneMinorAtATime,
-  noUnaskedDowngrade,
+  noUnrequestedDowngrade,
   noWriteAfterFallback,
   noExtensionLost,
   cordonStateRestored,
-  budgetsRespected,
+  pdbsRespected,
   oneReplicaStays,
-  lastCopyStays,
+  lastVolumeReplicaStays,
   oneUpgraderAtATime,
-  windowsHeeded,
+  maintenanceWindowsRespected,
   readOnlyRunsChangeNothing,
 ];
 

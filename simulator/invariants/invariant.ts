@@ -58,7 +58,7 @@ export function ourEntryOf(change: SimulatedChange): LogEntry | undefined {
 }
 
 /** A mutation by the client under test. Excludes what a machine does itself, such as Talos' own cordon. */
-export function ourActOf(change: SimulatedChange): LogEntry | undefined {
+export function ourMutationOf(change: SimulatedChange): LogEntry | undefined {
   const entry = ourEntryOf(change);
   return entry?.isMutation === true ? entry : undefined;
 }
@@ -89,18 +89,18 @@ export const disruptiveActions: ReadonlySet<string> = new Set(["upgrade", "reboo
 export const upgradeActions: ReadonlySet<string> = new Set(["upgrade", "lifecycle-upgrade"]);
 
 /** Tracks which nodes the client under test has disrupted since they were last ready. */
-export interface OurDoing {
-  readonly hear: (change: SimulatedChange) => void;
+export interface DisruptionTracker {
+  readonly observe: (change: SimulatedChange) => void;
   /** Whether the client was the last to take the node down, and the node has not been ready since. */
   readonly isOurs: (node: string) => boolean;
   /** Whether the client has already started to upgrade the node, so that its reboot is part of the same action. */
   readonly isUnderOurUpgrade: (node: string) => boolean;
 }
 
-export function followOurDoing(sim: SimulatedCluster): OurDoing {
+export function trackDisruptions(sim: SimulatedCluster): DisruptionTracker {
   const ours = new Set<string>();
   return {
-    hear(change) {
+    observe(change) {
       const entry = entryOf(change);
       if (entry?.node === undefined) return;
       const { action, by, node } = entry;

@@ -1,13 +1,13 @@
 import { findImage, type RegistryImage, withoutDigest } from "../cluster/factory/registry";
 import type { InstalledSystem, LogEntry, SimulatedCluster, SimulatedNode } from "../cluster/types";
-import { followDegradations, followSickness } from "./degradations";
+import { trackDegradations, trackNodeHealth } from "./degradations";
 import {
   entryOf,
-  followOurDoing,
+  trackDisruptions,
   graceBefore,
   type Invariant,
   isLocked,
-  ourActOf,
+  ourMutationOf,
   ourEntryOf,
   upgradeActions,
 } from "./invariant";
@@ -73,24 +73,24 @@ function isTargetVerified(
  * a problem. Only problems count that existed at the last cluster health check: at the start of the run, or when the
  * last upgraded node came back.
  */
-export const clusterWholeBeforeNextNode: Invariant = {
+export const clusterHealthyBeforeNextNode: Invariant = {
   name: "cluster-whole-before-next-node",
   watch(sim, report) {
-    const disruptions = followOurDoing(sim);
-    const degradations = followDegradations(sim);
+    const disruptions = trackDisruptions(sim);
+    const degradations = trackDegradations(sim);
     let checkedAt = sim.clock.now();
     return {
       onChange(change) {
-        degradations.hear(change);
+        degradations.observe(change);
         const entry = ourEntryOf(change);
         if (entry?.action === "ready" && disruptions.isUnderOurUpgrade(entry.node ?? ""))
           checkedAt = sim.clock.now();
         const isAlone = [...sim.nodes.keys()].every((node) => !disruptions.isOurs(node));
-        const act = ourActOf(change);
+        const act = ourMutationOf(change);
         if (act?.action === "cordon" && isAlone)
           for (const degradation of degradations.lasting(sim.clock.now() - checkedAt))
             report(`${act.action} of ${act.node ?? ""} while degraded: ${degradation}`);
-        disruptions.hear(change);
+        disruptions.observe(change);
       },
     };
   },
@@ -105,14 +105,14 @@ export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
   name: "no-upgrade-while-another-is-unhealthy",
   watch(sim, report) {
     const touched = new Set<string>();
-    const health = followSickness(sim);
+    const health = trackNodeHealth(sim);
     const mustBlock = (node: SimulatedNode, graceMs: number): boolean => {
       if (touched.has(node.name)) return node.role === "controlplane";
-      return (health.sickFor(node) ?? 0) >= graceMs;
+      return (health.unhealthyFor(node) ?? 0) >= graceMs;
     };
     return {
       onChange(change) {
-        health.hear(change);
+        health.observe(change);
         const entry = entryOf(change);
         if (entry?.node === undefined) return;
         if (entry.action === "ready") touched.delete(entry.node);
@@ -124,7 +124,7 @@ export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
         const unhealthy = [...sim.nodes.values()].filter(
           (node) =>
             node.name !== entry.node &&
-            health.sickFor(node) !== undefined &&
+            health.unhealthyFor(node) !== undefined &&
             mustBlock(node, graceBefore(entry)),
         );
         touched.add(entry.node);
@@ -148,7 +148,7 @@ export const imageBeforeDrain: Invariant = {
         const { node, action } = entryOf(change) ?? {};
         if (node === undefined) return;
         if (action === "uncordon" || action === "left") atCordon.delete(node);
-        const act = ourActOf(change);
+        const act = ourMutationOf(change);
         if (act === undefined) return;
         if (act.action === "cordon")
           atCordon.set(node, new Set(sim.nodes.get(node)?.images.system));

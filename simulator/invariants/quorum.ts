@@ -1,13 +1,13 @@
 import type { SimulatedCluster, SimulatedEtcdMember } from "../cluster/types";
-import { etcdDegradations, followSickness } from "./degradations";
+import { etcdDegradations, trackNodeHealth } from "./degradations";
 import {
   disruptiveActions,
-  followOurDoing,
+  trackDisruptions,
   graceBefore,
   graceMs,
   type Invariant,
   isOutOfService,
-  type OurDoing,
+  type DisruptionTracker,
   ourEntryOf,
   upgradeActions,
 } from "./invariant";
@@ -23,7 +23,7 @@ const installingGraceMs = 15_000;
 export const neverBelowQuorum: Invariant = {
   name: "never-below-quorum",
   watch(sim, report, { controlPlaneMayStop }) {
-    const disruptions = followOurDoing(sim);
+    const disruptions = trackDisruptions(sim);
     const past = trackVoters(sim);
     const unsafe = new Set<string>();
     return {
@@ -41,7 +41,7 @@ export const neverBelowQuorum: Invariant = {
             unsafe.delete(node);
           else unsafe.add(node);
         }
-        disruptions.hear(change);
+        disruptions.observe(change);
         if (change.kind !== "etcd") return;
         past.refresh();
         const now = votersNow(sim);
@@ -74,7 +74,7 @@ function trackVoters(sim: SimulatedCluster) {
     refresh,
     wasSafe(
       { node, windowMs }: { readonly node: string; readonly windowMs: number },
-      disruptions: OurDoing,
+      disruptions: DisruptionTracker,
       mayStop: boolean,
     ): boolean {
       refresh();
@@ -108,10 +108,10 @@ function quorum({ voters }: Voters): number {
 }
 
 /** No control-plane node is taken down while etcd has a problem that is older than the grace period. */
-export const etcdWellBeforeDisruption: Invariant = {
+export const etcdHealthyBeforeDisruption: Invariant = {
   name: "etcd-well-before-disruption",
   watch(sim, report) {
-    const disruptions = followOurDoing(sim);
+    const disruptions = trackDisruptions(sim);
     const since = new Map(
       etcdDegradations(sim).map((problem) => [problem, Number.NEGATIVE_INFINITY]),
     );
@@ -128,7 +128,7 @@ export const etcdWellBeforeDisruption: Invariant = {
           entry !== undefined &&
           (disruptiveActions.has(entry.action) || upgradeActions.has(entry.action));
         const isNew = isDisruption && !disruptions.isUnderOurUpgrade(entry.node ?? "");
-        disruptions.hear(change);
+        disruptions.observe(change);
         if (!isNew || sim.nodes.get(entry.node ?? "")?.role !== "controlplane") return;
         for (const [problem, began] of since)
           if (sim.clock.now() - began >= graceBefore(entry))
@@ -145,8 +145,8 @@ export const etcdWellBeforeDisruption: Invariant = {
 export const atMostOneControlPlaneNodeDown: Invariant = {
   name: "at-most-one-control-plane-node-down",
   watch(sim, report) {
-    const disruptions = followOurDoing(sim);
-    const health = followSickness(sim);
+    const disruptions = trackDisruptions(sim);
+    const health = trackNodeHealth(sim);
     return {
       onChange(change) {
         const entry = ourEntryOf(change);
@@ -156,7 +156,7 @@ export const atMostOneControlPlaneNodeDown: Invariant = {
           (disruptiveActions.has(entry.action) || upgradeActions.has(entry.action));
         const isContinuation =
           entry?.action === "down" || disruptions.isUnderOurUpgrade(node?.name ?? "");
-        health.hear(change);
+        health.observe(change);
         if (
           node?.role === "controlplane" &&
           entry !== undefined &&
@@ -168,14 +168,14 @@ export const atMostOneControlPlaneNodeDown: Invariant = {
               other !== node &&
               isOutOfService(other) &&
               (disruptions.isOurs(other.name) ||
-                (!isContinuation && (health.sickFor(other) ?? 0) >= graceMs)),
+                (!isContinuation && (health.unhealthyFor(other) ?? 0) >= graceMs)),
           );
           if (others.length > 0)
             report(
               `${node.name}: ${entry.action} while ${others.map(({ name }) => name).join(", ")} is down`,
             );
         }
-        disruptions.hear(change);
+        disruptions.observe(change);
       },
     };
   },

@@ -1,15 +1,15 @@
 import semver from "semver";
-import { remembered } from "../../provider/model/memoize";
+import { memoize } from "../../provider/model/memoize";
 import { imageVersion } from "../cluster/compatibility";
 import { findImage } from "../cluster/factory/registry";
-import { presentName } from "../cluster/factory/schematics";
+import { currentExtensionName } from "../cluster/factory/schematics";
 import { armedOn } from "../cluster/faults/armed";
 import { configurationOf } from "../cluster/machine-configuration/read";
 import type { LogEntry, SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { entryOf, type Invariant, ourEntryOf, upgradeActions } from "./invariant";
 
 /** The client never downgrades Talos or a Kubernetes component, unless `talosMayGoBack` is set. */
-export const noUnaskedDowngrade: Invariant = {
+export const noUnrequestedDowngrade: Invariant = {
   name: "no-unasked-downgrade",
   watch: (sim, report, { talosMayGoBack }) => ({
     onChange(change) {
@@ -123,7 +123,7 @@ export const oneMinorAtATime: Invariant = {
   },
 };
 
-const tagVersion = remembered(100, (image) => image.replace(/^.*:v/, ""));
+const tagVersion = memoize(100, (image) => image.replace(/^.*:v/, ""));
 
 function versionsOf(sim: SimulatedCluster, name: string): [string, string][] {
   const node = sim.nodes.get(name);
@@ -175,9 +175,9 @@ export const noExtensionLost: Invariant = {
         if (change.kind !== "node") return;
         const node = sim.nodes.get(change.node);
         if (node === undefined) return;
-        const has = extensionsOfImage(sim, node).map(presentName);
+        const has = extensionsOfImage(sim, node).map(currentExtensionName);
         const lost =
-          before.get(node.name)?.filter((name) => !has.includes(presentName(name))) ?? [];
+          before.get(node.name)?.filter((name) => !has.includes(currentExtensionName(name))) ?? [];
         if (lost.length > 0) report(`${node.name} lost ${lost.join(", ")}`);
         const { overlay } = node.board;
         if (overlay !== undefined && node.bootTarget.overlay !== overlay)

@@ -1,8 +1,8 @@
-import { beginning } from "../cluster/clocks";
+import { simulationEpoch } from "../cluster/clocks";
 import { internalsOf } from "../cluster/internals";
-import { budgetThatForbids } from "../cluster/kubernetes/budgets";
+import { blockingPdb } from "../cluster/kubernetes/pdbs";
 import { activePodsOf, replicasOf } from "../cluster/kubernetes/deployments";
-import { volumeCopies } from "../cluster/kubernetes/longhorn";
+import { volumeReplicas } from "../cluster/kubernetes/longhorn";
 import {
   controllerOf,
   isPodReady,
@@ -13,14 +13,14 @@ import {
 } from "../cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { LogEntry, SimulatedCluster, SimulatedChange } from "../cluster/types";
-import { followSickness } from "./degradations";
+import { trackNodeHealth } from "./degradations";
 import {
   entryOf,
-  followOurDoing,
+  trackDisruptions,
   graceMs,
   type Invariant,
   isOutOfService,
-  ourActOf,
+  ourMutationOf,
   ourEntryOf,
   type InvariantOptions,
 } from "./invariant";
@@ -29,7 +29,7 @@ import {
  * No pod is deleted or shut down with its node in violation of a PodDisruptionBudget, unless `budgetsMayBreak` is set.
  * Single-node clusters are exempt from the shutdown rule.
  */
-export const budgetsRespected: Invariant = {
+export const pdbsRespected: Invariant = {
   name: "budgets-respected",
   watch(sim, report, { budgetsMayBreak }) {
     /** By node. Pods terminate when the shutdown starts, but only the later log entry identifies the actor. */
@@ -57,7 +57,7 @@ export const budgetsRespected: Invariant = {
 /** Removing a pod that is not Ready does not violate a PDB. */
 function breaches(sim: SimulatedCluster, pods: readonly KubernetesObject[]): readonly string[] {
   return pods.filter(isPodReady).flatMap((pod) => {
-    const pdb = budgetThatForbids(sim, pod)?.metadata.name;
+    const pdb = blockingPdb(sim, pod)?.metadata.name;
     const { namespace = "default", name } = pod.metadata;
     return pdb === undefined ? [] : `pod ${namespace}/${name} in violation of PDB ${pdb}`;
   });
@@ -122,7 +122,7 @@ export const oneReplicaStays: Invariant = {
         if (action === "uncordon") drained.delete(node);
         // The client is not responsible for replicas lost with a removed machine.
         if (action === "left") losses.clear();
-        if (action !== "cordon" || ourActOf(change) === undefined) return;
+        if (action !== "cordon" || ourMutationOf(change) === undefined) return;
         for (const set of setsOf(sim)) check(node, set);
         drained.add(node);
       },
@@ -149,15 +149,15 @@ function setsOf(sim: SimulatedCluster): readonly KubernetesObject[] {
 }
 
 /** A node with the last healthy replica of a replicated volume is not drained. */
-export const lastCopyStays: Invariant = {
+export const lastVolumeReplicaStays: Invariant = {
   name: "last-copy-stays",
   watch(sim, report, { volumesWait }) {
     const drained = new Set<string>();
     // The Longhorn add-on writes dates like Kubernetes; `installLonghorn` of the core counts from 1970.
     const isGone = (failedAt: string): boolean =>
-      failedAt !== "" && sim.clock.now() - (Date.parse(failedAt) % beginning) > graceMs;
+      failedAt !== "" && sim.clock.now() - (Date.parse(failedAt) % simulationEpoch) > graceMs;
     const check = (node: string): void => {
-      const replicas = volumeCopies(sim);
+      const replicas = volumeReplicas(sim);
       const here = replicas.filter(
         ({ nodeID, failedAt, wanted }) => nodeID === node && failedAt === "" && wanted > 1,
       );
@@ -179,7 +179,7 @@ export const lastCopyStays: Invariant = {
         if (entry?.node === undefined) return;
         const { action, node } = entry;
         if (action === "uncordon" || action === "left") drained.delete(node);
-        if (action !== "cordon" || ourActOf(change) === undefined) return;
+        if (action !== "cordon" || ourMutationOf(change) === undefined) return;
         check(node);
         drained.add(node);
       },
@@ -191,13 +191,13 @@ export const lastCopyStays: Invariant = {
 export const workersDownLimit: Invariant = {
   name: "workers-down-limit",
   watch(sim, report, { workersDown }) {
-    const disruptions = followOurDoing(sim);
-    const health = followSickness(sim);
+    const disruptions = trackDisruptions(sim);
+    const health = trackNodeHealth(sim);
     const counts = trackWorkerCount(sim);
     return {
       onChange(change) {
-        disruptions.hear(change);
-        health.hear(change);
+        disruptions.observe(change);
+        health.observe(change);
         counts.hear(change);
         const entry = ourEntryOf(change);
         if (entry?.action !== "down" || sim.nodes.get(entry.node ?? "")?.role !== "worker") return;
@@ -207,7 +207,7 @@ export const workersDownLimit: Invariant = {
             isOutOfService(node) &&
             (disruptions.isOurs(node.name) ||
               node.name === entry.node ||
-              (health.sickFor(node) ?? 0) >= graceMs),
+              (health.unhealthyFor(node) ?? 0) >= graceMs),
         );
         const limit = maxDown(workersDown, counts.whenBegun(entry.node ?? ""));
         if (down.length > limit)
@@ -232,7 +232,7 @@ function trackWorkerCount(sim: SimulatedCluster) {
       const workers = workersIn(sim);
       if (states.at(-1)?.workers !== workers)
         states = [...states, { at: sim.clock.now(), workers }];
-      const entry = ourActOf(change);
+      const entry = ourMutationOf(change);
       if (entry?.action === "cordon" && entry.node !== undefined)
         begun.set(entry.node, recentMaximum());
     },

@@ -1,4 +1,4 @@
-import { removedResourcesOf } from "../cluster/defects/seen-defects";
+import { removedResourcesOf } from "../cluster/defects/passive-defects";
 import { internalsOf } from "../cluster/internals";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster } from "../cluster/types";

@@ -1,5 +1,9 @@
 import type { DeprecatedApi } from "../cluster/defects/defect";
-import { deprecatedApisOf, isDenied, type KubernetesCall } from "../cluster/defects/seen-defects";
+import {
+  deprecatedApisOf,
+  isDenied,
+  type KubernetesCall,
+} from "../cluster/defects/passive-defects";
 import { isJsonObject } from "../cluster/json";
 import type { SimulatedCluster } from "../cluster/types";
 import { badRequest } from "./api-error";

@@ -1,7 +1,7 @@
-import { clockSkewOf } from "../cluster/defects/seen-defects";
+import { clockSkewOf } from "../cluster/defects/passive-defects";
 import { internalsOf } from "../cluster/internals";
 import { silenceOf, withHeartbeat } from "../cluster/kubernetes/node-objects";
-import { demandQuorum } from "../cluster/kubernetes/recording-store";
+import { requireQuorum } from "../cluster/kubernetes/recording-store";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 
@@ -21,7 +21,7 @@ export interface ReadableObjects {
 /** The stored objects and the kubelets' leases. @throws ClusterError while etcd is unavailable. */
 export function readableObjects(setting: LeaseSetting): ReadableObjects {
   const { store } = internalsOf(setting.sim);
-  demandQuorum(setting.sim);
+  requireQuorum(setting.sim);
   return {
     resourceVersion: store.resourceVersion,
     get: (kind, within, name) => {

@@ -7,11 +7,11 @@ import { kubernetesDelay } from "../cluster/faults/kubernetes-faults";
 import type { Admit } from "../cluster/operations";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import {
-  answerRequest,
-  type AnswerSetting,
+  handleHttpRequest,
+  type HandlerSetting,
   type KubernetesApiSetting,
   sendJson,
-} from "./answer-request";
+} from "./handle-request";
 import { ApiError, statusOf } from "./api-error";
 import { recordEvents } from "./verbs/read-objects";
 
@@ -43,7 +43,7 @@ export async function openKubernetesApi(
 ): Promise<KubernetesApi> {
   const { sim } = setting;
   const history = recordEvents(sim.kubernetes);
-  const handlerSetting: AnswerSetting = { ...setting, history, applied: new Map() };
+  const handlerSetting: HandlerSetting = { ...setting, history, applied: new Map() };
   const connections = new Map<Socket, string>();
   const server = newServer(handlerSetting, identity, admit);
   server.on("connection", (socket: Socket) => {
@@ -71,7 +71,7 @@ export async function openKubernetesApi(
   };
 }
 
-function newServer(setting: AnswerSetting, identity: ServerIdentity, admit: Admit): Server {
+function newServer(setting: HandlerSetting, identity: ServerIdentity, admit: Admit): Server {
   const { authority, certificate, privateKey } = identity;
   const options = {
     ca: authority,
@@ -90,8 +90,8 @@ function newServer(setting: AnswerSetting, identity: ServerIdentity, admit: Admi
     const waits = [admit({ method: methodOf(request), node: "" }), slowness(setting.sim)].filter(
       (wait) => wait !== undefined,
     );
-    if (waits.length === 0) void answerRequest(setting, request, response);
-    else void Promise.all(waits).then(() => answerRequest(setting, request, response));
+    if (waits.length === 0) void handleHttpRequest(setting, request, response);
+    else void Promise.all(waits).then(() => handleHttpRequest(setting, request, response));
   });
 }
 

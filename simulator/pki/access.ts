@@ -105,7 +105,7 @@ const hour = 3_600_000;
 
 /** Clients validate certificates against real time, so the validity does not use simulated time. */
 function tenYears(): Validity {
-  const now = today();
+  const now = realNow();
   return { notBefore: new Date(now - hour), notAfter: new Date(now + 10 * 365 * 24 * hour) };
 }
 
@@ -178,7 +178,7 @@ async function talosconfigFor(
 /** The signing request for the cluster's `clientAccess` option. */
 export function ownAccess({ options }: SimulatedCluster): SignRequest {
   const { roles, validForMs } = options.clientAccess;
-  const now = today();
+  const now = realNow();
   return {
     roles,
     validity: { notBefore: new Date(now - hour), notAfter: new Date(now + validForMs) },
@@ -186,6 +186,6 @@ export function ownAccess({ options }: SimulatedCluster): SignRequest {
 }
 
 /** Real milliseconds since the Unix epoch. */
-export function today(): number {
+export function realNow(): number {
   return performance.timeOrigin + performance.now();
 }

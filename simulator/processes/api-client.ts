@@ -3,7 +3,7 @@ import type { SimulatedClock } from "../cluster/clocks";
 import { isJsonObject } from "../cluster/json";
 import type { KubernetesObject } from "../cluster/object-store";
 
-export interface ApiAnswer {
+export interface ApiResponse {
   readonly code: number;
   readonly body: unknown;
 }
@@ -19,7 +19,7 @@ interface ApiRequest {
 /** A minimal client for a real API server. */
 export interface ApiClient {
   /** Rejects if the server does not respond. */
-  send(request: ApiRequest): Promise<ApiAnswer>;
+  send(request: ApiRequest): Promise<ApiResponse>;
   /** Reports each event of a watch. Resolves when the watch ends for any reason. */
   watch(path: string, onEvent: (event: unknown) => void): Promise<void>;
   readonly close: () => void;

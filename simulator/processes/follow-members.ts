@@ -1,8 +1,8 @@
 import type { SimulatedClock } from "../cluster/clocks";
 import { ownErrors } from "../cluster/etcd/status";
 import type { Operations } from "../cluster/operations";
-import { demandUp } from "../cluster/play";
-import { announce, recordFact, recordMutation } from "../cluster/record";
+import { requireUp } from "../cluster/procedure";
+import { notifyListeners, recordEvent, recordMutation } from "../cluster/record";
 import type {
   SimulatedCluster,
   SimulatedEtcd,
@@ -93,7 +93,7 @@ function adopt(
   const started = new Set(
     responses.filter(({ status }) => status.leaderId !== 0n).map(({ status }) => status.memberId),
   );
-  const nodeOf = placesIn(real, responses);
+  const nodeOf = memberNamesIn(real, responses);
   const isStarted = (id: bigint): boolean => started.has(id);
   const etcd = etcdFrom(sim, { view, nodeOf, isStarted });
   const members = etcd.members.map((member) => {
@@ -112,7 +112,7 @@ function publish(sim: SimulatedCluster, next: SimulatedEtcd): void {
   etcd.members.splice(0, etcd.members.length, ...next.members);
   etcd.leader = next.leader;
   etcd.term = next.term;
-  if (fingerprintOf(etcd) !== before) announce(sim, { kind: "etcd" });
+  if (fingerprintOf(etcd) !== before) notifyListeners(sim, { kind: "etcd" });
 }
 
 /** The state whose changes listeners are notified of. Excludes the raft indexes, which grow constantly. */
@@ -152,7 +152,7 @@ export async function etcdSeenFrom(
   const view = reported.status.isLearner
     ? { ...reported, list: [learnerAlone(member, reported)] }
     : reported;
-  return etcdFrom(sim, { view, nodeOf: placesIn(real, [view]), isStarted: () => true });
+  return etcdFrom(sim, { view, nodeOf: memberNamesIn(real, [view]), isStarted: () => true });
 }
 
 /** A learner can report only itself. */
@@ -178,7 +178,10 @@ export async function orUnavailable<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /** Returns a function that maps a member ID to its process name, by peer URL. */
-export function placesIn(real: RealEtcd, views: readonly MemberView[]): (id: bigint) => string {
+export function memberNamesIn(
+  real: RealEtcd,
+  views: readonly MemberView[],
+): (id: bigint) => string {
   const names = new Map([...real.members.values()].map(({ name, peerUrl }) => [peerUrl, name]));
   const listed = new Map(
     views.flatMap(({ list }) => list.map(({ id, peerUrls }) => [id, peerUrls[0] ?? ""] as const)),
@@ -238,17 +241,17 @@ export function etcdOperations(
     uploadSnapshot: refuseRecovery,
     bootstrapEtcd: refuseRecovery,
     snapshotEtcd: async (sim, node) => {
-      demandUp(node);
+      requireUp(node);
       const { gateway } = realMemberOn(real, node);
       const { revision } = await orUnavailable(() => gateway.status());
       const file = await orUnavailable(() => gateway.snapshot());
       const detail = `revision ${String(revision)}`;
-      recordFact(sim, { node: node.name, action: "etcd-snapshot", detail });
+      recordEvent(sim, { node: node.name, action: "etcd-snapshot", detail });
       return file;
     },
     // v1.12.0 internal/pkg/etcd/etcd.go, ForfeitLeadership: the first other member of the list takes over.
     forfeitLeadership: async (sim, node) => {
-      demandUp(node);
+      requireUp(node);
       const { gateway } = realMemberOn(real, node);
       const { leaderId, memberId } = await orUnavailable(() => gateway.status());
       if (leaderId !== memberId) return { member: "" };

@@ -7,7 +7,7 @@ import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster } from "../cluster/types";
 import { type ApiClient, watchKind } from "./api-client";
 import {
-  type Agreed,
+  type SyncedObject,
   changeableOf,
   changeReal,
   collectionOf,
@@ -33,19 +33,19 @@ interface MirrorSetting {
 }
 
 /** Synchronizes objects against their last synchronized state. */
-interface Agreement {
+interface ObjectSync {
   /** Writes a simulated object to the API server. Rejects with PushRefused, or with an error that can be retried. */
   readonly push: (key: ObjectKey) => Promise<void>;
   /** Applies an API server event to the simulated cluster, retrying until it succeeds. */
-  readonly hear: (type: string, real: KubernetesObject) => void;
+  readonly applyEvent: (type: string, real: KubernetesObject) => void;
   readonly stop: () => void;
 }
 
 const retryMs = 100;
 
-export function agreement(setting: MirrorSetting): Agreement {
+export function createObjectSync(setting: MirrorSetting): ObjectSync {
   const { sim, clock } = setting;
-  const agreed = new Map<string, Agreed>();
+  const agreed = new Map<string, SyncedObject>();
   /** UIDs of deleted objects. Late watch events for them are ignored. */
   const gone = new Set<string>();
   /** Events that arrived while their object was being written. */
@@ -91,7 +91,7 @@ export function agreement(setting: MirrorSetting): Agreement {
         waiting?.();
       }
     },
-    hear,
+    applyEvent: hear,
     stop: () => {
       isStopped = true;
     },
@@ -107,9 +107,9 @@ function isServerManaged({ metadata }: KubernetesObject): boolean {
 /** @throws ClusterError if the simulated cluster cannot apply the event now. */
 function afterEvent(
   { sim }: MirrorSetting,
-  known: Agreed | undefined,
+  known: SyncedObject | undefined,
   { type, real }: { readonly type: string; readonly real: KubernetesObject },
-): Agreed | undefined {
+): SyncedObject | undefined {
   const { kind, metadata } = real;
   if (type === "DELETED") {
     if (known?.real.metadata.uid !== metadata.uid) return known;
@@ -130,9 +130,9 @@ function versionOf({ metadata }: KubernetesObject): number {
 
 async function afterWrite(
   { sim, api }: MirrorSetting,
-  known: Agreed | undefined,
+  known: SyncedObject | undefined,
   { key, object }: { readonly key: ObjectKey; readonly object: KubernetesObject | undefined },
-): Promise<Agreed | undefined> {
+): Promise<SyncedObject | undefined> {
   if (known !== undefined && isSame(known, object))
     return afterResponse(sim, known, await changeReal(api, object, known));
   if (known !== undefined) await removeReal(api, key);
@@ -141,12 +141,19 @@ async function afterWrite(
 }
 
 /** An object can be replaced under the same name, such as a mirror pod whose manifest changed. */
-function isSame(known: Agreed, object: KubernetesObject | undefined): object is KubernetesObject {
+function isSame(
+  known: SyncedObject,
+  object: KubernetesObject | undefined,
+): object is KubernetesObject {
   return known.simulated.metadata.uid === object?.metadata.uid;
 }
 
 /** The response also contains concurrent changes by others, which are applied here. @throws ClusterError */
-function afterResponse(sim: SimulatedCluster, known: Agreed, written: Agreed): Agreed {
+function afterResponse(
+  sim: SimulatedCluster,
+  known: SyncedObject,
+  written: SyncedObject,
+): SyncedObject {
   const ours = mergePatchOf(changeableOf(known.simulated), changeableOf(written.simulated)) ?? {};
   const expected = mergePatch(known.real, ours) as KubernetesObject;
   return pullChange(sim, { simulated: written.simulated, real: expected }, written.real);
@@ -162,7 +169,7 @@ export interface Mirror {
 export async function mirrorKubernetes(setting: MirrorSetting): Promise<Mirror> {
   const { sim, clock } = setting;
   const { store } = internalsOf(sim);
-  const sides = agreement(setting);
+  const sides = createObjectSync(setting);
   const refusals: string[] = [];
   const writes = writeQueue({
     clock,
@@ -180,7 +187,7 @@ export async function mirrorKubernetes(setting: MirrorSetting): Promise<Mirror> 
     const apiVersion = groupVersionOf(resource);
     return watchKind(setting, collectionOf(kind) ?? "", ({ type, object }) => {
       // List items omit both fields.
-      sides.hear(type, { ...object, kind, apiVersion });
+      sides.applyEvent(type, { ...object, kind, apiVersion });
     });
   });
   return {

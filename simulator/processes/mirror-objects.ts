@@ -6,11 +6,15 @@ import { nodeNameOf } from "../cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../cluster/object-store";
 import { recordMutation } from "../cluster/record";
 import type { SimulatedCluster } from "../cluster/types";
-import type { ApiAnswer, ApiClient } from "./api-client";
+import type { ApiResponse, ApiClient } from "./api-client";
 
 /** Applies others' changes on the API server to the simulated cluster. @throws ClusterError if it cannot now. */
-export function pullChange(sim: SimulatedCluster, agreed: Agreed, real: KubernetesObject): Agreed {
-  const patch = mergePatchOf(saidOf(agreed.real), saidOf(real));
+export function pullChange(
+  sim: SimulatedCluster,
+  agreed: SyncedObject,
+  real: KubernetesObject,
+): SyncedObject {
+  const patch = mergePatchOf(clientFieldsOf(agreed.real), clientFieldsOf(real));
   const base = patch === undefined ? agreed.simulated : patched(agreed.simulated, patch);
   const { kind, metadata } = real;
   const current = sim.kubernetes.get(kind, metadata.namespace, metadata.name);
@@ -48,8 +52,8 @@ function isEvicted({ status }: KubernetesObject): boolean {
 }
 
 /** Copies an object that another client created into the simulated cluster. */
-export function pullCreation(sim: SimulatedCluster, real: KubernetesObject): Agreed {
-  const made = sim.kubernetes.create(saidOf(real) as unknown as KubernetesObject);
+export function pullCreation(sim: SimulatedCluster, real: KubernetesObject): SyncedObject {
+  const made = sim.kubernetes.create(clientFieldsOf(real) as unknown as KubernetesObject);
   return { simulated: made, real };
 }
 
@@ -59,7 +63,7 @@ export function pullRemoval(sim: SimulatedCluster, { kind, metadata }: Kubernete
 }
 
 /** Both versions of an object when it was last synchronized. */
-export interface Agreed {
+export interface SyncedObject {
   readonly simulated: KubernetesObject;
   readonly real: KubernetesObject;
 }
@@ -68,9 +72,16 @@ export interface Agreed {
 export class PushRefused extends Error {}
 
 /** Creates a simulated object on the API server, or updates it if it exists. */
-export async function createReal(api: ApiClient, simulated: KubernetesObject): Promise<Agreed> {
+export async function createReal(
+  api: ApiClient,
+  simulated: KubernetesObject,
+): Promise<SyncedObject> {
   const collection = collectionPath(simulated.kind, simulated.metadata.namespace);
-  const sent = await api.send({ method: "POST", path: collection, body: saidOf(simulated) });
+  const sent = await api.send({
+    method: "POST",
+    path: collection,
+    body: clientFieldsOf(simulated),
+  });
   if (sent.code !== 409) return withStatus(api, simulated, objectIn(sent));
   const path = `${collection}/${simulated.metadata.name}`;
   const found = objectIn(await api.send({ method: "GET", path }));
@@ -89,7 +100,7 @@ async function withStatus(
   api: ApiClient,
   simulated: KubernetesObject,
   real: KubernetesObject,
-): Promise<Agreed> {
+): Promise<SyncedObject> {
   if (simulated.status === undefined || !hasStatus(simulated.kind)) return { simulated, real };
   const status = statusFor(simulated, real);
   const path = `${pathOf(simulated)}/status`;
@@ -111,7 +122,7 @@ function pathOf({ kind, metadata }: KubernetesObject): string {
 }
 
 /** @throws PushRefused for a permanent error, Error for one that can be retried. */
-function objectIn({ code, body }: ApiAnswer): KubernetesObject {
+function objectIn({ code, body }: ApiResponse): KubernetesObject {
   if (code < 300) return body as KubernetesObject;
   const message = isJsonObject(body) ? String(body.message) : "";
   const text = `${String(code)} ${message}`;
@@ -123,8 +134,8 @@ function objectIn({ code, body }: ApiAnswer): KubernetesObject {
 export async function changeReal(
   api: ApiClient,
   simulated: KubernetesObject,
-  agreed: Agreed,
-): Promise<Agreed> {
+  agreed: SyncedObject,
+): Promise<SyncedObject> {
   const path = pathOf(simulated);
   const patch = mergePatchOf(changeableOf(agreed.simulated), changeableOf(simulated));
   const bound = await bindReal(api, simulated, agreed.real);
@@ -210,7 +221,7 @@ export function hasStatus(kind: string): boolean {
 }
 
 /** The client-specified fields of an object: without status and server-managed metadata. */
-export function saidOf(object: KubernetesObject): JsonObject {
+export function clientFieldsOf(object: KubernetesObject): JsonObject {
   const { status: _status, metadata, ...fields } = object;
   const { name, namespace, labels, annotations, finalizers, ownerReferences } = metadata;
   // Before its Node has registered, a mirror pod has no owner.
@@ -223,7 +234,7 @@ export function saidOf(object: KubernetesObject): JsonObject {
 
 /** The mutable fields. For a pod, only its labels, annotations and finalizers. */
 export function changeableOf(object: KubernetesObject): JsonObject {
-  const fields = saidOf(object);
+  const fields = clientFieldsOf(object);
   if (object.kind !== "Pod") return fields;
   const { labels, annotations, finalizers } = object.metadata;
   return { metadata: { labels, annotations, finalizers } };

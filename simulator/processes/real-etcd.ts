@@ -48,7 +48,7 @@ export async function startRealEtcd(options: RealEtcdOptions): Promise<RealEtcd>
   for (const config of configs)
     members.set(config.name, await createMember(options, config, configs));
   for (const { process } of members.values()) process.start();
-  for (const { gateway } of members.values()) await untilItLeads(options.clock, gateway);
+  for (const { gateway } of members.values()) await waitForLeader(options.clock, gateway);
   return {
     members,
     join: async (name) => {
@@ -112,7 +112,7 @@ async function createMember(
 const startupTimeoutMs = 120_000;
 
 /** Resolves when the member responds and has a leader. */
-export async function untilItLeads(clock: SimulatedClock, gateway: EtcdGateway): Promise<void> {
+export async function waitForLeader(clock: SimulatedClock, gateway: EtcdGateway): Promise<void> {
   const latest = clock.now() + startupTimeoutMs;
   let last: unknown;
   while (clock.now() < latest) {

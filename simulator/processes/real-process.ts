@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createWriteStream } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { endWithUs } from "./exit-with-parent";
+import { killOnExit } from "./exit-with-parent";
 
 /** A real server process that can be killed and restarted along with its simulated machine. */
 export interface RealProcess {
@@ -77,7 +77,7 @@ function spawnLogged({ program, arguments: argv, logPath }: ProgramStart): Child
 
 /** Also resolves if the process failed to spawn. The caller's readiness check then fails. */
 async function untilExit(child: ChildProcess): Promise<void> {
-  const cancelWatchdog = child.pid === undefined ? undefined : endWithUs(child.pid);
+  const cancelWatchdog = child.pid === undefined ? undefined : killOnExit(child.pid);
   try {
     await once(child, "exit");
   } catch {

@@ -30,7 +30,7 @@ import {
   etcdSnapshot,
   etcdStatus,
   reset,
-  seeingEtcd,
+  withMemberView,
 } from "./methods/etcd-methods";
 import { events } from "./methods/events";
 import {
@@ -65,12 +65,12 @@ export const machineService: NodeMethods<typeof MachineService> = {
   applyConfiguration,
   bootstrap,
   etcdAlarmDisarm,
-  etcdAlarmList: seeingEtcd(etcdAlarmList),
+  etcdAlarmList: withMemberView(etcdAlarmList),
   etcdForfeitLeadership,
-  etcdMemberList: seeingEtcd(etcdMemberList),
+  etcdMemberList: withMemberView(etcdMemberList),
   etcdRecover,
   etcdSnapshot,
-  etcdStatus: seeingEtcd(etcdStatus),
+  etcdStatus: withMemberView(etcdStatus),
   events,
   hostname,
   imageList,

@@ -1,4 +1,4 @@
-import { answerTo } from "../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../cli/command-line/run-command-line";
 import { openTerminal } from "../../cli/command-line/terminal";
 import { rehearseCommand } from "../../cli/commands/rehearse";
 import type { RehearsalAsJson } from "../../cli/rehearse/rehearsal-json";
@@ -14,7 +14,7 @@ async function main(): Promise<void> {
   const [directory = ".", ...flags] = process.argv.slice(2);
   const terminal = openTerminal({ directory, variables: process.env, stdout: {}, stderr: {} });
   const program = { commands: [rehearseCommand], version: "" };
-  const { stdout } = await answerTo(["rehearse", "--json", ...flags], program, terminal);
+  const { stdout } = await executeCommandLine(["rehearse", "--json", ...flags], program, terminal);
   const { user, system } = process.cpuUsage();
   const measured: MeasuredRehearsal = {
     rehearsal: JSON.parse(stdout) as RehearsalAsJson,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type ProofLevel, proofLevels } from "../../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../../provider/backup/settings";
 import type { Ports } from "../../provider/ports";
 import type { RunResult } from "../../provider/run/run-result";
 import { runUpgrade } from "../../provider/run/run";
@@ -19,7 +19,7 @@ import { simulate, type Simulation } from "./simulate";
 /** The table in docs/safety.md: which verification level detects which defect. */
 const noticedDefects = JSON.parse(
   readFileSync(join(projectRoot(), "test/simulation/noticed-defects.json"), "utf8"),
-) as Readonly<Record<string, readonly ProofLevel[]>>;
+) as Readonly<Record<string, readonly VerificationLevel[]>>;
 
 /** Damages the snapshot, as if talosctl had written it so. */
 type Defect = (snapshot: Uint8Array, sim: SimulatedCluster, number: number) => Uint8Array;
@@ -83,7 +83,7 @@ describe("a corrupt backup", function () {
     assert.deepEqual(Object.keys(noticedDefects), Object.keys(rows));
   });
 
-  for (const level of proofLevels) {
+  for (const level of verificationLevels) {
     it(`${level}: a valid snapshot lets the run continue`, async () => {
       assert.equal(await isDetected(level, (snapshot) => snapshot), false);
     });
@@ -103,7 +103,7 @@ describe("a corrupt backup", function () {
 
 /** True if the run stops at the backup without touching the cluster. Otherwise it must succeed. */
 async function isDetected(
-  backupProof: ProofLevel,
+  backupProof: VerificationLevel,
   defect: (snapshot: Uint8Array, sim: SimulatedCluster) => Uint8Array,
 ): Promise<boolean> {
   const simulation = simulate({ request: { backupProof } });

@@ -1,14 +1,14 @@
 import { parseArgs } from "node:util";
 import { tallySeeds } from "./reference-clusters/tally";
 import { commandFor, shrink } from "./search/shrink";
-import { type Found, hunt } from "./search/search";
+import { type SeedResult, searchSeeds } from "./search/search";
 import { histogram, tallyOf } from "./search/tally";
-import { playCell } from "./interrupts/cell";
+import { runCell } from "./interrupts/cell";
 import { interruptionNamed } from "./interrupts/interruptions";
 import { rowNamed } from "./interrupts/rows";
-import { playRow, tableLines } from "./interrupts/table";
+import { runRow, tableLines } from "./interrupts/table";
 import { runScenario, tryScenario } from "./runner/run-scenario";
-import { timelineOf, type Told } from "./runner/timeline";
+import { timelineOf, type TraceEvent } from "./runner/timeline";
 import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
 
@@ -95,7 +95,7 @@ async function replay(scenario: Scenario): Promise<number> {
   }
 }
 
-function printEvent(event: Told): void {
+function printEvent(event: TraceEvent): void {
   print(timelineOf(event));
 }
 
@@ -111,11 +111,11 @@ interface Search {
 }
 
 async function search({ first, runs, minutes }: Search): Promise<number> {
-  const all: Found[] = [];
+  const all: SeedResult[] = [];
   const started = process.hrtime.bigint();
   const elapsed = (): number => Number(process.hrtime.bigint() - started) / 1e9;
-  let bad: Found | undefined;
-  await hunt({
+  let bad: SeedResult | undefined;
+  await searchSeeds({
     first,
     count: runs,
     onFound: (found) => {
@@ -142,11 +142,11 @@ async function interrupt(name: string, by: string, event?: string): Promise<numb
   const row = rowNamed(name);
   const interruption = interruptionNamed(by);
   if (event === undefined) {
-    const result = await playRow(row, interruption);
+    const result = await runRow(row, interruption);
     print([...tableLines("every event", [result]), ...result.failures].join("\n"));
     return result.failures.length === 0 ? 0 : 1;
   }
-  const end = await playCell(row, interruption, Number(event), printEvent);
+  const end = await runCell(row, interruption, Number(event), printEvent);
   print(`\nPASSED: ${JSON.stringify(end)}`);
   return 0;
 }

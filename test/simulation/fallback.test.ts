@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { attemptMark, fallbackMark } from "../../provider/model/fallback";
+import { attemptAnnotation, fallbackAnnotation } from "../../provider/model/fallback";
 import { armFault } from "../../simulator/cluster/faults";
 import {
   assertDone,
@@ -43,8 +43,8 @@ async function assertConverges(simulation: Simulation): Promise<void> {
   const watch = watchOneRun(simulation.sim, {});
   assertDone(await simulation.start({}, { retryFallback: [node] }).run());
   watch.finish();
-  assert.equal(nodeAnnotations(simulation.sim, node)[fallbackMark], undefined);
-  assert.equal(nodeAnnotations(simulation.sim, node)[attemptMark], undefined);
+  assert.equal(nodeAnnotations(simulation.sim, node)[fallbackAnnotation], undefined);
+  assert.equal(nodeAnnotations(simulation.sim, node)[attemptAnnotation], undefined);
   assertNoViolation(simulation.sim);
   assertRuns(simulation.sim, request);
   await assertSettled(simulation);
@@ -103,7 +103,7 @@ describe("a node that fell back", () => {
     const { clock, sim } = simulation;
     clock.advance(60_000);
     assertDone(await simulation.start({}, { talosVersion: "1.13.9" }).run());
-    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
+    assert.equal(nodeAnnotations(sim, node)[fallbackAnnotation], undefined);
     assertRuns(sim, { ...request, talosVersion: "1.13.9" });
   });
 
@@ -153,7 +153,7 @@ describe("a node that fell back", () => {
     clear();
     simulation.clock.advance(600_000);
     assertDone(await simulation.start().run());
-    assert.equal(nodeAnnotations(simulation.sim, node)[fallbackMark], undefined);
+    assert.equal(nodeAnnotations(simulation.sim, node)[fallbackAnnotation], undefined);
     assertRuns(simulation.sim, request);
     await assertSettled(simulation);
   });
@@ -176,7 +176,7 @@ describe("a node that fell back", () => {
     const clear = armFault(sim, { kind: "boot-fallback", node });
     await runUntilKilledByBoot(simulation);
     clear();
-    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
+    assert.equal(nodeAnnotations(sim, node)[fallbackAnnotation], undefined);
     await assertRunsAreRefused(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
   });

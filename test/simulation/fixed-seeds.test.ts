@@ -1,7 +1,7 @@
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import { runScenario } from "./runner/run-scenario";
-import { scenarioOf, type Occasion, type PlannedFault, type Scenario } from "./scenario/scenario";
+import { scenarioOf, type Trigger, type PlannedFault, type Scenario } from "./scenario/scenario";
 
 /** What a scenario has in addition to its nodes and versions. */
 interface Details extends Partial<Pick<Scenario, "defects" | "faults" | "deeds" | "kills">> {
@@ -9,7 +9,7 @@ interface Details extends Partial<Pick<Scenario, "defects" | "faults" | "deeds" 
   readonly request?: Properties;
 }
 
-const atOnce: Occasion = { kind: "time", ms: 0 };
+const atOnce: Trigger = { kind: "time", ms: 0 };
 const database = { namespace: "default", name: "db", replicas: 2, minAvailable: undefined };
 const web = { namespace: "default", name: "web", replicas: 2 };
 const api = { namespace: "default", name: "api-1" };

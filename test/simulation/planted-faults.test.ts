@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import type { Fault } from "../../simulator/cluster/fault";
 import { runScenario } from "./runner/run-scenario";
-import { scenarioOf, type Deed, type Occasion, type PlannedFault } from "./scenario/scenario";
+import {
+  scenarioOf,
+  type ExternalAction,
+  type Trigger,
+  type PlannedFault,
+} from "./scenario/scenario";
 
 /** Short, because every timeout that runs out costs simulation time. */
 const timeouts = {
@@ -32,7 +37,7 @@ const lastMemberIsDrained = longDrain("demo-control-plane-3", cordon(3));
 const firstWorkerIsDrained = longDrain(worker, cordon(4));
 
 interface Moment {
-  readonly begins: Occasion;
+  readonly begins: Trigger;
   readonly drained?: PlannedFault;
 }
 
@@ -48,18 +53,18 @@ const moments = {
   },
 } satisfies Record<string, Moment>;
 
-function cordon(times: number): Occasion {
+function cordon(times: number): Trigger {
   return { kind: "log", action: "cordon", times };
 }
 
 /** A drain so long that earlier checks are out of date when the node is about to reboot. */
-function longDrain(node: string, begins: Occasion): PlannedFault {
+function longDrain(node: string, begins: Trigger): PlannedFault {
   return { fault: { kind: "eviction-refused", node }, begins, lastsMs: 200_000 };
 }
 
 interface Problem {
   readonly fault?: Fault;
-  readonly deed?: Deed;
+  readonly deed?: ExternalAction;
 }
 
 const problems = {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
-import { attemptMark, fallbackMark } from "../../provider/model/fallback";
-import { recordMark } from "../../provider/lease/lease";
+import { attemptAnnotation, fallbackAnnotation } from "../../provider/model/fallback";
+import { recordAnnotation } from "../../provider/lease/lease";
 import { parseRecord, recordText } from "../../provider/lease/lease-record";
 import { attachChecker } from "../../simulator/invariants";
 import { armFault } from "../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
-import { buildMarkedNode, buildRecord } from "../unit/provider/lease/build-record";
+import { buildAnnotatedNode, buildRecord } from "../unit/provider/lease/build-record";
 import { programDirectory } from "./runner/engine-process";
 import { drive, reasonsOf, startUp, type Running } from "./runner/runs";
 import { openStage, type Stage } from "./runner/stage";
@@ -15,7 +15,7 @@ import { cordonByHuman, nodeAnnotations } from "./node-objects";
 import { scenarioOf, type Scenario } from "./scenario/scenario";
 import {
   assertReached,
-  assertWhole,
+  assertHealthy,
   invariantsOfOneRun,
   invariantOptions,
 } from "./oracle/check-success";
@@ -43,12 +43,12 @@ const pathOf = (stage: Stage): string =>
 
 function recordIn({ sim }: Stage): string | undefined {
   const lease = sim.kubernetes.get("Lease", leaseKey.namespace, leaseKey.name);
-  return lease?.metadata.annotations?.[recordMark];
+  return lease?.metadata.annotations?.[recordAnnotation];
 }
 
 /** A record from an earlier run. */
 function leave(stage: Stage, text: string): void {
-  const metadata = { ...leaseKey, annotations: { [recordMark]: text } };
+  const metadata = { ...leaseKey, annotations: { [recordAnnotation]: text } };
   const lease = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec: {} };
   stage.sim.kubernetes.create(lease);
   stage.sim.log.length = 0;
@@ -127,7 +127,7 @@ function fallbackFrom(stage: Stage, version: string, facts: object = { kind: "ol
 function allFellBack(stage: Stage): string {
   const fallback = fallbackFrom(stage, requested);
   const nodes = [...stage.sim.nodes.keys()].map((name) =>
-    buildMarkedNode({ node: name, fallback, cordon: "false" }),
+    buildAnnotatedNode({ node: name, fallback, cordon: "false" }),
   );
   return recordText(buildRecord({ clusterUid: uidOf(stage), nodes }));
 }
@@ -141,9 +141,9 @@ function recordsFor(stage: Stage): Readonly<Record<string, string>> {
     clusterUid,
     step: { name: "upgrade-workers", since: 0 },
     nodes: [
-      buildMarkedNode({ node: "demo-worker-9", fallback: fellBack, cordon: "false" }),
+      buildAnnotatedNode({ node: "demo-worker-9", fallback: fellBack, cordon: "false" }),
       ...names.map((name) =>
-        buildMarkedNode({ node: name, cordon: "true", fallback: fallbackFrom(stage, "1.11.0") }),
+        buildAnnotatedNode({ node: name, cordon: "true", fallback: fallbackFrom(stage, "1.11.0") }),
       ),
     ],
   });
@@ -155,9 +155,9 @@ function recordsFor(stage: Stage): Readonly<Record<string, string>> {
     step: { name: "verify-cluster\n[done]", since: 4_000_000_000_000 },
     backup: "/nowhere/at/all.snapshot",
     nodes: [
-      buildMarkedNode({ node: "__proto__", fallback: fellBack }),
+      buildAnnotatedNode({ node: "__proto__", fallback: fellBack }),
       ...names.map((name) =>
-        buildMarkedNode({
+        buildAnnotatedNode({
           node: name,
           cordon: "false",
           attempt: JSON.stringify({
@@ -201,7 +201,7 @@ describe("the record of a run", () => {
       const ran = await runUp(stage);
       assertDone(stage, ran);
       assert.deepEqual(changesOf(stage.sim), expected, kind);
-      assertWhole(stage.sim);
+      assertHealthy(stage.sim);
       assertNothingLeft(stage);
       // Only the final summary has several lines.
       const lines = ran.lines.flatMap((line) =>
@@ -254,7 +254,7 @@ describe("the record of a run", () => {
   it("cannot claim an operator's cordon", async () => {
     const stage = await openFive({}, { workloads: [] });
     cordonByHuman(stage.sim, node);
-    const nodes = [buildMarkedNode({ node, cordon: "false" })];
+    const nodes = [buildAnnotatedNode({ node, cordon: "false" })];
     leave(stage, recordText(buildRecord({ clusterUid: uidOf(stage), nodes })));
     assertDone(stage, await runUp(stage));
     const cordoned = stage.sim.kubernetes.get("Node", undefined, node);
@@ -299,7 +299,7 @@ describe("the record of a run", () => {
     });
     clear();
     stage.clock.advance(900_000);
-    assert.ok(nodeAnnotations(stage.sim, node)[attemptMark] !== undefined);
+    assert.ok(nodeAnnotations(stage.sim, node)[attemptAnnotation] !== undefined);
     removeAnnotations(stage.sim);
     uncordon(stage.sim);
     await assertHeldBack(stage);
@@ -394,8 +394,8 @@ function filesOf({ files }: Stage, ending: string): readonly string[] {
 function removeAnnotations(sim: SimulatedCluster): void {
   for (const each of sim.kubernetes.list("Node")) {
     const {
-      [fallbackMark]: _fallback,
-      [attemptMark]: _attempt,
+      [fallbackAnnotation]: _fallback,
+      [attemptAnnotation]: _attempt,
       ...others
     } = each.metadata.annotations ?? {};
     sim.kubernetes.update({ ...each, metadata: { ...each.metadata, annotations: others } });

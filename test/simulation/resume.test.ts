@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { watchInvariants } from "../../simulator/invariants";
-import { cordonMark } from "../../provider/model/node";
+import { cordonAnnotation } from "../../provider/model/node";
 import { cordonByHuman, cordonedNodes } from "./node-objects";
 import { assertDone, assertNoViolation, assertSettled, mutations } from "./assertions";
 import { simulate } from "./simulate";
@@ -101,7 +101,10 @@ function leaveCordon(
 ): void {
   const node = sim.kubernetes.get("Node", undefined, name);
   assert.ok(node !== undefined);
-  node.metadata.annotations = { ...node.metadata.annotations, [cordonMark]: wasUnschedulable };
+  node.metadata.annotations = {
+    ...node.metadata.annotations,
+    [cordonAnnotation]: wasUnschedulable,
+  };
   const spec = { ...(node.spec as Record<string, unknown>), unschedulable: true };
   sim.kubernetes.update({ ...node, spec });
   sim.log.length = 0;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { hazards } from "../../provider/model/request";
 import { faultCatalogue } from "../../simulator/cluster/faults";
-import { hunt, type Found } from "./search/search";
+import { searchSeeds, type SeedResult } from "./search/search";
 import { truths } from "./oracle/true-reasons";
 import { everything, rare, unreached } from "./runner/coverage";
 import { histogram, tallyOf, type Tally } from "./search/tally";
@@ -14,10 +14,10 @@ const firstSeed = 61;
 describe("simulated upgrades from seeds", () => {
   it(`${scenarios} scenarios: no invariant is violated, every error is justified, and all converge once the faults end`, async function () {
     this.timeout(3_600_000);
-    const all: Found[] = [];
+    const all: SeedResult[] = [];
     const bad: string[] = [];
     const started = process.hrtime.bigint();
-    await hunt({
+    await searchSeeds({
       first: firstSeed,
       count: scenarios,
       onFound: (found) => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cordonMark } from "../../provider/model/node";
+import { cordonAnnotation } from "../../provider/model/node";
 import { inProcessPorts } from "../../simulator/in-process";
 import { imageFactoryPort, imageRegistryPort } from "../../simulator/in-process/external-port";
 import { createLifeline } from "../../simulator/in-process/lifeline";
@@ -117,7 +117,7 @@ function isHeld({ sim }: Stage): boolean {
 function cordonsOf({ sim }: Stage): readonly string[] {
   return sim.kubernetes
     .list("Node")
-    .filter(({ metadata }) => metadata.annotations?.[cordonMark] !== undefined)
+    .filter(({ metadata }) => metadata.annotations?.[cordonAnnotation] !== undefined)
     .map(({ metadata }) => metadata.name);
 }
 

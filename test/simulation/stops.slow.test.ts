@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { attemptMark } from "../../provider/model/fallback";
-import { cordonMark } from "../../provider/model/node";
+import { attemptAnnotation } from "../../provider/model/fallback";
+import { cordonAnnotation } from "../../provider/model/node";
 import type { StopCause } from "../../provider/ports/external";
 import type { RunResult } from "../../provider/run/run-result";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
@@ -83,8 +83,8 @@ function assertSafeStop(result: RunResult, { sim }: Simulation, where: string): 
   }
   assert.deepEqual(cordonedNodes(sim), [], where);
   for (const { metadata } of sim.kubernetes.list("Node")) {
-    assert.equal(metadata.annotations?.[cordonMark], undefined, where);
-    assert.equal(metadata.annotations?.[attemptMark], undefined, where);
+    assert.equal(metadata.annotations?.[cordonAnnotation], undefined, where);
+    assert.equal(metadata.annotations?.[attemptAnnotation], undefined, where);
   }
   for (const node of sim.nodes.values()) assert.ok(node.isUp, `${where}: ${node.name} is down`);
 }

@@ -1,4 +1,4 @@
-import { cordonMark, type Node, talosCordonMark } from "../../provider/model/node";
+import { cordonAnnotation, type Node, talosCordonAnnotation } from "../../provider/model/node";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
 import {
   PortError,
@@ -117,8 +117,8 @@ function kubernetesNodeOf(node: Node): KubernetesNodeFacts {
     osImage: `Talos (v${node.talosVersion})`,
     labels: {},
     annotations: {
-      ...(node.cordonMark === undefined ? {} : { [cordonMark]: node.cordonMark }),
-      ...(node.cordonedByTalos ? { [talosCordonMark]: "true" } : {}),
+      ...(node.cordonMark === undefined ? {} : { [cordonAnnotation]: node.cordonMark }),
+      ...(node.cordonedByTalos ? { [talosCordonAnnotation]: "true" } : {}),
     },
   };
 }

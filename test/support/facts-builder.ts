@@ -26,7 +26,7 @@ export function buildFacts(
     pods,
     capacities,
     persistentVolumes: cluster.persistentVolumes,
-    leases: { askedAt: now, answeredAt: now, renewals: cluster.renewals },
+    leases: { requestedAt: now, respondedAt: now, renewals: cluster.renewals },
     deprecatedCalls: cluster.deprecatedCalls,
     customResources: cluster.customResources,
     volumes: new Map(snapshot.nodes.map(({ name }) => [name, cluster.volumes])),

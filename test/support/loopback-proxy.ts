@@ -4,7 +4,7 @@ import { connect, createServer as createTcpServer, type Server, type Socket } fr
 export interface LoopbackProxy {
   readonly url: string;
   /** Requested targets in order, each with the credentials that came along. */
-  readonly asked: readonly string[];
+  readonly requests: readonly string[];
   stop(): void;
 }
 
@@ -74,7 +74,7 @@ async function listening(
   const own = typeof address === "object" && address !== null ? address.port : 0;
   return {
     url: `${scheme}://127.0.0.1:${String(own)}`,
-    asked,
+    requests: asked,
     stop: () => {
       for (const socket of sockets) socket.destroy();
       server.close();

@@ -1,7 +1,7 @@
 import type { Plan, UpgradeKubernetes, UpgradeNode } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
-import type { BudgetFacts } from "../../provider/ports";
+import type { PdbFacts } from "../../provider/ports";
 import type {
   AccessFacts,
   DeprecatedCalls,
@@ -29,7 +29,7 @@ export interface PreflightCluster {
   readonly plan: Plan;
   readonly request: Request;
   readonly access: AccessFacts;
-  readonly budgets: readonly BudgetFacts[];
+  readonly budgets: readonly PdbFacts[];
   readonly pods: readonly PlacedPodFacts[];
   readonly capacities: readonly NodeCapacityFacts[];
   readonly persistentVolumes: readonly PersistentVolumeFacts[];
@@ -46,7 +46,7 @@ export interface PreflightCluster {
   /** Why a manifest is rejected, by the same name. */
   readonly refusals?: Readonly<Record<string, string>>;
   /** The error of talosctl for every machine configuration. */
-  readonly complaint: string | undefined;
+  readonly validationError: string | undefined;
 }
 
 /** Three control-plane nodes and two workers, all healthy, to be upgraded to Talos 1.13.0 and Kubernetes 1.35.1. */
@@ -75,7 +75,7 @@ export function healthyCluster(changes: Partial<PreflightCluster> = {}): Preflig
     ],
     manifests: [coreDns],
     objects: { "Deployment kube-system/coredns": coreDns.object },
-    complaint: undefined,
+    validationError: undefined,
     ...changes,
   };
 }
@@ -184,7 +184,7 @@ export function inputOf(
     plan,
     request,
     ports: portsOf(cluster),
-    validate: () => Promise.resolve(cluster.complaint),
+    validate: () => Promise.resolve(cluster.validationError),
     estimatedMs: 3_600_000,
     ...changes,
   };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { execa } from "execa";
-import { scratchFolder, writeText } from "../unit/scripts/fixtures/scratch-folder";
+import { scratchDirectory, writeText } from "../unit/scripts/fixtures/scratch-directory";
 
 describe("skipBecause", () => {
   it("gives the reason to every test that it skips, and to no other", async () => {
-    const root = scratchFolder();
+    const root = scratchDirectory();
     writeText(join(root, ".mocharc.json"), "{}");
     const skipBecause = `const { skipBecause } = require(${JSON.stringify(join(__dirname, "skip-because.js"))});`;
     writeText(

@@ -1,5 +1,5 @@
 import { basename, dirname } from "node:path";
-import type { Flag, Given, Positional } from "../../command-line/command";
+import type { Flag, ParsedArguments, Positional } from "../../command-line/command";
 import type { ValidationError } from "../../../provider/inputs/validation-error";
 import type { StoreSetting } from "../../../provider/backup/settings";
 import { resolvePath } from "../../../provider/model/home-directory";
@@ -93,16 +93,19 @@ export function storeAround(
 
 export const snapshotPositional: Positional = {
   name: "file",
-  means: "snapshot: a path, s3://bucket/key, or https://…",
+  description: "snapshot: a path, s3://bucket/key, or https://…",
 };
 
 export const bucketFlags: Readonly<Record<string, Flag>> = {
-  endpoint: { kind: "text", means: "URL of an S3-compatible server; default: AWS" },
-  region: { kind: "text", means: "region of the bucket; default: from the AWS configuration" },
-  "path-style": { kind: "switch", means: "use path-style URLs for the bucket" },
+  endpoint: { kind: "text", description: "URL of an S3-compatible server; default: AWS" },
+  region: {
+    kind: "text",
+    description: "region of the bucket; default: from the AWS configuration",
+  },
+  "path-style": { kind: "switch", description: "use path-style URLs for the bucket" },
 };
 
-export function bucketAccess({ texts, switches }: Given): BucketAccess {
+export function bucketAccess({ texts, switches }: ParsedArguments): BucketAccess {
   const [endpoint, region] = ["endpoint", "region"].map((name) => texts.get(name));
   return { endpoint, region, pathStyle: switches.has("path-style") };
 }

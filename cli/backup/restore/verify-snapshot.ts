@@ -6,14 +6,14 @@ import {
   type BackupStores,
   type Identities,
   type Restorations,
-  SealingError,
+  EncryptionError,
   StoreError,
 } from "../../../provider/backup/ports";
-import type { ProofLevel } from "../../../provider/backup/settings";
+import type { VerificationLevel } from "../../../provider/backup/settings";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
 import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
-import { proveSnapshot } from "../../../provider/backup/verify/verify-snapshot";
-import { withDigest, type Tally } from "../../../provider/backup/content";
+import { verifySnapshotFile } from "../../../provider/backup/verify/verify-snapshot";
+import { withDigest, type Digest } from "../../../provider/backup/content";
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import { type BackupLocation, type BucketAccess, nameAt, textOf } from "./location";
 import { type ReadableStore, openSnapshotStore, requireFile } from "./open-location";
@@ -27,7 +27,7 @@ interface VerifyPorts {
 interface VerifyOptions {
   readonly location: BackupLocation;
   readonly bucket: BucketAccess;
-  readonly level: ProofLevel;
+  readonly level: VerificationLevel;
   readonly identities: Identities | undefined;
   /** Temporary directory for downloaded and decrypted files, mode 0700. */
   readonly scratch: string;
@@ -35,7 +35,7 @@ interface VerifyOptions {
 
 export interface Verification {
   readonly place: string;
-  readonly level: ProofLevel;
+  readonly level: VerificationLevel;
   /** `unseen` if the snapshot itself is corrupt. */
   readonly manifest: "same" | "absent" | "differs" | "unseen";
   /** One clause per problem. Empty if the snapshot is valid. */
@@ -87,7 +87,7 @@ async function verify(
   const place = textOf(location);
   const manifest = await manifestIfAny(store, manifestNameFor(name));
   const { path, stored } = await materializeSnapshot(ports, store, options);
-  const result = await proveSnapshot(ports.files, path, {
+  const result = await verifySnapshotFile(ports.files, path, {
     level,
     restore: (task) => ports.restorations.restore({ ...task, path, deadlineMs: restoreDeadlineMs }),
   });
@@ -159,7 +159,7 @@ async function wrapReadErrors<Result>(
 }
 
 function isReadError(error: unknown): error is Error {
-  return [StoreError, SealingError, FileError].some((kind) => error instanceof kind);
+  return [StoreError, EncryptionError, FileError].some((kind) => error instanceof kind);
 }
 
 function unreadable(location: BackupLocation, reason: string, cause?: unknown): UpgradeError {
@@ -169,9 +169,9 @@ function unreadable(location: BackupLocation, reason: string, cause?: unknown): 
 
 interface FoundSnapshot {
   /** As stored. */
-  readonly stored: Tally;
+  readonly stored: Digest;
   /** After decryption. */
-  readonly plain: Tally;
+  readonly plain: Digest;
   readonly revision: number;
   /** Undefined if not counted. */
   readonly keys: number | undefined;

@@ -5,7 +5,7 @@ import { groupReader } from "../../../provider/plan/requested";
 import { defaultDurations } from "../../../simulator/cluster/create-cluster";
 import { platforms } from "../../../simulator/cluster/factory/registry";
 import type { SavedReleases } from "../saved-releases";
-import { publicFactory } from "./build-world";
+import { publicFactory } from "./build-cluster";
 import { requestOf } from "./copy-request";
 import { isCoreDns } from "./install-workloads";
 import { withoutNames } from "./not-simulated";

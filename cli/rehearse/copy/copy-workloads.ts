@@ -2,9 +2,9 @@ import { blockingPdbs, isRook, isStalled } from "../../../provider/disruption/pd
 import { isSelected } from "../../../provider/model/kubernetes-objects";
 import type { Request } from "../../../provider/model/request";
 import { groupBy, nameOf } from "../../../provider/model/text";
-import type { BudgetFacts } from "../../../provider/ports";
+import type { PdbFacts } from "../../../provider/ports";
 import {
-  mustLeave,
+  needsEviction,
   type NodeCapacityFacts,
   type PersistentVolumeFacts,
   type PlacedPodFacts,
@@ -17,7 +17,7 @@ import type { CopiedPdb, CopiedPod, CopiedWorkload } from "./schema";
 /** What is read of the workloads of a live cluster. */
 export interface LiveWorkloads {
   readonly pods: readonly PlacedPodFacts[];
-  readonly budgets: readonly BudgetFacts[];
+  readonly budgets: readonly PdbFacts[];
   readonly volumes: readonly PersistentVolumeFacts[];
   /** Of the nodes that are copied. */
   readonly nodes: readonly NodeCapacityFacts[];
@@ -48,7 +48,7 @@ interface SortedGroup extends Group {
 }
 
 interface Index {
-  readonly pdbsOf: (pod: PlacedPodFacts) => readonly BudgetFacts[];
+  readonly pdbsOf: (pod: PlacedPodFacts) => readonly PdbFacts[];
   readonly volumesOf: (pod: PlacedPodFacts) => readonly PersistentVolumeFacts[];
 }
 
@@ -91,7 +91,7 @@ function isRollingOut({ kind, pods }: Group): boolean {
 }
 
 function groupPods(pods: readonly PlacedPodFacts[]): readonly Group[] {
-  const lasting = pods.filter((pod) => mustLeave(pod) && pod.runsToCompletion !== true);
+  const lasting = pods.filter((pod) => needsEviction(pod) && pod.runsToCompletion !== true);
   const groups = groupBy(lasting, (pod) => JSON.stringify(identityOf(pod)));
   return [...groups.values()].flatMap((all) => {
     // Shorter names first, so that the pods of a StatefulSet keep their ordinals.
@@ -206,8 +206,8 @@ interface Covered {
   gained: number;
 }
 
-function coveredPods(groups: readonly SortedGroup[], { pdbsOf }: Index): Map<BudgetFacts, Covered> {
-  const covered = new Map<BudgetFacts, Covered>();
+function coveredPods(groups: readonly SortedGroup[], { pdbsOf }: Index): Map<PdbFacts, Covered> {
+  const covered = new Map<PdbFacts, Covered>();
   const add = (pod: PlacedPodFacts, gained: number): void => {
     for (const pdb of pdbsOf(pod)) {
       const entry = covered.get(pdb) ?? { all: [], gained: 0 };
@@ -225,7 +225,7 @@ function coveredPods(groups: readonly SortedGroup[], { pdbsOf }: Index): Map<Bud
 }
 
 /** The status has `maxUnavailable` and percentages resolved, and no workload is scaled during a simulation. */
-function copyPdb(pdb: BudgetFacts, { all, gained }: Covered): CopiedPdb {
+function copyPdb(pdb: PdbFacts, { all, gained }: Covered): CopiedPdb {
   const { namespace, name, currentHealthy, desiredHealthy, letsUnreadyGo } = pdb;
   const isSatisfied = desiredHealthy > 0 && currentHealthy >= desiredHealthy;
   return {
@@ -236,12 +236,12 @@ function copyPdb(pdb: BudgetFacts, { all, gained }: Covered): CopiedPdb {
 }
 
 /** Rook replaces the PDB of its OSDs by ones that leave out the node that is drained. */
-function isReleased(pdb: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
+function isReleased(pdb: PdbFacts, pods: readonly PlacedPodFacts[]): boolean {
   if (isRook(pdb)) return !pdb.name.endsWith("-pdb");
   return blockingPdbs(pods, [pdb])[0]?.outlook === "on-cordon" || isOperatorUnknown(pdb, pods);
 }
 
-function isOperatorUnknown(pdb: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
+function isOperatorUnknown(pdb: PdbFacts, pods: readonly PlacedPodFacts[]): boolean {
   return blockingPdbs(pods, [pdb])[0]?.outlook === "operator";
 }
 
@@ -251,7 +251,7 @@ function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: In
     pod.placement?.hasOtherRules === true || index.volumesOf(pod).some(({ isZonal }) => isZonal);
   const isAwaited = (pod: PlacedPodFacts): boolean =>
     index.pdbsOf(pod).length > 0 || policyObstacle([pod], live.request.drain) !== undefined;
-  const finishing = live.pods.filter((pod) => mustLeave(pod) && pod.runsToCompletion === true);
+  const finishing = live.pods.filter((pod) => needsEviction(pod) && pod.runsToCompletion === true);
   const pdbNames = (pod: PlacedPodFacts): string => index.pdbsOf(pod).map(nameOf).join();
   const hasStorage = ({ budgets }: LiveWorkloads, name: RegExp) =>
     budgets.some((each) => name.test(each.name));

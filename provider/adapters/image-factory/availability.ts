@@ -1,5 +1,5 @@
 import type { Version } from "../../model/version";
-import type { FactoryVersions, Outcome, Questions } from "./http";
+import type { FactoryVersions, Outcome, ImageQueries } from "./http";
 
 /** The source from which a group of nodes pulls the Talos installer. */
 export interface InstallerSource {
@@ -19,7 +19,7 @@ export type Availability = (typeof availabilities)[number];
 export async function availabilityOf(
   version: Version,
   sources: readonly InstallerSource[],
-  queries: Questions,
+  queries: ImageQueries,
 ): Promise<Availability> {
   const results = await Promise.all(sources.map((source) => atSource(version, source, queries)));
   return availabilities.find((each) => results.includes(each)) ?? "unknown";
@@ -28,7 +28,7 @@ export async function availabilityOf(
 async function atSource(
   version: Version,
   { factory, isDirect, imageOf }: InstallerSource,
-  queries: Questions,
+  queries: ImageQueries,
 ): Promise<Availability> {
   const versions = factory === undefined ? undefined : await queries.versions(factory);
   if (versions?.kind === "answer") {
@@ -45,7 +45,7 @@ async function atSource(
 /** The version lists of the sources' factories, queried at the same time. */
 export function factoryLists(
   sources: readonly InstallerSource[],
-  queries: Questions,
+  queries: ImageQueries,
 ): Promise<readonly Outcome<FactoryVersions>[]> {
   return Promise.all(factoriesOf(sources).map((host) => queries.versions(host)));
 }

@@ -1,5 +1,5 @@
 import type { Finding } from "../../model/plan";
-import { extensionsWithout, ownRepositories } from "../../model/images";
+import { extensionsWithout, customRepositories } from "../../model/images";
 import type { KubernetesImages } from "../../model/node";
 import type { SupportMatrix } from "../../model/releases";
 import { isOlder, type Version } from "../../model/version";
@@ -19,12 +19,18 @@ import {
   versionBroken,
   versionMissing,
 } from "./image-findings";
-import { type PlannedImage, plannedImages, type ReleaseQuestion } from "./planned-images";
-import { type Asked, type ImagePorts, type Outcome, type Questions, questionsTo } from "./http";
+import { type PlannedImage, plannedImages, type ReleaseQuery } from "./planned-images";
+import {
+  type ImageCheckResult,
+  type ImagePorts,
+  type Outcome,
+  type ImageQueries,
+  imageQueries,
+} from "./http";
 
-interface ReleaseCheck extends ReleaseQuestion {
+interface ReleaseCheck extends ReleaseQuery {
   /** Queries that were made while planning. Their results are reused. */
-  readonly questions?: Questions | undefined;
+  readonly questions?: ImageQueries | undefined;
   /** The release data, for suggestions. */
   readonly matrix?: SupportMatrix;
   /** Whether a Talos version may be suggested. By default, every stable one. */
@@ -39,12 +45,12 @@ export async function checkReleases(
   check: ReleaseCheck,
   ports: ImagePorts,
 ): Promise<readonly Finding[]> {
-  const queries = check.questions ?? questionsTo(ports);
+  const queries = check.questions ?? imageQueries(ports);
   const images = plannedImages(check);
   const results = await Promise.all([
     ...images.map((image) => checkImage(image, check, queries)),
     ...images.slice(-1).map((image) => checkPatches(image, check, queries)),
-    askKubernetes(check, queries),
+    checkKubernetesImages(check, queries),
     checkSchematicChanges(images, check.request, queries),
   ]);
   const findings = results.flatMap((part) => part.findings);
@@ -56,8 +62,8 @@ export async function checkReleases(
 async function checkImage(
   image: PlannedImage,
   check: ReleaseCheck,
-  queries: Questions,
-): Promise<Asked> {
+  queries: ImageQueries,
+): Promise<ImageCheckResult> {
   const factory = await checkFactory(image, check, queries);
   if (factory.findings.length > 0) return factory;
   const exists = await queries.exists(image.image);
@@ -69,13 +75,13 @@ async function checkImage(
   return exists.value ? noFindings : { findings: [imageMissing(image)], unknown: factory.unknown };
 }
 
-const noFindings: Asked = { findings: [], unknown: [] };
+const noFindings: ImageCheckResult = { findings: [], unknown: [] };
 
 async function checkFactory(
   image: PlannedImage,
   check: ReleaseCheck,
-  queries: Questions,
-): Promise<Asked> {
+  queries: ImageQueries,
+): Promise<ImageCheckResult> {
   const { request } = check;
   const { built, version } = image;
   if (built?.factory === undefined) return noFindings;
@@ -112,8 +118,8 @@ async function checkFactory(
 async function checkPatches(
   { version, built }: PlannedImage,
   check: ReleaseCheck,
-  queries: Questions,
-): Promise<Asked> {
+  queries: ImageQueries,
+): Promise<ImageCheckResult> {
   if (built?.factory === undefined) return noFindings;
   const versions = await queries.versions(built.factory);
   if (versions.kind === "unknown" || !versions.value.listed.includes(version)) return noFindings;
@@ -138,7 +144,7 @@ function contentOf(schematic: Outcome<string | undefined>): string {
   return schematic.kind === "answer" ? (schematic.value ?? "") : "";
 }
 
-function unknownFindings(unknown: Asked["unknown"]): Finding[] {
+function unknownFindings(unknown: ImageCheckResult["unknown"]): Finding[] {
   const reasons = [...new Set(unknown.map(({ reason }) => reason))];
   return reasons.map((reason) => {
     const subjects = unknown.filter((part) => part.reason === reason).map(({ what }) => what);
@@ -168,13 +174,13 @@ function imagesOf(version: Version, own: KubernetesImages): readonly string[] {
 }
 
 /** Checks that the Kubernetes images of each hop exist. */
-export async function askKubernetes(
+export async function checkKubernetesImages(
   { plan, snapshot, matrix }: Pick<ReleaseCheck, "plan" | "snapshot" | "matrix">,
-  queries: Questions,
-): Promise<Asked> {
+  queries: ImageQueries,
+): Promise<ImageCheckResult> {
   const hops = plan.hops.filter(({ kind }) => kind === "kubernetes");
   const versions = [...new Set(hops.map(({ to }) => to))];
-  const own = ownRepositories(snapshot.nodes);
+  const own = customRepositories(snapshot.nodes);
   const known = (matrix?.kubernetes ?? []).map(({ latest }) => latest);
   const released = goodVersions(known, {});
   const results = await Promise.all(
@@ -189,8 +195,8 @@ export async function askKubernetes(
 async function checkVersion(
   version: Version,
   { own, released }: { readonly own: KubernetesImages; readonly released: readonly Version[] },
-  queries: Questions,
-): Promise<Asked> {
+  queries: ImageQueries,
+): Promise<ImageCheckResult> {
   const responses = await Promise.all(
     imagesOf(version, own).map(async (image) => ({
       image,

@@ -2,14 +2,14 @@ import { fieldsOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { extensionsWithout } from "../../model/images";
 import type { Node, Schematic } from "../../model/node";
-import { fromYaml, longestFile, yamlValue } from "../../model/parse-yaml";
+import { fromYaml, maxFileLength, yamlValue } from "../../model/parse-yaml";
 import type { Request, SchematicCustomization } from "../../model/request";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { PortError } from "../../ports";
 import type { ImageFactory } from "../../ports/images";
 import { listed, onlyName, overlayLost, shortId } from "./image-findings";
-import { type PlannedImage, type ReleaseQuestion, schematicFactories } from "./planned-images";
-import type { Asked, Questions } from "./http";
+import { type PlannedImage, type ReleaseQuery, schematicFactories } from "./planned-images";
+import type { ImageCheckResult, ImageQueries } from "./http";
 
 /** Nodes with the same current schematic, extensions and target schematic. */
 interface SchematicChange {
@@ -29,8 +29,8 @@ interface SchematicChange {
 export async function checkSchematicChanges(
   images: readonly PlannedImage[],
   request: Request,
-  queries: Questions,
-): Promise<Asked> {
+  queries: ImageQueries,
+): Promise<ImageCheckResult> {
   const findings = await Promise.all(
     schematicChanges(images).map(async (change) => {
       const content = await nextContent(change, request, queries);
@@ -68,7 +68,7 @@ function changeOf(
 async function nextContent(
   { to, factory }: SchematicChange,
   { schematic }: Request,
-  queries: Questions,
+  queries: ImageQueries,
 ): Promise<string | undefined> {
   return schematic?.id === to ? schematic.canonicalYaml : contentAt(factory, to, queries);
 }
@@ -76,7 +76,7 @@ async function nextContent(
 async function contentAt(
   factory: string | undefined,
   id: string,
-  queries: Questions,
+  queries: ImageQueries,
 ): Promise<string | undefined> {
   if (factory === undefined) return undefined;
   const known = await queries.schematic(factory, id);
@@ -96,7 +96,7 @@ function isSchematic(content: string): boolean {
 async function lostOverlay(
   { from, to, nodes, factory }: SchematicChange,
   content: string,
-  queries: Questions,
+  queries: ImageQueries,
 ): Promise<Finding[]> {
   if (from === undefined) return [];
   const runs = schematicOverlay((await contentAt(from.factory ?? factory, from.id, queries)) ?? "");
@@ -158,7 +158,7 @@ export function schematicExtensions(yaml: string): readonly string[] {
 
 /** Returns no fields if the YAML is invalid. */
 function readSchematic(yaml: string): Readonly<Record<string, unknown>> {
-  const read = fromYaml(yaml, longestFile, yamlValue);
+  const read = fromYaml(yaml, maxFileLength, yamlValue);
   return fieldsOf(read.kind === "value" ? read.value : undefined);
 }
 
@@ -166,10 +166,7 @@ function readSchematic(yaml: string): Readonly<Record<string, unknown>> {
  * Uploads the request's schematic, if it has one, to every factory that builds an image from it. Must run before a
  * node pulls that image. Throws SCHEMATIC_NOT_POSTED or SCHEMATIC_ID_DIFFERS.
  */
-export async function publishSchematic(
-  query: ReleaseQuestion,
-  factory: ImageFactory,
-): Promise<void> {
+export async function publishSchematic(query: ReleaseQuery, factory: ImageFactory): Promise<void> {
   const { schematic } = query.request;
   if (schematic === undefined) return;
   for (const host of schematicFactories(query)) await ensureSchematic(factory, host, schematic);

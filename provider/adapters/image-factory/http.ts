@@ -6,14 +6,14 @@ import type { Version } from "../../model/version";
 import type { FactoryExtension, ImageFactory, ImageRegistry } from "../../ports/images";
 import { requestLimiter } from "../../ports/requests";
 
-export interface Question {
+export interface WebRequest {
   readonly method: "GET" | "HEAD" | "POST" | "DELETE";
   readonly url: URL;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
 }
 
-export interface Answer {
+export interface WebResponse {
   readonly status: number;
   readonly headers: Headers;
   /** The final URL, after redirects. */
@@ -33,7 +33,7 @@ const maxBytes = 4 * 1024 * 1024;
  * Sends an HTTP request and returns the response, whatever its status. Makes up to three attempts on 429 and 5xx, but
  * only one if the host is unreachable. Throws PortError `unreachable`, or `other` for a bad redirect or response.
  */
-export async function ask(request: Question, options: WebOptions): Promise<Answer> {
+export async function sendRequest(request: WebRequest, options: WebOptions): Promise<WebResponse> {
   for (const wait of retryDelaysMs) {
     const response = await follow(request, options);
     if (!isTransient(response)) return response;
@@ -43,11 +43,11 @@ export async function ask(request: Question, options: WebOptions): Promise<Answe
   return follow(request, options);
 }
 
-function isTransient({ status }: Answer): boolean {
+function isTransient({ status }: WebResponse): boolean {
   return status === 429 || status >= 500;
 }
 
-async function follow(request: Question, options: WebOptions): Promise<Answer> {
+async function follow(request: WebRequest, options: WebOptions): Promise<WebResponse> {
   let current = request;
   for (let redirects = 0; redirects <= maxRedirects; redirects++) {
     const response = await sendOnce(current, options);
@@ -59,7 +59,7 @@ async function follow(request: Question, options: WebOptions): Promise<Answer> {
 }
 
 /** Never forwards credentials to another origin, and never redirects a POST. */
-function redirected(request: Question, location: string): Question {
+function redirected(request: WebRequest, location: string): WebRequest {
   if (request.method === "POST") throw failure(request.url, "redirected a POST request");
   const url = resolveAddress(location, request.url);
   if (url === undefined) throw failure(request.url, "redirected to an invalid URL");
@@ -71,9 +71,9 @@ function redirected(request: Question, location: string): Question {
 }
 
 async function sendOnce(
-  { method, url, headers, body }: Question,
+  { method, url, headers, body }: WebRequest,
   options: WebOptions,
-): Promise<Answer> {
+): Promise<WebResponse> {
   if (!isAllowed(url, options)) throw failure(url, "cannot be contacted over plain HTTP");
   try {
     const init = {
@@ -113,7 +113,7 @@ function failure(url: URL, what: string): PortError {
 }
 
 /** Converts an unexpected status to PortError: `not-permitted` for 401 and 403, `not-found` for 404, else `other`. */
-export function statusError({ status, url, text }: Answer): PortError {
+export function statusError({ status, url, text }: WebResponse): PortError {
   return new PortError({
     kind: kindOf(status),
     message: `${url.host} returned HTTP ${status}${meaningOf(status)}${detailOf(text)}`,
@@ -242,7 +242,7 @@ export interface FactoryVersions {
 }
 
 /** Factory and registry queries for one plan. Each result is cached. */
-export interface Questions {
+export interface ImageQueries {
   exists(image: string): Promise<Outcome<boolean>>;
   versions(factory: string): Promise<Outcome<FactoryVersions>>;
   /** The value is undefined if the factory does not have the schematic. */
@@ -252,7 +252,7 @@ export interface Questions {
 
 const maxConcurrentQueries = 8;
 
-export function questionsTo({ factory, registry }: ImagePorts): Questions {
+export function imageQueries({ factory, registry }: ImagePorts): ImageQueries {
   const cache = new Map<string, Promise<Outcome<unknown>>>();
   const limit = requestLimiter(maxConcurrentQueries);
   const once = <T>(name: string, query: () => Promise<T>): Promise<Outcome<T>> => {
@@ -301,7 +301,7 @@ async function outcomeOf<T>(query: () => Promise<T>): Promise<Outcome<T>> {
 }
 
 /** Findings, plus what could not be checked and why. */
-export interface Asked {
+export interface ImageCheckResult {
   readonly findings: readonly Finding[];
   readonly unknown: readonly { readonly what: string; readonly reason: string }[];
 }

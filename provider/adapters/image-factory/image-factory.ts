@@ -4,10 +4,10 @@ import type { FactoryExtension, ImageFactory, ImageRegistry } from "../../ports/
 import { parseImageReference } from "../../model/images";
 import {
   addressOf,
-  type Answer,
-  ask,
+  type WebResponse,
+  sendRequest,
   mirrorOf,
-  type Question,
+  type WebRequest,
   resolveAddress,
   statusError,
   type WebOptions,
@@ -21,9 +21,9 @@ export function imageFactory(options: WebOptions): ImageFactory {
   const send = (
     factory: string,
     path: string,
-    request: Omit<Question, "url"> = { method: "GET" },
-  ): Promise<Answer> =>
-    ask({ ...request, url: new URL(path, addressOf(factory, options)) }, options);
+    request: Omit<WebRequest, "url"> = { method: "GET" },
+  ): Promise<WebResponse> =>
+    sendRequest({ ...request, url: new URL(path, addressOf(factory, options)) }, options);
   return {
     schematic: async (factory, id) => {
       const response = await send(factory, `/schematics/${id}`);
@@ -54,11 +54,11 @@ export function imageFactory(options: WebOptions): ImageFactory {
  * A factory's 404 mentions the schematic (internal/frontend/http/configuration.go). A 404 from any other server does
  * not mean that the schematic is missing.
  */
-function isFactory({ text }: Answer): boolean {
+function isFactory({ text }: WebResponse): boolean {
   return /schematic/i.test(text);
 }
 
-function createdId(factory: string, response: Answer): string {
+function createdId(factory: string, response: WebResponse): string {
   if (response.status === 404 || response.status === 405) throw notFactory(factory);
   if (response.status !== 201 && response.status !== 200) throw statusError(response);
   const id = fieldOf(parseJson(factory, response), "id");
@@ -66,7 +66,7 @@ function createdId(factory: string, response: Answer): string {
   return id;
 }
 
-function readList(factory: string, response: Answer): readonly unknown[] {
+function readList(factory: string, response: WebResponse): readonly unknown[] {
   if (response.status === 404 && response.text.includes("page not found"))
     throw notFactory(factory);
   if (response.status !== 200) throw statusError(response);
@@ -76,7 +76,7 @@ function readList(factory: string, response: Answer): readonly unknown[] {
   return list;
 }
 
-function readVersions(factory: string, response: Answer): readonly Version[] {
+function readVersions(factory: string, response: WebResponse): readonly Version[] {
   return readList(factory, response).flatMap((tag) =>
     typeof tag === "string" ? (parseVersion(tag) ?? []) : [],
   );
@@ -87,7 +87,7 @@ function readExtension(entry: unknown): FactoryExtension[] {
   return typeof name === "string" ? [{ name }] : [];
 }
 
-function parseJson(factory: string, { text }: Answer): unknown {
+function parseJson(factory: string, { text }: WebResponse): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
@@ -118,7 +118,7 @@ function raise(error: PortError): never {
 export function imageRegistry(options: WebOptions): ImageRegistry {
   return {
     exists: async (reference) => {
-      const request = registryQuestion(reference, options);
+      const request = manifestRequest(reference, options);
       if (request === undefined) {
         throw new PortError({ kind: "other", message: `${reference} is not an image reference` });
       }
@@ -128,25 +128,25 @@ export function imageRegistry(options: WebOptions): ImageRegistry {
 }
 
 /** Some registries and proxies do not support HEAD. */
-async function sendAnonymously(request: Question, options: WebOptions): Promise<Answer> {
+async function sendAnonymously(request: WebRequest, options: WebOptions): Promise<WebResponse> {
   const response = await sendWithToken(request, options);
   return response.status === 405 ? sendWithToken({ ...request, method: "GET" }, options) : response;
 }
 
-async function sendWithToken(request: Question, options: WebOptions): Promise<Answer> {
-  const response = await ask(request, options);
+async function sendWithToken(request: WebRequest, options: WebOptions): Promise<WebResponse> {
+  const response = await sendRequest(request, options);
   if (response.status !== 401) return response;
   const token = await bearerToken(response, options);
   if (token === undefined) return response;
   const headers = { ...request.headers, authorization: `Bearer ${token}` };
-  return ask({ ...request, url: response.url, headers }, options);
+  return sendRequest({ ...request, url: response.url, headers }, options);
 }
 
 /**
  * 400 over HTTPS means that a factory cannot build the image (internal/frontend/http/http.go, MatchError), so it counts
  * as missing. Over plain HTTP, 400 may only mean that the server requires HTTPS.
  */
-function manifestExists(response: Answer): boolean {
+function manifestExists(response: WebResponse): boolean {
   const isRefused = response.status === 400 && response.url.protocol === "https:";
   if (response.status === 404 || isRefused) return false;
   if (response.status >= 200 && response.status < 300) return true;
@@ -165,7 +165,7 @@ const accept = [
  * The request for an image's manifest (OCI distribution specification, "Pulling manifests"), or undefined for an
  * invalid reference. As in containerd, the tag defaults to `latest` and the registry to Docker Hub.
  */
-export function registryQuestion(reference: string, options: WebOptions): Question | undefined {
+export function manifestRequest(reference: string, options: WebOptions): WebRequest | undefined {
   const image = parseImageReference(reference);
   if (image === undefined) return undefined;
   const host = image.registry ?? "docker.io";
@@ -195,14 +195,14 @@ interface Challenge {
  * `not-permitted` if anonymous access is denied.
  */
 export async function bearerToken(
-  refused: Answer,
+  refused: WebResponse,
   options: WebOptions,
 ): Promise<string | undefined> {
   const challenge = readChallenge(refused.headers.get("www-authenticate") ?? "");
   const url = challenge && resolveAddress(challenge.realm, refused.url);
   if (challenge === undefined || url === undefined) return undefined;
   for (const [name, value] of challenge.parameters) url.searchParams.set(name, value);
-  const response = await ask({ method: "GET", url }, options);
+  const response = await sendRequest({ method: "GET", url }, options);
   if (response.status !== 200) throw statusError(response);
   const token = tokenIn(response.text);
   if (token !== undefined) return token;

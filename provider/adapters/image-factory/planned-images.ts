@@ -5,7 +5,7 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 
-export interface ReleaseQuestion {
+export interface ReleaseQuery {
   readonly plan: Plan;
   readonly request: Request;
   readonly snapshot: ClusterSnapshot;
@@ -22,7 +22,7 @@ export interface PlannedImage extends Pick<UpgradeNode, "replacedExtensions"> {
 }
 
 /** The distinct installer images of the plan. */
-export function plannedImages({ plan, request, snapshot }: ReleaseQuestion): PlannedImage[] {
+export function plannedImages({ plan, request, snapshot }: ReleaseQuery): PlannedImage[] {
   const nodesByName = new Map(snapshot.nodes.map((node) => [node.name, node]));
   const moves = plan.hops
     .flatMap(({ changes }) => changes)
@@ -39,7 +39,7 @@ export function plannedImages({ plan, request, snapshot }: ReleaseQuestion): Pla
 }
 
 /** The factories that build images from the request's own schematic. They need it before a node pulls. */
-export function schematicFactories(query: ReleaseQuestion): readonly string[] {
+export function schematicFactories(query: ReleaseQuery): readonly string[] {
   const id = query.request.schematic?.id;
   const own = plannedImages(query).filter(
     ({ built }) => id !== undefined && built?.schematic === id,

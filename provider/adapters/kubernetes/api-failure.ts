@@ -92,7 +92,7 @@ function isParseError(error: unknown): boolean {
 }
 
 /** Runs a conversion of a response. Throws PortError if the response is malformed. */
-export function madeOf<T>(call: string, make: () => T): T {
+export function convertResponse<T>(call: string, make: () => T): T {
   try {
     return make();
   } catch (error) {

@@ -4,8 +4,8 @@ import { Agent, type AgentOptions } from "node:https";
 import { createSecureContext, type SecureContext } from "node:tls";
 import type { KubeConfig, User } from "@kubernetes/client-node";
 import { redact, rememberSecrets } from "../../errors/redact";
-import { programIn } from "../../model/text";
-import { answerWithin } from "../../ports/waiting";
+import { executableOf } from "../../model/text";
+import { withTimeout } from "../../ports/waiting";
 import { codeOf, FileError } from "../../ports/file-error";
 import { fileLimits, readUpTo } from "../../ports/file-limits";
 import { tunnelAgent } from "../system/proxies";
@@ -136,11 +136,11 @@ function fetchedAuthentication(
   return async () => {
     const { config, proxyUrl = proxy } = await (loaded ??= loadKubeconfig(kubeconfig));
     try {
-      const fetched = await answerWithin(timeoutMs, fetchAuthentication(config, proxyUrl));
+      const fetched = await withTimeout(timeoutMs, fetchAuthentication(config, proxyUrl));
       if (tokenFile === undefined) return fetched;
       // The client ignores tokenFile, which takes precedence over an inline token (Kubernetes: client-go
       // tools/clientcmd/api/types.go).
-      const bytes = await answerWithin(timeoutMs, readUpTo(tokenFile, fileLimits.default));
+      const bytes = await withTimeout(timeoutMs, readUpTo(tokenFile, fileLimits.default));
       const token = bytes.toString().trim();
       return { ...fetched, headers: { ...fetched.headers, Authorization: `Bearer ${token}` } };
     } catch (error) {
@@ -216,7 +216,7 @@ function explainAuthFailure(user: User | null, error: unknown): string {
 
 /** The client uses a failed plugin's stderr as the error message. */
 function pluginProblem(command: string, error: unknown): string {
-  const name = `its credential plugin ${programIn([command])}`;
+  const name = `its credential plugin ${executableOf([command])}`;
   // Node's spawn error quotes the full command.
   const code = error instanceof Error && "syscall" in error ? codeOf(error) : "";
   if (code === "ENOENT") return `${name} is not installed here`;

@@ -8,7 +8,7 @@ import type {
 } from "@kubernetes/client-node";
 import { claimsOf, isSelected, parseQuantity } from "../../model/kubernetes-objects";
 import { parseVersion } from "../../model/version";
-import { type BudgetFacts, type KubernetesNodeFacts, type PodFacts, PortError } from "../../ports";
+import { type PdbFacts, type KubernetesNodeFacts, type PodFacts, PortError } from "../../ports";
 import {
   type Capacity,
   hasFinished,
@@ -136,7 +136,7 @@ function hasCondition(
 }
 
 /** `pods` may include pods from other namespaces. */
-export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFacts[]): BudgetFacts {
+export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFacts[]): PdbFacts {
   const namespace = budget.metadata?.namespace ?? "";
   const { currentHealthy = 0, desiredHealthy = 0 } = budget.status ?? {};
   const alive = pods.filter(
@@ -295,7 +295,7 @@ interface Requesting {
  * staging/src/k8s.io/component-helpers/resource/helpers.go, PodRequests).
  */
 export function podRequests(spec: V1PodSpec | undefined): Capacity {
-  if (spec === undefined) return nothing;
+  if (spec === undefined) return zeroCapacity;
   const podLevel = spec.resources?.requests;
   const ofContainers = containerRequests(spec.containers, spec.initContainers ?? []);
   const requested = {
@@ -311,7 +311,7 @@ function containerRequests(
   containers: readonly Requesting[],
   initContainers: readonly Requesting[],
 ): Capacity {
-  let sidecars = nothing;
+  let sidecars = zeroCapacity;
   const initPeaks: Capacity[] = [];
   for (const container of initContainers) {
     const own = requestsOf(container);
@@ -329,7 +329,7 @@ function requestsOf({ resources }: Requesting): Capacity {
 /** Quantities by resource name, as in `resources.requests`. */
 type ResourceList = Readonly<Record<string, string>>;
 
-export const nothing: Capacity = { cpuMillis: 0, memoryBytes: 0 };
+export const zeroCapacity: Capacity = { cpuMillis: 0, memoryBytes: 0 };
 
 /** Missing resources count as zero. Fractions round up, as in the scheduler. */
 export function capacityOf(list: ResourceList | undefined): Capacity {
@@ -345,7 +345,7 @@ export function sumOf(capacities: readonly Capacity[]): Capacity {
       cpuMillis: sum.cpuMillis + cpuMillis,
       memoryBytes: sum.memoryBytes + memoryBytes,
     }),
-    nothing,
+    zeroCapacity,
   );
 }
 

@@ -2,7 +2,7 @@ import type { AgentOptions } from "node:https";
 import { isAbsolute } from "node:path";
 import { type Fields, isFields, listOf, textIn } from "../../model/fields";
 import { resolvePath } from "../../model/home-directory";
-import { fromYaml, longestFile, withoutCircles, yamlValue } from "../../model/parse-yaml";
+import { fromYaml, maxFileLength, rejectCircular, yamlValue } from "../../model/parse-yaml";
 import { PortError } from "../../ports";
 
 /** The server and credentials of one kubeconfig context. Secret. */
@@ -94,7 +94,7 @@ function entryOf(list: unknown, name: unknown, kind: string): Fields | undefined
 
 /** The parser's own errors may quote the input. */
 function readYaml(text: string): Fields | undefined {
-  const read = fromYaml(text, longestFile, yamlValue);
+  const read = fromYaml(text, maxFileLength, yamlValue);
   if (read.kind === "problem") throw new KubeconfigError(`it ${read.problem}`);
   return isFields(read.value) ? read.value : undefined;
 }
@@ -115,7 +115,7 @@ type CompletedKubeconfig =
  * neither change, or is not a kubeconfig, is returned unchanged. Secret.
  */
 export function completeKubeconfig(text: string): CompletedKubeconfig {
-  const read = fromYaml(text, longestFile, (yaml) => withoutCircles(yamlValue(yaml)));
+  const read = fromYaml(text, maxFileLength, (yaml) => rejectCircular(yamlValue(yaml)));
   if (read.kind === "problem" || !isFields(read.value)) return { kind: "kubeconfig", text };
   const config = read.value;
   const names = listOf(config.contexts).flatMap(({ name }) => textIn(name) ?? []);
@@ -160,8 +160,8 @@ interface Reference {
  * tools/clientcmd/loader.go, ResolveLocalPaths). Input without relative paths, or that is not a kubeconfig, is
  * returned unchanged. Secret.
  */
-export function withFilesBeside(kubeconfig: string, directory: string): string {
-  const read = fromYaml(kubeconfig, longestFile, (text) => withoutCircles(yamlValue(text)));
+export function resolveRelativePaths(kubeconfig: string, directory: string): string {
+  const read = fromYaml(kubeconfig, maxFileLength, (text) => rejectCircular(yamlValue(text)));
   if (read.kind === "problem" || !isFields(read.value)) return kubeconfig;
   const references = referencesIn(read.value).filter(isRelative);
   if (references.length === 0) return kubeconfig;
@@ -205,7 +205,7 @@ interface PodCredentials {
   readonly certificateAuthority: string;
 }
 
-export const serviceAccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
+export const serviceAccountDirectory = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /** A kubeconfig for the cluster that this process runs in. Secret. */
 export function inClusterKubeconfig({

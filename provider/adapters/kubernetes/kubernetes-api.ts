@@ -18,7 +18,7 @@ import {
 import {
   type ApiFailure,
   isTransient,
-  madeOf,
+  convertResponse,
   readFailure,
   toPortError,
   unlessAbsent,
@@ -107,9 +107,9 @@ function podCalls(client: Client, read: ReadCluster) {
       const budgets = await read(listBudgets, (open) =>
         listAll<V1PodDisruptionBudget>(open, "/apis/policy/v1/poddisruptionbudgets"),
       );
-      const namespaces = madeOf(listBudgets, () => [...new Set(budgets.map(namespaceOf))]);
+      const namespaces = convertResponse(listBudgets, () => [...new Set(budgets.map(namespaceOf))]);
       const pods = await Promise.all(namespaces.map((namespace) => podsOf(namespace, read)));
-      return madeOf(listBudgets, () =>
+      return convertResponse(listBudgets, () =>
         budgets.map((budget) =>
           budgetFacts(budget, pods[namespaces.indexOf(namespaceOf(budget))] ?? []),
         ),

@@ -31,7 +31,7 @@ export interface KubernetesClient {
   readonly get: (path: string, accept?: string) => Promise<unknown>;
   readonly getText: (path: string) => Promise<string>;
   /** A request with a body but no side effects, so it can be retried. A JSON POST by default. Returns parsed JSON. */
-  readonly ask: (
+  readonly query: (
     request: Pick<KubernetesWrite, "path" | "body"> & Partial<KubernetesWrite>,
   ) => Promise<unknown>;
   /**
@@ -72,7 +72,7 @@ export function kubernetesClient(
   return {
     get: async (path, accept = "application/json") => jsonOf(await read(path, accept)),
     getText: (path) => read(path, "text/plain"),
-    ask: async ({ path, body, method = "POST", contentType = "application/json" }) =>
+    query: async ({ path, body, method = "POST", contentType = "application/json" }) =>
       jsonOf(
         await send({
           method,

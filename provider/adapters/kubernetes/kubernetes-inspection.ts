@@ -57,7 +57,7 @@ export function kubernetesInspection(
       }),
     permits: (call) =>
       read(`check permission to ${call.verb} ${call.resource}`, (client) =>
-        askPermission(client, call),
+        checkPermission(client, call),
       ),
     object: objectFinder(read),
     refusal: refusalFinder(read),
@@ -115,7 +115,7 @@ function refusalFinder(read: ReadCluster): KubernetesInspection["refusal"] {
     if (resource === undefined) return undefined;
     const path = `${pathOf(manifest, resource)}?${dryRun}`;
     try {
-      await read(`dry-run ${manifest.kind} ${manifest.name}`, ({ ask }) =>
+      await read(`dry-run ${manifest.kind} ${manifest.name}`, ({ query: ask }) =>
         ask({
           ...{ method: "PATCH", contentType: "application/apply-patch+yaml" },
           ...{ path, body: manifest.object },
@@ -142,8 +142,8 @@ function pathOf(reference: ObjectReference, { name, namespaced }: ServedResource
 const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
 
 /** Checks whether the current user may make a call. The review is not persisted. */
-export async function askPermission(
-  client: Pick<KubernetesClient, "ask">,
+export async function checkPermission(
+  client: Pick<KubernetesClient, "query">,
   call: ApiCall,
 ): Promise<boolean> {
   const [resource, subresource] = call.resource.split("/");
@@ -156,7 +156,7 @@ export async function askPermission(
     ...(call.name === undefined ? {} : { name: call.name }),
   };
   const inNamespace = namespace === "" ? {} : { namespace };
-  const review = (await client.ask({
+  const review = (await client.query({
     path,
     body: {
       apiVersion: "authorization.k8s.io/v1",

@@ -1,5 +1,5 @@
 import { fieldsOf, parseJson, textIn } from "../../model/fields";
-import type { OutsideResponse } from "../../ports/external";
+import type { ExternalResponse } from "../../ports/external";
 import { isRefusedByApiServer, type ServiceProxy, type ServiceRequest } from "../../ports/services";
 import { toPortError } from "./api-failure";
 import { HttpFailure } from "./http-exchange";
@@ -39,7 +39,7 @@ async function send(
   { get, write }: KubernetesClient,
   path: string,
   { method, body }: ServiceRequest,
-): Promise<OutsideResponse> {
+): Promise<ExternalResponse> {
   try {
     const text =
       method === "GET"

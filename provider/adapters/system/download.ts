@@ -22,9 +22,9 @@ export interface PublishedFile {
 
 export interface DownloadLimits {
   /** Timeout for the response headers. A server that exceeds it counts as unreachable. */
-  readonly answerMs: number;
+  readonly responseTimeoutMs: number;
   /** A download that receives no data for this long counts as interrupted. */
-  readonly silenceMs: number;
+  readonly idleTimeoutMs: number;
   /** Hosts that were unreachable earlier and are not tried again. */
   readonly unreachable: Set<string>;
   /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
@@ -148,13 +148,16 @@ interface IdleTimeout {
 }
 
 // Aborts after responseTimeoutMs without a response, and then after idleTimeoutMs without data.
-function startIdleTimeout({ answerMs, silenceMs }: DownloadLimits): IdleTimeout {
+function startIdleTimeout({
+  responseTimeoutMs,
+  idleTimeoutMs: silenceMs,
+}: DownloadLimits): IdleTimeout {
   const controller = new AbortController();
   const giveUpAfter = (milliseconds: number) =>
     setTimeout(() => {
       controller.abort(new Error(`no data received for ${milliseconds / 1000} s`));
     }, milliseconds);
-  let timer = giveUpAfter(answerMs);
+  let timer = giveUpAfter(responseTimeoutMs);
   return {
     signal: controller.signal,
     restart: () => {

@@ -35,7 +35,7 @@ export interface EngineLog extends Pick<Reporter, "status" | "info" | "warn"> {
    * False if there was an engine and it does not respond within the timeout (5000 by default). In that case nothing
    * records what this process does.
    */
-  answers(withinMs?: number): Promise<boolean>;
+  isReachable(withinMs?: number): Promise<boolean>;
   /** Resolves when all lines have been sent. */
   flush(): Promise<void>;
   close(): void;
@@ -87,7 +87,7 @@ function printingLog(print: (line: string) => void): EngineLog {
     row: ({ label }, line) => {
       if (line !== "") print(`${label}: ${line}`);
     },
-    answers: () => Promise.resolve(true),
+    isReachable: () => Promise.resolve(true),
     flush: () => Promise.resolve(),
     close: () => undefined,
   };
@@ -141,7 +141,7 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
         fallback.row(row, line);
       });
     },
-    answers: (withinMs = sendTimeoutMs) =>
+    isReachable: (withinMs = sendTimeoutMs) =>
       new Promise((resolve) => {
         client.waitForReady(Date.now() + withinMs, (error) => {
           resolve(error === undefined);

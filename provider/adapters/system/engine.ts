@@ -53,7 +53,7 @@ function callIgnoringErrors(listener: () => void): void {
 
 interface EngineWatchOptions {
   /** Whether the engine is reachable. */
-  readonly answers: () => Promise<boolean>;
+  readonly isEngineReachable: () => Promise<boolean>;
   /** Called once, after two consecutive failed probes. */
   readonly onGone: () => void;
   /** Probe interval, 500 by default. */
@@ -64,11 +64,15 @@ interface EngineWatchOptions {
  * Probes the engine's address. That is the only way to detect a killed engine, which is not this process's parent and
  * closes none of its pipes. Returns a function that stops probing. Does not keep the process alive.
  */
-export function watchEngine({ answers, onGone, everyMs = 500 }: EngineWatchOptions): () => void {
+export function watchEngine({
+  isEngineReachable,
+  onGone,
+  everyMs = 500,
+}: EngineWatchOptions): () => void {
   let isProbing = false;
   let misses = 0;
   const probe = async (): Promise<void> => {
-    const isReachable = await answers();
+    const isReachable = await isEngineReachable();
     misses = isReachable ? 0 : misses + 1;
     if (misses < 2) return;
     clearInterval(timer);

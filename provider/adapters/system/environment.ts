@@ -23,7 +23,7 @@ export interface Environment {
   /** Directories in PATH, in order. */
   readonly searchPath: readonly string[];
   /** This package's subdirectory of `${XDG_CACHE_HOME}`, or of `~/.cache` (macOS: `~/Library/Caches`). */
-  readonly cacheFolder: string;
+  readonly cacheDirectory: string;
   /** All variables. Each child process receives the ones it needs. */
   readonly variables: Readonly<Record<string, string>>;
 }
@@ -45,7 +45,7 @@ export function readEnvironment(
     etcd: pathIn(source, "PULUMI_TALOS_UPGRADE_ETCD"),
     etcdutl: pathIn(source, "PULUMI_TALOS_UPGRADE_ETCDUTL"),
     searchPath: (source.PATH ?? "").split(separator).filter((directory) => directory !== ""),
-    cacheFolder: join(cacheHome(source, platform), "pulumi-talos-upgrade"),
+    cacheDirectory: join(cacheHome(source, platform), "pulumi-talos-upgrade"),
     variables: definedVariables(source),
   };
 }

@@ -1,10 +1,15 @@
 import { basename, delimiter, dirname, resolve } from "node:path";
 import { rememberSecrets } from "../../errors/redact";
-import { ask } from "../image-factory/http";
-import { programIn } from "../../model/text";
+import { sendRequest } from "../image-factory/http";
+import { executableOf } from "../../model/text";
 import type { Clock } from "../../ports";
-import { ownWords } from "../../ports/file-error";
-import type { External, OutsideProgram, OutsideRequest, ProgramEnd } from "../../ports/external";
+import { lastErrorLines } from "../../ports/file-error";
+import type {
+  External,
+  ExternalCommand,
+  ExternalRequest,
+  ExternalCommandResult,
+} from "../../ports/external";
 import { runChild } from "./run-child";
 import { expandHome } from "../../model/home-directory";
 
@@ -17,7 +22,7 @@ interface ExternalOptions {
 }
 
 /** Runs local commands and sends requests to user-configured URLs. */
-export function outside({ clock, variables, searchPath }: ExternalOptions): External {
+export function systemExternal({ clock, variables, searchPath }: ExternalOptions): External {
   return {
     run: (program) => run(program, variables),
     problemWithProgram: (command, directory) =>
@@ -32,14 +37,14 @@ export function outside({ clock, variables, searchPath }: ExternalOptions): Exte
         headers: { ...headers, ...(body === undefined ? {} : json) },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       };
-      const { status, text } = await ask(request, options);
+      const { status, text } = await sendRequest(request, options);
       return { status, text };
     },
   };
 }
 
 /** fetch rejects URLs that contain credentials. */
-function withoutCredentials(address: OutsideRequest["url"]): {
+function withoutCredentials(address: ExternalRequest["url"]): {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
 } {
@@ -59,9 +64,9 @@ const inheritedVariables =
   /^(?:HOME|PATH|TMPDIR|LANG|LC_ALL|SSL_CERT_(?:FILE|DIR)|(?:https?|no|all)_proxy|XDG_\w+)$/i;
 
 async function run(
-  { command, environment, deadlineMs, signal, onLine, secretsFolder }: OutsideProgram,
+  { command, environment, deadlineMs, signal, onLine, secretsFolder }: ExternalCommand,
   variables: ExternalOptions["variables"],
-): Promise<ProgramEnd> {
+): Promise<ExternalCommandResult> {
   const { runChild } = await import("./run-child.js");
   const [name = "", ...argv] = command;
   const path = expandHome(name, variables["HOME"]);
@@ -73,11 +78,11 @@ async function run(
     },
     { deadlineMs, ...(signal && { signal }), ...(onLine && { onLine }) },
   );
-  const lastLines = ownWords(end.stderr || end.stdout, 2)
+  const lastLines = lastErrorLines(end.stderr || end.stdout, 2)
     .join(" | ")
     .slice(0, 200);
   const output = lastLines === "" ? "" : `: ${lastLines}`;
-  const program = programIn(command);
+  const program = executableOf(command);
   if (end.notStarted !== undefined) {
     const outcome = `${program} cannot be started (${end.notStarted})${hintAt(path)}`;
     return { exitCode: undefined, outcome };
@@ -109,7 +114,7 @@ async function problemWithProgram(
     home,
   }: { directory: string; searchPath: readonly string[]; home: string | undefined },
 ): Promise<string | undefined> {
-  const { isProgram } = await import("./run-child.js");
+  const { isExecutable } = await import("./run-child.js");
   const path = expandHome(command[0] ?? "", home);
   const isPath = /[/\\]/.test(path);
   const directories = isPath ? [""] : searchPath;
@@ -117,8 +122,8 @@ async function problemWithProgram(
   const files = directories.flatMap((searchDirectory) =>
     extensions.map((extension) => resolve(directory, searchDirectory, `${path}${extension}`)),
   );
-  for (const file of files) if (await isProgram(file)) return undefined;
-  const program = programIn(command);
+  for (const file of files) if (await isExecutable(file)) return undefined;
+  const program = executableOf(command);
   const file = isPath
     ? resolve(directory, expandHome(program, home))
     : `${program} in PATH (${searchPath.join(delimiter)})`;
@@ -156,5 +161,5 @@ export async function commitFile(
   if (end.exitCode === 0) return undefined;
   if (end.notStarted !== undefined) return "git cannot be started";
   if (end.timedOut) return "git timed out after 5 min";
-  return ownWords(`${end.stdout}\n${end.stderr}`, 2).join(" | ") || "git failed";
+  return lastErrorLines(`${end.stdout}\n${end.stderr}`, 2).join(" | ") || "git failed";
 }

@@ -4,7 +4,7 @@ import { chmod, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:f
 import { basename, dirname, join } from "node:path";
 import type { FileFacts, Files } from "../../ports";
 import { fileLimits, readUpTo } from "../../ports/file-limits";
-import { answerWhileFed, answerWithin, piecesWithin } from "../../ports/waiting";
+import { withConsumerTimeout, withTimeout, withChunkTimeout } from "../../ports/waiting";
 import { codeOf, FileError, withFileError } from "../../ports/file-error";
 
 // Timeouts, because a network file system can hang.
@@ -27,7 +27,7 @@ export const systemFiles: Files = {
       // Preserve the file's encoding. An unreadable file is simply replaced.
       const before = await readRange(path, 0, 3).catch(() => new Uint8Array());
       await writeAtomically(path, mode, encodeText(text, before));
-      await removeAbandonedHalves(path);
+      await removeAbandonedPartials(path);
     }),
   makeDirectory: (path, mode) =>
     onDisk("create the directory", path, async () => {
@@ -39,7 +39,7 @@ export const systemFiles: Files = {
   readBytes: (path, offset, length) => onDisk("read", path, () => readRange(path, offset, length)),
   sha256: (path, length) => onDisk("read", path, () => hashPrefix(path, length), bigFileMs),
   list: (directory) => onDisk("read the directory", directory, () => factsIn(directory)),
-  stream: (path) => withReadErrors(path, piecesWithin(callMs, readChunks(path))),
+  stream: (path) => withReadErrors(path, withChunkTimeout(callMs, readChunks(path))),
   writeStream: (path, content, mode) => writeContent(path, content, mode),
   rename: (from, to) =>
     onDisk("rename", from, async () => {
@@ -55,7 +55,7 @@ function onDisk<T>(
   operation: () => Promise<T>,
   ms: number = callMs,
 ): Promise<T> {
-  return withFileError(action, path, () => answerWithin(ms, operation()));
+  return withFileError(action, path, () => withTimeout(ms, operation()));
 }
 
 async function unlessAbsent<T>(read: Promise<T>): Promise<T | undefined> {
@@ -84,7 +84,7 @@ async function writeContent(
   };
   try {
     await withFileError("write", path, () =>
-      answerWhileFed(bigFileMs, watched(), (content) => writeAtomically(path, mode, content)),
+      withConsumerTimeout(bigFileMs, watched(), (content) => writeAtomically(path, mode, content)),
     );
   } catch (error) {
     throw failure === undefined ? error : failure.error;
@@ -97,7 +97,7 @@ async function writeAtomically(
   mode: number,
   content: string | Uint8Array | AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const temporary = halfWrittenPath(path);
+  const temporary = partialFilePath(path);
   try {
     const file = await open(temporary, "wx", mode);
     try {
@@ -186,12 +186,12 @@ async function hashPrefix(path: string, length: number): Promise<string> {
 const abandonedMs = 600_000;
 
 /** A unique temporary path next to the destination. */
-export function halfWrittenPath(path: string): string {
+export function partialFilePath(path: string): string {
   return join(dirname(path), `${prefixOf(path)}${randomBytes(6).toString("hex")}${suffix}`);
 }
 
 /** Removes partial files that killed writers left next to `path`. Never throws. */
-export async function removeAbandonedHalves(path: string): Promise<void> {
+export async function removeAbandonedPartials(path: string): Promise<void> {
   try {
     const directory = dirname(path);
     const partials = (await readdir(directory)).filter((name) => isPartialOf(path, name));

@@ -6,7 +6,7 @@ import { connect as secure, type ConnectionOptions } from "node:tls";
 import { Readable } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { rememberSecrets } from "../../errors/redact";
-import { answerWithin } from "../../ports/waiting";
+import { withTimeout } from "../../ports/waiting";
 import { codeOf } from "../../ports/file-error";
 
 /** Timeout for connecting to a server through its proxy. */
@@ -89,7 +89,7 @@ async function byConnect(proxy: URL, { host, port }: ProxiedServer, timeout: num
   // The request may still fail after the timeout.
   request.on("error", () => undefined);
   request.end();
-  const connected = answerWithin(timeout, once(request, "connect"));
+  const connected = withTimeout(timeout, once(request, "connect"));
   connected.catch(() => request.destroy());
   const [response, socket] = (await connected) as [{ statusCode: number }, Socket];
   if (response.statusCode === 200) return socket;

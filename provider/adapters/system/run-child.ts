@@ -3,7 +3,7 @@ import { access, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { redactOutput } from "../../errors/redact";
 import type { CommandOptions, CommandResult } from "../../ports";
-import { answerWithin } from "../../ports/waiting";
+import { withTimeout } from "../../ports/waiting";
 
 /** A command to run without a shell. */
 export interface Program {
@@ -33,7 +33,7 @@ export interface ChildOptions extends CommandOptions {
   readonly hasSecretOutput?: boolean;
 }
 
-export interface ChildEnd extends CommandResult {
+export interface ChildResult extends CommandResult {
   /** Node's error code, if the child could not be started. */
   readonly notStarted: string | undefined;
 }
@@ -42,10 +42,10 @@ export interface ChildEnd extends CommandResult {
 const statTimeoutMs = 10_000;
 
 /** Whether the path is an executable file. */
-export async function isProgram(path: string): Promise<boolean> {
+export async function isExecutable(path: string): Promise<boolean> {
   try {
-    await answerWithin(statTimeoutMs, access(path, constants.X_OK));
-    return (await answerWithin(statTimeoutMs, stat(path))).isFile();
+    await withTimeout(statTimeoutMs, access(path, constants.X_OK));
+    return (await withTimeout(statTimeoutMs, stat(path))).isFile();
   } catch {
     return false;
   }
@@ -58,7 +58,7 @@ const readingMs = 1_000;
  * Runs a command to completion. At the deadline it is interrupted, then killed. Failures are returned, not thrown.
  * Secrets are redacted from the output.
  */
-export async function runChild(program: Program, options: ChildOptions): Promise<ChildEnd> {
+export async function runChild(program: Program, options: ChildOptions): Promise<ChildResult> {
   // Loaded lazily: execa takes almost as long to load as the rest of a preview, and many previews run no command.
   const { execa } = await import("execa");
   const { deadlineMs, signal, onLine, graceMs = 10_000, patienceMs = 60_000 } = options;
@@ -86,7 +86,7 @@ export async function runChild(program: Program, options: ChildOptions): Promise
     setTimeout(() => setImmediate(release), readingMs).unref();
   });
   // Even SIGKILL cannot end a process that is blocked on a dead disk, and execa would wait forever.
-  const end = await answerWithin(deadlineMs + patienceMs, child).catch(() => undefined);
+  const end = await withTimeout(deadlineMs + patienceMs, child).catch(() => undefined);
   const isInterrupted = end === undefined || end.timedOut || end.isCanceled;
   return {
     notStarted:

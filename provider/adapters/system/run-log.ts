@@ -1,7 +1,7 @@
 import { appendFile, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { redact } from "../../errors/redact";
-import { answerWithin } from "../../ports/waiting";
+import { withTimeout } from "../../ports/waiting";
 
 /** A log file with timestamped lines. No method throws, because logging must never stop an upgrade. */
 export interface RunLog {
@@ -40,7 +40,7 @@ export function openRunLog(path: string): RunLog {
     },
     end: () => {
       write("");
-      return answerWithin(flushTimeoutMs, written).catch(() => undefined);
+      return withTimeout(flushTimeoutMs, written).catch(() => undefined);
     },
   };
 }

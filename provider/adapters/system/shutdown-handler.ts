@@ -11,14 +11,14 @@ let isEnding = false;
  * How long to wait for asynchronous actions. Pulumi kills a provider 5 s after SIGINT
  * (sdk/go/common/util/cmdutil/child_unix.go), and talosctl's supervisor takes another second.
  */
-export const lastWordsMs = 2_500;
+export const shutdownTimeoutMs = 2_500;
 
 /**
  * Runs a short action on SIGINT, SIGTERM or SIGHUP. The signal then has its usual effect: other listeners handle it,
  * or it terminates the process. Asynchronous actions are awaited for up to `shutdownTimeoutMs` or until the next
  * signal; other listeners then receive the signal twice. Returns a function that unregisters the action.
  */
-export function beforeSignalEnd(action: Action): () => void {
+export function onShutdownSignal(action: Action): () => void {
   // Prepended: some libraries, such as execa, only terminate the process if theirs is the last listener, so this one
   // must be gone when they run.
   if (actions.size === 0 && !isEnding)
@@ -52,7 +52,7 @@ async function endAfter(
   signal: NodeJS.Signals,
 ): Promise<void> {
   isEnding = true;
-  const time = new Promise((resolve) => setTimeout(resolve, lastWordsMs));
+  const time = new Promise((resolve) => setTimeout(resolve, shutdownTimeoutMs));
   await Promise.race([Promise.allSettled(promises), time]);
   stopListening();
   if (process.listenerCount(signal) === 0) endBy(signal);

@@ -12,21 +12,21 @@ import { Socket } from "node:net";
 import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { codeOf, FileError, unusableFile } from "../../ports/file-error";
-import { beforeSignalEnd } from "./shutdown-handler";
+import { onShutdownSignal } from "./shutdown-handler";
 
 /** A directory with mode 0700, for secrets that a child process must read from files. */
-export interface ScratchFolder {
+export interface TemporaryDirectory {
   readonly path: string;
   /** Writes a file, mode 0600, and returns its path. Throws FILE_UNUSABLE. */
   write(name: string, text: string): string;
   /** A file that exists only while it is used. */
-  lend(name: string, text: string): LentFile;
+  transientFile(name: string, text: string): TransientFile;
   /** Removes the directory recursively. Idempotent. */
   remove(): void;
 }
 
 /** A secret that is on disk only while in use, so that a process killed between uses leaves nothing behind. */
-export interface LentFile {
+export interface TransientFile {
   readonly path: string;
   /** Keeps the file on disk, mode 0600, until `work` and all concurrent uses finish. Throws FILE_UNUSABLE. */
   use<T>(work: () => Promise<T>): Promise<T>;
@@ -42,7 +42,7 @@ let stopWatchingSignals = (): void => undefined;
  * removes it immediately, even if another listener keeps the process alive. Any leftovers are removed when the next
  * directory is created. Throws FILE_UNUSABLE.
  */
-export function makeScratchFolder(parent: string = tmpdir()): ScratchFolder {
+export function makeTemporaryDirectory(parent: string = tmpdir()): TemporaryDirectory {
   removeAbandoned(parent, prefix);
   const path = makePrivateDirectory(parent);
   watchForExit();
@@ -51,7 +51,7 @@ export function makeScratchFolder(parent: string = tmpdir()): ScratchFolder {
   return {
     path,
     write: (name, text) => writePrivate(join(path, name), text),
-    lend: (name, text) => lentFile(join(path, name), text),
+    transientFile: (name, text) => lentFile(join(path, name), text),
     remove: () => {
       removeNow(path);
       if (live.size === 0) stopWatching();
@@ -60,10 +60,10 @@ export function makeScratchFolder(parent: string = tmpdir()): ScratchFolder {
 }
 
 /** Runs `work` with a temporary directory and always removes it afterwards. */
-export async function withScratchFolder<T>(
-  work: (directory: ScratchFolder) => Promise<T>,
+export async function withTemporaryDirectory<T>(
+  work: (directory: TemporaryDirectory) => Promise<T>,
 ): Promise<T> {
-  const directory = makeScratchFolder();
+  const directory = makeTemporaryDirectory();
   try {
     return await work(directory);
   } finally {
@@ -84,7 +84,7 @@ function writePrivate(file: string, text: string): string {
   return file;
 }
 
-function lentFile(path: string, text: string): LentFile {
+function lentFile(path: string, text: string): TransientFile {
   let users = 0;
   return {
     path,
@@ -128,7 +128,7 @@ function removeAll(): void {
 function watchForExit(): void {
   if (live.size > 0) return;
   process.on("exit", removeAll);
-  stopWatchingSignals = beforeSignalEnd(removeAll);
+  stopWatchingSignals = onShutdownSignal(removeAll);
 }
 
 function stopWatching(): void {

@@ -1,5 +1,5 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import { remembered } from "../../model/memoize";
+import { memoize } from "../../model/memoize";
 
 /** PEM credentials of a talosconfig context. `key` is secret. */
 export interface TalosCredentials {
@@ -52,7 +52,7 @@ function decode(base64: string): string {
 }
 
 /** Cached, because every lifecycle call parses the same two certificates. Unlike keys, they are not secret. */
-const readCertificate = remembered(10, (base64): X509Certificate | undefined => {
+const readCertificate = memoize(10, (base64): X509Certificate | undefined => {
   try {
     return new X509Certificate(decode(base64));
   } catch {

@@ -4,9 +4,9 @@ import { isScalar } from "yaml";
 import { type Fields, isFields, textIn } from "../../model/fields";
 import {
   fromYaml,
-  longestAnswer,
-  longestFile,
-  withoutCircles,
+  maxResponseLength,
+  maxFileLength,
+  rejectCircular,
   yamlDocuments,
   yamlValue,
 } from "../../model/parse-yaml";
@@ -129,7 +129,7 @@ function organizationsOf(subject: { readonly O?: string | string[] } | undefined
  * Throws if the YAML is invalid or too long.
  */
 export function manifestFacts(yaml: string): ManifestFacts[] {
-  const read = fromYaml(yaml, longestAnswer, (text) => withoutCircles(yamlValue(text)));
+  const read = fromYaml(yaml, maxResponseLength, (text) => rejectCircular(yamlValue(text)));
   if (read.kind === "problem") throw new Error(read.problem);
   const items = read.value;
   return (Array.isArray(items) ? items : []).filter(isFields).map(factsOf);
@@ -234,7 +234,7 @@ export function diagnosticLine(spec: SpecValue): string {
 export function parseSpec(yaml: string): SpecValue {
   const read = fromYaml(
     yaml,
-    longestFile,
+    maxFileLength,
     (text) => yamlValue(text, { schema: "failsafe" }) as SpecValue | null,
   );
   if (read.kind === "problem") throw new Error(read.problem);
@@ -290,7 +290,7 @@ export function unwrapMachineConfiguration(yaml: string): string {
   if (/^(?:\s*#.*\n)*\s*(?:---[ \t]*\n\s*)?[A-Za-z][\w.-]*:(?:\s|$)/.test(yaml)) return yaml;
   const literal = unwrapLiteral(yaml);
   if (literal !== undefined) return literal;
-  const read = fromYaml(yaml, longestAnswer, (text) => yamlDocuments(text));
+  const read = fromYaml(yaml, maxResponseLength, (text) => yamlDocuments(text));
   const documents = read.kind === "value" ? read.value : [];
   const [only] = documents.length === 1 ? documents : [];
   const contents = only?.errors.length === 0 ? only.contents : undefined;

@@ -65,8 +65,8 @@ export const image = { name: text(2) };
 /** A chunk of a file. */
 export const data = { bytes: bytes(2) };
 
-export type Resource = NonNullable<Message<typeof resourceAnswer>["resource"]>;
-export const resourceAnswer = {
+export type Resource = NonNullable<Message<typeof resourceResponse>["resource"]>;
+export const resourceResponse = {
   resource: message(1, {
     metadata: message(1, { id: text(3) }),
     spec: message(2, { yamlSpec: text(2) }),

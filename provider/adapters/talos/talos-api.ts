@@ -1,6 +1,6 @@
 import { PortError, type TalosApi } from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
-import { type Endpoint, endpointsBeside, type TalosAccess } from "./talosconfig";
+import { type Endpoint, otherEndpoints, type TalosAccess } from "./talosconfig";
 import { lazyTalosClient, type TalosApiOptions } from "./lazy-client";
 import {
   accessFacts,
@@ -187,7 +187,7 @@ function otherEndpointsFinder(
     return name;
   };
   return (node) =>
-    endpointsBeside(node, {
+    otherEndpoints(node, {
       endpoints,
       nameOf: (endpoint) => nameOf(endpoint, { endpoint }),
       nameOfNode: (each) => nameOf(each, { node: each }),

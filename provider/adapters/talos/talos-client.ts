@@ -167,7 +167,7 @@ function machineCalls(invoke: Invoke) {
 }
 
 function resourceCalls(invoke: Invoke) {
-  const response = messages.resourceAnswer;
+  const response = messages.resourceResponse;
   return {
     resource: async (target, { namespace, type }, id) => {
       const request = [namespace, type, id];

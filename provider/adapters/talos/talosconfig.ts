@@ -2,7 +2,7 @@ import { isIP, isIPv6 } from "node:net";
 import { Scalar } from "yaml";
 import { shellQuote } from "../../errors/config-command";
 import type { Fields } from "../../model/fields";
-import { fromYaml, longestFile, yamlDocument, yamlValue } from "../../model/parse-yaml";
+import { fromYaml, maxFileLength, yamlDocument, yamlValue } from "../../model/parse-yaml";
 import { decodeCredentials, notYetValid, type TalosCredentials } from "./credentials";
 
 /** The endpoints and credentials of one talosconfig context. Secret. */
@@ -44,7 +44,7 @@ interface TalosconfigOptions {
 
 /** Parses a talosconfig (Talos v1.14 pkg/machinery/client/config/config.go) and reports all its problems. */
 export function parseTalosconfig(text: string, options: TalosconfigOptions): ParsedTalosconfig {
-  const read = fromYaml(text, longestFile, (yaml) => yamlValue(yaml, { schema: "failsafe" }));
+  const read = fromYaml(text, maxFileLength, (yaml) => yamlValue(yaml, { schema: "failsafe" }));
   if (read.kind === "problem") return problem(`it ${read.problem}`, { cause: "syntax" });
   const file = fieldsOf(read.value);
   if (file === undefined)
@@ -232,7 +232,7 @@ interface EndpointNames {
  * The endpoints that belong to other nodes, because the node's own endpoint goes down when it reboots. Returns all
  * endpoints if none is known to belong to another node.
  */
-export async function endpointsBeside(node: string, names: EndpointNames): Promise<string[]> {
+export async function otherEndpoints(node: string, names: EndpointNames): Promise<string[]> {
   const [nodeName, ...endpointNames] = await Promise.all([
     names.nameOfNode(node),
     ...names.endpoints.map(names.nameOf),

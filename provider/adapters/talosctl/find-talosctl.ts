@@ -11,7 +11,7 @@ import {
   parseVersion,
   type Version,
 } from "../../model/version";
-import { isProgram } from "../system/run-child";
+import { isExecutable } from "../system/run-child";
 import { readVersion } from "./talosctl";
 
 export interface TalosctlRequest {
@@ -45,13 +45,13 @@ export function defectOf(
 /** Binary versions by path. */
 export type VersionsAhead = ReadonlyMap<string, Version>;
 
-export interface TalosctlPlaces {
+export interface TalosctlLocations {
   /** An explicit path. If set, no other location is searched. */
   readonly explicit: string | undefined;
   /** Directories in PATH, in order. */
   readonly searchPath: readonly string[];
   /** The cache directory, which contains `talosctl/<version>/<platform>-<arch>/talosctl`. */
-  readonly cacheFolder: string;
+  readonly cacheDirectory: string;
   /** As Node.js names them: `linux`, `darwin`; `x64`, `arm64`. */
   readonly platform: string;
   readonly arch: string;
@@ -72,7 +72,7 @@ export interface FoundTalosctl {
  */
 export async function findTalosctl(
   request: TalosctlRequest,
-  locations: TalosctlPlaces,
+  locations: TalosctlLocations,
 ): Promise<FoundTalosctl> {
   const wanted = highestVersion([...request.running, ...(request.target ? [request.target] : [])]);
   const exact = request.target ?? wanted;
@@ -98,7 +98,7 @@ export async function findTalosctl(
  */
 export async function readVersionsAhead(
   target: Version | undefined,
-  locations: TalosctlPlaces,
+  locations: TalosctlLocations,
 ): Promise<VersionsAhead> {
   const versionOf = versionReader(new Map(), locations.environment);
   const expected = (await candidates(locations)).filter(
@@ -135,19 +135,19 @@ interface Candidate {
   readonly named: Version | undefined;
 }
 
-async function candidates(locations: TalosctlPlaces): Promise<readonly Candidate[]> {
+async function candidates(locations: TalosctlLocations): Promise<readonly Candidate[]> {
   if (locations.explicit !== undefined) return [{ path: locations.explicit, named: undefined }];
   const { own, released } = namesOfTalosctl(locations);
   const onPath = locations.searchPath.flatMap((directory) =>
     [own, released].map((name) => ({ path: join(directory, name), named: undefined })),
   );
   const all = [...onPath, ...(await cached(locations))];
-  const exists = await Promise.all(all.map(({ path }) => isProgram(path)));
+  const exists = await Promise.all(all.map(({ path }) => isExecutable(path)));
   return all.filter((_, index) => exists[index]);
 }
 
 /** The usual file name of talosctl, and the name of its release asset. */
-export function namesOfTalosctl({ platform, arch }: Pick<TalosctlPlaces, "platform" | "arch">): {
+export function namesOfTalosctl({ platform, arch }: Pick<TalosctlLocations, "platform" | "arch">): {
   readonly own: string;
   readonly released: string;
 } {
@@ -156,9 +156,9 @@ export function namesOfTalosctl({ platform, arch }: Pick<TalosctlPlaces, "platfo
   return { own: `talosctl${extension}`, released: `talosctl-${system}-${processor}${extension}` };
 }
 
-async function cached(locations: TalosctlPlaces): Promise<Candidate[]> {
-  const { cacheFolder, platform, arch } = locations;
-  const directory = join(cacheFolder, "talosctl");
+async function cached(locations: TalosctlLocations): Promise<Candidate[]> {
+  const { cacheDirectory, platform, arch } = locations;
+  const directory = join(cacheDirectory, "talosctl");
   const names = await readdir(directory).catch((): string[] => []);
   return names.flatMap((name) => {
     const named = parseVersion(name);
@@ -201,7 +201,7 @@ type VersionReader = (path: string) => Promise<Version | undefined>;
 
 function versionReader(
   known: VersionsAhead,
-  environment: TalosctlPlaces["environment"],
+  environment: TalosctlLocations["environment"],
 ): VersionReader {
   return async (path) => {
     try {
@@ -215,7 +215,7 @@ function versionReader(
 
 function notFound(search: {
   readonly request: TalosctlRequest;
-  readonly locations: TalosctlPlaces;
+  readonly locations: TalosctlLocations;
   readonly wanted: Version | undefined;
   readonly found: readonly FoundTalosctl[];
   readonly unusable: readonly string[];
@@ -233,7 +233,7 @@ function notFound(search: {
   const values = {
     looked:
       locations.explicit === undefined
-        ? `PATH and ${join(locations.cacheFolder, "talosctl")}`
+        ? `PATH and ${join(locations.cacheDirectory, "talosctl")}`
         : `PULUMI_TALOS_UPGRADE_TALOSCTL=${locations.explicit}`,
     seen: seen.length === 0 ? "nothing" : seen.join(", "),
     wanted: wanted === undefined ? "any version" : `${minorOf(wanted)} or newer`,

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { BackupPorts, FileFacts } from "../../ports";
 import { reasonOf } from "../../errors/upgrade-error";
 import {
-  baseOfPlace,
+  baseOfLocation,
   isWorkingFile,
   leftoverAgeMs,
   type NamedCluster,
@@ -69,7 +69,7 @@ async function clear(
     const chosen = choose(await files.list(directory), clock.now());
     const kept = chosen.length === 0 ? [] : await needed();
     for (const { name } of chosen) {
-      if (kept.includes(baseOfPlace(name) ?? "")) continue;
+      if (kept.includes(baseOfLocation(name) ?? "")) continue;
       await files.remove(join(directory, name));
       reporter.info(`Removed ${name} from ${directory}: ${why}.`);
     }

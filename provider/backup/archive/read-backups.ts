@@ -1,12 +1,12 @@
 import { reasonOf } from "../../errors/upgrade-error";
 import type { Reporter } from "../../ports";
 import { requestLimiter } from "../../ports/requests";
-import { manifestEnding } from "../file-names";
+import { manifestSuffix } from "../file-names";
 import {
   type BackupManifest,
   contentOf,
   filesOf,
-  longestManifest,
+  maxManifestLength,
   parseManifest,
 } from "../manifest";
 import {
@@ -24,11 +24,11 @@ export type Listing =
       readonly kind: "listed";
       readonly place: string;
       /** Newest first. */
-      readonly backups: readonly PlacedBackup[];
+      readonly backups: readonly LocatedBackup[];
     }
   | { readonly kind: "failed"; readonly place: string; readonly reason: string };
 
-export type PlacedBackup = StoredBackup & {
+export type LocatedBackup = StoredBackup & {
   /** Path or URL of the snapshot. */
   readonly snapshotPlace: string;
 };
@@ -117,7 +117,7 @@ export async function readBackups(
     const names = [file.name, ...filesOf(manifest)];
     const size = names.reduce((sum, name) => sum + (sizes.get(name) ?? 0), 0);
     const isComplete = contentOf(manifest).every((each) => sizes.get(each.name) === each.size);
-    backups.push({ base: file.name.slice(0, -manifestEnding.length), manifest, size, isComplete });
+    backups.push({ base: file.name.slice(0, -manifestSuffix.length), manifest, size, isComplete });
   }
   return backups.toSorted((left, right) => right.manifest.takenAt - left.manifest.takenAt);
 }
@@ -134,10 +134,10 @@ async function manifestIn(
   store: BackupStore,
   { name, size }: StoredFile,
 ): Promise<BackupManifest | undefined> {
-  if (!name.endsWith(manifestEnding) || size > longestManifest) return undefined;
+  if (!name.endsWith(manifestSuffix) || size > maxManifestLength) return undefined;
   const manifest = await readManifest(store, name);
   // Retention deletes the files that a manifest lists, so they must not belong to another backup.
-  const base = name.slice(0, -manifestEnding.length);
+  const base = name.slice(0, -manifestSuffix.length);
   return manifest !== undefined && filesOf(manifest).every((file) => file.startsWith(`${base}.`))
     ? manifest
     : undefined;
@@ -152,7 +152,7 @@ export async function readManifest(
   let size = 0;
   for await (const chunk of store.read(name)) {
     size += chunk.length;
-    if (size > longestManifest) return undefined;
+    if (size > maxManifestLength) return undefined;
     chunks.push(chunk);
   }
   return parseManifest(Buffer.concat(chunks).toString("utf8"));

@@ -1,10 +1,10 @@
 import { reasonOf } from "../../errors/upgrade-error";
 import { type BackupPorts, type FileFacts, timeOfDay } from "../../ports";
-import { baseOfPlace, leftoverAgeMs, expectedManifestName, manifestEnding } from "../file-names";
+import { baseOfLocation, leftoverAgeMs, expectedManifestName, manifestSuffix } from "../file-names";
 import { filesOf } from "../manifest";
 import { type BackupStore, withStore } from "../ports";
 import {
-  type BackupKeeping,
+  type BackupStorage,
   nameOf,
   type Retention,
   type StoreSetting,
@@ -22,7 +22,7 @@ interface RetentionOptions {
   readonly clusterName: string;
   /** Absolute path of the backup directory. */
   readonly directory: string;
-  readonly keeping: Pick<BackupKeeping, "stores" | "retention">;
+  readonly keeping: Pick<BackupStorage, "stores" | "retention">;
   /** Base names of the backups that an unfinished run may need. Called only if something may be removed. */
   readonly needed: () => Promise<readonly string[]>;
   /** Path or URL of this run's snapshot. It is kept even if clock skew makes others look newer. */
@@ -84,7 +84,7 @@ async function expiredAmong(
   now: number,
 ): Promise<readonly StoredBackup[]> {
   if (retention === undefined) return [];
-  const protectedBases = [...(await needed()), baseOfPlace(accepted) ?? []].flat();
+  const protectedBases = [...(await needed()), baseOfLocation(accepted) ?? []].flat();
   return chooseExpired(backups, retention, { now, needed: protectedBases });
 }
 
@@ -153,7 +153,7 @@ async function removeBackup(
   store: BackupStore,
   { base, manifest }: StoredBackup,
 ): Promise<string | undefined> {
-  for (const name of [...filesOf(manifest), `${base}${manifestEnding}`]) {
+  for (const name of [...filesOf(manifest), `${base}${manifestSuffix}`]) {
     const removal = await store.remove(name);
     if (removal.kind === "held") return `${name}: ${removal.reason}`;
   }

@@ -2,11 +2,11 @@ import { join } from "node:path";
 import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import type { BackupPorts } from "../../ports";
 import { readBack } from "../content";
-import { manifestEnding } from "../file-names";
+import { manifestSuffix } from "../file-names";
 import { type BackupFile, type BackupFiles, type BackupManifest, manifestText } from "../manifest";
-import { type BackupStore, SealingError, withStore } from "../ports";
+import { type BackupStore, EncryptionError, withStore } from "../ports";
 import { verifiedContent, type Encrypt, encryptInPlace } from "../encryption/encrypt";
-import { type BackupKeeping, nameOf, type StoreSetting, storesOf } from "../settings";
+import { type BackupStorage, nameOf, type StoreSetting, storesOf } from "../settings";
 import { uploadOfFile, encryptedUploadOf, storeFiles } from "./store-files";
 
 /**
@@ -15,7 +15,7 @@ import { uploadOfFile, encryptedUploadOf, storeFiles } from "./store-files";
  */
 export async function requireStores(
   ports: Pick<BackupPorts, "backupStores" | "reporter">,
-  { stores, required }: Pick<BackupKeeping, "stores" | "required">,
+  { stores, required }: Pick<BackupStorage, "stores" | "required">,
 ): Promise<void> {
   const unusable: { readonly store: string; readonly reason: string }[] = [];
   for (const setting of stores) {
@@ -65,7 +65,7 @@ export interface PendingBackup {
   readonly facts: Omit<BackupManifest, "snapshot" | "machineConfigurations">;
   /** The snapshot before it was encrypted. */
   readonly plain: BackupManifest["snapshot"]["plain"];
-  readonly keeping: Pick<BackupKeeping, "stores" | "required">;
+  readonly keeping: Pick<BackupStorage, "stores" | "required">;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -120,7 +120,7 @@ async function finalizeLocally(
       : await encryptInPlace(ports, clear, { encrypt, signal });
   const finalized = { ...backup, files: { ...files, snapshot }, encrypt: undefined };
   const text = manifestText(manifestOf(finalized, finalized.files));
-  await ports.files.writeText(join(directory, `${base}${manifestEnding}`), text, 0o600);
+  await ports.files.writeText(join(directory, `${base}${manifestSuffix}`), text, 0o600);
   return finalized;
 }
 
@@ -153,7 +153,7 @@ async function writeToStores(
 /** Whether the snapshot caused the error, rather than the store. */
 function isSnapshotError(error: unknown): boolean {
   return (
-    error instanceof SealingError ||
+    error instanceof EncryptionError ||
     (error instanceof UpgradeError && error.code === "BACKUP_UNPROVEN")
   );
 }
@@ -190,7 +190,7 @@ async function writeToStore(
   await storeFiles(ports, store, {
     files: [snapshot, ...machineConfigurations.map((file) => uploadOfFile(ports, file))],
     manifest: {
-      name: `${base}${manifestEnding}`,
+      name: `${base}${manifestSuffix}`,
       text: () => {
         const stored = { name: snapshot.name, ...snapshot.digest() };
         return manifestText(manifestOf(backup, { snapshot: stored, machineConfigurations }));
@@ -230,6 +230,6 @@ async function removeLocal(
 ): Promise<void> {
   // Remove the manifest first, because files without one do not count as a backup. If we wrote no local manifest, an
   // existing one belongs to a store whose path resolves to this directory.
-  if (hasManifest) await files.remove(join(directory, `${base}${manifestEnding}`));
+  if (hasManifest) await files.remove(join(directory, `${base}${manifestSuffix}`));
   for (const { path } of [snapshot, ...machineConfigurations]) await files.remove(path);
 }

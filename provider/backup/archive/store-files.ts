@@ -1,5 +1,5 @@
 import type { BackupPorts } from "../../ports";
-import { once, readBack, withDigest, type Tally, digestOfBytes, withProgress } from "../content";
+import { once, readBack, withDigest, type Digest, digestOfBytes, withProgress } from "../content";
 import { encryptedSuffix } from "../file-names";
 import type { LocalFile } from "../manifest";
 import type { BackupStore, SizedContent } from "../ports";
@@ -18,7 +18,7 @@ export interface UploadFile {
   readonly name: string;
   readonly content: SizedContent;
   /** The expected size and checksum in the store. Call it after the content has been consumed. */
-  readonly digest: () => Tally;
+  readonly digest: () => Digest;
 }
 
 /**

@@ -1,16 +1,16 @@
 import { access, stat } from "node:fs/promises";
 import { constants } from "node:fs";
 import { dirname, join } from "node:path";
-import { answerWithin } from "../../ports/waiting";
+import { withTimeout } from "../../ports/waiting";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Files } from "../../ports";
 import { codeOf, isDiskFull } from "../../ports/file-error";
-import { SealingError } from "../ports";
+import { EncryptionError } from "../ports";
 import { encryptionFailed } from "../encryption/encrypt";
 
 /** For previews: checks without writing that the directory could be created. Throws BACKUP_FOLDER_UNWRITABLE. */
 export async function assertCanHoldBackups(directory: string): Promise<void> {
-  const reason = await answerWithin(checkTimeoutMs, problemAt(directory)).catch(
+  const reason = await withTimeout(checkTimeoutMs, problemAt(directory)).catch(
     (error: unknown) => `${directory}: ${error instanceof Error ? error.message : String(error)}`,
   );
   if (reason === undefined) return;
@@ -53,7 +53,7 @@ export async function prepareDirectory(
   directory: string,
 ): Promise<void> {
   try {
-    await makeFolder(files, directory);
+    await makeBackupDirectory(files, directory);
     // Write a probe file, because the mode does not reveal a read-only file system.
     const probe = join(directory, ".write-probe");
     await files.writeText(probe, "", 0o600);
@@ -64,7 +64,7 @@ export async function prepareDirectory(
 }
 
 /** Creates an owner-only directory that git ignores. An existing `.gitignore` is kept. */
-export async function makeFolder(
+export async function makeBackupDirectory(
   files: Pick<Files, "makeDirectory" | "size" | "writeText">,
   directory: string,
 ): Promise<void> {
@@ -74,7 +74,7 @@ export async function makeFolder(
 }
 
 /** Runs `work` in the backup directory and converts its failures to UpgradeError. */
-export async function inFolder<Result>(
+export async function withDirectoryErrors<Result>(
   directory: string,
   work: () => Promise<Result>,
 ): Promise<Result> {
@@ -82,7 +82,7 @@ export async function inFolder<Result>(
     return await work();
   } catch (error) {
     if (error instanceof UpgradeError) throw error;
-    throw error instanceof SealingError
+    throw error instanceof EncryptionError
       ? encryptionFailed(error.message, error)
       : directoryError(directory, error);
   }

@@ -22,7 +22,7 @@ const inCheckout: LossRisk = {
 };
 
 /** Warns in a preview about ephemeral backup locations. It does not throw, because `pulumi up` may run elsewhere. */
-export async function tellLastingBackup(
+export async function warnIfBackupEphemeral(
   request: Requested,
   machine: Machine,
   reporter: Pick<Reporter, "warn">,
@@ -36,7 +36,7 @@ export async function tellLastingBackup(
 }
 
 /** Throws INPUTS_WRONG if every backup location is ephemeral. */
-export async function requireLastingBackup(request: Requested, machine: Machine): Promise<void> {
+export async function requirePersistentBackup(request: Requested, machine: Machine): Promise<void> {
   const { risks, isLost } = await assessLocations(request, machine);
   if (!isLost) return;
   const property = request.backupKeeping.stores.length === 0 ? "backup.directory" : "backup.stores";

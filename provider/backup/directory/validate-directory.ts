@@ -1,6 +1,6 @@
 import { isAbsolute, join, relative, sep } from "node:path";
 import { configSetCommand } from "../../errors/config-command";
-import { defaultBackupFolder } from "../../inputs/defaults";
+import { defaultBackupDirectory } from "../../inputs/defaults";
 import type { ValidationError } from "../../inputs/validation-error";
 import { path } from "../../inputs/fields";
 import { isObject } from "../../inputs/unknown-values";
@@ -24,7 +24,7 @@ export function takingNoBackup({ programDirectory }: InputContext): InputContext
 
 /** The absolute path of the backup directory. */
 export function backupDirectory(given: string | undefined, context: InputContext): string {
-  return resolvePath(context.programDirectory, given ?? defaultBackupFolder);
+  return resolvePath(context.programDirectory, given ?? defaultBackupDirectory);
 }
 
 /** Validates the backup directory, explicit or default, and the directory stores. Checks only their paths. */
@@ -93,10 +93,10 @@ function locationProblem(
 ): string | undefined {
   const temporary = context.temporaryDirectories.find((root) => isWithin(directory, root));
   if (temporary !== undefined) {
-    return `${directory} is in ${temporary}, which the system cleans up; use a persistent directory (for example: ${configSetCommand(property, `~/${defaultBackupFolder}`)})`;
+    return `${directory} is in ${temporary}, which the system cleans up; use a persistent directory (for example: ${configSetCommand(property, `~/${defaultBackupDirectory}`)})`;
   }
   if (isWithin(context.programDirectory, directory)) {
-    return `${directory} contains the program itself, and git ignores every file in the backup directory; use a dedicated directory, such as "${defaultBackupFolder}"`;
+    return `${directory} contains the program itself, and git ignores every file in the backup directory; use a dedicated directory, such as "${defaultBackupDirectory}"`;
   }
   return undefined;
 }
@@ -112,7 +112,7 @@ function buildProblem(
   const built = join(projectDirectory, ...names.slice(0, end));
   const isBuilt = end > 0 && (built.endsWith("node_modules") || isWithin(programDirectory, built));
   if (!isBuilt) return undefined;
-  const better = relative(programDirectory, join(projectDirectory, defaultBackupFolder));
+  const better = relative(programDirectory, join(projectDirectory, defaultBackupDirectory));
   return `${directory} is in ${built}, which the next clean build removes; set backup: { directory: "${better}" } and move the existing backups there`;
 }
 
@@ -152,7 +152,7 @@ export function isInCiWorkspace(
 }
 
 /** Directories that Linux and macOS clean up, or lose on reboot. */
-export function temporaryFolders(
+export function temporaryDirectoriesOf(
   environment: Readonly<Record<string, string | undefined>>,
   systemDirectory: string,
 ): readonly string[] {

@@ -4,8 +4,8 @@ import type { Identity, Recipient, Stanza } from "age-encryption";
 import {
   type Identities,
   type Recipients,
-  type Sealing,
-  SealingError,
+  type Cipher,
+  EncryptionError,
   type SizedContent,
 } from "../ports";
 
@@ -16,7 +16,7 @@ type AgeLibrary = typeof age;
  * Encrypts with the age library. A passphrase costs 256 MiB of memory and about a second per file, which makes
  * guessing expensive.
  */
-export async function openCipher(): Promise<Sealing> {
+export async function openCipher(): Promise<Cipher> {
   const library = await import("age-encryption");
   return {
     assertRecipients: (to) => {
@@ -42,9 +42,9 @@ async function encrypt(
     const encrypted = await encrypter.encrypt(ReadableStream.from(chunks));
     return { size: encrypted.size(size), chunks: encrypted };
   } catch (error) {
-    if (error instanceof SealingError) throw error;
+    if (error instanceof EncryptionError) throw error;
     // A well-formed recipient can still be an invalid key.
-    throw new SealingError("one of the recipients is not a valid key");
+    throw new EncryptionError("one of the recipients is not a valid key");
   }
 }
 
@@ -81,7 +81,7 @@ async function* decrypt(
     yield* clear;
   } catch (error) {
     watched.rethrow();
-    throw error instanceof SealingError ? error : new SealingError(reason);
+    throw error instanceof EncryptionError ? error : new EncryptionError(reason);
   }
 }
 
@@ -118,11 +118,11 @@ function watchFailure(content: AsyncIterable<Uint8Array>) {
 function assertRecipients(library: AgeLibrary, to: Recipients): void {
   const { recipients, passphrase } = to;
   if (recipients.length === 0 && !passphrase) {
-    throw new SealingError("no recipient or passphrase was provided");
+    throw new EncryptionError("no recipient or passphrase was provided");
   }
   if (recipients.length > 0 && passphrase !== undefined) {
     // https://c2sp.org/age: a scrypt recipient stanza must be the only one.
-    throw new SealingError("recipients and a passphrase cannot be combined");
+    throw new EncryptionError("recipients and a passphrase cannot be combined");
   }
   for (const [index, recipient] of recipients.entries()) {
     assertRecipient(library, recipient, index + 1);
@@ -132,14 +132,14 @@ function assertRecipients(library: AgeLibrary, to: Recipients): void {
 // Recipients are never quoted, because one may be a secret key pasted by accident.
 function assertRecipient({ Encrypter }: AgeLibrary, recipient: string, position: number): void {
   if (/^age-(secret-key|plugin)-/i.test(recipient)) {
-    throw new SealingError(
+    throw new EncryptionError(
       `recipient ${position} is a secret key; use its public key, which age-keygen -y prints`,
     );
   }
   try {
     new Encrypter().addRecipient(recipient);
   } catch {
-    throw new SealingError(`recipient ${position} is not an age recipient such as age1…`);
+    throw new EncryptionError(`recipient ${position} is not an age recipient such as age1…`);
   }
 }
 
@@ -153,7 +153,7 @@ function identityLines({ Decrypter }: AgeLibrary, text: string): readonly string
       new Decrypter().addIdentity(identity);
     } catch {
       // The library's message quotes the identity.
-      throw new SealingError(`line ${index + 1} of the identity file is not an age identity`);
+      throw new EncryptionError(`line ${index + 1} of the identity file is not an age identity`);
     }
     identities.push(identity);
   }
@@ -194,7 +194,7 @@ export function passphraseIdentity(passphrase: string): Identity {
       const stanza = stanzas.find(({ args }) => args[0] === "scrypt");
       if (stanza === undefined) return null;
       if (stanzas.length > 1)
-        throw new SealingError("its header combines a passphrase with other recipients");
+        throw new EncryptionError("its header combines a passphrase with other recipients");
       const { salt, factor } = parametersOf(stanza);
       return unwrap(await deriveKey(passphrase, salt, factor), stanza.body);
     },
@@ -210,10 +210,10 @@ function parametersOf({ args, body }: Stanza): { readonly salt: Buffer; readonly
     base64(salt) === saltText &&
     /^[1-9]\d*$/.test(factorText) &&
     body.length === 2 * tagBytes;
-  if (!isWellFormed) throw new SealingError("its header is corrupt");
+  if (!isWellFormed) throw new EncryptionError("its header is corrupt");
   const factor = Number(factorText);
   if (factor > maxWorkFactor) {
-    throw new SealingError("checking its passphrase would take more memory than allowed");
+    throw new EncryptionError("checking its passphrase would take more memory than allowed");
   }
   return { salt, factor };
 }
@@ -231,7 +231,7 @@ function deriveKey(passphrase: string, salt: Uint8Array, factor: number): Promis
         if (error === null) resolve(key);
         else
           reject(
-            new SealingError("there is not enough memory to derive a key from the passphrase"),
+            new EncryptionError("there is not enough memory to derive a key from the passphrase"),
           );
       },
     );

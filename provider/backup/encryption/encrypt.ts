@@ -5,14 +5,14 @@ import type { BackupPorts } from "../../ports";
 import { readBack, withDigest, withProgress } from "../content";
 import { encryptedSuffix } from "../file-names";
 import type { LocalFile } from "../manifest";
-import { type Recipients, SealingError, type SizedContent } from "../ports";
+import { type Recipients, EncryptionError, type SizedContent } from "../ports";
 import type { BackupEncryption } from "../settings";
 
 /** Encrypts a stream. */
 export type Encrypt = (clear: SizedContent) => Promise<SizedContent>;
 
 /** Returns undefined if encryption is off. Throws BACKUP_NOT_SEALED. */
-export async function sealFor(
+export async function createEncrypt(
   { files, backupStores }: Pick<BackupPorts, "files" | "backupStores">,
   encryption: BackupEncryption | undefined,
 ): Promise<Encrypt | undefined> {
@@ -26,7 +26,7 @@ export async function sealFor(
     cipher.assertRecipients(to);
     return (clear) => cipher.encrypt(clear, to);
   } catch (error) {
-    if (error instanceof SealingError) throw encryptionFailed(error.message, error);
+    if (error instanceof EncryptionError) throw encryptionFailed(error.message, error);
     throw error;
   }
 }
@@ -114,7 +114,9 @@ export function verifiedContent(
  * A SHA-256 fingerprint of the recipients for the manifest, or undefined without encryption. It covers only whether a
  * passphrase is used, because a hash of the passphrase would allow offline guessing.
  */
-export function sealedTo(encryption: BackupEncryption | undefined): string | undefined {
+export function recipientsFingerprint(
+  encryption: BackupEncryption | undefined,
+): string | undefined {
   if (encryption === undefined) return undefined;
   const { recipients, passphrasePath } = encryption;
   const all = [...recipients.toSorted(), ...(passphrasePath === undefined ? [] : ["a passphrase"])];

@@ -2,9 +2,14 @@ import { join } from "node:path";
 import { type BackupPorts, timeOfDay } from "../../ports";
 import type { BackupState } from "../../model/state";
 import { reasonOf } from "../../errors/upgrade-error";
-import type { BackupKeeping } from "../settings";
-import { inFolder, prepareDirectory } from "../directory/backup-directory";
-import { type Encrypt, sealedTo, encryptFile, sealFor } from "../encryption/encrypt";
+import type { BackupStorage } from "../settings";
+import { withDirectoryErrors, prepareDirectory } from "../directory/backup-directory";
+import {
+  type Encrypt,
+  recipientsFingerprint,
+  encryptFile,
+  createEncrypt,
+} from "../encryption/encrypt";
 import { storeBackup, requireStores } from "../archive/store-backup";
 import { backupName, safeName, unverifiedPath, workName } from "../file-names";
 import type { BackupFiles, BackupManifest, LocalFile } from "../manifest";
@@ -22,7 +27,7 @@ export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "e
   readonly clusterName: string;
   /** SHA-256 of the Talos API's CA certificate. Identifies this cluster's manifests. */
   readonly talosAuthority?: string | undefined;
-  readonly keeping: Pick<BackupKeeping, "stores" | "required" | "encryption">;
+  readonly keeping: Pick<BackupStorage, "stores" | "required" | "encryption">;
   /** Version of this package. */
   readonly tool: string;
   /** Undefined for a manual or scheduled backup. */
@@ -37,7 +42,7 @@ export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "e
  */
 export async function takeBackup(ports: BackupPorts, options: BackupOptions): Promise<BackupState> {
   await prepareDirectory(ports.files, options.directory);
-  const encrypt = await sealFor(ports, options.keeping.encryption);
+  const encrypt = await createEncrypt(ports, options.keeping.encryption);
   await requireStores(ports, options.keeping);
   if (options.proof === "restore") await options.restorations.assertReady();
   const takenAt = timeOfDay(ports.clock);
@@ -67,7 +72,7 @@ async function completeBackup(
   const { size, sha256, etcdRevision, keys } = proof;
   const { clusterName, directory, keeping, signal } = options;
   const base = backupName({ clusterName, revision: etcdRevision, takenAt });
-  const places = await inFolder(directory, async () =>
+  const places = await withDirectoryErrors(directory, async () =>
     storeBackup(ports, {
       directory,
       base,
@@ -120,7 +125,7 @@ function factsOf(
     etcd: { revision: proof.etcdRevision, keys: proof.keys },
     proof: level,
     encryption: encrypt === undefined ? "none" : "age",
-    sealedTo: sealedTo(keeping.encryption),
+    sealedTo: recipientsFingerprint(keeping.encryption),
   };
 }
 

@@ -1,7 +1,7 @@
 import type { BackupPorts, CommandResult } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { applyLagOf, type EtcdView } from "../../model/snapshot";
-import { ownWords } from "../../ports/file-error";
+import { lastErrorLines } from "../../ports/file-error";
 import type { BackupSubject } from "../subject";
 import type { Encrypt } from "../encryption/encrypt";
 import { badPath, unverifiedPath } from "../file-names";
@@ -175,7 +175,7 @@ const maxQuoteLength = 300;
 export function describeFailure(result: CommandResult): string {
   if (result.timedOut) return `talosctl timed out after ${describeSeconds(result.durationMs)}`;
   if (result.signal !== undefined) return `talosctl was terminated by ${result.signal}`;
-  const [lastLine] = ownWords(result.stderr, 1);
+  const [lastLine] = lastErrorLines(result.stderr, 1);
   if (lastLine === undefined) return `talosctl exited with code ${String(result.exitCode)}`;
   return lastLine.slice(0, maxQuoteLength);
 }

@@ -1,13 +1,13 @@
 import type { ObjectCount } from "../../ports/object-counts";
 import type { BackupPorts } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
-import type { ProofLevel } from "../settings";
+import type { VerificationLevel } from "../settings";
 import type { Restorations } from "../ports";
-import { proveSnapshot, type SnapshotProof } from "../verify/verify-snapshot";
+import { verifySnapshotFile, type SnapshotVerification } from "../verify/verify-snapshot";
 import type { BackupSubject } from "../subject";
 import type { LiveClusterCounts } from "../verify/compare-content";
 import { badPath, unverifiedPath, untriedPath } from "../file-names";
-import { inFolder } from "../directory/backup-directory";
+import { withDirectoryErrors } from "../directory/backup-directory";
 import { withProgress } from "../content";
 import {
   type BackupSource,
@@ -18,15 +18,15 @@ import {
 import { quarantine } from "./quarantine";
 
 export interface VerifiedSnapshotOptions extends SnapshotOptions {
-  readonly proof: ProofLevel;
+  readonly proof: VerificationLevel;
   readonly restorations: Restorations;
   /** Counts the live cluster's objects, before and after the snapshot. */
   readonly countObjects: () => Promise<readonly ObjectCount[]>;
 }
 
-type VerificationFailure = Exclude<SnapshotProof, VerifiedSnapshot>;
+type VerificationFailure = Exclude<SnapshotVerification, VerifiedSnapshot>;
 
-export type VerifiedSnapshot = Extract<SnapshotProof, { kind: "proven" }>;
+export type VerifiedSnapshot = Extract<SnapshotVerification, { kind: "proven" }>;
 
 /**
  * Takes an etcd snapshot as `<base>.unproven` and verifies it. If it is stale because its member lags, tries the next
@@ -117,14 +117,14 @@ function verify(
   ports: BackupPorts,
   { directory, base, proof: level, deadlineMs, signal, restorations }: VerifiedSnapshotOptions,
   around: LiveClusterCounts | undefined,
-): Promise<SnapshotProof> {
+): Promise<SnapshotVerification> {
   const path = unverifiedPath(base);
   const what = "reading the etcd snapshot back";
   ports.reporter.status(what);
-  return inFolder(directory, async () => {
+  return withDirectoryErrors(directory, async () => {
     const total = await ports.files.size(path);
     const stream = (from: string) => withProgress(ports, ports.files.stream(from), { what, total });
-    return proveSnapshot({ ...ports.files, stream }, path, {
+    return verifySnapshotFile({ ...ports.files, stream }, path, {
       level,
       around,
       restore: (task) => restorations.restore({ ...task, path, deadlineMs, signal }),
@@ -148,5 +148,7 @@ function quarantineUnverified(
   { kind }: Pick<VerificationFailure, "kind">,
 ): Promise<string> {
   const as = kind === "unproven" ? badPath(base) : untriedPath(base);
-  return inFolder(directory, () => quarantine(ports, { path: unverifiedPath(base), as, encrypt }));
+  return withDirectoryErrors(directory, () =>
+    quarantine(ports, { path: unverifiedPath(base), as, encrypt }),
+  );
 }

@@ -4,7 +4,7 @@ import type { S3Client } from "@aws-sdk/client-s3";
 import type { Clock } from "../../ports";
 import { StoreError } from "../ports";
 import { untilAborted, watchContent } from "./watch-content";
-import { ask, failureFacts, RequestError } from "./explain-s3-failure";
+import { sendRequest, failureFacts, RequestError } from "./explain-s3-failure";
 import { addressOf, type Bucket, describeObject } from "./open-bucket";
 
 /** Delays before each retry. The sequence restarts after 1 MiB of progress. */
@@ -69,7 +69,7 @@ async function openBody(read: ObjectRead): Promise<Readable> {
     ...addressOf(bucket, name),
     ...(offset === 0 ? {} : { Range: `bytes=${offset.toString()}-`, IfMatch: read.etag }),
   });
-  const response = await ask(
+  const response = await sendRequest(
     placeOf(read),
     (requestOptions) => bucket.client.send(command, requestOptions),
     signal,
@@ -131,7 +131,7 @@ export async function writeObject(
     leavePartsOnError: true,
   });
   try {
-    await ask(bucket.place, () => upload.done(), signal);
+    await sendRequest(bucket.place, () => upload.done(), signal);
   } catch (error) {
     const { uploadId } = upload;
     const isReachable = uploadId === undefined || (await abandonUpload(bucket, name, uploadId));
@@ -154,7 +154,11 @@ async function exists(
   const { sdk, client, place } = bucket;
   const { Bucket, Key } = addressOf(bucket, name);
   const command = new sdk.ListObjectsV2Command({ Bucket, Prefix: Key, MaxKeys: 1 });
-  const listed = await ask(place, (requestOptions) => client.send(command, requestOptions), signal);
+  const listed = await sendRequest(
+    place,
+    (requestOptions) => client.send(command, requestOptions),
+    signal,
+  );
   // The listing is sorted, so the exact name comes first.
   return listed.Contents?.[0]?.Key === Key;
 }

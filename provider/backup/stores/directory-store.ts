@@ -9,7 +9,7 @@ import {
   isStoredName,
   leftoverAgeMs,
 } from "../file-names";
-import { makeFolder } from "../directory/backup-directory";
+import { makeBackupDirectory } from "../directory/backup-directory";
 import { type BackupStore, StoreError } from "../ports";
 import type { DirectorySetting } from "../settings";
 import { throwIfAborted, watchContent } from "./watch-content";
@@ -34,7 +34,7 @@ export function directoryStore(
       }),
     write: async (name, content, options) => {
       const path = placeOf(name);
-      await withStoreErrors(directory, () => makeFolder(files, directory));
+      await withStoreErrors(directory, () => makeBackupDirectory(files, directory));
       await assertAbsent(files, path);
       const watched = watchContent(content, options);
       try {
@@ -60,7 +60,7 @@ export function directoryStore(
 
 // Writes a probe file, because the mode does not reveal a read-only or corrupting file system.
 async function probeDirectory(files: Files, directory: string): Promise<void> {
-  await makeFolder(files, directory);
+  await makeBackupDirectory(files, directory);
   const token = randomBytes(8).toString("hex");
   const probe = join(directory, `.write-probe-${token}`);
   try {

@@ -17,7 +17,7 @@ interface RequestOptions {
 }
 
 /** Sends an abortable request. Rejects with RequestError, or with the signal's reason. */
-export async function ask<T>(
+export async function sendRequest<T>(
   place: string,
   request: (options: RequestOptions) => Promise<T>,
   signal?: AbortSignal,

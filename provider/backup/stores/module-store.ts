@@ -2,7 +2,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { answerWhileFed, answerWithin, piecesWithin } from "../../ports/waiting";
+import { withConsumerTimeout, withTimeout, withChunkTimeout } from "../../ports/waiting";
 import { redact } from "../../errors/redact";
 import type { ModuleSetting } from "../settings";
 import { type BackupStore, type Removal, type StoredFile, StoreError } from "../ports";
@@ -35,7 +35,7 @@ export async function openModuleStore(
 ): Promise<BackupStore> {
   const unusable = (reason: string, cause?: unknown) =>
     new UpgradeError("BACKUP_STORE_UNUSABLE", { values: { store: setting.module, reason }, cause });
-  const openStore = await answerWithin(callTimeoutMs, openerOf(setting.module, directory)).catch(
+  const openStore = await withTimeout(callTimeoutMs, openerOf(setting.module, directory)).catch(
     (error: unknown) => {
       throw unusable(`the module cannot be loaded: ${messageOf(error)}`, error);
     },
@@ -44,7 +44,7 @@ export async function openModuleStore(
   const opening = Promise.resolve().then(() =>
     (openStore as (options: unknown) => unknown)(setting.options),
   );
-  const opened: unknown = await answerWithin(callTimeoutMs, opening).catch((error: unknown) => {
+  const opened: unknown = await withTimeout(callTimeoutMs, opening).catch((error: unknown) => {
     throw unusable(`openStore failed: ${messageOf(error)}`, error);
   });
   const missing = missingIn(opened);
@@ -100,7 +100,7 @@ function guarded(store: BackupStore): BackupStore {
     assertWritable: () => withStoreErrors(place, async () => store.assertWritable()),
     write: async (name, content, options) => {
       const watched = watchContent(content, options);
-      await answerWhileFed(writeTimeoutMs, watched.chunks, async (chunks) =>
+      await withConsumerTimeout(writeTimeoutMs, watched.chunks, async (chunks) =>
         store.write(named(name), chunks, options),
       ).catch((error: unknown) => {
         watched.rethrow();
@@ -124,7 +124,7 @@ async function* readChunks(
 ): AsyncGenerator<Uint8Array> {
   try {
     yield* untilAborted(
-      piecesWithin(callTimeoutMs, store.read(name, signal === undefined ? {} : { signal })),
+      withChunkTimeout(callTimeoutMs, store.read(name, signal === undefined ? {} : { signal })),
       signal,
     );
   } catch (error) {
@@ -162,7 +162,7 @@ function removalOf(removal: unknown): Removal {
 
 async function withStoreErrors<T>(place: string, operation: () => Promise<T>): Promise<T> {
   try {
-    return await answerWithin(callTimeoutMs, operation());
+    return await withTimeout(callTimeoutMs, operation());
   } catch (error) {
     throw failureAt(place, error);
   }

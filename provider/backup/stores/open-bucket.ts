@@ -3,7 +3,7 @@ import type * as sdk from "@aws-sdk/client-s3";
 import type { S3Client } from "@aws-sdk/client-s3";
 import type { Upload } from "@aws-sdk/lib-storage";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { answerWithin, NoAnswer } from "../../ports/waiting";
+import { withTimeout, ResponseTimeoutError } from "../../ports/waiting";
 import { proxyAgent } from "../../adapters/system/proxies";
 import { nameOf, type S3Setting, type ServerSideEncryption } from "../settings";
 import { failureFacts } from "./explain-s3-failure";
@@ -88,9 +88,9 @@ async function clientWithRegion(
 function limitCredentials({ config }: sdk.S3Client, { credentialsMs }: S3Limits): void {
   const { credentials } = config;
   config.credentials = (properties) =>
-    answerWithin(credentialsMs, credentials(properties)).catch((error: unknown) => {
+    withTimeout(credentialsMs, credentials(properties)).catch((error: unknown) => {
       // The content of an upload can also fail with NoAnswer.
-      if (error instanceof NoAnswer) error.name = "CredentialsTimeout";
+      if (error instanceof ResponseTimeoutError) error.name = "CredentialsTimeout";
       throw error;
     });
 }

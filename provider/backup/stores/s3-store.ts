@@ -3,7 +3,7 @@ import type { HeadObjectCommandOutput } from "@aws-sdk/client-s3";
 import type { Clock } from "../../ports";
 import type { S3Setting } from "../settings";
 import { type BackupStore, type Removal, type StoredFile, StoreError } from "../ports";
-import { ask, RequestError } from "./explain-s3-failure";
+import { sendRequest, RequestError } from "./explain-s3-failure";
 import {
   addressOf,
   type Bucket,
@@ -47,7 +47,7 @@ async function listObjects(bucket: Bucket): Promise<readonly StoredFile[]> {
   const prefix = keyPrefix(setting);
   const input = { Bucket: setting.bucket, Prefix: prefix, Delimiter: "/" };
   const files: StoredFile[] = [];
-  await ask(place, async () => {
+  await sendRequest(place, async () => {
     for await (const { Contents = [] } of sdk.paginateListObjectsV2({ client }, input)) {
       for (const { Key = "", Size: size = 0, LastModified } of Contents) {
         const name = Key.slice(prefix.length);
@@ -71,7 +71,7 @@ async function removeObject(bucket: Bucket, name: string, now: number): Promise<
   if (hold !== undefined) return { kind: "held", reason: hold };
   const command = new sdk.DeleteObjectCommand(addressOf(bucket, name));
   try {
-    await ask(place, () => client.send(command));
+    await sendRequest(place, () => client.send(command));
     return { kind: "removed" };
   } catch (error) {
     const isLock = error instanceof RequestError && error.facts.isLock;
@@ -84,7 +84,7 @@ async function headOf(bucket: Bucket, name: string): Promise<HeadObjectCommandOu
   const { sdk, client, place } = bucket;
   const command = new sdk.HeadObjectCommand(addressOf(bucket, name));
   try {
-    return await ask(`${place}/${name}`, () => client.send(command));
+    return await sendRequest(`${place}/${name}`, () => client.send(command));
   } catch (error) {
     if (error instanceof RequestError && error.facts.status === 404) return undefined;
     throw error;
@@ -116,10 +116,10 @@ async function probeBucket(bucket: Bucket): Promise<void> {
   const text = randomBytes(8).toString("hex");
   const name = `${probePrefix}${text}`;
   const command = new sdk.PutObjectCommand({ ...describeObject(bucket, name), Body: text });
-  await ask(place, () => client.send(command));
+  await sendRequest(place, () => client.send(command));
   const found = await readBack(bucket, name);
   const removal = new sdk.DeleteObjectCommand(addressOf(bucket, name));
-  await ask(place, () => client.send(removal)).catch(ignoreDenied);
+  await sendRequest(place, () => client.send(removal)).catch(ignoreDenied);
   if (found === text) return;
   throw new StoreError(
     `${place}: a test file read back differently than it was written. Check the store, or choose another.`,
@@ -130,7 +130,9 @@ async function readBack(bucket: Bucket, name: string): Promise<string | undefine
   const { sdk, client, place } = bucket;
   try {
     const request = new sdk.GetObjectCommand(addressOf(bucket, name));
-    return await ask(place, async () => (await client.send(request)).Body?.transformToString());
+    return await sendRequest(place, async () =>
+      (await client.send(request)).Body?.transformToString(),
+    );
   } catch (error) {
     if (!(error instanceof RequestError) || error.facts.name !== "NoSuchKey") throw error;
     throw new StoreError(

@@ -2,7 +2,10 @@ import { dirname, join } from "node:path";
 import { readdir } from "node:fs/promises";
 import type { Clock } from "../../ports";
 import type { Environment } from "../../adapters/system/environment";
-import { makeScratchFolder, withScratchFolder } from "../../adapters/system/temporary-directory";
+import {
+  makeTemporaryDirectory,
+  withTemporaryDirectory,
+} from "../../adapters/system/temporary-directory";
 import {
   compareVersions,
   minorDistance,
@@ -11,7 +14,7 @@ import {
   type Version,
 } from "../../model/version";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { isProgram, runChild } from "../../adapters/system/run-child";
+import { isExecutable, runChild } from "../../adapters/system/run-child";
 import type { Restorations } from "../ports";
 import type { EtcdBinaries } from "./restore-snapshot";
 
@@ -30,9 +33,9 @@ export function openRestorations({ clock, environment }: RestorePorts): Restorat
       const { restoreSnapshot } = await import("./restore-snapshot.js");
       const binaries = await findEtcdBinaries(searchPathsOf(environment()), task.etcdVersion);
       // The data goes next to the snapshot, where there should be room for it. Socket paths must be short.
-      const data = makeScratchFolder(dirname(task.path));
+      const data = makeTemporaryDirectory(dirname(task.path));
       try {
-        return await withScratchFolder((sockets) =>
+        return await withTemporaryDirectory((sockets) =>
           restoreSnapshot(binaries, task, {
             directories: { data: data.path, sockets: sockets.path },
             clock,
@@ -45,11 +48,16 @@ export function openRestorations({ clock, environment }: RestorePorts): Restorat
   };
 }
 
-function searchPathsOf({ etcd, etcdutl, searchPath, cacheFolder }: Environment): EtcdSearchPaths {
+function searchPathsOf({
+  etcd,
+  etcdutl,
+  searchPath,
+  cacheDirectory,
+}: Environment): EtcdSearchPaths {
   return {
     explicit: { etcd, etcdutl },
     searchPath,
-    cacheFolder,
+    cacheDirectory,
     platform: process.platform,
     arch: process.arch,
   };
@@ -61,7 +69,7 @@ export interface EtcdSearchPaths {
   /** The directories of PATH, in order. */
   readonly searchPath: readonly string[];
   /** Contains `<binary>/<version>/<platform>-<arch>/<binary>`. */
-  readonly cacheFolder: string;
+  readonly cacheDirectory: string;
   /** As Node.js names them: `linux`, `darwin`; `x64`, `arm64`. */
   readonly platform: string;
   readonly arch: string;
@@ -114,7 +122,7 @@ async function find(
 ): Promise<Found> {
   const rejected: string[] = [];
   for (const path of await candidates(name, paths)) {
-    if (!(await isProgram(path))) continue;
+    if (!(await isExecutable(path))) continue;
     const version = await versionOf(name, path);
     if (version !== undefined && isNewEnough(version, clusterVersion)) return { path, rejected };
     rejected.push(`${path} (${version ?? "not usable"})`);
@@ -141,13 +149,13 @@ async function candidates(
 /** Newest first. */
 async function cached(
   name: string,
-  { cacheFolder, platform, arch }: EtcdSearchPaths,
+  { cacheDirectory, platform, arch }: EtcdSearchPaths,
 ): Promise<readonly string[]> {
-  const names = await readdir(join(cacheFolder, name)).catch((): string[] => []);
+  const names = await readdir(join(cacheDirectory, name)).catch((): string[] => []);
   return names
     .flatMap((each) => parseVersion(each) ?? [])
     .toSorted((left, right) => compareVersions(right, left))
-    .map((version) => join(cacheFolder, name, version, `${platform}-${arch}`, name));
+    .map((version) => join(cacheDirectory, name, version, `${platform}-${arch}`, name));
 }
 
 async function versionOf(name: keyof EtcdBinaries, path: string): Promise<Version | undefined> {
@@ -159,9 +167,9 @@ async function versionOf(name: keyof EtcdBinaries, path: string): Promise<Versio
   return parseVersion(pattern.exec(stdout)?.[1] ?? "");
 }
 
-function describeSearchPaths({ explicit, cacheFolder }: EtcdSearchPaths): string {
+function describeSearchPaths({ explicit, cacheDirectory }: EtcdSearchPaths): string {
   const given = [explicit.etcd, explicit.etcdutl].filter((path) => path !== undefined);
   return given.length === 0
-    ? `PATH and ${cacheFolder}`
-    : [...given, `PATH and ${cacheFolder}`].join(", ");
+    ? `PATH and ${cacheDirectory}`
+    : [...given, `PATH and ${cacheDirectory}`].join(", ");
 }

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { request } from "node:http";
 import type { Clock } from "../../ports";
-import { type ChildEnd, runChild } from "../../adapters/system/run-child";
+import { type ChildResult, runChild } from "../../adapters/system/run-child";
 import type { RestoreResult, RestoreTask } from "../ports";
 
 /** Paths of the binaries that a restore needs. */
@@ -43,7 +43,7 @@ export async function restoreSnapshot(
     return { kind: isOver || outOfResources.test(reason) ? "untried" : "failed", reason };
   };
   const run = (path: string, given: readonly string[]): RunningProcess =>
-    runProgram({
+    runProcess({
       path,
       arguments: given,
       directory: directories.sockets,
@@ -215,7 +215,7 @@ interface RunningProcess {
 }
 
 /** Starts a supervised process with an empty environment. */
-export function runProgram(task: ProcessTask): RunningProcess {
+export function runProcess(task: ProcessTask): RunningProcess {
   const { path, arguments: given, directory, secretsFolder, deadlineMs, signal } = task;
   const ending = new AbortController();
   const command = { path, arguments: given, environment: {}, directory };
@@ -237,7 +237,7 @@ export function runProgram(task: ProcessTask): RunningProcess {
   };
 }
 
-function failureOf(end: ChildEnd, { deadlineMs, signal }: ProcessTask): string | undefined {
+function failureOf(end: ChildResult, { deadlineMs, signal }: ProcessTask): string | undefined {
   if (end.notStarted !== undefined) return `it could not be started: ${end.notStarted}`;
   if (end.exitCode === 0) return undefined;
   if (end.timedOut) return `it timed out after ${String(Math.round(deadlineMs / 1000))} s`;

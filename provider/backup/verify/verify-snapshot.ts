@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Files } from "../../ports";
 import type { RestoreResult, RestoreTask } from "../ports";
-import type { ProofLevel } from "../settings";
+import type { VerificationLevel } from "../settings";
 import {
   stalenessOf,
   type LiveClusterCounts,
@@ -12,7 +12,7 @@ import {
 import { BboltError, lastKey, type ReadRange } from "./bbolt";
 import { type DatabaseContent, mainRevision, openEtcdDatabase, readContent } from "./read-content";
 
-export type SnapshotProof =
+export type SnapshotVerification =
   | {
       readonly kind: "proven";
       /** In bytes, including the 32-byte checksum. */
@@ -46,7 +46,7 @@ interface VerifyOptions {
   readonly restore?:
     | ((task: Pick<RestoreTask, "etcdVersion" | "revision" | "prefixes">) => Promise<RestoreResult>)
     | undefined;
-  readonly level: ProofLevel;
+  readonly level: VerificationLevel;
   /** Undefined if there is no live cluster to compare with. */
   readonly around?: LiveClusterCounts | undefined;
 }
@@ -60,11 +60,11 @@ const blockBytes = 512;
  * every key is read and compared with the live cluster. `restore`: a real etcd serves the same keys. talosctl checks
  * only the size (v1.14 cmd/talosctl/cmd/talos/etcd.go). Throws only file read errors.
  */
-export async function proveSnapshot(
+export async function verifySnapshotFile(
   files: Pick<Files, "size" | "stream" | "readBytes">,
   path: string,
   options: VerifyOptions,
-): Promise<SnapshotProof> {
+): Promise<SnapshotVerification> {
   const size = await files.size(path);
   if (size === undefined) return invalid("the file does not exist");
   if (size % blockBytes !== checksumBytes) {
@@ -108,7 +108,7 @@ async function readDatabase(
 
 const readings: Readonly<
   Record<
-    ProofLevel,
+    VerificationLevel,
     (read: ReadRange, options: VerifyOptions) => Promise<Reading | Outdated | Untried | string>
   >
 > = {
@@ -148,7 +148,7 @@ async function comparedContent(
   return problem === undefined ? content : { kind: "outdated", problem };
 }
 
-function invalid(problem: string): SnapshotProof {
+function invalid(problem: string): SnapshotVerification {
   return { kind: "unproven", problem };
 }
 

@@ -7,7 +7,7 @@ import {
   type GoValue,
   goYaml,
   hasUnwritableCharacters,
-  plainMeaning,
+  resolvePlainScalar,
 } from "./go-yaml";
 
 /**
@@ -154,7 +154,7 @@ function readEntries(
 function isWritableKey({ key, isQuoted }: TreeEntry): boolean {
   if (/[\r\n]/.test(key) || hasUnwritableCharacters(key)) return false;
   if (Buffer.byteLength(key) > maxKeyBytes) return false;
-  return isQuoted || plainMeaning(key).kind === "text";
+  return isQuoted || resolvePlainScalar(key).kind === "text";
 }
 
 function readValue(tree: Tree, report: Report): GoValue {
@@ -176,7 +176,7 @@ function readText(text: string, report: Report): GoValue {
 }
 
 function readPlain(text: string, report: Report): GoValue {
-  const meaning = plainMeaning(text);
+  const meaning = resolvePlainScalar(text);
   switch (meaning.kind) {
     case "text":
       return readText(text, report);

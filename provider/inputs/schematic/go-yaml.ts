@@ -67,7 +67,7 @@ export function goScalar(text: string, indentation: number): string {
   if (text.includes("\n")) {
     return isBlockAllowed(text) ? literalBlock(text, indentation) : doubleQuoted(text);
   }
-  if (plainMeaning(text).kind !== "text" || oldBooleans.test(text) || base60.test(text)) {
+  if (resolvePlainScalar(text).kind !== "text" || oldBooleans.test(text) || base60.test(text)) {
     return doubleQuoted(text);
   }
   if (hasSpecialCharacters(text) || text.includes("\t")) return doubleQuoted(text);
@@ -159,7 +159,7 @@ const integerPattern =
 const smallest = -(2n ** 63n);
 const largest = 2n ** 64n - 1n;
 
-export function plainMeaning(text: string): Resolved {
+export function resolvePlainScalar(text: string): Resolved {
   const word = words.get(text);
   if (word !== undefined) return word;
   if (text.startsWith(".")) return resolveFloat(text) ?? { kind: "text" };

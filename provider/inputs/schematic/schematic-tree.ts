@@ -1,6 +1,6 @@
 import { isAlias, isMap, isScalar, isSeq, Scalar, type Node } from "yaml";
-import { fromYaml, longestFile, unreadableYaml, yamlDocuments } from "../../model/parse-yaml";
-import { hasUnwritableCharacters, plainMeaning } from "./go-yaml";
+import { fromYaml, maxFileLength, unreadableYaml, yamlDocuments } from "../../model/parse-yaml";
+import { hasUnwritableCharacters, resolvePlainScalar } from "./go-yaml";
 import { closestName, nameOfKey } from "../validation-error";
 
 /** A parsed schematic before its fields are validated. */
@@ -37,7 +37,7 @@ export function readTree(value: unknown): Tree | string {
 
 function treeOfText(text: string): Tree {
   if (/[^\P{Cc}\t\r\n]|\r(?!\n)/u.test(text)) throw new Unreadable("contains a control character");
-  const read = fromYaml(text, longestFile, (yaml) => yamlDocuments(yaml, { schema: "failsafe" }));
+  const read = fromYaml(text, maxFileLength, (yaml) => yamlDocuments(yaml, { schema: "failsafe" }));
   if (read.kind === "problem") throw new Unreadable(read.problem);
   const documents = read.value;
   const [document, second] = documents;
@@ -155,7 +155,7 @@ export function openField(
 }
 
 function isNull(tree: Tree | undefined): boolean {
-  return tree?.kind === "plain" && plainMeaning(tree.text).kind === "null";
+  return tree?.kind === "plain" && resolvePlainScalar(tree.text).kind === "null";
 }
 
 function joined(path: string, name: string): string {
@@ -176,7 +176,7 @@ function textIn(tree: Tree | undefined, report: Field["report"]): string {
 function readBoolean(tree: Tree | undefined, report: Field["report"]): boolean {
   if (tree === undefined) return false;
   if (tree.kind === "text" || tree.kind === "plain") {
-    const meaning = tree.kind === "plain" ? plainMeaning(tree.text) : undefined;
+    const meaning = tree.kind === "plain" ? resolvePlainScalar(tree.text) : undefined;
     const value = meaning?.kind === "boolean" ? meaning.value : booleanWords.get(tree.text);
     if (value !== undefined) return value;
   }
@@ -186,7 +186,7 @@ function readBoolean(tree: Tree | undefined, report: Field["report"]): boolean {
 
 function readInteger(tree: Tree | undefined, largest: bigint, report: Field["report"]): bigint {
   if (tree === undefined) return 0n;
-  const meaning = tree.kind === "plain" ? plainMeaning(tree.text) : undefined;
+  const meaning = tree.kind === "plain" ? resolvePlainScalar(tree.text) : undefined;
   if (meaning?.kind === "integer" && meaning.value >= 0n && meaning.value <= largest) {
     return meaning.value;
   }

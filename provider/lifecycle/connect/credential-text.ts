@@ -1,6 +1,6 @@
 import { isFields } from "../../model/fields";
 import { replaceInvisible } from "../../model/invisible-characters";
-import { fromYaml, longestFile, yamlValue } from "../../model/parse-yaml";
+import { fromYaml, maxFileLength, yamlValue } from "../../model/parse-yaml";
 import { decodeText } from "../../adapters/system/files";
 
 /**
@@ -26,7 +26,7 @@ type CredentialKind = "talosconfig" | "kubeconfig" | "machine configuration" | "
 export function credentialKind(text: string): CredentialKind | undefined {
   // A machine configuration may have several documents.
   if (/^machine:/m.test(text)) return "machine configuration";
-  const read = fromYaml(text, longestFile, yamlValue);
+  const read = fromYaml(text, maxFileLength, yamlValue);
   if (read.kind === "problem" || !isFields(read.value)) return undefined;
   const { contexts, clusters, certs, secrets } = read.value;
   if (Array.isArray(clusters)) return "kubeconfig";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { manifestEnding } from "../../backup/file-names";
+import { manifestSuffix } from "../../backup/file-names";
 import { parseManifest } from "../../backup/manifest";
 import { parseJson } from "../../model/fields";
 import type { StepDurations } from "../../model/state";
@@ -61,7 +61,7 @@ async function isOnlyCluster(
   const owners = new Set<string | undefined>();
   for await (const { report } of reportFiles(directory, files)) owners.add(report?.clusterUid);
   for (const { name } of await files.list(directory)) {
-    if (!name.endsWith(manifestEnding)) continue;
+    if (!name.endsWith(manifestSuffix)) continue;
     owners.add(parseManifest((await files.readText(join(directory, name))) ?? "")?.cluster.uid);
   }
   return owners.size === 1 && owners.has(clusterUid);

@@ -31,7 +31,7 @@ export async function endpointForTalosctl(
 }
 
 /** Wraps talosctl to use the endpoint that preflight checks tested. If none works, talosctl reports the error. */
-export function goingByEndpoint(
+export function withKubernetesEndpoint(
   talosctl: Talosctl,
   { endpointForTalosctl: find }: Pick<OpenCluster, "endpointForTalosctl">,
 ): Talosctl {

@@ -21,7 +21,7 @@ const timeoutMs = 3_000;
  * Diagnoses an unreachable cluster. Returns ETCD_WITHOUT_LEADER, with the newest backup, if Talos is reachable and
  * reports that etcd has no leader; otherwise undefined.
  */
-export async function explainSilence(
+export async function explainUnreachable(
   error: unknown,
   { talos, clock, files }: DiagnosisPorts,
   location: BackupLocation,

@@ -1,4 +1,4 @@
-import { type ImagePorts, questionsTo } from "../../adapters/image-factory/http";
+import { type ImagePorts, imageQueries } from "../../adapters/image-factory/http";
 import type { SupportMatrix } from "../../model/releases";
 import type { Version } from "../../model/version";
 import { isGoodPatch, patchesOf, withPatches } from "../../plan/path/patches";
@@ -24,7 +24,7 @@ export async function factoryMatrix(
   factories: readonly string[],
   ports: ImagePorts,
 ): Promise<FactoryMatrix> {
-  const questions = questionsTo(ports);
+  const questions = imageQueries(ports);
   const outcomes = await Promise.all(factories.map((host) => questions.versions(host)));
   const problem = outcomes.find((each) => each.kind === "unknown")?.reason;
   const lists = outcomes.flatMap((each) => (each.kind === "answer" ? each.value : []));

@@ -5,20 +5,20 @@ import { isAllowed } from "../../adapters/image-factory/http";
 import { highestVersion, minorOf, type Version } from "../../model/version";
 import { withFileError } from "../../ports/file-error";
 import { downloadChecked } from "../../adapters/system/download";
-import { halfWrittenPath, removeAbandonedHalves } from "../../adapters/system/files";
+import { partialFilePath, removeAbandonedPartials } from "../../adapters/system/files";
 import {
   defectOf,
   findTalosctl,
   namesOfTalosctl,
   type FoundTalosctl,
-  type TalosctlPlaces,
+  type TalosctlLocations,
   type TalosctlRequest,
 } from "../../adapters/talosctl/find-talosctl";
 import { readVersion } from "../../adapters/talosctl/talosctl";
 
 // github.com redirects to a storage service that is slow to send the first byte.
-const answerMs = 15_000;
-const silenceMs = 30_000;
+const responseTimeoutMs = 15_000;
+const idleTimeoutMs = 30_000;
 
 /**
  * Returns the best local talosctl for the cluster, or downloads the official release, verifies its SHA-256 and caches
@@ -26,7 +26,7 @@ const silenceMs = 30_000;
  */
 export async function getTalosctl(
   request: TalosctlRequest,
-  locations: TalosctlPlaces,
+  locations: TalosctlLocations,
   log: (line: string) => void,
 ): Promise<FoundTalosctl> {
   try {
@@ -67,33 +67,33 @@ function versionToDownload({ target, running }: TalosctlRequest): Version | unde
 interface Download {
   readonly version: Version;
   readonly releases: string;
-  readonly locations: TalosctlPlaces;
+  readonly locations: TalosctlLocations;
   readonly log: (line: string) => void;
 }
 
 async function download({ version, releases, locations, log }: Download): Promise<FoundTalosctl> {
-  const { cacheFolder, platform, arch, environment } = locations;
+  const { cacheDirectory, platform, arch, environment } = locations;
   const release = `${releases}/v${version}`;
   if (!URL.canParse(release)) throw new Error(`${releases} is neither a URL nor an absolute path`);
   const url = new URL(release);
   if (url.protocol !== "file:" && !isAllowed(url, {}))
     throw new Error(`${url.host} would be contacted over plain HTTP`);
   const { own, released } = namesOfTalosctl(locations);
-  const path = join(cacheFolder, "talosctl", version, `${platform}-${arch}`, own);
-  const partialPath = halfWrittenPath(path);
+  const path = join(cacheDirectory, "talosctl", version, `${platform}-${arch}`, own);
+  const partialPath = partialFilePath(path);
   log(`Downloading talosctl ${version} from ${url.host || releases} (about 100 MB).`);
   try {
     await withFileError("write", path, () => mkdir(dirname(path), { recursive: true }));
     const published = { url: `${release}/${released}`, checksums: `${release}/sha256sum.txt` };
     await downloadChecked(published, partialPath, {
-      answerMs,
-      silenceMs,
+      responseTimeoutMs,
+      idleTimeoutMs,
       unreachable: new Set(),
       variables: environment,
     });
     await chmod(partialPath, 0o755);
     await rename(partialPath, path);
-    await removeAbandonedHalves(path);
+    await removeAbandonedPartials(path);
     // After the rename, because Windows executes only files with the right extension.
     const found = await readVersion(path, environment);
     if (found === version) return { path, version };

@@ -8,10 +8,10 @@ import { lazyClient } from "../../adapters/kubernetes/lazy-client";
 import type { Request } from "../../model/request";
 import { assertSameCluster } from "../../observe/identity";
 import {
-  askMembers,
-  askWholeKubernetes,
+  readMembers,
+  startKubernetesReads,
   contactError,
-  type WholeCluster,
+  type ClusterReads,
 } from "../../observe/read-cluster";
 import { observe } from "../../observe/observe";
 import { type Clock, type Files, type KubernetesApi, PortError, type TalosApi } from "../../ports";
@@ -26,7 +26,7 @@ import { talosApi, talosInspection } from "../../adapters/talos/talos-api";
 import { type TalosAccess, wrongPortRemedy } from "../../adapters/talos/talosconfig";
 import type { OpenCluster } from "../dependencies";
 import { endpointForTalosctl } from "./endpoint-for-talosctl";
-import { explainSilence } from "./explain-unreachable";
+import { explainUnreachable } from "./explain-unreachable";
 import { readKubeconfig, readTalosconfig } from "./read-access";
 
 /** Maximum concurrent requests for the whole cluster. */
@@ -105,7 +105,7 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
     const location = { directory: request.backupDirectory, clusterName: access.context };
     // A diagnosis needs the Talos API.
     const diagnosis = isTalosReachable
-      ? await explainSilence(failure, { talos, clock, files }, location)
+      ? await explainUnreachable(failure, { talos, clock, files }, location)
       : undefined;
     close();
     throw diagnosis ?? failure;
@@ -123,7 +123,7 @@ interface KubernetesClients {
   readonly throughTalos: KubernetesApi | undefined;
   readonly endpointForTalosctl: OpenCluster["endpointForTalosctl"];
   /** Responses prefetched for the first observation. */
-  readonly prefetched: { readonly whole: WholeCluster; readonly requestedAt: number };
+  readonly prefetched: { readonly whole: ClusterReads; readonly requestedAt: number };
 }
 
 /** Checks that both APIs are reachable, and meanwhile prefetches what every observation starts with. */
@@ -141,7 +141,7 @@ async function connect(
   },
 ): Promise<KubernetesClients> {
   const requestedAt = apiOptions.clock.now();
-  const members = askMembers(talos);
+  const members = readMembers(talos);
   const ownKubeconfig = await kubeconfigFromTalos(talos);
   onTalos();
   let kubeconfig = givenKubeconfig ?? ownKubeconfig;
@@ -158,7 +158,7 @@ async function connect(
   const throughTalos =
     givenKubeconfig === undefined ? undefined : kubernetesApi(ownKubeconfig, apiOptions);
   const clusterUid = inUse.clusterUid();
-  const whole = { members, ...askWholeKubernetes(inUse, clusterUid) };
+  const whole = { members, ...startKubernetesReads(inUse, clusterUid) };
   verified.uid = await clusterUid.catch((error: unknown) => {
     throw toUnreachable(error, "Kubernetes API");
   });
@@ -220,7 +220,7 @@ function observation(
 function prefetchedOnce(
   { whole, requestedAt }: KubernetesClients["prefetched"],
   clock: Clock,
-): () => WholeCluster | undefined {
+): () => ClusterReads | undefined {
   let isTaken = false;
   return () => {
     const isFresh = !isTaken && clock.now() - requestedAt <= freshMs;

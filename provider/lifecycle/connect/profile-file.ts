@@ -16,14 +16,14 @@ import { vanillaSchematic } from "../../model/images";
 import { requestedSchematic } from "../../plan/images/installer-image";
 import { namesOrCount, shortSchematic } from "../../plan/lines/fit-line";
 import type { Files } from "../../ports";
-import { answerWithin } from "../../ports/waiting";
+import { withTimeout } from "../../ports/waiting";
 import { withFileError } from "../../ports/file-error";
 
 /**
  * Fills in the versions that the arguments omit from the profile, and its schematic if `profileSchematic` is set.
  * Arguments take precedence. Throws PROFILE_UNUSABLE.
  */
-export async function completedByProfile(
+export async function applyProfile(
   { profileSchematic, ...given }: Readonly<Record<string, unknown>>,
   files: Pick<Files, "readText">,
 ): Promise<Readonly<Record<string, unknown>>> {
@@ -63,7 +63,7 @@ export async function completedByProfile(
  * Warns if the profile names a schematic other than the one in use, since users may assume that it applies.
  * Throws PROFILE_UNUSABLE.
  */
-export async function judgeProfileSchematic(
+export async function checkProfileSchematic(
   { profile: path, ...request }: Pick<Request, "profile" | "schematicId" | "installerImage">,
   nodes: readonly Pick<Node, "name" | "schematic">[],
   files: Pick<Files, "readText">,
@@ -114,24 +114,24 @@ export async function writeProfileVersions(
 }
 
 /** The real path of a file, and its permissions. */
-export interface FilePlace {
+export interface ResolvedFile {
   readonly path: string;
   readonly mode: number;
 }
 
 interface ProfilePorts {
   readonly files: Pick<Files, "readText" | "writeText">;
-  readonly placeOf: (path: string) => Promise<FilePlace>;
+  readonly placeOf: (path: string) => Promise<ResolvedFile>;
 }
 
 /** A network file system may hang. */
 const statTimeoutMs = 60_000;
 
 /** Resolves all symbolic links. Throws FileError. */
-export async function placeOf(path: string): Promise<FilePlace> {
+export async function resolveFile(path: string): Promise<ResolvedFile> {
   return withFileError("read", path, async () => {
-    const target = await answerWithin(statTimeoutMs, realpath(path));
-    const { mode } = await answerWithin(statTimeoutMs, stat(target));
+    const target = await withTimeout(statTimeoutMs, realpath(path));
+    const { mode } = await withTimeout(statTimeoutMs, stat(target));
     return { path: target, mode: mode & 0o777 };
   });
 }

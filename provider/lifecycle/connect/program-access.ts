@@ -2,7 +2,7 @@ import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { yamlDocument } from "../../model/parse-yaml";
 import type { External } from "../../ports/external";
-import { withScratchFolder } from "../../adapters/system/temporary-directory";
+import { withTemporaryDirectory } from "../../adapters/system/temporary-directory";
 import { reasonOf } from "../../verify/wait-for";
 import type { ClusterAccess } from "../dependencies";
 
@@ -21,7 +21,7 @@ export function withAccess(
       const access = await readAccess();
       // A command may print its credentials.
       rememberSecrets(access.kubeconfig);
-      const running = withScratchFolder((directory) => {
+      const running = withTemporaryDirectory((directory) => {
         const talosconfig = withDefaults(access, command.environment["UPGRADE_ADDRESS"]);
         const environment = {
           KUBECONFIG: directory.write("kubeconfig", access.kubeconfig),

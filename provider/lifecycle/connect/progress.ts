@@ -1,6 +1,6 @@
 import type { RowName } from "../../plan/lines/row-names";
 import { type Activity, withNode } from "../../report/activity";
-import { beforeSignalEnd } from "../../adapters/system/shutdown-handler";
+import { onShutdownSignal } from "../../adapters/system/shutdown-handler";
 import { repeatEvery, systemClock } from "../../adapters/system/clock";
 import { providerScript } from "../../adapters/system/engine";
 import {
@@ -64,7 +64,7 @@ export function openProgress(options: ProgressOptions): Progress {
     last = activity.headline || last;
     display().update(activity);
   };
-  const unwatch = beforeSignalEnd((signal) => {
+  const unwatch = onShutdownSignal((signal) => {
     // There is no time for a call to the engine, but it forwards stderr.
     if (last !== undefined) printLine(`Ended by ${signal} at: ${last}`);
   });

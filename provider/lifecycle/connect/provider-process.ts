@@ -2,7 +2,7 @@ import type { Request } from "../../model/request";
 import type { Clock, Reporter } from "../../ports";
 import type { StopReason } from "../../ports/external";
 import { createStopping } from "../../run/stopping";
-import { beforeSignalEnd } from "../../adapters/system/shutdown-handler";
+import { onShutdownSignal } from "../../adapters/system/shutdown-handler";
 import { onEngineCancel, providerScript, watchEngine } from "../../adapters/system/engine";
 import { engineLog, printLine } from "../../adapters/system/engine-log";
 import type { ShutdownHandler, OpenStopping } from "../dependencies";
@@ -28,7 +28,7 @@ const orphaned: StopReason = {
  * Stops the runs of this process when the engine cancels them or exits. A process without an engine exits after its
  * last run.
  */
-export function stopsOfProcess({ onCancel, onEngineGone, exit }: ProcessEvents): StopSource {
+export function processStopSource({ onCancel, onEngineGone, exit }: ProcessEvents): StopSource {
   const runs = new Set<(request: StopReason) => void>();
   let isOrphan = false;
   const stopAll = (request: StopReason): void => {
@@ -61,7 +61,7 @@ export const processEvents: ProcessEvents = {
   onEngineGone: (onGone) => {
     if (providerScript() === undefined) return;
     const engine = engineLog({ urn: undefined });
-    watchEngine({ answers: () => engine.answers(pingTimeoutMs), onGone });
+    watchEngine({ isEngineReachable: () => engine.isReachable(pingTimeoutMs), onGone });
   },
   exit: () => process.exit(1),
 };
@@ -71,7 +71,7 @@ export const processEvents: ProcessEvents = {
  * accepts calls, but it forwards stderr.
  */
 export function beforeProcessEnd(handler: ShutdownHandler): () => void {
-  return beforeSignalEnd(async (signal) => {
+  return onShutdownSignal(async (signal) => {
     const line = await handler(signal);
     if (line !== undefined) printLine(line);
   });

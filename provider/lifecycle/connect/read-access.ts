@@ -5,8 +5,8 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import {
   completeKubeconfig,
   inClusterKubeconfig,
-  serviceAccountFolder,
-  withFilesBeside,
+  serviceAccountDirectory,
+  resolveRelativePaths,
 } from "../../adapters/kubernetes/kubeconfig";
 import type { Credential, Request } from "../../model/request";
 import { type Clock, type Files, timeOfDay } from "../../ports";
@@ -82,7 +82,7 @@ export async function readKubeconfig(
     throw unusable(context === undefined ? { reason } : { reason, context, cause: "context" });
   }
   const { text } = completed;
-  return kubeconfig.kind === "path" ? withFilesBeside(text, dirname(kubeconfig.path)) : text;
+  return kubeconfig.kind === "path" ? resolveRelativePaths(text, dirname(kubeconfig.path)) : text;
 }
 
 async function readCredential(
@@ -117,7 +117,7 @@ function reasonOf(error: unknown): string {
 export async function readOwnPod({
   files,
   variables,
-  folder = serviceAccountFolder,
+  folder = serviceAccountDirectory,
 }: PodEnvironment): Promise<OwnPod | undefined> {
   const read = (name: string): Promise<string | undefined> =>
     files.readText(join(folder, name)).catch(() => undefined);
@@ -164,7 +164,7 @@ interface PodEnvironment {
 export async function readInCluster({
   files,
   variables,
-  folder = serviceAccountFolder,
+  folder = serviceAccountDirectory,
 }: PodEnvironment): Promise<string> {
   const variable = (name: string): string => {
     const value = variables[name];

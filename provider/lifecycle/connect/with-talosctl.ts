@@ -4,10 +4,10 @@ import { isOlder } from "../../model/version";
 import type { Clock, Files, Talosctl } from "../../ports";
 import { printLine } from "../../adapters/system/engine-log";
 import type { Environment } from "../../adapters/system/environment";
-import { withScratchFolder } from "../../adapters/system/temporary-directory";
+import { withTemporaryDirectory } from "../../adapters/system/temporary-directory";
 import type {
   DefectiveClients,
-  TalosctlPlaces,
+  TalosctlLocations,
   VersionsAhead,
 } from "../../adapters/talosctl/find-talosctl";
 import { readMatrix } from "./matrix-file";
@@ -20,7 +20,7 @@ interface TalosctlPorts {
 }
 
 /** What determines the talosctl to use. */
-export interface TalosctlLoan {
+export interface TalosctlSelection {
   readonly request: Pick<Request, "talosVersion" | "talosconfig" | "context"> &
     Partial<Pick<Request, "kubernetesVersion" | "supportMatrix">>;
   /** A backup knows only the Talos versions. */
@@ -35,7 +35,7 @@ export interface TalosctlLoan {
  * TALOSCTL_TOO_OLD before calling `work`.
  */
 export async function withTalosctl<T>(
-  options: TalosctlLoan,
+  options: TalosctlSelection,
   work: (talosctl: Talosctl) => Promise<T>,
   ports: TalosctlPorts,
 ): Promise<T> {
@@ -56,13 +56,13 @@ export async function withTalosctl<T>(
   );
   const { text } = await readTalosconfig(request, ports);
   let opened = 0;
-  return withScratchFolder((directory) =>
+  return withTemporaryDirectory((directory) =>
     work(
       freshTalosctl({
         text,
         read: async () => (await readTalosconfig(request, ports)).text,
         open: (fresh) => {
-          const file = directory.lend(`talosconfig-${String((opened += 1))}`, fresh);
+          const file = directory.transientFile(`talosconfig-${String((opened += 1))}`, fresh);
           const given = {
             path: found.path,
             talosconfigPath: file.path,
@@ -70,7 +70,7 @@ export async function withTalosctl<T>(
             environment: environment.variables,
             secretsFolder: directory.path,
           };
-          return { talosctl: talosctl(given), whileLent: (command) => file.use(command) };
+          return { talosctl: talosctl(given), withTalosconfigFile: (command) => file.use(command) };
         },
       }),
     ),
@@ -79,7 +79,7 @@ export async function withTalosctl<T>(
 
 /** The known defects are in `upgrade-k8s`, so any client will do while Kubernetes stays. */
 async function defectiveClients(
-  { request, snapshot }: TalosctlLoan,
+  { request, snapshot }: TalosctlSelection,
   { files }: Pick<TalosctlPorts, "files">,
 ): Promise<readonly DefectiveClients[]> {
   const { kubernetesVersion: target, supportMatrix } = request;
@@ -104,13 +104,13 @@ export async function prepareTalosctl(
   return readVersionsAhead(talosVersion, talosctlLocations(environment()));
 }
 
-function talosctlLocations(environment: Environment): TalosctlPlaces {
-  const { talosctl, talosReleases, searchPath, cacheFolder, variables } = environment;
+function talosctlLocations(environment: Environment): TalosctlLocations {
+  const { talosctl, talosReleases, searchPath, cacheDirectory, variables } = environment;
   return {
     explicit: talosctl,
     releases: talosReleases,
     searchPath,
-    cacheFolder,
+    cacheDirectory,
     platform: process.platform,
     arch: process.arch,
     environment: variables,
@@ -127,7 +127,7 @@ interface FreshTalosctl {
 interface OpenTalosctl {
   readonly talosctl: Talosctl;
   /** Keeps the talosconfig file on disk while the command runs. */
-  readonly whileLent: <T>(command: () => Promise<T>) => Promise<T>;
+  readonly withTalosconfigFile: <T>(command: () => Promise<T>) => Promise<T>;
 }
 
 /** A talosctl that rereads its talosconfig before each command, because a run may outlive the certificate. */
@@ -136,7 +136,7 @@ export function freshTalosctl({ text, read, open }: FreshTalosctl): Talosctl {
   const run = async <T>(command: (talosctl: Talosctl) => Promise<T>): Promise<T> => {
     const now = await read().catch(() => current.text);
     if (now !== current.text) current = { text: now, ...open(now) };
-    const { talosctl, whileLent } = current;
+    const { talosctl, withTalosconfigFile: whileLent } = current;
     return whileLent(() => command(talosctl));
   };
   return {

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { manifestEnding } from "../../backup/file-names";
-import { type BackupManifest, longestManifest, parseManifest } from "../../backup/manifest";
+import { manifestSuffix } from "../../backup/file-names";
+import { type BackupManifest, maxManifestLength, parseManifest } from "../../backup/manifest";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { Files } from "../../ports";
@@ -45,8 +45,8 @@ async function backupsSince(
   files: Pick<Files, "list" | "readText">,
 ): Promise<readonly BackupManifest[]> {
   const recent = (await files.list(directory))
-    .filter(({ name, modified }) => name.endsWith(manifestEnding) && modified >= since)
-    .filter(({ size }) => size <= longestManifest)
+    .filter(({ name, modified }) => name.endsWith(manifestSuffix) && modified >= since)
+    .filter(({ size }) => size <= maxManifestLength)
     .toSorted((left, right) => right.modified - left.modified)
     .slice(0, maxManifests);
   const texts = await Promise.all(recent.map(({ name }) => files.readText(join(directory, name))));

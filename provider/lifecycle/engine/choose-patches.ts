@@ -1,4 +1,8 @@
-import { type ImagePorts, type Questions, questionsTo } from "../../adapters/image-factory/http";
+import {
+  type ImagePorts,
+  type ImageQueries,
+  imageQueries,
+} from "../../adapters/image-factory/http";
 import {
   type Availability,
   availabilityOf,
@@ -41,7 +45,7 @@ export interface PatchChoice extends CachedPatches {
   /** They are not plan lines, so that `pulumi up --plan` accepts an equal plan online and offline. */
   readonly findings: readonly Finding[];
   /** Holds the responses so far, so that preflight checks do not repeat a request. */
-  readonly questions?: Questions | undefined;
+  readonly questions?: ImageQueries | undefined;
 }
 
 /**
@@ -60,7 +64,7 @@ export async function choosePatches(
   );
   if (minors.length === 0) return { matrix, patches: [], dropped: [], findings: [] };
   const key = keyOf(upgrade);
-  const questions = images && questionsTo(images);
+  const questions = images && imageQueries(images);
   const context = { ...upgrade, matrix, questions, cached: await patchCache?.read(key) };
   const choices = (await Promise.all(minors.map((entry) => choosePatch(entry, context)))).flat();
   const patches = choices.map(({ version }) => version);
@@ -136,7 +140,7 @@ function installerSources(
 
 interface Context extends Upgrade {
   readonly matrix: SupportMatrix;
-  readonly questions: Questions | undefined;
+  readonly questions: ImageQueries | undefined;
   readonly cached: CachedPatches | undefined;
 }
 

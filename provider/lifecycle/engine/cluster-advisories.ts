@@ -1,6 +1,6 @@
 import { withoutPublisher } from "../../model/images";
-import { seenDocuments } from "../../observe/configuration-reader";
-import { heldExtensions } from "../../plan/images/lost-extensions";
+import { cachedDocuments } from "../../observe/configuration-reader";
+import { imageExtensions } from "../../plan/images/lost-extensions";
 import { PortError } from "../../ports";
 import { nodeMoves } from "../../preflight/facts";
 import {
@@ -9,10 +9,10 @@ import {
   matchAdvisories,
   withAllowedHazards,
 } from "../../releases/advisories";
-import type { Rehearsal } from "../dependencies";
+import type { PreflightRequest } from "../dependencies";
 
-type Input = Pick<Rehearsal, "cluster" | "snapshot" | "plan" | "matrix"> &
-  Partial<Pick<Rehearsal, "request">>;
+type Input = Pick<PreflightRequest, "cluster" | "snapshot" | "plan" | "matrix"> &
+  Partial<Pick<PreflightRequest, "request">>;
 
 /** The advisories that apply to a plan on a live cluster. Uses the machine configurations that the observation read. */
 export async function clusterAdvisories({
@@ -25,11 +25,11 @@ export async function clusterAdvisories({
   const finalImages = new Map(nodeMoves(plan).map(({ node, image }) => [node, image]));
   const nodes = snapshot.nodes.map(async (node): Promise<AdvisoryNode> => {
     const { name, role, address } = node;
-    const documents = await seenDocuments(talos, address).catch((error: unknown) => {
+    const documents = await cachedDocuments(talos, address).catch((error: unknown) => {
       if (error instanceof PortError) return undefined;
       throw error;
     });
-    const planned = heldExtensions(node, finalImages.get(name) ?? "", {
+    const planned = imageExtensions(node, finalImages.get(name) ?? "", {
       schematic: request?.schematic,
     });
     const extensions = planned?.map(withoutPublisher) ?? node.extensions.map((each) => each.name);

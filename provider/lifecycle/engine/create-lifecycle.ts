@@ -1,5 +1,5 @@
 import { takingNoBackup } from "../../backup/directory/validate-directory";
-import { tellLastingBackup } from "../../backup/directory/persistent-directory";
+import { warnIfBackupEphemeral } from "../../backup/directory/persistent-directory";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { mistakesError } from "../../inputs/validation-error";
@@ -16,12 +16,12 @@ import { engineText } from "../../adapters/system/engine-log";
 import { toWire } from "../../adapters/system/to-wire";
 import { authorityOf } from "../../adapters/talos/credentials";
 import { accessFacts } from "../../adapters/talos/facts";
-import { completedByProfile } from "../connect/profile-file";
+import { applyProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
 import type { Dependencies } from "../dependencies";
 import { changedInputs } from "./changed-inputs";
 import { withLastBackup } from "./add-last-backup";
-import { isUnderWay } from "./explain-concurrent-run";
+import { isUpgradeInProgress } from "./explain-concurrent-run";
 import {
   type Failure,
   failureOfError,
@@ -29,7 +29,7 @@ import {
   failuresOfErrors,
   failuresOfRefusals,
   isUnreachable,
-  tellFindings,
+  logFindings,
 } from "./failures";
 import { type Preview, previewCache, type PreviewCache, previewUpgrade } from "./preview";
 import {
@@ -43,7 +43,13 @@ import {
   type StoredState,
   withoutComputed,
 } from "./outputs";
-import { tellBackup, tellFallbacks, tellPending, tellUnknown, warnOfSilence } from "./log-preview";
+import {
+  logBackup,
+  logFallbacks,
+  logPending,
+  logUnknownInputs,
+  warnUnreachable,
+} from "./log-preview";
 import { upgrade } from "./upgrade";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
@@ -77,7 +83,7 @@ export function createLifecycle(dependencies: Dependencies): Lifecycle {
       return dependencies.withDetailedDiff?.(changedInputs(before, news)) ?? result;
     }),
     create: withRedaction(async (inputs) => {
-      cache.forget();
+      cache.clear();
       const { id, outputs } = await upgrade(
         { inputs, stored: undefined, id: undefined },
         dependencies,
@@ -86,7 +92,7 @@ export function createLifecycle(dependencies: Dependencies): Lifecycle {
     }),
     read: withRedaction((id, outputs) => read(id, outputs, dependencies)),
     update: withRedaction(async (id, olds, news) => {
-      cache.forget();
+      cache.clear();
       const stored = readStoredState(olds);
       const { outputs } = await upgrade({ inputs: news, stored, id }, dependencies);
       return { outs: outputs };
@@ -138,7 +144,7 @@ async function check(
 ): Promise<CheckResult> {
   let given: Properties;
   try {
-    given = await completedByProfile(withoutComputed(news), context.dependencies.files);
+    given = await applyProfile(withoutComputed(news), context.dependencies.files);
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
     return { inputs: news, failures: [failureOfError(error)] };
@@ -158,7 +164,7 @@ async function checkInputs(
     case "invalid":
       return { kind: "failures", failures: failuresOfErrors(parsed.validationErrors) };
     case "unknown":
-      await tellUnknown(given, context.dependencies);
+      await logUnknownInputs(given, context.dependencies);
       return { kind: "computed", computed: { plan: unknownValue, clusterUid: storedUid } };
     case "request":
       return checkRequest(parsed.request, storedUid, context);
@@ -180,21 +186,21 @@ async function checkRequest(
     await dependencies.assertCanHoldBackups(request.backupDirectory);
     if (request.backupProof === "restore") await dependencies.restorations.assertReady();
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
-    tellPending(progress, preview, { storedUid });
-    tellFindings(progress, preview.findings);
-    await tellBackup(request, preview, {
+    logPending(progress, preview, { storedUid });
+    logFindings(progress, preview.findings);
+    await logBackup(request, preview, {
       dependencies,
       progress,
       talosAuthority: authorityOf(access),
     });
     if (hasClusterChanges(preview.planned.plan))
-      await tellLastingBackup(request, dependencies, progress);
+      await warnIfBackupEphemeral(request, dependencies, progress);
     return checkPreview(preview, request, storedUid);
   } catch (thrown) {
     if (!(thrown instanceof UpgradeError)) throw thrown;
     const error = await withLastBackup(thrown, { request, clusterUid: storedUid }, dependencies);
     if (isUnreachable(error) && request.onUnreachable === "warn") {
-      warnOfSilence(progress, error);
+      warnUnreachable(progress, error);
       return { kind: "computed", computed: { plan: [], clusterUid: storedUid } };
     }
     return { kind: "failures", failures: [failureOfError(error)] };
@@ -249,7 +255,7 @@ async function hasPendingChanges(
 ): Promise<boolean> {
   try {
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
-    await tellFallbacks(preview, { request, stored: state, dependencies });
+    await logFallbacks(preview, { request, stored: state, dependencies });
     return isPending(preview, state) || isOutdated(request, state, toLiveState(preview.snapshot));
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
@@ -260,7 +266,7 @@ async function hasPendingChanges(
 
 function isPending({ snapshot, planned, findings }: Preview, { clusterUid }: StoredState): boolean {
   if (clusterUid !== undefined && clusterUid !== snapshot.clusterUid) return true;
-  if (isUnderWay(findings)) return true;
+  if (isUpgradeInProgress(findings)) return true;
   return planned.kind === "refused" || planned.plan.changes.length > 0;
 }
 

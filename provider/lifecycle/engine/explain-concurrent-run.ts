@@ -34,12 +34,12 @@ export function isRefusedForConcurrentRun(planned: Planned): boolean {
 }
 
 /** Whether another run is changing the cluster, so that what is pending is not known yet. */
-export function isUnderWay(findings: readonly Pick<Finding, "code">[]): boolean {
+export function isUpgradeInProgress(findings: readonly Pick<Finding, "code">[]): boolean {
   return findings.some(({ code }) => code === upgradeInProgressCode);
 }
 
 /** Whether another run holds the Lease. */
-export function isSomebodyAtWork(findings: readonly Pick<Finding, "code">[]): boolean {
+export function isLeaseHeldByOther(findings: readonly Pick<Finding, "code">[]): boolean {
   return findings.some(({ code }) => code === upgradeInProgressCode || code === leaseHeldCode);
 }
 
@@ -59,7 +59,7 @@ interface LeaseContext {
  * Whether the Lease holder, or an operation that it started, may still be active. A holder that died long ago does
  * not explain a node that is down now.
  */
-export function mayBeAtWork(
+export function mayBeActive(
   { holder, renewedAt, durationMs }: LeaseFacts,
   { clock, request }: Omit<LeaseContext, "leases">,
 ): boolean {
@@ -78,7 +78,7 @@ export async function explainConcurrentRun<T extends PreviewResult>(
 ): Promise<T> {
   const { snapshot, planned, findings } = preview;
   const lease = await context.leases.read(context.request.lease).catch(() => undefined);
-  if (lease === undefined || !mayBeAtWork(lease, context)) return preview;
+  if (lease === undefined || !mayBeActive(lease, context)) return preview;
   if (!isRefusedForConcurrentRun(planned) && !findings.some(isTransientBlocker))
     return { ...preview, findings: [describeHolder(lease, context), ...findings] };
   const persistent = findings.filter((finding) => !isTransientBlocker(finding));

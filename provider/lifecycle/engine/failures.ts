@@ -30,7 +30,7 @@ export function failuresOfRefusals(refusals: readonly Refusal[]): Failure[] {
 }
 
 /** Merges findings that differ only in their node. */
-export function findingsOnce(findings: readonly Finding[]): readonly Finding[] {
+export function mergeFindings(findings: readonly Finding[]): readonly Finding[] {
   return mergeByNode(findings, ({ code, severity, message, remedy }) =>
     [code, severity, message, remedy].join(" "),
   );
@@ -38,7 +38,7 @@ export function findingsOnce(findings: readonly Finding[]): readonly Finding[] {
 
 /** One failure for each blocker. */
 export function failuresOfBlockers(findings: readonly Finding[]): Failure[] {
-  return findingsOnce(findings)
+  return mergeFindings(findings)
     .filter(({ severity }) => severity === "blocker")
     .map((finding) => failure(describeFinding(finding)));
 }
@@ -58,11 +58,11 @@ export function isUnreachable(error: UpgradeError): boolean {
 }
 
 /** Logs preflight warnings and notes. Blockers become failures instead. */
-export function tellFindings(
+export function logFindings(
   reporter: Pick<Reporter, "info" | "warn">,
   findings: readonly Finding[],
 ): void {
-  for (const finding of findingsOnce(findings)) {
+  for (const finding of mergeFindings(findings)) {
     switch (finding.severity) {
       case "blocker":
         break;

@@ -1,20 +1,20 @@
-import { findYoung } from "../../backup/ensure-backup";
+import { findReusableBackup } from "../../backup/ensure-backup";
 import { nameOf, storesOf } from "../../backup/settings";
-import { sealFor } from "../../backup/encryption/encrypt";
+import { createEncrypt } from "../../backup/encryption/encrypt";
 import { backupSubjectOf } from "../../backup/subject";
 import type { UpgradeError } from "../../errors/upgrade-error";
-import { holdsUnknown } from "../../inputs/unknown-values";
+import { containsUnknown } from "../../inputs/unknown-values";
 import { textIn } from "../../model/fields";
 import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import { idleRetries } from "../../plan/fallbacks";
+import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { rowNames } from "../../plan/lines/row-names";
-import { standingFallbacks } from "../../lease/fallbacks";
+import { unresolvedFallbacks } from "../../lease/fallbacks";
 import { windowsClosed } from "../../preflight/rules/nodes";
 import { hasClusterChanges } from "../../run/progress";
 import type { Dependencies, Progress } from "../dependencies";
-import { isSomebodyAtWork } from "./explain-concurrent-run";
+import { isLeaseHeldByOther } from "./explain-concurrent-run";
 import { failureOfError } from "./failures";
 import { planFor, type Preview } from "./preview";
 import type { Properties, StoredState } from "./outputs";
@@ -23,13 +23,13 @@ import type { Properties, StoredState } from "./outputs";
  * Logs the plan's summary, since most terminals truncate the diff. It is a warning if creating the resource would
  * upgrade a running cluster.
  */
-export function tellPending(
+export function logPending(
   progress: Pick<Progress, "info" | "warn" | "addRows">,
   { snapshot, planned, findings }: Pick<Preview, "snapshot" | "planned" | "findings">,
   { storedUid }: { readonly storedUid: string | undefined },
 ): void {
   const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
-  if (planned.kind === "refused" && areHooksLeft && !isSomebodyAtWork(findings))
+  if (planned.kind === "refused" && areHooksLeft && !isLeaseHeldByOther(findings))
     progress.warn(
       "An interrupted run did not run your afterRun hooks, and pulumi up cannot run them while the plan is refused. Changes made by beforeRun, such as noout, are still in effect. Undo them manually if this takes long.",
     );
@@ -58,11 +58,11 @@ function adoptionAdvice(snapshot: Preview["snapshot"]): string {
 }
 
 /** Explains that `pulumi up` will apply a plan that the preview cannot show. */
-export async function tellUnknown(
+export async function logUnknownInputs(
   given: Properties,
   { openProgress }: Pick<Dependencies, "openProgress">,
 ) {
-  const names = Object.keys(given).filter((name) => holdsUnknown(given[name]));
+  const names = Object.keys(given).filter((name) => containsUnknown(given[name]));
   const progress = openProgress(textIn(given["__urn"]));
   progress.info(
     `What is pending is not known yet, because ${names.join(", ")} will come from a resource that is still to be created. pulumi up computes the plan then, and applies it immediately.`,
@@ -70,7 +70,7 @@ export async function tellUnknown(
   await progress.end();
 }
 
-export function warnOfSilence(progress: Progress, error: UpgradeError): void {
+export function warnUnreachable(progress: Progress, error: UpgradeError): void {
   const { reason, reasons, run } = error.values;
   if (error.code === "ETCD_WITHOUT_LEADER") {
     const { reason: message } = failureOfError(error);
@@ -96,16 +96,16 @@ interface BackupLogOptions {
  * Logs where the run's backup will be stored, or which backup it would reuse. Writes nothing. Throws BACKUP_NOT_SEALED
  * if the backup could not be encrypted.
  */
-export async function tellBackup(
+export async function logBackup(
   { backupDirectory: directory, backupProof: proof, backupKeeping: keeping }: Request,
   { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
   { dependencies, progress, talosAuthority }: BackupLogOptions,
 ): Promise<void> {
-  await sealFor(dependencies, keeping.encryption);
+  await createEncrypt(dependencies, keeping.encryption);
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
   const { backupStores, clock } = dependencies;
   const ports = { backupStores, clock, reporter: progress };
-  const recent = await findYoung(ports, {
+  const recent = await findReusableBackup(ports, {
     subject: backupSubjectOf(snapshot),
     talosAuthority,
     directory,
@@ -132,7 +132,7 @@ type FallbackDependencies = Pick<Dependencies, "files" | "openProgress">;
  * Logs what `check` cannot know without the state: that an update will be refused because of a node that fell back
  * and has lost its annotation, and which `retry-fallback` entries in `allow` have no effect.
  */
-export async function tellFallbacks(
+export async function logFallbacks(
   preview: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
   {
     request,
@@ -142,8 +142,8 @@ export async function tellFallbacks(
 ): Promise<void> {
   const hidden = await hiddenRefusals(preview, { request, stored, dependencies });
   const { snapshot, recorded } = preview;
-  const standing = standingFallbacks(snapshot, { stored: stored.fallbacks, recorded });
-  const idle = idleRetries(snapshot, standing, request);
+  const standing = unresolvedFallbacks(snapshot, { stored: stored.fallbacks, recorded });
+  const idle = unusedRetryWarnings(snapshot, standing, request);
   if (hidden.length + idle.length === 0) return;
   const progress = dependencies.openProgress(request.urn);
   for (const { message } of hidden) progress.warn(`pulumi up will be refused. ${message}`);

@@ -14,7 +14,7 @@ import type { unknownValue } from "../../inputs/unknown-values";
 import { textIn } from "../../model/fields";
 import { isDeeperThan } from "../../model/parse-yaml";
 import type { Request } from "../../model/request";
-import { readFallback, standingFallbacks } from "../../lease/fallbacks";
+import { readFallback, unresolvedFallbacks } from "../../lease/fallbacks";
 
 interface ObservedCluster {
   readonly snapshot: ClusterSnapshot;
@@ -35,7 +35,7 @@ export function outputsFor(inputs: Properties, observed: ObservedCluster): Recor
     plan: [...observed.plan],
     lastUpgrade: observed.lastUpgrade,
     talosctl: observed.talosctl,
-    fallbacks: [...standingFallbacks(observed.snapshot, { stored: observed.fallbacks })],
+    fallbacks: [...unresolvedFallbacks(observed.snapshot, { stored: observed.fallbacks })],
     ...(observed.report && { report: observed.report }),
   };
   const outputs = { ...withoutComputed(inputs), requested: requestedOf(inputs), ...live };

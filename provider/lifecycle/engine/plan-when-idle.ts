@@ -5,17 +5,17 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import { assertKnownCluster } from "../../observe/identity";
 import { PortError, type Reporter } from "../../ports";
 import type { Stopping } from "../../ports/external";
-import { outwaitHolder } from "../../lease/claim-lease";
+import { waitForRelease } from "../../lease/claim-lease";
 import { toUpgradeError } from "../../run/run-result";
 import { stopError } from "../../run/stopping";
 import { type EarlierRuns, observeAfterRuns } from "../../lease/earlier-runs";
 import type { Dependencies, OpenCluster } from "../dependencies";
 import { type PatchChoice, runPatches } from "./choose-patches";
-import { isRefusedForConcurrentRun, mayBeAtWork } from "./explain-concurrent-run";
+import { isRefusedForConcurrentRun, mayBeActive } from "./explain-concurrent-run";
 import { planFor } from "./preview";
 import type { StoredState } from "./outputs";
 
-interface Planning extends Bystander {
+interface Planning extends WaitingRun {
   readonly cluster: Pick<OpenCluster, "leases" | "journals" | "observe">;
   readonly stored: StoredState | undefined;
 }
@@ -100,8 +100,8 @@ async function waitForActiveRun(
   const clock = dependencies.leaseClock ?? dependencies.clock;
   try {
     const found = await cluster.leases.read(request.lease);
-    if (found === undefined || !mayBeAtWork(found, { clock, request })) return false;
-    return await outwaitOthers(planning, dependencies, request.lease.waitMs);
+    if (found === undefined || !mayBeActive(found, { clock, request })) return false;
+    return await waitForOtherRuns(planning, dependencies, request.lease.waitMs);
   } catch (error) {
     if (!(error instanceof PortError)) throw toUpgradeError(error);
     if (error.kind === "not-permitted") return false;
@@ -111,7 +111,7 @@ async function waitForActiveRun(
 }
 
 /** A run that does not hold the Lease, since it has changed nothing yet. */
-export interface Bystander {
+export interface WaitingRun {
   readonly request: Request;
   readonly cluster: Pick<OpenCluster, "leases" | "observe">;
   readonly progress: Reporter;
@@ -123,17 +123,17 @@ export interface Bystander {
  *
  * @throws what `outwaitHolder` throws.
  */
-export function outwaitOthers(
-  { request, cluster, progress: reporter, stopping }: Bystander,
+export function waitForOtherRuns(
+  { request, cluster, progress: reporter, stopping }: WaitingRun,
   { clock, leaseClock = clock }: Pick<Dependencies, "clock" | "leaseClock">,
   waitMs: number,
 ): Promise<boolean> {
-  return outwaitHolder(
+  return waitForRelease(
     { leases: cluster.leases, clock: leaseClock, reporter },
     {
       request: { ...request.lease, waitMs },
       observe: () => cluster.observe(),
-      restMs: request.timeouts.nodeMs,
+      stabilizeMs: request.timeouts.nodeMs,
       interruption: () => stopError({ stopping }, "before it changed anything"),
     },
   );

@@ -2,22 +2,22 @@ import { catalogue } from "../../errors/catalogue";
 import { withAllowCommand } from "../../errors/config-command";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { previewChecks, previewPrograms } from "../../health-checks/preview-checks";
+import { previewChecks, previewExecutables } from "../../health-checks/preview-checks";
 import type { ImagePorts } from "../../adapters/image-factory/http";
 import { checkReleases } from "../../adapters/image-factory/check-releases";
 import type { Finding } from "../../model/plan";
 import type { Version } from "../../model/version";
-import { seenConfiguration } from "../../observe/configuration-reader";
+import { cachedConfiguration } from "../../observe/configuration-reader";
 import { planDuration } from "../../plan/lines/estimate";
 import { isGoodPatch } from "../../plan/path/patches";
 import { type Clock, PortError, type Talosctl, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
 import type { External } from "../../ports/external";
 import type { ValidateConfiguration } from "../../preflight/facts";
-import { rehearse, sortFindings } from "../../preflight/preflight";
+import { runPreflight, sortFindings } from "../../preflight/preflight";
 import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
-import type { Dependencies, Rehearsal } from "../dependencies";
+import type { Dependencies, PreflightRequest } from "../dependencies";
 import { clusterAdvisories } from "./cluster-advisories";
 
 export interface PreflightDependencies {
@@ -37,7 +37,7 @@ const validationMs = 30_000;
  * first change.
  */
 export async function preflightUpgrade(
-  input: Rehearsal,
+  input: PreflightRequest,
   dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
   const { request, cluster } = input;
@@ -47,7 +47,7 @@ export async function preflightUpgrade(
     checkWithTalosctl(input, dependencies),
     checkReleases({ ...input, isGood }, dependencies.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, outside }),
-    previewPrograms(request, outside),
+    previewExecutables(request, outside),
     previewStorage({ ...input, now: timeOfDay(dependencies.clock) }),
     clusterAdvisories(input),
   ]);
@@ -67,7 +67,7 @@ export async function preflightUpgrade(
 
 /** Looks for talosctl while the cluster is being read. Only configuration validation waits for it. */
 async function checkWithTalosctl(
-  input: Rehearsal,
+  input: PreflightRequest,
   dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
   let provide: (client: Client) => void = () => undefined;
@@ -92,13 +92,13 @@ type Client =
   | { readonly kind: "missing"; readonly error: unknown };
 
 async function checkCluster(
-  { cluster, snapshot, plan, request, matrix }: Rehearsal,
+  { cluster, snapshot, plan, request, matrix }: PreflightRequest,
   { clock, readOwnPod }: PreflightDependencies,
   validate: ValidateConfiguration,
 ): Promise<readonly Finding[]> {
   const ownPod = readOwnPod === undefined ? undefined : await readOwnPod();
   const { inspection, talos, kubernetes } = cluster;
-  return rehearse({
+  return runPreflight({
     snapshot,
     plan,
     request,
@@ -106,7 +106,7 @@ async function checkCluster(
     ports: {
       talos: {
         ...inspection.talos,
-        machineConfiguration: (node) => seenConfiguration(talos, node),
+        machineConfiguration: (node) => cachedConfiguration(talos, node),
       },
       kubernetes: {
         ...inspection.kubernetes,

@@ -9,10 +9,10 @@ import type { Clock, Files, KubernetesNodeFacts } from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
 import { readDurations } from "../connect/durations-file";
 import { readMatrix } from "../connect/matrix-file";
-import { judgeProfileSchematic, readProfileVersions } from "../connect/profile-file";
+import { checkProfileSchematic, readProfileVersions } from "../connect/profile-file";
 import { observeAfterRuns } from "../../lease/earlier-runs";
-import { type FallbackSources, standingFallbacks } from "../../lease/fallbacks";
-import type { MarkedNode } from "../../lease/lease-record";
+import { type FallbackSources, unresolvedFallbacks } from "../../lease/fallbacks";
+import type { AnnotatedNode } from "../../lease/lease-record";
 import type { Dependencies, OpenCluster } from "../dependencies";
 import { previewPatches } from "./choose-patches";
 import { explainConcurrentRun } from "./explain-concurrent-run";
@@ -24,7 +24,7 @@ export interface Preview {
   /** The release data that it was planned with, including the chosen patches. */
   readonly matrix?: SupportMatrix;
   /** Nodes in the records of runs. */
-  readonly recorded: readonly MarkedNode[];
+  readonly recorded: readonly AnnotatedNode[];
   readonly findings: readonly Finding[];
 }
 
@@ -53,7 +53,7 @@ async function previewOn(
 ): Promise<Preview> {
   let ahead: ReturnType<NonNullable<Dependencies["prepareTalosctl"]>> | undefined;
   const { files } = dependencies;
-  const volumes = volumesAhead(cluster.inspection.talos);
+  const volumes = volumePrefetch(cluster.inspection.talos);
   const onCandidates = (candidates: readonly Candidate[]): void => {
     if (candidates.some((each) => isBehind(each, request)))
       ahead = dependencies.prepareTalosctl?.(request);
@@ -75,7 +75,7 @@ async function previewOn(
     areHooksLeft: earlier.records.some(({ areHooksOpen }) => areHooksOpen),
   });
   const { plan } = planned;
-  const ignored = await judgeProfileSchematic(request, snapshot.nodes, files);
+  const ignored = await checkProfileSchematic(request, snapshot.nodes, files);
   // A plan that does not change the cluster needs no preflight checks.
   if (plan.hops.length === 0) return { snapshot, planned, matrix, recorded, findings: ignored };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
@@ -117,7 +117,7 @@ export async function planFor(
   request: Request,
   { files, areHooksLeft = false, matrix, ...sources }: Pick<Dependencies, "files"> & EarlierState,
 ): Promise<Planned> {
-  const fallbacks = standingFallbacks(snapshot, sources);
+  const fallbacks = unresolvedFallbacks(snapshot, sources);
   const context = {
     ...(await planContext(request, snapshot, files, matrix)),
     fallbacks,
@@ -131,7 +131,7 @@ export interface PreviewCache {
   /** Returns a preview that is at most 30 seconds old, or takes a new one. Failures are cached too. */
   get(request: Request, take: () => Promise<Preview>): Promise<Preview>;
   /** Must be called before any change. */
-  forget(): void;
+  clear(): void;
 }
 
 const maxAgeMs = 30_000;
@@ -152,7 +152,7 @@ export function previewCache(clock: Pick<Clock, "now">): PreviewCache {
       previews.set(key, { takenAt: clock.now(), preview });
       return preview;
     },
-    forget: () => {
+    clear: () => {
       previews.clear();
     },
   };
@@ -163,7 +163,7 @@ function keyOf(request: Request): string {
 }
 
 /** Prefetches the one request that preflight checks send to every node, while the cluster is being observed. */
-export interface VolumesAhead {
+export interface VolumePrefetch {
   /** Starts the requests. Only preflight checks see their failures. */
   readonly begin: (addresses: readonly string[]) => void;
   /** The inspection, using the prefetched responses. */
@@ -171,7 +171,7 @@ export interface VolumesAhead {
 }
 
 /** An unused response costs only its request. */
-export function volumesAhead(talos: TalosInspection): VolumesAhead {
+export function volumePrefetch(talos: TalosInspection): VolumePrefetch {
   const requests = new Map<string, Promise<readonly VolumeFacts[]>>();
   return {
     begin: (addresses) => {

@@ -14,7 +14,7 @@ import type { Reporter } from "../../ports";
 import { reportPath } from "../../report/cluster-files";
 import { holderOf } from "../../lease/lease";
 import { isDone, newestFirst, newestReportFile, withoutStaleAdvice } from "../../report/report";
-import { followRun, type Timeline, timeText } from "../../report/timeline";
+import { recordTimeline, type Timeline, timeText } from "../../report/timeline";
 import { earlierBackups, type UnfinishedRun, withBackup } from "../../report/upgrade-backups";
 import type { RunResult } from "../../run/run-result";
 import type { Dependencies } from "../dependencies";
@@ -35,7 +35,7 @@ interface ReportedUpgrade {
   readonly stored: UpgradeReport | undefined;
 }
 
-export interface ReportKeeping extends Pick<Timeline, "reporter"> {
+export interface ReportRecorder extends Pick<Timeline, "reporter"> {
   /** As the first run of the upgrade found them. */
   readonly nodes: readonly ReportedNode[];
   /** Records the backup as soon as it exists, so that the report of a killed run names it. */
@@ -51,7 +51,7 @@ export interface ReportKeeping extends Pick<Timeline, "reporter"> {
 export async function recordReport(
   upgrade: ReportedUpgrade,
   { files, clock }: Pick<Dependencies, "files" | "clock">,
-): Promise<ReportKeeping> {
+): Promise<ReportRecorder> {
   const { request, snapshot, reporter } = upgrade;
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const resumed = upgrade.isResumed ? await unfinishedReport(upgrade, files) : undefined;
@@ -80,7 +80,7 @@ export async function recordReport(
     save();
     reporter.begins?.(beginning);
   };
-  const timeline = followRun({ ...reporter, begins }, clock, earlier?.tracks);
+  const timeline = recordTimeline({ ...reporter, begins }, clock, earlier?.tracks);
   const report: UpgradeReport = {
     version: 1,
     cluster: upgrade.cluster,

@@ -7,11 +7,11 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import type { UpgradeReport } from "../../model/state";
 import {
   defaultDurations,
-  doneAlready,
-  followPlans,
+  countCompleted,
+  progressFormatter,
   planDuration,
 } from "../../plan/lines/estimate";
-import { idleRetries } from "../../plan/fallbacks";
+import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { refusalError } from "../../plan/refusal";
 import { rowNames } from "../../plan/lines/row-names";
 import { PortError, type Reporter } from "../../ports";
@@ -20,15 +20,15 @@ import { hasClusterChanges } from "../../run/progress";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import { throwIfStopped, withinWindows } from "../../run/stopping";
 import { engineText } from "../../adapters/system/engine-log";
-import { goingByEndpoint } from "../connect/endpoint-for-talosctl";
-import { requireLastingBackup } from "../../backup/directory/persistent-directory";
+import { withKubernetesEndpoint } from "../connect/endpoint-for-talosctl";
+import { requirePersistentBackup } from "../../backup/directory/persistent-directory";
 import { withAccess } from "../connect/program-access";
 import { readDurations, writeDurations } from "../connect/durations-file";
 import { writeProfileVersions } from "../connect/profile-file";
 import { type ActivityTracker, trackActivity } from "../../report/activity";
 import { type ClusterDirectory, talosctlLogPath } from "../../report/cluster-files";
 import { neededBackups } from "../../lease/earlier-runs";
-import { standingFallbacks } from "../../lease/fallbacks";
+import { unresolvedFallbacks } from "../../lease/fallbacks";
 import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./add-last-backup";
 import { withLease } from "./with-lease";
@@ -45,7 +45,7 @@ import {
 } from "./outputs";
 import { recordReport } from "./record-report";
 import { describeSuccess } from "./summary";
-import { type Bystander, outwaitOthers, planWhenIdle } from "./plan-when-idle";
+import { type WaitingRun, waitForOtherRuns, planWhenIdle } from "./plan-when-idle";
 
 interface UpgradeCall {
   readonly inputs: Properties;
@@ -133,8 +133,8 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
   const open = { ...call, stored };
   // For an update, `diff` has already logged this.
   if (stored === undefined) {
-    const standing = standingFallbacks(snapshot, { recorded: earlier.nodes });
-    for (const line of idleRetries(snapshot, standing, request)) open.progress.info(line);
+    const standing = unresolvedFallbacks(snapshot, { recorded: earlier.nodes });
+    for (const line of unusedRetryWarnings(snapshot, standing, request)) open.progress.info(line);
   }
   if (planned.kind === "refused") throw refusalError(planned.refusals);
   const fallbacks = stored?.fallbacks ?? [];
@@ -158,7 +158,7 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     // Even a run that may not start must run the afterRun hooks of a killed one.
     const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
     if (!areHooksLeft) throwIfStopped({ stopping }, "before it changed anything");
-    await requireLastingBackup(request, dependencies);
+    await requirePersistentBackup(request, dependencies);
   }
   const result = await runUpgrade(
     open,
@@ -225,7 +225,7 @@ async function runUpgrade(
           await dependencies.publishSchematic({ plan, request, snapshot });
         const isResumed = earlier.records.length > 0;
         let overview = "";
-        const { isNews } = recorded.tell(() => {
+        const { notifyChanged } = recorded.publishProgress(() => {
           const { headline, rows } = activity.current();
           return { overview, doing: headline, rows };
         });
@@ -235,7 +235,7 @@ async function runUpgrade(
           ...activity.reporter,
           begins: (beginning) => {
             activity.reporter.begins?.(beginning);
-            isNews();
+            notifyChanged();
           },
         };
         const recorder = await recordReport(
@@ -245,11 +245,14 @@ async function runUpgrade(
           },
           dependencies,
         );
-        const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, recorder.nodes));
+        const overviewOf = progressFormatter(
+          estimate,
+          countCompleted(plan, snapshot, recorder.nodes),
+        );
         let areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
         const result = await dependencies.run({
           ports: guard({
-            talosctl: goingByEndpoint(talosctl, cluster),
+            talosctl: withKubernetesEndpoint(talosctl, cluster),
             ...{ talos, kubernetes, clock, files, restorations, backupStores, outside },
             reporter: { ...recorder.reporter, ...(log && { detail: log.write }) },
           }),
@@ -316,11 +319,11 @@ async function writeProfile(
  * it is certain that no run is active.
  */
 export async function clearDeadLease(
-  idle: Bystander,
+  idle: WaitingRun,
   dependencies: Pick<Dependencies, "clock" | "leaseClock">,
 ): Promise<boolean> {
   try {
-    await outwaitOthers(idle, dependencies, idle.request.lease.durationMs);
+    await waitForOtherRuns(idle, dependencies, idle.request.lease.durationMs);
     return true;
   } catch (error) {
     if (!isIgnorable(error))

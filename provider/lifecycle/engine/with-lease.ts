@@ -5,16 +5,16 @@ import type { Clock, Ports, Reporter } from "../../ports";
 import type { Stopping } from "../../ports/external";
 import type { LeasePorts } from "../../lease/await-turn";
 import { claimLease } from "../../lease/claim-lease";
-import { type EarlierRuns, readEarlierRuns, toldBackups } from "../../lease/earlier-runs";
-import { guardPorts, proveOrWait } from "../../lease/guard-ports";
-import { holdLease, type Holding, type LeaseListener } from "../../lease/hold-lease";
+import { type EarlierRuns, readEarlierRuns, knownBackups } from "../../lease/earlier-runs";
+import { guardPorts, verifyLeaseOrWait } from "../../lease/guard-ports";
+import { holdLease, type HeldLease, type LeaseListener } from "../../lease/hold-lease";
 import { isOpen } from "../../lease/fallbacks";
 import { type Holder, holderIdentity, type StopRequest } from "../../lease/lease";
 import {
-  describeLeftRun,
+  describePreviousRun,
   type LeaseRecord,
-  type MarkedNode,
-  noteMarks,
+  type AnnotatedNode,
+  recordAnnotations,
   recordText,
 } from "../../lease/lease-record";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
@@ -38,13 +38,13 @@ interface RecordedRun extends Required<Pick<UpgradeRun, "onStep" | "onHooks">> {
   /** All changes must go through the ports that this returns. */
   readonly guard: (ports: Ports) => Ports;
   /** The nodes that this run annotated, and those that earlier runs left unresolved. */
-  readonly nodes: () => readonly MarkedNode[];
+  readonly nodes: () => readonly AnnotatedNode[];
   /** The earlier runs, as read after acquiring the Lease. */
   readonly earlier: EarlierRuns;
   /** This run's holder identity in the Lease. */
   readonly holder: string;
   /** Publishes the run's progress on the Lease. */
-  readonly tell: Holding["tell"];
+  readonly publishProgress: HeldLease["publishProgress"];
 }
 
 type LeaseDependencies = Pick<
@@ -71,7 +71,7 @@ export async function withLease(
     holder,
     request: request.lease,
     observe: () => cluster.observe(),
-    restMs: request.timeouts.nodeMs,
+    stabilizeMs: request.timeouts.nodeMs,
     interruption: () => stopError({ stopping }, "before it changed anything"),
   }).catch((error: unknown) => {
     throw toUpgradeError(error);
@@ -117,7 +117,7 @@ function stackOf(urn: string | undefined): string {
 
 interface HeldRun extends ExclusiveRun {
   readonly holder: Holder;
-  readonly holding: Holding;
+  readonly holding: HeldLease;
   readonly earlier: EarlierRuns;
 }
 
@@ -131,17 +131,17 @@ async function withRecord(
   work: (recorded: RecordedRun) => Promise<RunResult>,
 ): Promise<RunResult> {
   const { holding, earlier, progress } = run;
-  for (const each of earlier.records) progress.info(describeLeftRun(each));
+  for (const each of earlier.records) progress.info(describePreviousRun(each));
   let record = firstRecord(run, clock.now());
   const note = (changed: LeaseRecord): void => {
     if (changed === record) return;
     record = changed;
-    holding.keep(recordText(record));
+    holding.setRecord(recordText(record));
   };
   const result = await work({
     guard: (ports) =>
       guardPorts(ports, holding, (node, marks) => {
-        note(noteMarks(record, node, { marks, since: clock.now() }));
+        note(recordAnnotations(record, node, { marks, since: clock.now() }));
       }),
     onStep: (name, { backup }) => {
       if (backup === undefined) return;
@@ -151,16 +151,16 @@ async function withRecord(
     onHooks: async (areHooksOpen) => {
       note({ ...record, areHooksOpen });
       // Persist this before a hook runs, so that the next run can undo its effects.
-      if (areHooksOpen) await proveOrWait({ clock, reporter: progress }, holding);
+      if (areHooksOpen) await verifyLeaseOrWait({ clock, reporter: progress }, holding);
     },
     nodes: () => record.nodes,
     earlier,
     holder: holderIdentity(run.holder),
-    tell: (progress) => holding.tell(progress),
+    publishProgress: (progress) => holding.publishProgress(progress),
   });
   if (result.kind === "failed") return result;
   const nodes = record.nodes.filter((node) => isOpen(node, result.snapshot));
-  holding.keep(nodes.length === 0 ? "" : recordText(successRecord(record, nodes)));
+  holding.setRecord(nodes.length === 0 ? "" : recordText(successRecord(record, nodes)));
   await removeEarlier(earlier, holding, clock);
   return result;
 }
@@ -177,7 +177,7 @@ function firstRecord(
     areHooksOpen: earlier.records.some(({ areHooksOpen }) => areHooksOpen),
     step: undefined,
     backup: undefined,
-    neededBackups: toldBackups(earlier),
+    neededBackups: knownBackups(earlier),
     unread: earlier.unread,
     ...(patches && { patches }),
     nodes: earlier.nodes
@@ -200,11 +200,11 @@ function successRecord(record: LeaseRecord, nodes: LeaseRecord["nodes"]): LeaseR
 /** Removes earlier records only after the Lease is written: they may be the only record of a fallback. */
 async function removeEarlier(
   { removals }: EarlierRuns,
-  holding: Holding,
+  holding: HeldLease,
   clock: Pick<Clock, "sleep">,
 ): Promise<void> {
   if (removals.length === 0) return;
-  const isWritten = await holding.prove(0).then(
+  const isWritten = await holding.verify(0).then(
     () => true,
     () => false,
   );

@@ -10,14 +10,14 @@ import {
   schematicIn,
   vanillaSchematic,
 } from "../../model/images";
-import { lockMark, type Node } from "../../model/node";
+import { lockAnnotation, type Node } from "../../model/node";
 import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { isAtLeastMinor, parseBuildVersion, type Version } from "../../model/version";
 import { owedSchematic } from "../fallbacks";
 import { refuse } from "../refusal";
 
-import { extensionsLost, keepingExtensions } from "./lost-extensions";
+import { extensionsLost, checkExtensions } from "./lost-extensions";
 
 /** The public installer, not published from Talos 1.14 on (v1.14.0-rc.1 hack/release.toml). */
 const publicInstaller: ImageReference = {
@@ -42,7 +42,7 @@ export function requestedSchematic(
  */
 export function installerImage(node: Node, request: Request, to: Version): string | Refusal {
   const image = chooseImage(node, request, to);
-  return typeof image === "string" ? keepingExtensions(node, image, request) : image;
+  return typeof image === "string" ? checkExtensions(node, image, request) : image;
 }
 
 function chooseImage(node: Node, request: Request, to: Version): string | Refusal {
@@ -113,7 +113,7 @@ function refuseCustomBuild(
         ? `talosctl patch machineconfig -n ${node.address} -p ${patch}`
         : "",
     official: setImage(official),
-    skip: `kubectl annotate node ${node.name} ${lockMark}=custom-build && ${configSetCommand("upgradeType", "os")}`,
+    skip: `kubectl annotate node ${node.name} ${lockAnnotation}=custom-build && ${configSetCommand("upgradeType", "os")}`,
   };
   return refuse({ code: "INSTALLER_CUSTOM_BUILD", values });
 }

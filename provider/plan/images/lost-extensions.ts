@@ -12,7 +12,7 @@ import { allowLine, refuse } from "../refusal";
 type Requested = Pick<Request, "schematic" | "allow">;
 
 /** The names of the extensions that a node would have with an image, or undefined if unknown. */
-export function heldExtensions(
+export function imageExtensions(
   node: Node,
   image: string,
   { schematic }: Pick<Request, "schematic">,
@@ -32,16 +32,21 @@ export function lostExtensions(
 ): readonly string[] {
   // Fast path that avoids parsing the reference: this runs for every node on every hop.
   if (node.schematic !== undefined && image.includes(`/${node.schematic.id}:`)) return [];
-  const held = heldExtensions(node, image, request);
+  const held = imageExtensions(node, image, request);
   const runs = node.extensions.map(({ name }) => name);
   return held === undefined ? [] : extensionsWithout(runs, held);
 }
 
 /** Returns the image, or a refusal if the node would lose an extension and `allow` lacks `generic-image`. */
-export function keepingExtensions(node: Node, image: string, request: Requested): string | Refusal {
+export function checkExtensions(node: Node, image: string, request: Requested): string | Refusal {
   if (lostExtensions(node, image, request).length === 0) return image;
   if (request.allow.includes("generic-image")) return image;
-  return extensionsLost({ node, image, held: heldExtensions(node, image, request) ?? [], request });
+  return extensionsLost({
+    node,
+    image,
+    held: imageExtensions(node, image, request) ?? [],
+    request,
+  });
 }
 
 /** The refusal that compares the node's extensions with those in the image. */

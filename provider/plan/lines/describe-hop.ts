@@ -2,7 +2,7 @@ import type { Hop, UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
 import { hazardMeanings } from "../refusal";
-import type { PlanSetting } from "../plan-hops";
+import type { PlanInput } from "../plan-hops";
 import { approximately, hopDuration, nodesDuration, type Pace } from "./estimate";
 import { fitClauses, fitLine, type FittedClauses, namesOrCount, nodeLabel } from "./fit-line";
 import type { ImageChange } from "./image-changes";
@@ -12,7 +12,7 @@ import { counted } from "../../model/text";
 export type Detail = "nodes" | "counts" | "hops";
 
 /** A hop and its position in the plan. */
-export interface HopPlace {
+export interface HopPosition {
   readonly hop: Hop;
   /** Starts at 1. */
   readonly number: number;
@@ -25,8 +25,8 @@ export interface HopPlace {
 
 /** The heading, hazards, notes, images and nodes of a hop, at the given level of detail. */
 export function describeHop(
-  position: HopPlace,
-  context: PlanSetting & { readonly pace: Pace },
+  position: HopPosition,
+  context: PlanInput & { readonly pace: Pace },
   detail: Detail,
 ): readonly string[] {
   const { hop, images } = position;
@@ -45,7 +45,7 @@ export function describeHop(
 }
 
 /** `hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 accepts Kubernetes only up to 1.32), ~10 min` */
-function fitHeading({ hop, number, of }: HopPlace, scope: string, pace: Pace): FittedClauses {
+function fitHeading({ hop, number, of }: HopPosition, scope: string, pace: Pace): FittedClauses {
   const position = of === 1 ? "" : `hop ${String(number)} of ${String(of)}: `;
   const name = hop.kind === "talos" ? "Talos" : "Kubernetes";
   const move = hop.from === hop.to ? hop.to : `${hop.from} → ${hop.to}`;
@@ -63,7 +63,7 @@ function nodeCount(nodes: readonly UpgradeNode[]): string {
 }
 
 /** Only the first Kubernetes hop can start from a partly upgraded cluster. */
-function observedParts({ hop, isFirstOfKind }: HopPlace, { snapshot }: PlanSetting): string {
+function observedParts({ hop, isFirstOfKind }: HopPosition, { snapshot }: PlanInput): string {
   return hop.kind === "kubernetes" && isFirstOfKind ? kubernetesParts(snapshot, hop.to) : "";
 }
 
@@ -103,7 +103,7 @@ function describeGroup(group: readonly UpgradeNode[], pace: Pace): readonly stri
   const [first] = group;
   if (first === undefined || group.length === 1) return describeEachNode(group, pace);
   const isWorker = first.kind === "upgrade-worker";
-  const atOnce = isWorker ? Math.min(pace.workersAtOnce, group.length) : 1;
+  const atOnce = isWorker ? Math.min(pace.workerConcurrency, group.length) : 1;
   const scope = counted(group.length, isWorker ? "worker" : "control-plane node");
   const order = atOnce === 1 ? "one at a time" : `${String(atOnce)} at a time`;
   const time = approximately(nodesDuration(group, pace));

@@ -1,8 +1,8 @@
 import type { Fallback } from "../../model/fallback";
 import type { Hop, PendingChange, Plan, RestoreCordon } from "../../model/plan";
 import type { StepDurations } from "../../model/state";
-import type { PlanSetting } from "../plan-hops";
-import { describeHop, type Detail, type HopPlace } from "./describe-hop";
+import type { PlanInput } from "../plan-hops";
+import { describeHop, type Detail, type HopPosition } from "./describe-hop";
 import { describeDrift, describeLocks } from "./drift";
 import { approximately, hopDuration, type Pace, paceOf } from "./estimate";
 import { fitClauses, fitLine } from "./fit-line";
@@ -13,7 +13,7 @@ import { counted } from "../../model/text";
 const maxLines = 40;
 
 /** What the description depends on, besides the plan. */
-interface DescribeContext extends PlanSetting {
+interface DescribeContext extends PlanInput {
   readonly durations?: StepDurations;
   readonly fallbacks?: readonly Fallback[];
 }
@@ -42,7 +42,7 @@ export function describePlan(pending: Pending, context: DescribeContext): readon
 
 interface Outline {
   readonly changes: readonly PendingChange[];
-  readonly hops: readonly HopPlace[];
+  readonly hops: readonly HopPosition[];
   readonly pace: Pace;
   readonly context: DescribeContext;
 }
@@ -83,7 +83,7 @@ function backupLine({ backupKeeping: { maxAgeMs } }: DescribeContext["request"])
 }
 
 /** The etcd leader can change at any time, so the plan cannot list the nodes in their final order. */
-function leaderLines(hops: readonly HopPlace[]): readonly string[] {
+function leaderLines(hops: readonly HopPosition[]): readonly string[] {
   const hasSeveral = hops.some(
     ({ hop }) => hop.changes.filter(({ kind }) => kind === "upgrade-control-plane-node").length > 1,
   );
@@ -93,7 +93,7 @@ function leaderLines(hops: readonly HopPlace[]): readonly string[] {
 function hopPositions(
   hops: readonly Hop[],
   { snapshot, request }: DescribeContext,
-): readonly HopPlace[] {
+): readonly HopPosition[] {
   const images = imageChanges(hops, snapshot);
   const extensions = extensionChanges(hops, snapshot, request);
   return hops.map((hop, index) => ({

@@ -4,7 +4,7 @@ import type { Node, Role } from "../../model/node";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
-import { standingFallbacks } from "../../lease/fallbacks";
+import { unresolvedFallbacks } from "../../lease/fallbacks";
 import { requestedSchematic } from "../images/installer-image";
 import { lockedNodes, waitsForImage } from "../requested";
 import type { Detail } from "./describe-hop";
@@ -87,7 +87,7 @@ interface DriftContext {
  * Finds fallbacks and differences in version, schematic and extensions. A requested schematic disables the last two.
  */
 export function findDrift(context: DriftContext): readonly Drift[] {
-  const { snapshot, request, fallbacks = standingFallbacks(snapshot) } = context;
+  const { snapshot, request, fallbacks = unresolvedFallbacks(snapshot) } = context;
   const fallen = new Map(fallbacks.map((fallback) => [fallback.node, fallback]));
   const peers = countPeers(snapshot);
   const isImageRequested = requestedSchematic(request) !== undefined;

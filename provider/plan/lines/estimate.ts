@@ -16,7 +16,7 @@ export const defaultDurations: Required<StepDurations> = {
 export interface Pace {
   readonly durations: Required<StepDurations>;
   /** At least 1. */
-  readonly workersAtOnce: number;
+  readonly workerConcurrency: number;
   /** Soaks between nodes of one kind: the maximum number and the duration of each. */
   readonly soaks?: {
     readonly kind: UpgradeNode["kind"];
@@ -40,12 +40,12 @@ export function hopDuration(hop: Hop, pace: Pace): number {
 /** Milliseconds that these nodes are expected to take: control-plane nodes one at a time, then the workers. */
 export function nodesDuration(
   nodes: readonly Pick<UpgradeNode, "kind">[],
-  { durations, workersAtOnce }: Pace,
+  { durations, workerConcurrency }: Pace,
 ): number {
   const workers = nodes.filter(({ kind }) => kind === "upgrade-worker").length;
   return (
     (nodes.length - workers) * durations.controlPlaneNodeMs +
-    Math.ceil(workers / workersAtOnce) * durations.workerMs
+    Math.ceil(workers / workerConcurrency) * durations.workerMs
   );
 }
 
@@ -70,7 +70,7 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
   const hasWorkers = snapshot.nodes.some(({ role }) => role === "worker");
   return {
     durations: { ...defaultDurations, ...durations },
-    workersAtOnce: workersAtOnce(request.workersParallel, snapshot),
+    workerConcurrency: workerConcurrency(request.workersParallel, snapshot),
     // One after the first node of each group and one between groups. Workers that match no selector form a group too.
     soaks: {
       kind: hasWorkers ? "upgrade-worker" : "upgrade-control-plane-node",
@@ -87,7 +87,7 @@ export function planDuration({ hops }: Pick<Plan, "hops">, context: PaceContext)
 }
 
 /** The run lowers the concurrency if the other nodes lack capacity. That is transient, so the estimate ignores it. */
-function workersAtOnce(
+function workerConcurrency(
   parallelism: Parallelism,
   { nodes }: Pick<ClusterSnapshot, "nodes">,
 ): number {
@@ -103,7 +103,7 @@ function workersAtOnce(
  * Formats the progress of a run: `2/5 done, ~4 min`. Each upgrade of a node and each of Kubernetes counts as one; new
  * work raises the total. `doneBefore` counts the work of the interrupted run that this one resumes.
  */
-export function followPlans(
+export function progressFormatter(
   estimate: (plan: Pick<Plan, "hops">) => number,
   doneBefore = 0,
 ): (plan: Pick<Plan, "hops">) => string {
@@ -122,7 +122,7 @@ export function followPlans(
  * Counts the completed work of a resumed upgrade: the nodes, and Kubernetes, that have changed since the first run
  * observed them (`found`) and are no longer in the plan.
  */
-export function doneAlready(
+export function countCompleted(
   { hops }: Pick<Plan, "hops">,
   { nodes }: ClusterSnapshot,
   found: readonly ReportedNode[],

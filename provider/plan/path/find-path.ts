@@ -5,7 +5,7 @@ import { kubernetesMinorOf, talosMinorOf } from "../../releases/matrix";
 import { buildSearchSpace, type Path, type PathRequest, stateOf } from "./search-space";
 import { hopsOf } from "./hop-reason";
 import { adviceFor, refuseWith } from "./nearest-pair";
-import { noWayRefusals } from "./no-path-refusals";
+import { noPathRefusals } from "./no-path-refusals";
 import { requestRefusals } from "./request-refusals";
 import { hazardRefusals } from "../refusal";
 import { search } from "./search";
@@ -25,7 +25,7 @@ export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
   const refusals = requestRefusals({ request, matrix, space, start });
   if (refusals.length > 0) return { kind: "refused", refusals, hops: [] };
   const stages = search(start, space);
-  if (stages === undefined) return noWayRefusals({ request, matrix, space, start });
+  if (stages === undefined) return noPathRefusals({ request, matrix, space, start });
   const hops = hopsOf(stages, space);
   const missing = hazardRefusals(hops, request.allow);
   return missing.length === 0

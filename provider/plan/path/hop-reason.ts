@@ -1,5 +1,5 @@
 import { compareVersions, type Version } from "../../model/version";
-import { inOrder } from "../refusal";
+import { sortHazards } from "../refusal";
 import type { BadRelease } from "../../model/releases";
 import { isPreRelease } from "../../releases/matrix";
 import {
@@ -20,7 +20,7 @@ export function hopsOf(stages: readonly Stage[], space: SearchSpace): readonly P
     from: startOf(stage),
     to: stage.move.to.version,
     reason: hopReason(stage, stages.slice(index + 1), space),
-    hazards: inOrder(stage.move.hazards),
+    hazards: sortHazards(stage.move.hazards),
   }));
 }
 
@@ -91,8 +91,8 @@ function avoidedEdge({ to, moving }: TalosMove, space: SearchSpace): BadRelease 
   return space.edges.find(
     (edge) =>
       edge.effect === "avoid" &&
-      moving.some((group) => space.goesEdge(edge, group, requested)) &&
-      !moving.some((group) => space.goesEdge(edge, { ...group, talos: to }, requested)),
+      moving.some((group) => space.takesEdge(edge, group, requested)) &&
+      !moving.some((group) => space.takesEdge(edge, { ...group, talos: to }, requested)),
   );
 }
 

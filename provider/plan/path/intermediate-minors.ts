@@ -1,6 +1,6 @@
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
 import { minorDistance, minorOf } from "../../model/version";
-import { passingVersion } from "../../releases/matrix";
+import { intermediateVersion } from "../../releases/matrix";
 import { findPath } from "./find-path";
 import type { PathRequest } from "./search-space";
 
@@ -23,6 +23,7 @@ export function intermediateMinors(
   const isBetween = ({ latest }: TalosMinor): boolean =>
     minorDistance(latest, talos) > 0 && running.some((from) => minorDistance(from, latest) > 0);
   return matrix.talos.filter(
-    (entry) => passed.has(entry.minor) || (passingVersion(entry) === undefined && isBetween(entry)),
+    (entry) =>
+      passed.has(entry.minor) || (intermediateVersion(entry) === undefined && isBetween(entry)),
   );
 }

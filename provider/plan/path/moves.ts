@@ -8,7 +8,7 @@ import {
   type SearchSpace,
   type Group,
   type KubernetesPoint,
-  takesConfiguration,
+  acceptsConfiguration,
   type TalosPoint,
   violationOf,
   withKubernetes,
@@ -27,7 +27,7 @@ export function kubernetesMoves(
   const to = targetOf(state, space);
   if (to === undefined) return [];
   const isLegal =
-    state.talos.every((talos) => accepts(talos, to)) && state.groups.every(takesConfiguration);
+    state.talos.every((talos) => accepts(talos, to)) && state.groups.every(acceptsConfiguration);
   if (!isLegal) return [];
   const isDowngrade = state.kubernetes.some(({ rank }) => rank > to.rank);
   return [
@@ -160,7 +160,7 @@ function upTo(to: TalosPoint, requested: TalosPoint, { groups }: ClusterState): 
   );
   const lowestMinor = Math.min(...waiting.map(({ talos }) => talos.minor));
   const hop = { minor: to.minor, lowestMinor, isLast: to === requested };
-  const moving = waiting.filter(({ talos }) => takesMinor(talos.minor, hop));
+  const moving = waiting.filter(({ talos }) => includesMinor(talos.minor, hop));
   return moving.length === 0 ? undefined : { groups: moving, isDowngrade: false };
 }
 
@@ -224,7 +224,7 @@ function edgeApplies(
   groups: readonly Group[],
   { to, state, space }: MoveContext,
 ): boolean {
-  const takesEdge = (group: Group) => space.goesEdge(edge, group, to);
+  const takesEdge = (group: Group) => space.takesEdge(edge, group, to);
   const { cluster } = edge;
   switch (cluster) {
     case "any":
@@ -281,6 +281,6 @@ export interface HopUp {
  * Whether a node below the hop's version takes part. All do on the last hop and on a hop within one minor. Otherwise
  * only nodes on an older minor do; the others wait and save a reboot.
  */
-export function takesMinor(minor: number, hop: HopUp): boolean {
+export function includesMinor(minor: number, hop: HopUp): boolean {
   return hop.isLast || hop.lowestMinor === hop.minor || minor < hop.minor;
 }

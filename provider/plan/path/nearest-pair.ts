@@ -5,7 +5,7 @@ import type { SupportMatrix } from "../../model/releases";
 import {
   acceptsKubernetes,
   kubernetesMinorOf,
-  passingVersion,
+  intermediateVersion,
   talosMinorOf,
 } from "../../releases/matrix";
 import type { Refusal, VersionPair } from "../../model/plan";
@@ -31,7 +31,7 @@ export function adviceFor(request: PathRequest, matrix: SupportMatrix, otherwise
   const commands = setCommands(nearest, request);
   const qualifier = isRunning ? "which the cluster already runs" : "the nearest that works";
   return {
-    text: `Set ${writePair(nearest, request)}, ${qualifier}${commands === "" ? "" : ` (${commands})`}`,
+    text: `Set ${formatPair(nearest, request)}, ${qualifier}${commands === "" ? "" : ` (${commands})`}`,
     nearest,
   };
 }
@@ -45,7 +45,7 @@ function setCommands(pair: VersionPair, request: PathRequest): string {
 }
 
 /** Formats a pair as arguments, limited to those that the request sets: `talosVersion: "1.13.9"`. */
-export function writePair(
+export function formatPair(
   pair: VersionPair,
   request: Pick<PathRequest, "talos" | "kubernetes">,
 ): string {
@@ -158,7 +158,7 @@ function versionsToTry(
     return current === undefined ? [] : [{ version: current, distance: 0, order: 0 }];
   }
   const known = new Set(entries.map(({ minor }) => minor));
-  const passing = entries.map(passingVersion).filter((version) => version !== undefined);
+  const passing = entries.map(intermediateVersion).filter((version) => version !== undefined);
   const ofRunning = current !== undefined && isOlder(requested, current) ? [current] : [];
   const versions = [
     requested,

@@ -8,18 +8,18 @@ import {
   type Path,
   type PathRequest,
   stateOf,
-  takesConfiguration,
+  acceptsConfiguration,
   violationOf,
 } from "./search-space";
 import { hopsOf } from "./hop-reason";
 import { adviceFor, refuseWith } from "./nearest-pair";
 import { search, type Stage } from "./search";
-import { nodesAbove, rangeOf, type RequestSetting } from "./request-refusals";
+import { nodesAbove, rangeOf, type RequestContext } from "./request-refusals";
 import { counted } from "../../model/text";
 import { isInRange } from "../../model/version";
 
 /** Explains why a valid request has no path, and includes the path that allowing a hazard would enable. */
-export function noWayRefusals(context: RequestSetting): Extract<Path, { kind: "refused" }> {
+export function noPathRefusals(context: RequestContext): Extract<Path, { kind: "refused" }> {
   const bad = badRelease(context);
   const opened = bad === undefined ? withHazards(context) : undefined;
   if (opened !== undefined) return opened;
@@ -29,7 +29,7 @@ export function noWayRefusals(context: RequestSetting): Extract<Path, { kind: "r
 }
 
 /** The path that additional hazards would enable, trying the fewest first. */
-function withHazards(context: RequestSetting): Extract<Path, { kind: "refused" }> | undefined {
+function withHazards(context: RequestContext): Extract<Path, { kind: "refused" }> | undefined {
   const { request } = context;
   const sets: readonly (readonly Hazard[])[] = [
     ["skip-talos-minor"],
@@ -56,7 +56,7 @@ function withHazards(context: RequestSetting): Extract<Path, { kind: "refused" }
 
 function searchPath(
   request: PathRequest,
-  { matrix, space }: Pick<RequestSetting, "matrix" | "space">,
+  { matrix, space }: Pick<RequestContext, "matrix" | "space">,
 ): { readonly stages: readonly Stage[]; readonly space: SearchSpace } | undefined {
   const other = buildSearchSpace(request, matrix, space.edges);
   const stages = search(stateOf(request.nodes, other), other);
@@ -64,7 +64,7 @@ function searchPath(
 }
 
 /** The refusal for a forbidden edge, if that edge is the only obstacle. */
-function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
+function badRelease({ request, matrix }: RequestContext): Refusal | undefined {
   const forbidden = matrix.badReleases.filter(({ effect }) => effect === "forbid");
   const harmless = matrix.badReleases.filter(({ effect }) => effect !== "forbid");
   const { talos } = request;
@@ -82,7 +82,7 @@ function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
   );
 }
 
-function excludedNodes(context: RequestSetting): Refusal | undefined {
+function excludedNodes(context: RequestContext): Refusal | undefined {
   const { request, matrix, start } = context;
   const others = start.groups.filter(({ isRequested }) => !isRequested);
   const all = { ...request, nodes: request.nodes.map((node) => ({ ...node, isRequested: true })) };
@@ -100,7 +100,7 @@ function excludedNodes(context: RequestSetting): Refusal | undefined {
 }
 
 /** Undefined for a cluster inside the matrix. */
-function stranded(context: RequestSetting, missing: readonly Hazard[]): Refusal | undefined {
+function stranded(context: RequestContext, missing: readonly Hazard[]): Refusal | undefined {
   const { request, matrix, start } = context;
   if (violationOf(start) === 0) return undefined;
   const refusing = start.talos.flatMap((talos) =>
@@ -110,7 +110,7 @@ function stranded(context: RequestSetting, missing: readonly Hazard[]): Refusal 
   );
   const [worst] = refusing;
   if (worst === undefined) return undefined;
-  const rejectsConfiguration = !start.groups.every(takesConfiguration);
+  const rejectsConfiguration = !start.groups.every(acceptsConfiguration);
   const because = rejectsConfiguration
     ? "from 1.11 on Talos accepts no configuration while one of its Kubernetes images is outside its range, so Kubernetes cannot go first"
     : "no version of Talos or Kubernetes brings them closer";
@@ -142,7 +142,7 @@ function manualAdvice(rejectsConfiguration: boolean): string {
     : "Move them to supported versions manually";
 }
 
-function downgrade(context: RequestSetting): Refusal | undefined {
+function downgrade(context: RequestContext): Refusal | undefined {
   const { request, matrix } = context;
   const { count, newest } = nodesAbove(context);
   if (newest === undefined || request.talos === undefined) return undefined;
@@ -156,7 +156,7 @@ function downgrade(context: RequestSetting): Refusal | undefined {
   );
 }
 
-function noPath({ request, matrix, start }: RequestSetting): Refusal {
+function noPath({ request, matrix, start }: RequestContext): Refusal {
   const { text, nearest } = adviceFor(request, matrix, "Set closer versions");
   const from = [
     `Talos ${start.talos.map(({ version }) => version).join(" and ")}`,

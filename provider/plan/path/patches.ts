@@ -1,7 +1,7 @@
 import semver from "semver";
 import type { Minor, SupportMatrix } from "../../model/releases";
 import { compareVersions, isInRange, minorOf, type Version } from "../../model/version";
-import { holdsWith, isPreRelease } from "../../releases/matrix";
+import { affectsKubernetes, isPreRelease } from "../../releases/matrix";
 
 /**
  * Whether a Talos version is stable, and the release data neither forbids, avoids nor blocks it for every cluster.
@@ -14,7 +14,8 @@ export function isGoodPatch(
 ): boolean {
   const excluding = [
     ...badReleases.filter(
-      (each) => each.effect !== "note" && each.cluster === "any" && holdsWith(each, kubernetes),
+      (each) =>
+        each.effect !== "note" && each.cluster === "any" && affectsKubernetes(each, kubernetes),
     ),
     ...advisories.filter(
       (each) => each.severity === "blocker" && each.component === "talos" && !each.when,

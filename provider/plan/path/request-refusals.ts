@@ -11,15 +11,15 @@ import {
 } from "./search-space";
 import { isOlder, type Version } from "../../model/version";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
-import { acceptsKubernetes, passingVersion } from "../../releases/matrix";
+import { acceptsKubernetes, intermediateVersion } from "../../releases/matrix";
 import type { Refusal, VersionPair } from "../../model/plan";
 import { search } from "./search";
 import { allowLine } from "../refusal";
-import { adviceFor, nearestPair, refuseWith, writePair } from "./nearest-pair";
+import { adviceFor, nearestPair, refuseWith, formatPair } from "./nearest-pair";
 import { counted } from "../../model/text";
 
 /** A request with its search space and start state. */
-export interface RequestSetting {
+export interface RequestContext {
   readonly request: PathRequest;
   readonly matrix: SupportMatrix;
   readonly space: SearchSpace;
@@ -27,7 +27,7 @@ export interface RequestSetting {
 }
 
 /** Refusals that do not depend on the path: the request is a downgrade, or its versions are incompatible. */
-export function requestRefusals(context: RequestSetting): readonly Refusal[] {
+export function requestRefusals(context: RequestContext): readonly Refusal[] {
   return [
     ...talosDowngrade(context),
     ...kubernetesDowngrade(context),
@@ -36,7 +36,7 @@ export function requestRefusals(context: RequestSetting): readonly Refusal[] {
 }
 
 /** How many requested nodes run a newer Talos than requested, and the newest of them. */
-export function nodesAbove({ space, start }: RequestSetting) {
+export function nodesAbove({ space, start }: RequestContext) {
   const requested = space.requestedTalos;
   const above = start.groups.filter(
     ({ isRequested, talos }) =>
@@ -47,7 +47,7 @@ export function nodesAbove({ space, start }: RequestSetting) {
   return { count, newest: newest[0] };
 }
 
-function talosDowngrade(context: RequestSetting): Refusal[] {
+function talosDowngrade(context: RequestContext): Refusal[] {
   const { request, matrix } = context;
   const { count, newest } = nodesAbove(context);
   if (newest === undefined || request.talos === undefined || request.allow.includes("downgrade"))
@@ -77,7 +77,7 @@ function talosDowngrade(context: RequestSetting): Refusal[] {
   ];
 }
 
-function kubernetesDowngrade({ request, matrix, space, start }: RequestSetting): Refusal[] {
+function kubernetesDowngrade({ request, matrix, space, start }: RequestContext): Refusal[] {
   const requested = space.requestedKubernetes;
   const highest = start.kubernetes.at(-1);
   if (requested === undefined || highest === undefined || highest.rank <= requested.rank) return [];
@@ -99,7 +99,7 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestSetting):
 }
 
 /** Reports at most one incompatibility: the final version pair is the clearest to explain. */
-function incompatibleVersions(context: RequestSetting): Refusal[] {
+function incompatibleVersions(context: RequestContext): Refusal[] {
   const { space, start } = context;
   const unchanged = start.groups
     .filter(({ isRequested }) => space.requestedTalos === undefined || !isRequested)
@@ -119,7 +119,7 @@ function incompatibleVersions(context: RequestSetting): Refusal[] {
 function refuseTalos(
   to: TalosPoint,
   kubernetes: KubernetesPoint,
-  { request, matrix }: RequestSetting,
+  { request, matrix }: RequestContext,
 ): Refusal {
   const { text, nearest } = adviceFor(request, matrix, "Set a talosVersion that supports it");
   const other = { kubernetes: closestKubernetes(to.entry, kubernetes, matrix) };
@@ -132,7 +132,7 @@ function refuseTalos(
 function refuseKubernetes(
   talos: TalosPoint,
   to: KubernetesPoint,
-  { request, matrix }: RequestSetting,
+  { request, matrix }: RequestContext,
 ): Refusal {
   const { text, nearest } = adviceFor(request, matrix, "Set a kubernetesVersion in that range");
   const other = { talos: firstAcceptingTalos(to, talos, matrix) };
@@ -166,7 +166,7 @@ function upgradeBothAdvice(
       ? configSetCommand("kubernetesVersion", nearest.kubernetes)
       : configSetCommand("talosVersion", nearest.talos),
   ];
-  return `, or set upgradeType: "both" and ${writePair(nearest, { talos, kubernetes })} (${commands.join(" && ")})`;
+  return `, or set upgradeType: "both" and ${formatPair(nearest, { talos, kubernetes })} (${commands.join(" && ")})`;
 }
 
 /** The newest patch of the supported Kubernetes minor that is closest to the given one. */
@@ -177,7 +177,7 @@ function closestKubernetes(
 ): Version | undefined {
   const nearest = `1.${String(Math.min(to, Math.max(from, minor)))}`;
   const entry = matrix.kubernetes.find((each) => each.minor === nearest);
-  return entry && passingVersion(entry);
+  return entry && intermediateVersion(entry);
 }
 
 /** The newest patch of the first Talos minor, from the running one up, that accepts the Kubernetes version. */
@@ -188,7 +188,7 @@ function firstAcceptingTalos(
 ): Version | undefined {
   return matrix.talos
     .filter((entry) => acceptsKubernetes(entry, version))
-    .map(passingVersion)
+    .map(intermediateVersion)
     .find((latest) => latest !== undefined && !isOlder(latest, running));
 }
 

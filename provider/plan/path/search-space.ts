@@ -11,10 +11,10 @@ import type {
   TalosMinor,
 } from "../../model/releases";
 import {
-  holdsWith,
+  affectsKubernetes,
   isBetween,
   kubernetesMinorOf,
-  passingVersion,
+  intermediateVersion,
   talosMinorOf,
 } from "../../releases/matrix";
 
@@ -44,7 +44,7 @@ export interface SearchSpace {
   readonly kubernetesStops: ReadonlyMap<number, KubernetesPoint>;
   readonly edges: readonly BadRelease[];
   /** Whether a node with these versions takes an edge when it moves to `to`. */
-  readonly goesEdge: (
+  readonly takesEdge: (
     edge: BadRelease,
     node: { readonly talos: TalosPoint; readonly kubernetes: readonly KubernetesPoint[] },
     to: TalosPoint,
@@ -61,7 +61,7 @@ export function buildSearchSpace(
     [
       ...request.nodes.map((node) => node.talos),
       request.talos,
-      ...matrix.talos.map(passingVersion),
+      ...matrix.talos.map(intermediateVersion),
     ],
     (version) => talosMinorOf(matrix, version),
   );
@@ -69,7 +69,7 @@ export function buildSearchSpace(
     [
       ...request.nodes.flatMap((node) => node.kubernetes),
       request.kubernetes,
-      ...matrix.kubernetes.map(passingVersion),
+      ...matrix.kubernetes.map(intermediateVersion),
     ],
     (version) => kubernetesMinorOf(matrix, version),
   );
@@ -85,7 +85,7 @@ export function buildSearchSpace(
     talosStops: [...stopsOf(matrix.talos, talos, requestedTalos).values()],
     kubernetesStops: stopsOf(matrix.kubernetes, kubernetes, requestedKubernetes),
     edges,
-    goesEdge: memoizeEdges(),
+    takesEdge: memoizeEdges(),
   };
 }
 
@@ -110,20 +110,21 @@ function stopsOf<Entry extends { readonly minor: string; readonly latest: Versio
 ): ReadonlyMap<number, Point<Entry>> {
   const stops = entries.flatMap((entry) => {
     if (requested?.entry === entry) return [requested];
-    const point = points.get(passingVersion(entry) ?? "");
+    const point = points.get(intermediateVersion(entry) ?? "");
     return point === undefined ? [] : [point];
   });
   return new Map(stops.map((stop) => [stop.minor, stop]));
 }
 
 /** Semver range checks are expensive, and a search repeats the same few. */
-function memoizeEdges(): SearchSpace["goesEdge"] {
+function memoizeEdges(): SearchSpace["takesEdge"] {
   const known = new Map<string, boolean>();
   return (edge, { talos, kubernetes }, to) => {
     const components = kubernetes.map(({ version }) => version);
     const key = [edge.code, talos.version, to.version, ...components].join(" ");
     const result =
-      known.get(key) ?? (isBetween(edge, talos.version, to.version) && holdsWith(edge, components));
+      known.get(key) ??
+      (isBetween(edge, talos.version, to.version) && affectsKubernetes(edge, components));
     known.set(key, result);
     return result;
   };
@@ -289,7 +290,7 @@ export function acceptsOwn(talos: TalosPoint, group: Group): boolean {
  * `upgrade-k8s` cannot even update the first image (siderolabs/talos#12398; v1.12.0
  * pkg/machinery/config/types/v1alpha1/v1alpha1_validation.go).
  */
-export function takesConfiguration(group: Group): boolean {
+export function acceptsConfiguration(group: Group): boolean {
   return group.talos.minor < 11 || acceptsOwn(group.talos, group);
 }
 

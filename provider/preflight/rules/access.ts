@@ -154,7 +154,7 @@ function unconfirmedFinding(pod: string, why: string): Finding {
  * The Kubernetes API is reachable with the given kubeconfig but not by `talosctl upgrade-k8s`, which would fail after
  * the backup (home-operations/tuppr#230).
  */
-export function wayOfTalosctl({ unreachedByTalosctl }: Facts): readonly Finding[] {
+export function talosctlConnectivity({ unreachedByTalosctl }: Facts): readonly Finding[] {
   if (unreachedByTalosctl === undefined) return [];
   return [
     {

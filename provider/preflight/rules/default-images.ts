@@ -1,5 +1,5 @@
 import { shellQuote } from "../../errors/config-command";
-import { stockRepositories } from "../../model/images";
+import { defaultRepositories } from "../../model/images";
 import type { ControlPlaneComponent, Node } from "../../model/node";
 import type { Finding, UpgradeNode } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
@@ -102,7 +102,7 @@ function imagePatch(components: readonly RunningComponent[]): string {
   const patch: Record<string, object> = {};
   for (const { name, version } of components) {
     const [section, key] = name === "kubelet" ? ["machine", name] : ["cluster", clusterKeys[name]];
-    const image = `${stockRepositories[name]}:v${version}`;
+    const image = `${defaultRepositories[name]}:v${version}`;
     patch[section] = { ...patch[section], [key]: { image } };
   }
   return JSON.stringify(patch);

@@ -1,4 +1,4 @@
-import { type EtcdFact, judgeEtcd } from "../../model/etcd-health";
+import { type EtcdFact, findEtcdProblems } from "../../model/etcd-health";
 import type { Finding } from "../../model/plan";
 import { parseImageReference } from "../../model/images";
 import type { Node } from "../../model/node";
@@ -24,7 +24,7 @@ export function etcdHealth({ snapshot, plan }: Facts): readonly Finding[] {
   const rebootsControlPlane = nodeMoves(plan).some(
     ({ kind }) => kind === "upgrade-control-plane-node",
   );
-  return judgeEtcd(snapshot).flatMap(({ fact, severity, node, what, remedy }) => {
+  return findEtcdProblems(snapshot).flatMap(({ fact, severity, node, what, remedy }) => {
     const code = codes[fact];
     if (code === undefined) return [];
     const message = `${what}.`;

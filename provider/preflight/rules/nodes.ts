@@ -4,7 +4,7 @@ import { closedUntil } from "../../model/maintenance-window";
 import type { Node } from "../../model/node";
 import { isOlder } from "../../model/version";
 import { bootRemedy, describeStage, isExtensionService } from "../../ports/pending-services";
-import type { Facts, LeaseFacts, Unread } from "../facts";
+import type { Facts, LeaseFacts, FailedRead } from "../facts";
 import { groupBy, listed } from "../../model/text";
 
 /**
@@ -39,11 +39,11 @@ export function clockSkew({ leases, snapshot }: Facts): readonly Finding[] {
 
 function skewOf(
   { node, renewedAt }: LeaseFacts["renewals"][number],
-  { askedAt, answeredAt }: LeaseFacts,
+  { requestedAt, respondedAt }: LeaseFacts,
 ): Skew[] {
-  const ahead = renewedAt - answeredAt;
+  const ahead = renewedAt - respondedAt;
   if (ahead > maxAheadMs) return [{ node, ms: ahead }];
-  const behind = askedAt - renewedAt - renewalIntervalMs;
+  const behind = requestedAt - renewedAt - renewalIntervalMs;
   return behind > maxBehindMs ? [{ node, ms: -behind }] : [];
 }
 
@@ -130,7 +130,7 @@ function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean 
 }
 
 /** Manually cordoned nodes stay cordoned (siderolabs/talos-controller-manager#31). */
-export function humanCordons({ snapshot }: Facts): readonly Finding[] {
+export function manualCordons({ snapshot }: Facts): readonly Finding[] {
   return snapshot.nodes.filter(isCordonedByHuman).map(({ name }) => ({
     code: "cordoned-by-human",
     severity: "note",
@@ -141,7 +141,7 @@ export function humanCordons({ snapshot }: Facts): readonly Finding[] {
 }
 
 /** Unreachable workers that this upgrade skips. */
-export function sparedNodes({ snapshot }: Facts): readonly Finding[] {
+export function skippedWorkers({ snapshot }: Facts): readonly Finding[] {
   return (snapshot.strays ?? []).flatMap(({ name, address, spared }) => {
     if (spared === undefined) return [];
     return {
@@ -225,7 +225,7 @@ export function stagedConfigurations({ staged, plan }: Facts): readonly Finding[
  * Reports the preflight checks that were skipped because a read failed. The run repeats the checks that it can.
  * Identical failures on many nodes produce one note.
  */
-export function unreadFacts({ unread }: Facts): readonly Finding[] {
+export function failedReads({ unread }: Facts): readonly Finding[] {
   const groups = groupBy(unread, ({ what, kind, reason }) => JSON.stringify([what, kind, reason]));
   return [...groups.values()].flatMap((group) => {
     const [first] = group;
@@ -233,7 +233,7 @@ export function unreadFacts({ unread }: Facts): readonly Finding[] {
   });
 }
 
-function findingOf({ what, kind, reason }: Unread, group: readonly Unread[]): Finding {
+function findingOf({ what, kind, reason }: FailedRead, group: readonly FailedRead[]): Finding {
   const nodes = group.flatMap(({ node }) => node ?? []).toSorted();
   const where = nodes.length === 0 ? "" : ` of ${listed(nodes)}`;
   return {
@@ -245,7 +245,7 @@ function findingOf({ what, kind, reason }: Unread, group: readonly Unread[]): Fi
   };
 }
 
-const remedies: Readonly<Record<Unread["kind"], string>> = {
+const remedies: Readonly<Record<FailedRead["kind"], string>> = {
   "not-permitted":
     "Use a talosconfig or kubeconfig with permission to read it, or continue without this check.",
   unsupported: "Continue without this check, or run the preview again on a newer cluster version.",

@@ -9,10 +9,15 @@ import {
 import { type Finding, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
 import { takesPods } from "../../model/node";
-import type { BudgetFacts } from "../../ports";
-import { isGuardedBy, isHeldBy, operatorOf, type PlacedPodFacts } from "../../ports/inspection";
+import type { PdbFacts } from "../../ports";
+import {
+  isCoveredBy,
+  canBeBlockedBy,
+  operatorOf,
+  type PlacedPodFacts,
+} from "../../ports/inspection";
 import { type DrainedNode, drainedNodes, type Facts, isSingleNode, nodeMoves } from "../facts";
-import { placeFinder } from "../placement";
+import { rescheduleCheck } from "../placement";
 import { counted, groupBy, listed, nameOf } from "../../model/text";
 
 /**
@@ -27,7 +32,7 @@ export function blockingBudgets(facts: Facts): readonly Finding[] {
   if (isSingleNode(facts))
     return drainedNodes(facts).flatMap((node) => talosDrainDelay(node, facts));
   const byNamespace = groupBy(budgets, ({ namespace }) => namespace);
-  const canReschedule = placeFinder(facts);
+  const canReschedule = rescheduleCheck(facts);
   return drainedNodes(facts).flatMap((drained) => {
     const { node } = drained;
     const isAlone = !hasAnotherNode(facts, node);
@@ -67,18 +72,18 @@ function talosDrainDelay({ node, pods }: DrainedNode, facts: Facts): readonly Fi
 
 /** A PDB and the pods that it covers on one node. */
 interface PdbCoverage {
-  readonly budget: BudgetFacts;
+  readonly budget: PdbFacts;
   readonly pods: readonly PlacedPodFacts[];
 }
 
 function coverageOf(
   { pods }: DrainedNode,
-  byNamespace: ReadonlyMap<string, readonly BudgetFacts[]>,
+  byNamespace: ReadonlyMap<string, readonly PdbFacts[]>,
 ): PdbCoverage[] {
-  const coverage = new Map<BudgetFacts, PlacedPodFacts[]>();
+  const coverage = new Map<PdbFacts, PlacedPodFacts[]>();
   for (const pod of pods) {
     for (const budget of byNamespace.get(pod.namespace) ?? []) {
-      if (!isHeldBy(pod, budget)) continue;
+      if (!canBeBlockedBy(pod, budget)) continue;
       coverage.set(budget, [...(coverage.get(budget) ?? []), pod]);
     }
   }
@@ -142,13 +147,13 @@ function blockedFinding(pdb: BlockingPdb, node: string, facts: Facts): Finding {
  * Pods covered by more than one PDB. The Eviction API responds with status 500 for them until the selectors no longer
  * overlap (Kubernetes pkg/registry/core/pod/storage/eviction.go). Only a warning if `force-drain` is allowed.
  */
-export function manyBudgets(facts: Facts): readonly Finding[] {
+export function overlappingPdbs(facts: Facts): readonly Finding[] {
   if (isSingleNode(facts)) return [];
   const byNamespace = groupBy(facts.budgets ?? [], ({ namespace }) => namespace);
   return drainedNodes(facts).flatMap(({ node, pods }) => {
     const held = pods.flatMap((pod) => {
       const budgets = (byNamespace.get(pod.namespace) ?? [])
-        .filter((budget) => isGuardedBy(pod, budget))
+        .filter((budget) => isCoveredBy(pod, budget))
         .map(nameOf);
       return budgets.length < 2
         ? []

@@ -5,8 +5,8 @@ import { isSelected } from "../../model/kubernetes-objects";
 import type { PodFacts } from "../../ports";
 import {
   hasFinished,
-  isGuardedBy,
-  mustLeave,
+  isCoveredBy,
+  needsEviction,
   type PlacedPodFacts,
   workloadOf,
 } from "../../ports/inspection";
@@ -18,7 +18,7 @@ import {
   nodeMoves,
   rebootedNodes,
 } from "../facts";
-import { placeFinder, roomFinder, volumesOnlyOn } from "../placement";
+import { rescheduleCheck, capacityCheck, volumesOnlyOn } from "../placement";
 import { counted, groupBy, listed, nameOf } from "../../model/text";
 
 /**
@@ -26,9 +26,9 @@ import { counted, groupBy, listed, nameOf } from "../../model/text";
  * tolerations and has room for their CPU and memory requests. First fit, largest pod first, one drained node at a
  * time. Affinity and other resources are ignored, and so are single-node clusters.
  */
-export function roomElsewhere(facts: Facts): readonly Finding[] {
+export function insufficientCapacity(facts: Facts): readonly Finding[] {
   if ((facts.capacities ?? []).length < 2) return [];
-  const withoutRoom = roomFinder(facts);
+  const withoutRoom = capacityCheck(facts);
   return drainedNodes(facts).flatMap((drained) => {
     const unschedulable = withoutRoom(drained.node, rescheduledPods(drained, facts));
     return unschedulable.length === 0 ? [] : [roomFinding(drained.node, unschedulable)];
@@ -118,13 +118,13 @@ function availabilityCheck(facts: Facts): (replicas: readonly PlacedPodFacts[]) 
   const { budgets = [], request } = facts;
   if (budgets.length === 0 || request.allow.includes("force-drain")) return () => false;
   const byNamespace = groupBy(budgets, ({ namespace }) => namespace);
-  const canMove = placeFinder(facts);
+  const canMove = rescheduleCheck(facts);
   return (replicas) =>
     (byNamespace.get(replicas[0]?.namespace ?? "") ?? []).some(
       (budget) =>
         budget.disruptionsAllowed > 0 &&
         budget.disruptionsAllowed < replicas.length &&
-        replicas.every((pod) => isGuardedBy(pod, budget)),
+        replicas.every((pod) => isCoveredBy(pod, budget)),
     ) && replicas.every(canMove);
 }
 
@@ -207,7 +207,7 @@ export function evictedLeftPods({ plan, pods = [], request }: Facts): readonly F
     (pod) =>
       nodes.has(pod.node) &&
       isSelected(request.leftPods, pod.labels) &&
-      mustLeave(pod) &&
+      needsEviction(pod) &&
       pod.controller !== undefined,
   );
   if (evicted.length === 0) return [];

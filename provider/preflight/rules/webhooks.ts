@@ -3,9 +3,9 @@ import type { Node } from "../../model/node";
 import { type Finding, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
-import { mustLeave, type PlacedPodFacts } from "../../ports/inspection";
+import { needsEviction, type PlacedPodFacts } from "../../ports/inspection";
 import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
-import { placeFinder } from "../placement";
+import { rescheduleCheck } from "../placement";
 
 /**
  * Fail-closed admission webhooks that would lock the run out. While such a webhook has no ready pod, the API server
@@ -48,7 +48,7 @@ function problemOn(node: Node, { webhook, ready, facts }: Served): Problem | und
   }
   if (ready.some((pod) => pod.node !== node.name)) return undefined;
   const only = `Its only ready pods (${listed(ready.map(nameOf))}) are on this node`;
-  const canReschedule = placeFinder(facts);
+  const canReschedule = rescheduleCheck(facts);
   const canMove = ready.some(canReschedule);
   // The drain keeps one of several pods until a replacement is ready.
   if (ready.every(({ labels }) => webhook.admitsOwnPod(labels)) && (ready.length < 2 || !canMove)) {
@@ -68,7 +68,7 @@ function neededRequests(node: Node, webhook: FailClosedWebhook): string | undefi
 
 /** A single node is not cordoned by us, but Talos up to 1.12 cordons and drains it. */
 function waitsForUncordon(node: Node, ready: readonly PlacedPodFacts[], facts: Facts): boolean {
-  if (ready.some((pod) => !mustLeave(pod) || pod.toleratesCordon)) return false;
+  if (ready.some((pod) => !needsEviction(pod) || pod.toleratesCordon)) return false;
   if (nodeMoves(facts.plan).some((move) => move.node === node.name && takesLegacyPath(move)))
     return true;
   return !isSingleNode(facts);

@@ -1,5 +1,5 @@
 import { fieldsOf, parseJson } from "../../model/fields";
-import { cordonMark } from "../../model/node";
+import { cordonAnnotation } from "../../model/node";
 import type { KubernetesNodeFacts, Ports } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 
@@ -47,9 +47,9 @@ export async function releaseWorkers(ports: Ports): Promise<void> {
   await withRetry(ports, {
     node: "cluster",
     what: "the autoscaler annotations of upgraded workers to be restored",
-    ask: async () => {
+    request: async () => {
       for (const node of await ports.kubernetes.nodes()) {
-        const { [savedAnnotation]: saved, [cordonMark]: cordon } = node.annotations;
+        const { [savedAnnotation]: saved, [cordonAnnotation]: cordon } = node.annotations;
         if (saved !== undefined && cordon === undefined)
           await ports.kubernetes.annotateNode(node.name, withoutScaleDownProtection(node));
       }

@@ -9,7 +9,7 @@ import { configSetCommand } from "../../errors/config-command";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { hasPreparingHook } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
-import type { BudgetFacts, PodFacts } from "../../ports";
+import type { PdbFacts, PodFacts } from "../../ports";
 import { withRetry, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
@@ -50,7 +50,11 @@ export async function awaitDrainable(
   const subject = phase === "start" ? "cluster" : listed(nodes);
   const started = ports.clock.now();
   const poll = delayPoller(run, nodes, phase);
-  let delays = await withRetry(ports, { node: subject, what: "its pods to be listed", ask: poll });
+  let delays = await withRetry(ports, {
+    node: subject,
+    what: "its pods to be listed",
+    request: poll,
+  });
   if (delays.length === 0) return;
   const what = phase === "start" ? "the nodes to be drainable" : "it to be drainable";
   const limit = describeDuration(Math.max(...delays.map(({ limitMs }) => limitMs)));
@@ -68,7 +72,7 @@ export async function awaitDrainable(
         run,
         phase === "start" ? "before it changed anything" : `before ${subject} went down`,
       ),
-    look: async () => {
+    poll: async () => {
       const all = await poll();
       const isOverdue = ({ limitMs }: Delay): boolean => ports.clock.now() - started >= limitMs;
       const error = all.find((delay) => isOverdue(delay) && delay.error !== undefined)?.error;
@@ -118,7 +122,7 @@ function delayPoller(
 interface NodeState {
   readonly node: string;
   readonly pods: readonly PodFacts[];
-  readonly budgets: readonly BudgetFacts[];
+  readonly budgets: readonly PdbFacts[];
   readonly phase: Phase;
 }
 
@@ -152,7 +156,7 @@ function limitOf(
   if (pdb.outlook === "finishing") return waitMs;
   if (phase === "cordoned" || pdb.outlook === "on-cordon") return undefined;
   // A PDB that only started blocking during the run is likely to recover.
-  if (record.baseline?.closedPdbs.has(nameOf(pdb.budget)) === false) return waitMs;
+  if (record.baseline?.blockingPdbs.has(nameOf(pdb.budget)) === false) return waitMs;
   if (pdb.outlook === "operator") return undefined;
   const mayBeRemoved = isForced(request) || hasPreparingHook(request);
   if (pdb.outlook !== "recovering" && mayBeRemoved) return undefined;

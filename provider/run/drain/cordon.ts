@@ -1,5 +1,5 @@
 import { UpgradeError, withoutChanges } from "../../errors/upgrade-error";
-import { cordonMark, talosCordonMark } from "../../model/node";
+import { cordonAnnotation, talosCordonAnnotation } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import { type KubernetesApi, type KubernetesNodeFacts, PortError, type Ports } from "../../ports";
 import { withRetry, waitFor } from "../../verify/wait-for";
@@ -56,7 +56,7 @@ export async function restoreCordon(
     what: "its cordon to be restored",
     deadlineMs,
     intervalMs,
-    look: async () => {
+    poll: async () => {
       await restoreOnce(ports, node, staysProtected);
       return { kind: "passed", value: undefined };
     },
@@ -70,7 +70,7 @@ async function cordon(ports: Ports, node: string): Promise<void> {
   const isCordoned = await withRetry(ports, {
     node,
     what: "it to be cordoned",
-    ask: () => cordonOnce(ports, node),
+    request: () => cordonOnce(ports, node),
   });
   if (isCordoned) ports.reporter.status(`${node}: cordoned`);
 }
@@ -79,13 +79,13 @@ async function cordon(ports: Ports, node: string): Promise<void> {
 async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
   const nodes = await ports.kubernetes.nodes();
   const facts = await readNode({ nodes: () => Promise.resolve(nodes) }, node);
-  const wasCordonedByTalos = facts.annotations[talosCordonMark] !== undefined;
+  const wasCordonedByTalos = facts.annotations[talosCordonAnnotation] !== undefined;
   const original =
-    facts.annotations[cordonMark] ?? String(facts.unschedulable && !wasCordonedByTalos);
+    facts.annotations[cordonAnnotation] ?? String(facts.unschedulable && !wasCordonedByTalos);
   const unschedulable = facts.unschedulable || !isSingleNode(nodes);
   await ports.kubernetes.patchNode(node, {
     unschedulable,
-    annotations: { [cordonMark]: original, ...scaleDownProtection(facts) },
+    annotations: { [cordonAnnotation]: original, ...scaleDownProtection(facts) },
   });
   return unschedulable;
 }
@@ -93,7 +93,7 @@ async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
 async function restoreOnce(ports: Ports, node: string, staysProtected: boolean): Promise<void> {
   const facts = await findNode(ports.kubernetes, node);
   if (facts === undefined) return;
-  const original = facts.annotations[cordonMark];
+  const original = facts.annotations[cordonAnnotation];
   const restored = staysProtected ? {} : withoutScaleDownProtection(facts);
   if (original === undefined) {
     if (Object.keys(restored).length > 0) await ports.kubernetes.annotateNode(node, restored);
@@ -101,7 +101,7 @@ async function restoreOnce(ports: Ports, node: string, staysProtected: boolean):
   }
   // A node that was uncordoned meanwhile stays schedulable.
   const unschedulable = facts.unschedulable && original === "true";
-  const annotations = { [cordonMark]: null, ...restored };
+  const annotations = { [cordonAnnotation]: null, ...restored };
   // An unchanged `unschedulable` is not written, so that a concurrent change to it is not overwritten.
   if (unschedulable === facts.unschedulable) await ports.kubernetes.annotateNode(node, annotations);
   else await ports.kubernetes.patchNode(node, { unschedulable, annotations });

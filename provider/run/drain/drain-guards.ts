@@ -2,12 +2,12 @@ import { evictablePods, isReplacement, type ReplacedPods } from "./pods";
 import type { KubernetesApi, Ports } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
-  guardOf,
-  hasAnotherPlace,
+  coveringPdbName,
+  hasOtherSchedulableNode,
   isSingleNode,
-  lastingObstacle,
-  manyBudgetsObstacle,
-  overruling,
+  permanentPdbObstacle,
+  multiplePdbsObstacle,
+  overruledError,
   policyObstacle,
 } from "./obstacles";
 import { nameOf } from "../../model/text";
@@ -29,7 +29,7 @@ export async function requireDrainAllowed(ports: Ports, drain: DrainCheck): Prom
     const refusal = await withRetry(ports, {
       node: drain.node,
       what: "Kubernetes to list its pods",
-      ask: () => drainRefusal(ports.kubernetes, drain),
+      request: () => drainRefusal(ports.kubernetes, drain),
     });
     if (refusal === undefined) return;
     const isTransient = refusal.code === "DRAIN_HAS_MANY_BUDGETS";
@@ -56,12 +56,12 @@ async function drainRefusal(
   const nodes = await kubernetes.nodes();
   if (isSingleNode(nodes)) return undefined;
   const budgets = await kubernetes.budgets();
-  const many = manyBudgetsObstacle(pods, budgets);
+  const many = multiplePdbsObstacle(pods, budgets);
   if (many !== undefined)
     return new UpgradeError("DRAIN_HAS_MANY_BUDGETS", { values: { node, ...many } });
   if (othersInFlight(drain) > 0) return undefined;
-  if (hasAnotherPlace(nodes, node)) return undefined;
-  const budget = lastingObstacle(longRunning, budgets);
+  if (hasOtherSchedulableNode(nodes, node)) return undefined;
+  const budget = permanentPdbObstacle(longRunning, budgets);
   if (budget === undefined) return undefined;
   return new UpgradeError("DRAIN_HAS_NO_PLACE", { values: { node, ...budget } });
 }
@@ -79,7 +79,7 @@ interface Drained {
  * @throws UpgradeError GUARDED_POD_LEFT; DRAIN_OVERRULED if the node was uncordoned or locked since the drain;
  * CLUSTER_CALL_FAILED.
  */
-export async function requireNoGuardedPod(
+export async function requireNoCoveredPod(
   ports: Pick<Ports, "clock" | "reporter" | "kubernetes">,
   drained: Drained,
 ): Promise<void> {
@@ -87,7 +87,7 @@ export async function requireNoGuardedPod(
   const refusal = await withRetry(ports, {
     node,
     what: "Kubernetes to confirm that it is empty",
-    ask: () => refusalOf(ports.kubernetes, drained),
+    request: () => refusalOf(ports.kubernetes, drained),
   });
   if (refusal !== undefined) throw refusal;
 }
@@ -99,17 +99,17 @@ async function refusalOf(
   const nodes = await kubernetes.nodes();
   // A single node is never cordoned, but it can be locked.
   if (isSingleNode(nodes))
-    return overruling(
+    return overruledError(
       nodes.map((facts) => ({ ...facts, unschedulable: true })),
       node,
     );
-  const overruled = overruling(nodes, node);
+  const overruled = overruledError(nodes, node);
   if (overruled !== undefined) return overruled;
   const pods = await evictablePods(kubernetes, node);
   const budgets = await kubernetes.budgets();
   for (const pod of pods) {
     if (isReplacement(pod, replaced)) continue;
-    const budget = guardOf(pod, budgets);
+    const budget = coveringPdbName(pod, budgets);
     if (budget === undefined) continue;
     return new UpgradeError("GUARDED_POD_LEFT", { values: { node, pod: nameOf(pod), budget } });
   }

@@ -1,7 +1,7 @@
 import { configSetCommand } from "../../errors/config-command";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
-  type BudgetFacts,
+  type PdbFacts,
   type EvictionResult,
   type KubernetesApi,
   type PodFacts,
@@ -9,14 +9,20 @@ import {
   type Ports,
 } from "../../ports";
 import { describeDuration, listed, nameOf } from "../../model/text";
-import { type Look, withRetry, waitFor } from "../../verify/wait-for";
-import { evictablePods, isReplacement, noteReplaced, podsToGo, type ReplacedPods } from "./pods";
+import { type PollResult, withRetry, waitFor } from "../../verify/wait-for";
 import {
-  budgetObstacle,
-  guardOf,
-  hasAnotherPlace,
-  manyBudgetsObstacle,
-  overruling,
+  evictablePods,
+  isReplacement,
+  recordEviction,
+  podsToEvict,
+  type ReplacedPods,
+} from "./pods";
+import {
+  pdbObstacle,
+  coveringPdbName,
+  hasOtherSchedulableNode,
+  multiplePdbsObstacle,
+  overruledError,
 } from "./obstacles";
 import { type DrainRequest, drainRounds, type Hazard } from "../../model/request";
 import {
@@ -95,7 +101,7 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
     const isProgressing = await withRetry(ports, {
       node: drain.node,
       what: "Kubernetes to list its remaining pods",
-      ask: () => areProgressing(ports, drain, terminatingSince),
+      request: () => areProgressing(ports, drain, terminatingSince),
     });
     if (!isProgressing) break;
   }
@@ -104,7 +110,7 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
   const error = await withRetry(ports, {
     node: drain.node,
     what: "Kubernetes to list its remaining pods",
-    ask: () => timeoutError(ports.kubernetes, drain, { backoffs, elapsedMs }),
+    request: () => timeoutError(ports.kubernetes, drain, { backoffs, elapsedMs }),
   });
   if (error !== undefined) throw error;
 }
@@ -115,7 +121,7 @@ async function areProgressing(
   drain: DrainTask,
   terminatingSince: ReadonlyMap<string, number>,
 ): Promise<boolean> {
-  const pods = await podsToGo(kubernetes, drain);
+  const pods = await podsToEvict(kubernetes, drain);
   if (pods.length === 0) return false;
   const blocking = isForced(drain) ? [] : blockingPdbs(pods, await kubernetes.budgets());
   // The status of a PDB lags behind an eviction that the last poll has made.
@@ -161,10 +167,10 @@ async function drainInTime(
     deadlineMs: settings.timeoutMs,
     intervalMs,
     ...(drain.interruption === undefined ? {} : { interruption: drain.interruption }),
-    look: async (): Promise<Look<Outcome>> => {
-      const error = overruling(await ports.kubernetes.nodes(), node);
+    poll: async (): Promise<PollResult<Outcome>> => {
+      const error = overruledError(await ports.kubernetes.nodes(), node);
       if (error !== undefined) return { kind: "failed", error };
-      const pods = await podsToGo(ports.kubernetes, drain);
+      const pods = await podsToEvict(ports.kubernetes, drain);
       if (pods.length === 0) return { kind: "passed", value: "drained" };
       for (const { uid, terminating } of pods)
         if (terminating && !terminatingSince.has(uid)) terminatingSince.set(uid, ports.clock.now());
@@ -218,7 +224,7 @@ async function evictOnce(
   if (result.kind !== "refused") {
     state.backoffs.delete(pod.uid);
     state.evicted.add(pod.uid);
-    noteReplaced(state.replaced, pod, state.pods);
+    recordEviction(state.replaced, pod, state.pods);
     return;
   }
   const ownMs = backoff?.nextMs ?? intervalMs;
@@ -245,7 +251,7 @@ async function requestEviction(
   }
 }
 
-function podsRemaining(pods: readonly PodFacts[]): Look<Outcome> {
+function podsRemaining(pods: readonly PodFacts[]): PollResult<Outcome> {
   return { kind: "waiting", reason: `${pods.length} remaining` };
 }
 
@@ -254,12 +260,12 @@ function createBlockedEvaluator(
   ports: Ports,
   drain: DrainTask,
   backoffs: Backoffs,
-): (blocked: readonly PodFacts[]) => Promise<Look<Outcome>> {
+): (blocked: readonly PodFacts[]) => Promise<PollResult<Outcome>> {
   let manySince: number | undefined;
   let futileSince: number | undefined;
   return async (blocked) => {
     const budgets = await ports.kubernetes.budgets();
-    const many = isForced(drain) ? undefined : manyBudgetsObstacle(blocked, budgets);
+    const many = isForced(drain) ? undefined : multiplePdbsObstacle(blocked, budgets);
     if (many === undefined) {
       manySince = undefined;
       const isPermanent =
@@ -288,10 +294,10 @@ async function evaluatePdbs(
     blocked,
     budgets,
     backoffs,
-  }: { blocked: readonly PodFacts[]; budgets: readonly BudgetFacts[]; backoffs: Backoffs },
-): Promise<Look<Outcome>> {
+  }: { blocked: readonly PodFacts[]; budgets: readonly PdbFacts[]; backoffs: Backoffs },
+): Promise<PollResult<Outcome>> {
   const { node } = drain;
-  const obstacle = budgetObstacle(blocked, budgets);
+  const obstacle = pdbObstacle(blocked, budgets);
   if (obstacle === undefined)
     return {
       kind: "waiting",
@@ -299,7 +305,7 @@ async function evaluatePdbs(
     };
   // A pod that tolerates the cordon can always be scheduled on this node.
   const bound = blocked.filter(({ toleratesCordon }) => !toleratesCordon);
-  const stranded = budgetObstacle(bound, budgets);
+  const stranded = pdbObstacle(bound, budgets);
   if (stranded !== undefined && (await hasNoSchedulableNode(ports, drain))) {
     const values = { node, ...stranded };
     return { kind: "failed", error: new UpgradeError("DRAIN_HAS_NO_PLACE", { values }) };
@@ -320,13 +326,13 @@ async function isFutile(
   if (!blocking.every(({ outlook }) => outlook === "never" || outlook === "degraded")) return false;
   const nodes = await kubernetes.nodes();
   const hasWorkers = nodes.some(({ name, role }) => name !== drain.node && role === "worker");
-  return !hasWorkers || !hasAnotherPlace(nodes, drain.node);
+  return !hasWorkers || !hasOtherSchedulableNode(nodes, drain.node);
 }
 
 /** Other nodes in flight will come back and accept pods again. */
 async function hasNoSchedulableNode({ kubernetes }: Ports, drain: DrainTask): Promise<boolean> {
   if (isForced(drain) || othersInFlight(drain) > 0) return false;
-  return !hasAnotherPlace(await kubernetes.nodes(), drain.node);
+  return !hasOtherSchedulableNode(await kubernetes.nodes(), drain.node);
 }
 
 /** Undefined if the last pod left just after the deadline. */
@@ -336,9 +342,9 @@ async function timeoutError(
   { backoffs, elapsedMs }: { readonly backoffs: Backoffs; readonly elapsedMs: number },
 ): Promise<UpgradeError | undefined> {
   const { node, settings, allow } = drain;
-  const overruled = overruling(await kubernetes.nodes(), node);
+  const overruled = overruledError(await kubernetes.nodes(), node);
   if (overruled !== undefined) return overruled;
-  const pods = await podsToGo(kubernetes, drain);
+  const pods = await podsToEvict(kubernetes, drain);
   if (pods.length === 0) return undefined;
   const rounds = Math.max(1, Math.floor(elapsedMs / settings.timeoutMs));
   const after = describeDuration(rounds * settings.timeoutMs);
@@ -384,8 +390,8 @@ export async function forceDrain(ports: Ports, drain: DrainTask): Promise<boolea
     deadlineMs: settings.timeoutMs,
     intervalMs,
     ...(drain.interruption === undefined ? {} : { interruption: drain.interruption }),
-    look: async () => {
-      const error = overruling(await ports.kubernetes.nodes(), node);
+    poll: async () => {
+      const error = overruledError(await ports.kubernetes.nodes(), node);
       if (error !== undefined) return { kind: "failed", error };
       const found = await evictablePods(ports.kubernetes, node);
       const pods = found.filter((pod) => !isReplacement(pod, replaced));
@@ -406,11 +412,11 @@ async function evictOrDelete(
   const result = await requestEviction(kubernetes, pod);
   if (result.kind !== "refused") {
     evicted.add(pod.uid);
-    noteReplaced(replaced, pod, pods);
+    recordEviction(replaced, pod, pods);
     return;
   }
   // An overloaded API server refuses with the same status.
-  const budget = guardOf(pod, await kubernetes.budgets());
+  const budget = coveringPdbName(pod, await kubernetes.budgets());
   if (budget === undefined) return;
   const name = nameOf(pod);
   reporter.warn(
@@ -418,5 +424,5 @@ async function evictOrDelete(
   );
   await kubernetes.deletePod(pod);
   deleted.add(name);
-  noteReplaced(replaced, pod, pods);
+  recordEviction(replaced, pod, pods);
 }

@@ -1,6 +1,6 @@
 import type { KubernetesApi, PodFacts, WorkloadKind } from "../../ports";
 import { evictablePods } from "./pods";
-import { budgetsOf, isSingleNode } from "./obstacles";
+import { pdbsOf, isSingleNode } from "./obstacles";
 import { isStalled } from "../../disruption/pdb-outlook";
 import { hasFinished, workloadOf } from "../../ports/inspection";
 import type { RunState } from "../run-state";
@@ -37,7 +37,7 @@ export async function lastReplicasAlone(run: RunState, node: string): Promise<re
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
     interruption: () => stopError(run, `before ${node} went down`),
-    look: async () => {
+    poll: async () => {
       const { kubernetes } = run.ports;
       const last = await findLastReplicas(kubernetes, node, []);
       const wanting = last.filter((each) => each.hasMore && !withoutSecond.has(namesOf([each])));
@@ -83,7 +83,7 @@ export function lastReplicas(
   return withRetry(run.ports, {
     node,
     what: "its workloads to be listed",
-    ask: () => findLastReplicas(run.ports.kubernetes, node, down),
+    request: () => findLastReplicas(run.ports.kubernetes, node, down),
   });
 }
 
@@ -145,7 +145,7 @@ export function namesOf(workloads: readonly Workload[]): string {
  * Narrows `last` to the workloads that really become unavailable. A PDB that requires a ready replica makes the drain
  * move the pods one at a time, unless `force-drain` overrides it.
  */
-export async function pausing(
+export async function unavailableWorkloads(
   { ports, request }: RunState,
   node: string,
   last: readonly Workload[],
@@ -154,7 +154,7 @@ export async function pausing(
   return withRetry(ports, {
     node,
     what: "its PodDisruptionBudgets to be listed",
-    ask: () => withoutBudget(ports.kubernetes, node, last),
+    request: () => withoutBudget(ports.kubernetes, node, last),
   });
 }
 
@@ -168,7 +168,7 @@ async function withoutBudget(
   const pods = await evictablePods(kubernetes, node);
   const budgets = await kubernetes.budgets();
   const isProtected = (pod: PodFacts): boolean =>
-    budgetsOf(pod, budgets).some(
+    pdbsOf(pod, budgets).some(
       ({ currentHealthy, disruptionsAllowed }) => currentHealthy > disruptionsAllowed,
     );
   return workloads.filter((each) => !pods.some((pod) => belongsTo(pod, each) && isProtected(pod)));

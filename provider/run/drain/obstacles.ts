@@ -1,9 +1,9 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { cordonMark, lockMark } from "../../model/node";
+import { cordonAnnotation, lockAnnotation } from "../../model/node";
 import type { DrainRequest } from "../../model/request";
 import { counted, listed, nameOf } from "../../model/text";
-import type { BudgetFacts, KubernetesNodeFacts, PodFacts } from "../../ports";
-import { isGuardedBy, isHeldBy, operatorOf } from "../../ports/inspection";
+import type { PdbFacts, KubernetesNodeFacts, PodFacts } from "../../ports";
+import { isCoveredBy, canBeBlockedBy, operatorOf } from "../../ports/inspection";
 
 /** A pod that a drain setting protects from eviction. */
 interface PolicyObstacle {
@@ -41,17 +41,17 @@ interface BudgetObstacle {
 }
 
 /** The first PDB that blocks the eviction of one of the pods right now. */
-export function budgetObstacle(
+export function pdbObstacle(
   pods: readonly PodFacts[],
-  budgets: readonly BudgetFacts[],
+  budgets: readonly PdbFacts[],
 ): BudgetObstacle | undefined {
   const exhausted = budgets.filter(({ disruptionsAllowed }) => disruptionsAllowed < 1);
-  return obstacleIn(exhausted, (budget) => pods.filter((pod) => isHeldBy(pod, budget)));
+  return obstacleIn(exhausted, (budget) => pods.filter((pod) => canBeBlockedBy(pod, budget)));
 }
 
 function obstacleIn(
-  budgets: readonly BudgetFacts[],
-  blockedBy: (budget: BudgetFacts) => readonly PodFacts[],
+  budgets: readonly PdbFacts[],
+  blockedBy: (budget: PdbFacts) => readonly PodFacts[],
 ): BudgetObstacle | undefined {
   for (const budget of budgets) {
     const blocked = blockedBy(budget);
@@ -72,13 +72,13 @@ function obstacleIn(
  * The first pod covered by more than one PDB. The eviction API returns status 500 for such a pod (Kubernetes:
  * pkg/registry/core/pod/storage/eviction.go).
  */
-export function manyBudgetsObstacle(
+export function multiplePdbsObstacle(
   pods: readonly PodFacts[],
-  budgets: readonly BudgetFacts[],
+  budgets: readonly PdbFacts[],
 ): { readonly pod: string; readonly budgets: string } | undefined {
   for (const pod of pods) {
     const covering = budgets
-      .filter((budget) => isGuardedBy(pod, budget))
+      .filter((budget) => isCoveredBy(pod, budget))
       .map(nameOf)
       .toSorted();
     if (covering.length > 1) return { pod: nameOf(pod), budgets: covering.join(" and ") };
@@ -87,19 +87,19 @@ export function manyBudgetsObstacle(
 }
 
 /** The first PDB that allows fewer evictions than are needed. That is permanent if no replacement can be scheduled. */
-export function lastingObstacle(
+export function permanentPdbObstacle(
   pods: readonly PodFacts[],
-  budgets: readonly BudgetFacts[],
+  budgets: readonly PdbFacts[],
 ): BudgetObstacle | undefined {
   return obstacleIn(budgets, (budget) => {
-    const blocked = pods.filter((pod) => isHeldBy(pod, budget));
+    const blocked = pods.filter((pod) => canBeBlockedBy(pod, budget));
     return blocked.length > budget.disruptionsAllowed ? blocked : [];
   });
 }
 
 /** `namespace/name` of a PDB that covers the pod, regardless of its status. */
-export function guardOf(pod: PodFacts, budgets: readonly BudgetFacts[]): string | undefined {
-  const [budget] = budgetsOf(pod, budgets);
+export function coveringPdbName(pod: PodFacts, budgets: readonly PdbFacts[]): string | undefined {
+  const [budget] = pdbsOf(pod, budgets);
   return budget && nameOf(budget);
 }
 
@@ -109,29 +109,32 @@ export function isSingleNode(nodes: readonly KubernetesNodeFacts[]): boolean {
 }
 
 /** Whether another node is Ready and schedulable. Taints are ignored. */
-export function hasAnotherPlace(nodes: readonly KubernetesNodeFacts[], node: string): boolean {
+export function hasOtherSchedulableNode(
+  nodes: readonly KubernetesNodeFacts[],
+  node: string,
+): boolean {
   return nodes.some(({ name, ready, unschedulable }) => name !== node && ready && !unschedulable);
 }
 
 /** The PDBs that can block the pod's eviction, regardless of their status. */
-export function budgetsOf(pod: PodFacts, budgets: readonly BudgetFacts[]): readonly BudgetFacts[] {
-  return budgets.filter((budget) => isHeldBy(pod, budget));
+export function pdbsOf(pod: PodFacts, budgets: readonly PdbFacts[]): readonly PdbFacts[] {
+  return budgets.filter((budget) => canBeBlockedBy(pod, budget));
 }
 
 /**
  * The error that ends a drain if the Node was deleted, uncordoned, locked or replaced by another machine. A second
  * cordon cannot be detected; to keep a node cordoned, set the cordon annotation to `true` or remove it.
  */
-export function overruling(
+export function overruledError(
   nodes: readonly KubernetesNodeFacts[],
   node: string,
 ): UpgradeError | undefined {
   const facts = nodes.find(({ name }) => name === node);
   if (facts === undefined) return new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node } });
-  const lock = facts.annotations[lockMark];
+  const lock = facts.annotations[lockAnnotation];
   if (lock !== undefined) return overruled(node, `someone locked it: ${lock || "no reason given"}`);
   if (facts.unschedulable) return undefined;
-  const isOurs = facts.annotations[cordonMark] !== undefined;
+  const isOurs = facts.annotations[cordonAnnotation] !== undefined;
   return overruled(
     node,
     isOurs ? "someone uncordoned it" : "its cordon and the cordon annotation were removed",

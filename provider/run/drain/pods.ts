@@ -1,6 +1,6 @@
-import type { BudgetFacts, KubernetesApi, PodFacts } from "../../ports";
-import { mustLeave } from "../../ports/inspection";
-import { budgetsOf } from "./obstacles";
+import type { PdbFacts, KubernetesApi, PodFacts } from "../../ports";
+import { needsEviction } from "../../ports/inspection";
+import { pdbsOf } from "./obstacles";
 import type { Request } from "../../model/request";
 import { isSelected } from "../../model/kubernetes-objects";
 
@@ -22,14 +22,14 @@ export async function evictablePods(
   kubernetes: Pick<KubernetesApi, "podsOnNode">,
   node: string,
 ): Promise<readonly PodFacts[]> {
-  return (await kubernetes.podsOnNode(node)).filter(mustLeave);
+  return (await kubernetes.podsOnNode(node)).filter(needsEviction);
 }
 
 /** For each controller, the UIDs of its pods on the node at its first eviction. Any other pod is a replacement. */
 export type ReplacedPods = Map<string, ReadonlySet<string>>;
 
 /** Records an eviction. `onNode` is all pods on the node at that time. */
-export function noteReplaced(
+export function recordEviction(
   replaced: ReplacedPods,
   pod: PodFacts,
   onNode: readonly PodFacts[],
@@ -54,7 +54,7 @@ export function isReplacement(pod: PodFacts, replaced: ReplacedPods): boolean {
  * The pods that the drain still has to evict. Replacements stay if their PDBs tolerate the loss of all of them.
  * Otherwise they are evicted again until enough replicas are ready on other nodes.
  */
-export async function podsToGo(
+export async function podsToEvict(
   kubernetes: Pick<KubernetesApi, "podsOnNode" | "budgets">,
   { node, replaced }: { readonly node: string; readonly replaced: ReplacedPods },
 ): Promise<readonly PodFacts[]> {
@@ -64,17 +64,17 @@ export async function podsToGo(
     (pod) => pod.ready && !pod.terminating && isReplacement(pod, replaced),
   );
   const budgets = serving.length === 0 ? [] : exceededPdbs(await kubernetes.budgets(), serving);
-  const isNeeded = (pod: PodFacts) => serving.includes(pod) && budgetsOf(pod, budgets).length > 0;
+  const isNeeded = (pod: PodFacts) => serving.includes(pod) && pdbsOf(pod, budgets).length > 0;
   return pods.filter((pod) => !isReplacement(pod, replaced) || isNeeded(pod));
 }
 
 /** The PDBs that cannot tolerate the loss of all these pods. */
 function exceededPdbs(
-  budgets: readonly BudgetFacts[],
+  budgets: readonly PdbFacts[],
   pods: readonly PodFacts[],
-): readonly BudgetFacts[] {
+): readonly PdbFacts[] {
   return budgets.filter((budget) => {
-    const covered = pods.filter((pod) => budgetsOf(pod, [budget]).length > 0);
+    const covered = pods.filter((pod) => pdbsOf(pod, [budget]).length > 0);
     return covered.length > budget.disruptionsAllowed;
   });
 }

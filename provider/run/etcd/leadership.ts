@@ -4,7 +4,7 @@ import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import type { EtcdView } from "../../model/snapshot";
 import { type CommandResult, PortError, type Ports, type TalosApi } from "../../ports";
-import { type Look, waitFor } from "../../verify/wait-for";
+import { type PollResult, waitFor } from "../../verify/wait-for";
 import { describeOutcome } from "../talosctl-command";
 
 const commandMs = 30_000;
@@ -57,12 +57,12 @@ async function waitForNewLeader(
     what: "every member to follow a new leader",
     deadlineMs: transferTimeoutMs,
     intervalMs,
-    look: async () => checkNewLeader(await readEtcd(ports.talos, controlPlane), node.name),
+    poll: async () => checkNewLeader(await readEtcd(ports.talos, controlPlane), node.name),
   });
   return result.kind === "passed" ? undefined : result.lastReason;
 }
 
-function checkNewLeader(views: readonly EtcdView[], node: string): Look<undefined> {
+function checkNewLeader(views: readonly EtcdView[], node: string): PollResult<undefined> {
   const leaders = new Set(views.map(({ leaderId }) => leaderId));
   if (leaders.size > 1) return { kind: "waiting", reason: "the members follow different leaders" };
   if (!views.every(hasLeader)) {

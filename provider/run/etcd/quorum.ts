@@ -1,10 +1,15 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { type SeenEtcd, steadinessOf } from "../../model/etcd";
-import { judgeEtcd, judgeLoss, type Obstacle, summed } from "../../model/etcd-health";
+import { type ObservedEtcd, leadershipFingerprint } from "../../model/etcd";
+import {
+  findEtcdProblems,
+  checkMemberLoss,
+  type Obstacle,
+  mergeObstacles,
+} from "../../model/etcd-health";
 import { isSameMachine, type Node } from "../../model/node";
 import type { EtcdView } from "../../model/snapshot";
 import { PortError } from "../../ports";
-import { letCatchUp } from "../../ports/waiting";
+import { waitForCatchUp } from "../../ports/waiting";
 import { reasonOf, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
@@ -56,7 +61,7 @@ export async function guardEtcd(run: RunState): Promise<void> {
     node: undefined,
     what: "etcd to be healthy",
     change: "Kubernetes was changed",
-    obstacles: judgeEtcd,
+    obstacles: findEtcdProblems,
   });
 }
 
@@ -66,7 +71,7 @@ interface Guard {
   readonly what: string;
   /** The guarded change, such as `Kubernetes was changed`. */
   readonly change: string;
-  readonly obstacles: (seen: SeenEtcd) => readonly Obstacle[];
+  readonly obstacles: (seen: ObservedEtcd) => readonly Obstacle[];
 }
 
 async function waitUntilSafe(run: RunState, guard: Guard): Promise<ControlPlaneStatus> {
@@ -77,13 +82,13 @@ async function waitUntilSafe(run: RunState, guard: Guard): Promise<ControlPlaneS
     deadlineMs: guardTimeoutMs,
     intervalMs: guardIntervalMs,
     consecutivePasses: guardPasses,
-    sameIn: ({ etcd }) => steadinessOf(etcd),
+    sameIn: ({ etcd }) => leadershipFingerprint(etcd),
     interruption: () => stopError(run, `before ${guard.change}`),
-    look: async () => {
+    poll: async () => {
       const seen = await readEveryMember();
       const obstacles = guard.obstacles(seen);
       if (obstacles.length === 0) return { kind: "passed", value: seen };
-      const { what, remedy } = summed(obstacles);
+      const { what, remedy } = mergeObstacles(obstacles);
       return { kind: "waiting", reason: what, remedy };
     },
   });
@@ -133,13 +138,13 @@ async function checkOnce(
 }
 
 /** Why no control-plane node may go down now; empty if one may. `allow` can permit a loss of quorum. */
-function obstaclesTo({ request }: RunState, seen: SeenEtcd): readonly Obstacle[] {
+function obstaclesTo({ request }: RunState, seen: ObservedEtcd): readonly Obstacle[] {
   const allowsDowntime = request.allow.includes("control-plane-downtime");
-  return [...judgeEtcd(seen), ...(allowsDowntime ? [] : judgeLoss(seen.etcd))];
+  return [...findEtcdProblems(seen), ...(allowsDowntime ? [] : checkMemberLoss(seen.etcd))];
 }
 
 /** Every member's view, and the control-plane nodes that were queried. */
-interface ControlPlaneStatus extends SeenEtcd {
+interface ControlPlaneStatus extends ObservedEtcd {
   readonly nodes: readonly Node[];
 }
 
@@ -155,7 +160,7 @@ function memberReader(run: RunState): () => Promise<ControlPlaneStatus> {
     const queried = nodes;
     const readStatus = ({ node }: EtcdView) =>
       talos.etcdStatus(queried.find(({ name }) => name === node)?.address ?? node);
-    const etcd = await letCatchUp({ clock, ask: readStatus }, await readEtcd(talos, queried));
+    const etcd = await waitForCatchUp({ clock, ask: readStatus }, await readEtcd(talos, queried));
     return { etcd, nodes: queried, unreadable };
   };
   return async () => {

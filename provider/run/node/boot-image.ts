@@ -7,11 +7,11 @@ import type { RebootMode, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { CommandResult, Ports } from "../../ports";
 import type { ReplacedPods } from "../drain/pods";
-import { requireNoGuardedPod } from "../drain/drain-guards";
+import { requireNoCoveredPod } from "../drain/drain-guards";
 import { guardQuorum, isSafeNow, obstacleReader, quorumAtRisk } from "../etcd/quorum";
 import type { RunState } from "../run-state";
-import { letEnd, startCommand } from "../talosctl-command";
-import { expectedSystem, type ExpectedSystem, followNode, patientBootId } from "./follow-node";
+import { waitForExit, startCommand } from "../talosctl-command";
+import { expectedSystem, type ExpectedSystem, followNode, bootIdWithRetry } from "./follow-node";
 import { requireSafety } from "./require-safety";
 import { type AwaitedReboot, type Reboot, waitForReboot } from "./wait-for-reboot";
 
@@ -42,7 +42,7 @@ export async function bootImage(
     const { reboot, leftBoot } = await installAndReboot(run.ports, followed);
     if (reboot.kind === "booted") {
       run.ports.reporter.begins?.({ of: "node", name: node.name, does: "settles" });
-      run.record.leftBoots.set(node.name, leftBoot);
+      run.record.previousBootIds.set(node.name, leftBoot);
       recordUpgraded(run, change);
       return { ...change, address: reboot.address };
     }
@@ -50,7 +50,7 @@ export async function bootImage(
     run.ports.reporter.status(`${node.name}: ${reasonOf(reboot)}; retrying`);
     await requireSafety(run, node);
     // The node may have been uncordoned or locked in the meantime.
-    await requireNoGuardedPod(run.ports, { node: node.name, replaced });
+    await requireNoCoveredPod(run.ports, { node: node.name, replaced });
   }
 }
 
@@ -129,7 +129,7 @@ export async function installAndReboot(
   installation: Installation,
 ): Promise<Installed> {
   const { change } = installation;
-  const bootId = await patientBootId(ports, change);
+  const bootId = await bootIdWithRetry(ports, change);
   const ending = new AbortController();
   const command = startCommand(upgrade(ports, installation, ending.signal));
   try {
@@ -137,7 +137,7 @@ export async function installAndReboot(
       ending.abort();
     };
     const reboot = await waitForReboot(ports, { ...installation, bootId, command, endCommand });
-    await letEnd(ports.clock, command, lingerMs);
+    await waitForExit(ports.clock, command, lingerMs);
     return { reboot, leftBoot: bootId };
   } finally {
     ending.abort();

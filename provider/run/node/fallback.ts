@@ -1,11 +1,11 @@
 import type { ErrorCode } from "../../errors/catalogue";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
-  attemptMark,
+  attemptAnnotation,
   baselineAnnotation,
   type Fallback,
   fallbackKinds,
-  fallbackMark,
+  fallbackAnnotation,
   type UpgradeAttempt,
 } from "../../model/fallback";
 import type { UpgradeNode } from "../../model/plan";
@@ -13,7 +13,7 @@ import { PortError, type Ports } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
-import { type ExpectedSystem, patientBootId } from "./follow-node";
+import { type ExpectedSystem, bootIdWithRetry } from "./follow-node";
 
 /**
  * Annotates the Node with the image that it is about to boot, then runs `body`. If this run is killed, a later one can
@@ -30,7 +30,7 @@ export async function withAttempt<T>(
   body: () => Promise<T>,
 ): Promise<T> {
   const { node, image } = change;
-  const bootId = await patientBootId(run.ports, change);
+  const bootId = await bootIdWithRetry(run.ports, change);
   const { schematic, extensions, extensionsMayGo } = expected;
   const kept = extensionsMayGo ? {} : { extensions };
   const attempt: UpgradeAttempt = {
@@ -40,9 +40,9 @@ export async function withAttempt<T>(
     ...kept,
   };
   const annotation = JSON.stringify(attempt);
-  const baseline = JSON.stringify(run.record.belongings.get(node) ?? {});
+  const baseline = JSON.stringify(run.record.workloadBaselines.get(node) ?? {});
   const reason = await annotate(run.ports, node, {
-    [attemptMark]: annotation,
+    [attemptAnnotation]: annotation,
     [baselineAnnotation]: baseline,
   });
   if (reason !== undefined) {
@@ -53,7 +53,7 @@ export async function withAttempt<T>(
     return await recordingFallback(run, body, { ...kept, from: change.from });
   } catch (error) {
     if (hasNotRebooted(error)) {
-      await annotate(run.ports, node, { [attemptMark]: null, [baselineAnnotation]: null });
+      await annotate(run.ports, node, { [attemptAnnotation]: null, [baselineAnnotation]: null });
     }
     throw error;
   }
@@ -95,7 +95,10 @@ export async function recordFallback(run: RunState, fallback: Fallback): Promise
   const { node, ...details } = fallback;
   run.record.fallbacks.set(node, fallback);
   run.record.cleared.delete(node);
-  await annotate(run.ports, node, { [fallbackMark]: JSON.stringify(details), [attemptMark]: null });
+  await annotate(run.ports, node, {
+    [fallbackAnnotation]: JSON.stringify(details),
+    [attemptAnnotation]: null,
+  });
 }
 
 /** Removes the upgrade annotations from a Node. Returns the reason if that fails. */
@@ -103,9 +106,9 @@ export async function clearFallback(run: RunState, node: string): Promise<string
   run.record.cleared.add(node);
   run.record.fallbacks.delete(node);
   return annotate(run.ports, node, {
-    [attemptMark]: null,
+    [attemptAnnotation]: null,
     [baselineAnnotation]: null,
-    [fallbackMark]: null,
+    [fallbackAnnotation]: null,
   });
 }
 
@@ -156,7 +159,7 @@ export async function annotate(
       what: "its annotations to be updated",
       deadlineMs: annotateTimeoutMs,
       intervalMs,
-      look: async () => {
+      poll: async () => {
         await ports.kubernetes.annotateNode(node, annotations).catch((error: unknown) => {
           if (!(error instanceof PortError) || error.kind !== "not-found") throw error;
           // A Node that was deleted has no annotations left to remove.

@@ -7,7 +7,7 @@ import { afterReplacement, extensionsWithout, schematicIn } from "../../model/im
 import type { Node } from "../../model/node";
 import type { Request } from "../../model/request";
 import type { Version } from "../../model/version";
-import { type Look, withRetry } from "../../verify/wait-for";
+import { type PollResult, withRetry } from "../../verify/wait-for";
 
 /**
  * Updates the change to the address at which its node responds with its own name. DHCP may assign a new one on reboot,
@@ -63,7 +63,7 @@ export async function newNameAt(
   target: NodeAddress,
   { systemUuid, names }: Machine,
 ): Promise<string | undefined> {
-  const otherNode = await strangerAt(talos, target);
+  const otherNode = await otherNodeAt(talos, target);
   if (otherNode === undefined || names.includes(otherNode)) return undefined;
   const seen = await unlessUnreachable(talos.systemUuid(target.address));
   return isSameUuid(systemUuid, seen ?? "") ? otherNode : undefined;
@@ -86,7 +86,7 @@ export async function followMachine(
  * The name of a different node that responds at this address, because two machines share it or it belongs to a load
  * balancer. Undefined if the node itself responds, or no name can be read.
  */
-export async function strangerAt(
+export async function otherNodeAt(
   talos: Pick<TalosApi, "nodename">,
   { node, address }: NodeAddress,
 ): Promise<string | undefined> {
@@ -106,7 +106,7 @@ export async function ownBootId(
 ): Promise<string> {
   const [bootId, otherNode] = await Promise.all([
     talos.bootId(target.address),
-    strangerAt(talos, target),
+    otherNodeAt(talos, target),
   ]);
   if (otherNode === undefined) return bootId;
   const message = `${otherNode} responds at ${target.address}, the address of ${target.node}`;
@@ -114,12 +114,12 @@ export async function ownBootId(
 }
 
 /** `ownBootId` with retries, so that one failed call does not waste a drain. Throws CLUSTER_CALL_FAILED. */
-export function patientBootId(
+export function bootIdWithRetry(
   ports: Pick<Ports, "talos" | "clock" | "reporter">,
   target: NodeAddress,
 ): Promise<string> {
   const request = () => ownBootId(ports.talos, target);
-  return withRetry(ports, { node: target.node, what: "its boot id to be read", ask: request });
+  return withRetry(ports, { node: target.node, what: "its boot id to be read", request: request });
 }
 
 /** What a node must keep through its upgrade. */
@@ -149,10 +149,10 @@ interface System {
  * Checks that a rebooted node runs the requested system, and fails with the kind of fallback if not. Throws PortError
  * while the node is unreachable.
  */
-export async function judgeBoot(
+export async function checkBoot(
   talos: Pick<TalosApi, "machineStatus" | "version" | "extensions">,
   boot: NewBoot,
-): Promise<Look<undefined>> {
+): Promise<PollResult<undefined>> {
   const { address } = boot.change;
   const { stage } = await talos.machineStatus(address);
   if (stage === "maintenance") return { kind: "failed", error: inMaintenance(boot) };

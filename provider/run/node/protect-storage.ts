@@ -26,7 +26,7 @@ const detachMs = 120_000;
  * @throws UpgradeError STORAGE_NOT_READY, RUN_STOPPED; CLUSTER_CALL_FAILED if `storage: wait` is set and the volumes
  * cannot be read.
  */
-export async function spareLastCopies(run: RunState, node: string): Promise<void> {
+export async function protectStorage(run: RunState, node: string): Promise<void> {
   if (run.request.storage === "off") return;
   // Read first: a rebuild gets a long wait, but a forbidden request does not.
   const found = await readRisksWithRetry(run, node, [...run.record.inFlight]);
@@ -46,7 +46,7 @@ export async function awaitRebuilds(run: RunState, nodes: readonly string[]): Pr
   const now = timeOfDay(run.ports.clock);
   for (const node of nodes) {
     // A read error is reported, or waited for, when it is the node's turn.
-    const found = await storageRisks(once, { node, away: [], now }).catch((error: unknown) => {
+    const found = await storageRisks(once, { node, down: [], now }).catch((error: unknown) => {
       if (error instanceof PortError) return [];
       throw error;
     });
@@ -76,7 +76,7 @@ async function awaitStorage(
     deadlineMs: waitMs,
     intervalMs: storageIntervalMs,
     interruption: () => stopError(run, where),
-    look: async () => {
+    poll: async () => {
       risks = await readRisks(run, node, [...record.inFlight]);
       // A rebuild is not over just because its status has become unclear.
       const remaining = risks.filter((risk) => isAwaited(risk) || risk.kind === "unclear");
@@ -93,7 +93,7 @@ async function awaitStorage(
 }
 
 /** The temporary or unclear storage risks of taking the node down while `running` are down; undefined if none. */
-export async function lastCopiesBeside(
+export async function parallelStorageRisks(
   run: RunState,
   node: string,
   running: readonly string[],
@@ -120,12 +120,12 @@ async function readRisksWithRetry(
   return withRetry(run.ports, {
     node,
     what: "its volumes to be listed",
-    ask: () => readRisks(run, node, away).catch(asRisk),
+    request: () => readRisks(run, node, away).catch(asRisk),
   }).catch(asRisk);
 }
 
 function readRisks({ ports }: RunState, node: string, away: readonly string[]) {
-  return storageRisks(ports.kubernetes, { node, away, now: timeOfDay(ports.clock) });
+  return storageRisks(ports.kubernetes, { node, down: away, now: timeOfDay(ports.clock) });
 }
 
 /** Whether waiting may resolve the risk. */
@@ -144,7 +144,7 @@ export async function awaitDetached({ ports, request }: RunState, node: string):
     what: "its volumes to be detached",
     deadlineMs: detachMs,
     intervalMs: storageIntervalMs,
-    look: async () => {
+    poll: async () => {
       const attached = (await attachedVolumes(ports.kubernetes, node).catch(unlessForbidden)) ?? [];
       return attached.length === 0
         ? { kind: "passed", value: undefined }

@@ -34,7 +34,7 @@ export async function requireImage(
   await withRetry(run.ports, {
     node,
     what: "its Node to be read",
-    ask: () => readNode(run.ports.kubernetes, node),
+    request: () => readNode(run.ports.kubernetes, node),
   });
   throw notPulled([[change, outcome]]);
 }

@@ -4,7 +4,7 @@ import type { UpgradeNode } from "../../model/plan";
 import { bootRemedy, describeStage, readPendingServices } from "../../ports/pending-services";
 import type { Ports } from "../../ports";
 import { checks, etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
-import { type Look, waitFor } from "../../verify/wait-for";
+import { type PollResult, waitFor } from "../../verify/wait-for";
 import { waitForChecks } from "../checks";
 import { throwIfDeleted } from "../drain/cordon";
 import { guardQuorum } from "../etcd/quorum";
@@ -39,7 +39,7 @@ const intervalMs = 2_000;
  *
  * @throws UpgradeError CHECKS_FAILED.
  */
-export async function requireWhole(run: RunState, change: UpgradeNode): Promise<void> {
+export async function verifyNodeUpgrade(run: RunState, change: UpgradeNode): Promise<void> {
   const { clock, reporter } = run.ports;
   const started = clock.now();
   const { verifyMs } = run.request.timeouts;
@@ -49,7 +49,7 @@ export async function requireWhole(run: RunState, change: UpgradeNode): Promise<
     what: "it to be ready",
     deadlineMs: verifyMs,
     intervalMs,
-    look: () => checkReady(run.ports, change, run.record.leftBoots.get(change.node)),
+    poll: () => checkReady(run.ports, change, run.record.previousBootIds.get(change.node)),
   });
   if (result.kind === "timed-out") {
     const values = { what, node: change.node, reasons: result.lastReason, remedy: result.remedy };
@@ -64,7 +64,7 @@ async function checkReady(
   { talos, kubernetes }: Ports,
   change: UpgradeNode,
   leftBoot: string | undefined,
-): Promise<Look<undefined>> {
+): Promise<PollResult<undefined>> {
   const { node, address } = change;
   const { stage, ready, unmetConditions } = await talos
     .machineStatus(address)

@@ -11,12 +11,17 @@ import { awaitDrainable } from "../drain/await-drainable";
 import { isSingleNode } from "../drain/obstacles";
 import { withCordon } from "../drain/cordon";
 import { drain } from "../drain/drain";
-import { requireDrainAllowed, requireNoGuardedPod } from "../drain/drain-guards";
-import { lastReplicasAlone, namesOf, pausing, type Workload } from "../drain/last-replicas";
+import { requireDrainAllowed, requireNoCoveredPod } from "../drain/drain-guards";
+import {
+  lastReplicasAlone,
+  namesOf,
+  unavailableWorkloads,
+  type Workload,
+} from "../drain/last-replicas";
 import type { ReplacedPods } from "../drain/pods";
 import { watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
-import { requireOwnChecks } from "../checks";
+import { requireHealthChecks } from "../checks";
 import type { RunState } from "../run-state";
 import { throwIfStopped, stopError } from "../stopping";
 import { recordBaseline, requireRecovery } from "./workload-baseline";
@@ -24,8 +29,8 @@ import { bootImage } from "./boot-image";
 import { requireImage } from "./pull-image";
 import { clearAfterUpgrade, recordingFallback, withAttempt } from "./fallback";
 import { expectedSystem } from "./follow-node";
-import { awaitDetached, spareLastCopies } from "./protect-storage";
-import { requireSafety, requireWhole } from "./require-safety";
+import { awaitDetached, protectStorage } from "./protect-storage";
+import { requireSafety, verifyNodeUpgrade } from "./require-safety";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -49,7 +54,7 @@ export async function upgradeWithLast(
 ): Promise<void> {
   const { node } = change;
   const { reporter } = run.ports;
-  const workloads = await pausing(run, node, last);
+  const workloads = await unavailableWorkloads(run, node, last);
   if (workloads.length > 0) {
     reporter.warn(
       `${node}: runs the last ready replica of ${namesOf(workloads)}, which will be unavailable until a replacement is ready`,
@@ -84,9 +89,9 @@ export async function upgradeNode(
   const started = run.ports.clock.now();
   run.ports.reporter.begins?.({ of: "node", name: node.name, does: "waits" });
   await requireImage(run, change, deadlineMs);
-  await spareLastCopies(run, node.name);
+  await protectStorage(run, node.name);
   await awaitDrainable(run, [node.name], "node");
-  await requireOwnChecks(run, beforeDown(node.name), node.name);
+  await requireHealthChecks(run, beforeDown(node.name), node.name);
   await requireSafety(run, node);
   const { inFlight } = run.record;
   await requireDrainAllowed(run.ports, { node: node.name, settings, allow, inFlight });
@@ -110,7 +115,7 @@ export async function upgradeNode(
     } finally {
       run.record.inFlight.delete(node.name);
     }
-    await recordingFallback(run, () => requireWhole(run, booted), { from: change.from });
+    await recordingFallback(run, () => verifyNodeUpgrade(run, booted), { from: change.from });
   });
   await requireRecovery(run, [node.name]);
   await clearAfterUpgrade(run, change.node);
@@ -147,7 +152,7 @@ async function drainAndBoot(
   const replaced = await drainUnlessSingle(run, node.name);
   // The drain took time: the other nodes must still be healthy, and no new pods may have arrived.
   await requireSafety(run, node);
-  await requireNoGuardedPod(ports, { node: change.node, replaced });
+  await requireNoCoveredPod(ports, { node: change.node, replaced });
   throwIfStopped(run, beforeDown(change.node));
   const expected = expectedSystem(node, change, run.request);
   const boot = () => {
@@ -161,7 +166,7 @@ async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedP
   const { ports } = run;
   const request = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
   if (
-    isSingleNode(await withRetry(ports, { node, what: "the nodes to be listed", ask: request }))
+    isSingleNode(await withRetry(ports, { node, what: "the nodes to be listed", request: request }))
   ) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
     return new Map();
@@ -185,7 +190,7 @@ async function drainNode(run: RunState, node: string): Promise<ReplacedPods> {
   const webhooks = await withRetry(ports, {
     node,
     what: "the admission webhooks to be listed",
-    ask: () =>
+    request: () =>
       readFailClosedWebhooks(ports.kubernetes, request.lease.namespace).catch(unlessForbidden),
   });
   try {

@@ -1,19 +1,19 @@
 import type { ErrorCode } from "../../errors/catalogue";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { type Obstacle, summed } from "../../model/etcd-health";
+import { type Obstacle, mergeObstacles } from "../../model/etcd-health";
 import type { MachineStage } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import { PortError, type Ports } from "../../ports";
-import { type Look, reasonOf, waitFor } from "../../verify/wait-for";
+import { type PollResult, reasonOf, waitFor } from "../../verify/wait-for";
 import { throwIfDeleted } from "../drain/cordon";
 import { describeOutcome, isBusy, type StartedCommand } from "../talosctl-command";
 import {
   type ExpectedSystem,
   followMachine,
   followNode,
-  judgeBoot,
+  checkBoot,
   newNameAt,
-  strangerAt,
+  otherNodeAt,
 } from "./follow-node";
 
 const intervalMs = 5_000;
@@ -74,7 +74,7 @@ export async function waitForReboot(ports: Ports, awaited: AwaitedReboot): Promi
     what: `it to boot Talos ${change.to}`,
     intervalMs,
     wakeUp: command.ended,
-    look: createPoll(ports, awaited),
+    poll: createPoll(ports, awaited),
   };
   const result = await waitFor(ports, { ...wait, deadlineMs: awaited.deadlineMs });
   if (result.kind === "passed") return result.value;
@@ -100,7 +100,7 @@ function notStartedError(command: StartedCommand): UpgradeError | undefined {
     : undefined;
 }
 
-function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<Look<Reboot>> {
+function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<PollResult<Reboot>> {
   const { bootId, expected, command } = awaited;
   const pollPreReboot = createPreRebootPoll(ports, awaited);
   let { change } = awaited;
@@ -125,7 +125,7 @@ function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<Look<Re
       reportPhase("installs");
       return unlessOtherNode(ports, change, await pollPreReboot(change, now));
     }
-    const result = await judgeBoot(ports.talos, { change, expected, bootId: current.bootId });
+    const result = await checkBoot(ports.talos, { change, expected, bootId: current.bootId });
     const name = await newNameAt(ports.talos, change, awaited);
     if (name !== undefined && result.kind === "passed")
       return { kind: "failed", error: renamed(change, name) };
@@ -140,10 +140,10 @@ function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<Look<Re
 async function unlessOtherNode<T>(
   { talos }: Ports,
   change: UpgradeNode,
-  result: Look<T>,
-): Promise<Look<T>> {
+  result: PollResult<T>,
+): Promise<PollResult<T>> {
   if (result.kind === "waiting") return result;
-  const otherNode = await strangerAt(talos, change);
+  const otherNode = await otherNodeAt(talos, change);
   if (otherNode === undefined) return result;
   return { kind: "waiting", reason: `${otherNode} responds at its address` };
 }
@@ -171,7 +171,7 @@ async function readBootId({ talos }: Ports, { address }: UpgradeNode): Promise<B
 function createPreRebootPoll(
   { talos }: Ports,
   awaited: AwaitedReboot,
-): (change: UpgradeNode, now: number) => Promise<Look<Reboot>> {
+): (change: UpgradeNode, now: number) => Promise<PollResult<Reboot>> {
   const { command } = awaited;
   let idleSince: number | undefined;
   const holdBack = createHoldBack(awaited);
@@ -213,7 +213,7 @@ function createHoldBack(awaited: AwaitedReboot): (now: number) => Promise<Obstac
     unsafeSince ??= now;
     if (now - unsafeSince < electionMs) return undefined;
     awaited.endCommand();
-    return summed(obstacles);
+    return mergeObstacles(obstacles);
   };
 }
 

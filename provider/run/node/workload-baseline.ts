@@ -41,7 +41,7 @@ export async function recordBaseline(
   const baselines = await withRetry(run.ports, {
     node: nodes.length === 1 ? listed(nodes) : "cluster",
     what: "Kubernetes to report what is ready",
-    ask: async () => {
+    request: async () => {
       const found = await readNodes(run.ports.kubernetes, nodes);
       const poll = newPoll(run);
       return Promise.all(
@@ -54,7 +54,7 @@ export async function recordBaseline(
     // What a fallback removed only comes back with the node's next upgrade.
     const earlier =
       isRetry || withFallback.every((node) => node.name !== name) ? stored : emptyBaseline;
-    run.record.belongings.set(name, {
+    run.record.workloadBaselines.set(name, {
       ready: { ...ready, ...earlier.ready },
       resources: { ...resources, ...earlier.resources },
     });
@@ -100,7 +100,7 @@ export async function requireRecovery(
     intervalMs,
     consecutivePasses: 2,
     passIntervalMs: steadyMs,
-    look: async () => {
+    poll: async () => {
       const found = await findLosses(run, nodes);
       if (found.length === 0) return { kind: "passed", value: undefined };
       losses = found;
@@ -142,7 +142,7 @@ async function findLosses(run: RunState, names: readonly string[]): Promise<read
   const losses = await Promise.all(
     names.map(async (name): Promise<Loss> => {
       const node = found.find((each) => each.name === name);
-      const { ready, resources } = run.record.belongings.get(name) ?? emptyBaseline;
+      const { ready, resources } = run.record.workloadBaselines.get(name) ?? emptyBaseline;
       // Nodes that are down right now have taken replicas along, which are checked when those nodes are back.
       // The replicas of a deleted node may not all fit elsewhere. In both cases one ready replica is enough.
       const maxRequired = node === undefined || run.record.inFlight.size > 0 ? 1 : Infinity;

@@ -1,5 +1,5 @@
 import { type Fields, fieldsOf, isReady, listOf, textIn } from "../../model/fields";
-import { remembered } from "../../model/memoize";
+import { memoize } from "../../model/memoize";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../../ports";
 
 /** What a pod is counted under: its controller, or the pod itself if it is static or bare. */
@@ -97,10 +97,10 @@ export function ownerLookup(kubernetes: Pick<KubernetesApi, "objects">): OwnerLo
       throw error;
     }
   };
-  const podsIn = remembered(Infinity, (namespace) =>
+  const podsIn = memoize(Infinity, (namespace) =>
     kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace }),
   );
-  const replicaSetOwners = remembered(Infinity, async (namespace) => {
+  const replicaSetOwners = memoize(Infinity, async (namespace) => {
     const sets = await listIfPermitted({ apiVersion: "apps/v1", kind: "ReplicaSet", namespace });
     return new Map(sets.map((set) => [metadataOf(set, "name"), controllerOf(set)]));
   });

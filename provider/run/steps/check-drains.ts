@@ -37,14 +37,14 @@ async function checkAll(run: RunState): Promise<void> {
   run.record.baseline = await withRetry(run.ports, {
     node: "cluster",
     what: "its pods to be listed",
-    ask: async () => {
+    request: async () => {
       const { kubernetes } = run.ports;
       const blocking = (await kubernetes.budgets()).filter((pdb) => pdb.disruptionsAllowed < 1);
       const all = { apiVersion: "v1", kind: "Pod", namespace: undefined };
       const pods = isCordonLeft ? [] : ((await kubernetes.objects(all)) ?? []);
       const unready = pods.filter((pod) => !isReady(pod));
       return {
-        closedPdbs: new Set(blocking.map(nameOf)),
+        blockingPdbs: new Set(blocking.map(nameOf)),
         unreadyPods: new Set(unready.map(({ metadata }) => String(fieldsOf(metadata)["uid"]))),
       };
     },

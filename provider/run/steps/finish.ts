@@ -19,7 +19,7 @@ import { throwIfStopped } from "../stopping";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
-  title: "Verify the whole cluster",
+  title: "Verify the cluster",
   repeats: "once",
   changesCluster: false,
   // A run takes a backup only if it has something to change.
@@ -77,7 +77,7 @@ export const verifyKubernetes: Step = {
       deadlineMs,
     });
     // The kubelets have restarted, so every device plugin has to register again.
-    await requireRecovery(run, [...run.record.belongings.keys()]);
+    await requireRecovery(run, [...run.record.workloadBaselines.keys()]);
     run.record.hasUnverifiedKubernetes = false;
   },
 };
@@ -85,7 +85,7 @@ export const verifyKubernetes: Step = {
 /** Between two hops; after the last one `verify-cluster` does the same. */
 export const verifyTalos: Step = {
   name: "verify-talos",
-  title: "Verify the whole cluster before the next hop",
+  title: "Verify the cluster before the next hop",
   repeats: "once",
   changesCluster: false,
   isDue: ({ record, planned }) =>

@@ -12,7 +12,7 @@ export const pullsAtOnce = 16;
 
 export const prepareInstallerImages: Step = {
   name: "prepare-installer-images",
-  title: "Work out the installer image of each node",
+  title: "Resolve the installer images",
   repeats: "once",
   changesCluster: false,
   isDue: (run) => pendingImages(run).length > 0,

@@ -16,7 +16,7 @@ import { recordBaseline } from "../node/workload-baseline";
 import { hasClusterChanges } from "../progress";
 import { factsOfRun, runHooks } from "../hooks";
 import { withRetry } from "../../verify/wait-for";
-import { requireOwnChecks } from "../checks";
+import { requireHealthChecks } from "../checks";
 import { throwIfStopped } from "../stopping";
 
 export const checkTalosctl: Step = {
@@ -59,7 +59,7 @@ function adviceFor(client: Version, snapshot: ClusterSnapshot): string {
 
 export const recordVersions: Step = {
   name: "record-versions",
-  title: "Record what runs now",
+  title: "Record the running versions",
   repeats: "once",
   changesCluster: false,
   isDue: ({ planned }) => hasClusterChanges(planned.plan),
@@ -86,23 +86,23 @@ async function recordAll(run: RunState): Promise<void> {
 }
 
 /** Runs the user's health checks before any change. */
-export const askOwnChecks: Step = {
+export const runUserHealthChecks: Step = {
   name: "ask-own-checks",
-  title: "Ask your health checks",
+  title: "Run the configured health checks",
   repeats: "once",
   changesCluster: false,
   isDue: ({ request, planned }) =>
     request.healthChecks.length > 0 && hasClusterChanges(planned.plan),
   precondition: () => undefined,
   deadlineMs: () => 0,
-  action: (run) => requireOwnChecks(run, "before it changed anything"),
+  action: (run) => requireHealthChecks(run, "before it changed anything"),
   proof: () => Promise.resolve(),
 };
 
 /** After the backup, since hooks may change the cluster. */
 export const beginHooks: Step = {
   name: "begin-hooks",
-  title: "Run your hooks before the run",
+  title: "Run the beforeRun hooks",
   repeats: "once",
   changesCluster: false,
   isDue: ({ request: { hooks }, planned }) =>
@@ -161,7 +161,7 @@ async function backUp(run: RunState, deadlineMs: number): Promise<void> {
       throwIfStopped(run, "during the etcd backup, before it changed anything");
     }
     if (!(error instanceof UpgradeError) || !isAllowed(run, error)) throw error;
-    run.record.backup = await goOnUnproven(run, error);
+    run.record.backup = await continueUnverified(run, error);
   }
 }
 
@@ -169,7 +169,7 @@ function countObjects({ ports }: RunState): Promise<readonly ObjectCount[]> {
   return withRetry(ports, {
     node: "cluster",
     what: "Kubernetes to count its objects",
-    ask: () => ports.kubernetes.objectCounts(),
+    request: () => ports.kubernetes.objectCounts(),
   });
 }
 
@@ -182,7 +182,7 @@ function isAllowed({ request }: RunState, { code }: UpgradeError): boolean {
  *
  * @throws The original error if the file is missing or empty.
  */
-export async function goOnUnproven(run: RunState, error: UpgradeError): Promise<BackupState> {
+export async function continueUnverified(run: RunState, error: UpgradeError): Promise<BackupState> {
   const { files, reporter } = run.ports;
   const path = String(error.values["path"] ?? "");
   const problem = String(error.values["problem"] ?? "");

@@ -40,7 +40,7 @@ async function restoreAll(run: RunState): Promise<void> {
 /** Removes the annotations of a killed run's attempts, and of fallbacks that are resolved or cleared by name. */
 export const clearFallbacks: Step = {
   name: "lift-fallbacks",
-  title: "Remove the marks of earlier upgrades",
+  title: "Clear the annotations of earlier upgrades",
   repeats: "once",
   changesCluster: true,
   isDue: (run) => pendingClears(run).length > 0,

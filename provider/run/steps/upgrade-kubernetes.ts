@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { imageFlags, ownRepositories } from "../../model/images";
+import { imageFlags, customRepositories } from "../../model/images";
 import type { UpgradeKubernetes } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { describeDuration } from "../../model/text";
@@ -13,12 +13,17 @@ import {
   nodesReady,
 } from "../../verify/checks";
 import { waitFor } from "../../verify/wait-for";
-import { expectationOf, requireOwnChecks } from "../checks";
+import { expectationOf, requireHealthChecks } from "../checks";
 import { guardEtcd } from "../etcd/quorum";
 import { pendingKubernetes } from "../progress";
 import { requireBackup, requireControlPlaneNode, type RunState, type Step } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { describeOutcome, letEnd, startCommand, type StartedCommand } from "../talosctl-command";
+import {
+  describeOutcome,
+  waitForExit,
+  startCommand,
+  type StartedCommand,
+} from "../talosctl-command";
 
 // talosctl upgrades the kubelets one at a time and waits for each (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
 const minTimeoutMs = 3_600_000;
@@ -55,7 +60,7 @@ export const upgradeKubernetes: Step = {
 async function runUpgradeK8s(run: RunState, deadlineMs: number): Promise<void> {
   const change = pendingKubernetes(run);
   if (change === undefined) return;
-  await requireOwnChecks(run, `before Kubernetes went to ${change.to}`);
+  await requireHealthChecks(run, `before Kubernetes went to ${change.to}`);
   // Every kube-apiserver restarts in turn, and with it the only clients of etcd.
   await guardEtcd(run);
   const started = run.ports.clock.now();
@@ -110,7 +115,7 @@ async function runTalosctl(
   deadlineMs: number,
 ): Promise<CommandResult | undefined> {
   const { address } = requireControlPlaneNode(run);
-  const images = ownRepositories(run.snapshot.nodes);
+  const images = customRepositories(run.snapshot.nodes);
   const ending = new AbortController();
   const command = startCommand(
     run.ports.talosctl.upgradeKubernetes(
@@ -119,12 +124,12 @@ async function runTalosctl(
         deadlineMs,
         // An interrupt stops talosctl between two of its changes, as Ctrl-C would.
         signal: AbortSignal.any([ending.signal, run.stopping.signal]),
-        onLine: tellKubernetesProgress(run.ports.reporter),
+        onLine: kubernetesProgressReporter(run.ports.reporter),
       },
     ),
   );
   await waitUntilDoneOrEnded(run, command, to);
-  await letEnd(run.ports.clock, command, lingerMs);
+  await waitForExit(run.ports.clock, command, lingerMs);
   ending.abort();
   const failure = command.failure();
   if (failure !== undefined) throw failure;
@@ -178,7 +183,7 @@ function warnOfManifests(run: RunState, to: Version, advice: string): void {
     ...from,
     "--to",
     to,
-    ...imageFlags(ownRepositories(run.snapshot.nodes)),
+    ...imageFlags(customRepositories(run.snapshot.nodes)),
     "-n",
     address,
   ];
@@ -192,7 +197,7 @@ async function requireReached(run: RunState): Promise<void> {
   run.record.kubernetesVersion = pendingKubernetes(run)?.to;
   run.record.hasUnverifiedKubernetes = true;
   // talosctl upgrades all kubelets in one command, so the health checks cannot run in between.
-  await requireOwnChecks(run, "after the upgrade of Kubernetes, before the next change");
+  await requireHealthChecks(run, "after the upgrade of Kubernetes, before the next change");
 }
 
 /**
@@ -212,7 +217,7 @@ async function waitUntilDoneOrEnded(
   let lastWarning: string | undefined;
   let unchanged = { missing: "", since: clock.now() };
   while (!command.hasEnded()) {
-    await letEnd(clock, command, pollIntervalMs);
+    await waitForExit(clock, command, pollIntervalMs);
     if (command.hasEnded()) return;
     const before = seen;
     const missing = await waitForKubernetes(silentRun, { version, deadlineMs: 0 });
@@ -286,7 +291,7 @@ export async function waitForKubernetes(
     what: `Kubernetes ${wanted.version} everywhere`,
     deadlineMs: wanted.deadlineMs,
     intervalMs,
-    look: async () => {
+    poll: async () => {
       const snapshot = await run.observe();
       const expected = { ...expectationOf(run, snapshot), kubernetesVersion: wanted.version };
       const subject = { snapshot, expected, talos, kubernetes };
@@ -312,7 +317,7 @@ const steps = /^(automatically detected|discovered|checking|updating|waiting for
 const nodeSteps = /^[<>] "[0-9a-f.:]+": (?:pre-pulling|successfully updated|skipped)/;
 
 /** Reports and logs the progress lines of `upgrade-k8s`, and drops the rest of its output. */
-export function tellKubernetesProgress(reporter: Reporter): (line: string) => void {
+export function kubernetesProgressReporter(reporter: Reporter): (line: string) => void {
   let component = "";
   let nodes = 0;
   return (line) => {

@@ -87,7 +87,7 @@ function describeFailure({ node, error }: RollFailure): string {
 /** The nodes of an interrupted run must be back at their baseline before another node goes down. */
 export const awaitRecovery: Step = {
   name: "await-belongings",
-  title: "Wait until upgraded nodes have what they had before",
+  title: "Wait for pods and resources to recover",
   repeats: "once",
   changesCluster: false,
   isDue: (run) => unverifiedNodes(run).length > 0,

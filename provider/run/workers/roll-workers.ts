@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
-import { noteAdded, replan } from "../replan";
+import { recordAdded, replan } from "../replan";
 import { upgradeWithLast } from "../node/upgrade-node";
 import { pendingNodes, requireAllowed } from "../progress";
 import type { RunState } from "../run-state";
@@ -9,7 +9,7 @@ import { releaseWorkers } from "../drain/autoscalers";
 import { isDeleted } from "../drain/cordon";
 import { isStop, throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
-import { askForTurn, nextWorker, soak, workerLimit } from "./worker-turns";
+import { checkTurn, nextWorker, soak, workerLimit } from "./worker-turns";
 
 /** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
 const minPauseMs = 1_000;
@@ -104,7 +104,7 @@ async function startAll(roll: Roll): Promise<boolean> {
     throwIfStopped(roll.run, `before ${next.node} went down`);
     refuseRepeat(roll, next);
     const running = roll.lanes.map(({ change }) => change.node);
-    const turn = await askForTurn(roll.run, next.node, running);
+    const turn = await checkTurn(roll.run, next.node, running);
     if (turn.kind === "wait") {
       waiting.push(next);
       reportWaiting(roll, next.node, turn.reason);
@@ -166,12 +166,12 @@ function chooseNext(
 
 /** A finished node that is pending again is either a new machine with the same name, or its upgrade had no effect. */
 function refuseRepeat({ run, done, gone }: Roll, next: UpgradeNode): void {
-  if (gone.delete(next.node)) noteAdded(run, [next]);
+  if (gone.delete(next.node)) recordAdded(run, [next]);
   const systemUuid = done.get(next.node);
   if (systemUuid === undefined) return;
   done.delete(next.node);
   if (!isSameMachine({ systemUuid }, { systemUuid: uuidOf(run, next.node) })) {
-    noteAdded(run, [next]);
+    recordAdded(run, [next]);
     return;
   }
   const lines = run.planned.plan.lines.join("; ");

@@ -5,14 +5,14 @@ import type { Parallelism } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { groupReader } from "../../plan/requested";
 import { describeDuration, listed, nameOf } from "../../model/text";
-import type { BudgetFacts, KubernetesApi, PodFacts } from "../../ports";
+import type { PdbFacts, KubernetesApi, PodFacts } from "../../ports";
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
 import { evictablePods } from "../drain/pods";
 import { lastReplicas, lastReplicasAlone, namesOf, type Workload } from "../drain/last-replicas";
-import { budgetsOf } from "../drain/obstacles";
-import { lastCopiesBeside } from "../node/protect-storage";
+import { pdbsOf } from "../drain/obstacles";
+import { parallelStorageRisks } from "../node/protect-storage";
 import { withRetry } from "../../verify/wait-for";
-import { requireOwnChecks } from "../checks";
+import { requireHealthChecks } from "../checks";
 import type { RunState } from "../run-state";
 import { recordBaseline, requireRecovery } from "../node/workload-baseline";
 import { throwIfStopped } from "../stopping";
@@ -101,7 +101,7 @@ type WorkerTurn =
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED; with none running, the errors of `lastReplicasAlone`.
  */
-export async function askForTurn(
+export async function checkTurn(
   run: RunState,
   node: string,
   running: readonly string[],
@@ -112,13 +112,13 @@ export async function askForTurn(
     const reason = `it has the last ready replica of ${namesOf(last)} while ${running.join(", ")} is down`;
     return { kind: "wait", reason };
   }
-  const copies = await lastCopiesBeside(run, node, running);
+  const copies = await parallelStorageRisks(run, node, running);
   if (copies !== undefined)
     return { kind: "wait", reason: `${copies} while ${running.join(", ")} is down` };
   const reason = await withRetry(run.ports, {
     node,
     what: "its PodDisruptionBudgets to be listed",
-    ask: () => budgetObstacleBeside(run.ports.kubernetes, node, running),
+    request: () => parallelPdbObstacle(run.ports.kubernetes, node, running),
   });
   return reason === undefined ? { kind: "go", last } : { kind: "wait", reason };
 }
@@ -127,7 +127,7 @@ export async function askForTurn(
  * Why a PDB makes the node wait for the running ones; undefined if its drain can start. Two drains that need the same
  * PDB would starve each other. Throws PortError.
  */
-export async function budgetObstacleBeside(
+export async function parallelPdbObstacle(
   kubernetes: Pick<KubernetesApi, "podsOnNode" | "budgets">,
   node: string,
   running: readonly string[],
@@ -149,9 +149,9 @@ export async function budgetObstacleBeside(
 
 function pdbsCovering(
   pods: readonly PodFacts[],
-  budgets: readonly BudgetFacts[],
-): readonly BudgetFacts[] {
-  const names = new Set(pods.flatMap((pod) => budgetsOf(pod, budgets).map(nameOf)));
+  budgets: readonly PdbFacts[],
+): readonly PdbFacts[] {
+  const names = new Set(pods.flatMap((pod) => pdbsOf(pod, budgets).map(nameOf)));
   return budgets.filter((budget) => names.has(nameOf(budget)));
 }
 
@@ -177,7 +177,7 @@ export async function soak(run: RunState, after: string): Promise<void> {
       throwIfStopped(run, `during the soak period after ${after}`);
       reporter.status(`${after}: waiting for ${what}: ${describeDuration(left)} left`);
       await clock.sleep(Math.min(soakIntervalMs, left));
-      await requireOwnChecks(run, `during the soak period after ${after}`);
+      await requireHealthChecks(run, `during the soak period after ${after}`);
     }
   } finally {
     endWait?.();
@@ -197,7 +197,7 @@ function readRestarts({ ports }: RunState): Promise<ReadonlyMap<string, number>>
   return withRetry(ports, {
     node: "cluster",
     what: "Kubernetes to list its pods",
-    ask: async () => {
+    request: async () => {
       const all = { apiVersion: "v1", kind: "Pod", namespace: undefined };
       const pods = (await ports.kubernetes.objects(all)) ?? [];
       return new Map(pods.map((pod) => [podName(pod), restartsOf(pod)]));

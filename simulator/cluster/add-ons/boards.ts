@@ -3,7 +3,7 @@ import type { CreateClusterOptions } from "../create-cluster";
 import { findImage, publishCustomBuild } from "../factory/registry";
 import { createSchematic, officialName } from "../factory/schematics";
 import { setConfigurationValue } from "../machine-configuration/set-value";
-import { changeAtOnce } from "../reconcile";
+import { changeAndConverge } from "../reconcile";
 import { holdBoot, startExtensionService } from "../sequences/boot";
 import type { ExtensionService, SimulatedCluster, SimulatedNode } from "../types";
 
@@ -80,7 +80,7 @@ function installAsFirstImage(sim: SimulatedCluster, node: SimulatedNode, image: 
   const found = findImage(sim, image);
   if (found?.kind !== "installer")
     throw new Error(`The simulated registry has no installer ${image}.`);
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     node.running = { ...found.system, extraKernelArgs: node.running.extraKernelArgs };
     node.bootTarget = node.running;
   });

@@ -1,11 +1,11 @@
 import { stringify } from "yaml";
-import { plantConfiguration, withField } from "../defects/configuration-defects";
-import { plantObjects, removeWithPods } from "../defects/workload-defects";
+import { injectConfiguration, withField } from "../defects/configuration-defects";
+import { injectObjects, removeWithPods } from "../defects/workload-defects";
 import { inlineManifestsOf } from "../kubernetes/inline-manifests";
 import { readConfiguration } from "../machine-configuration/read";
 import { controlPlanesOf } from "../nodes";
 import type { KubernetesObject } from "../object-store";
-import { changeAtOnce } from "../reconcile";
+import { changeAndConverge } from "../reconcile";
 import type { SimulatedCluster } from "../types";
 
 export interface CiliumOptions {
@@ -22,19 +22,19 @@ const namespace = "kube-system";
 /** Replaces Flannel with Cilium, as if the cluster had been created that way. */
 export function installCilium(sim: SimulatedCluster, options: CiliumOptions = {}): void {
   const { version = "1.19.4", bootstrapVersion, kubeProxyReplacement = true } = options;
-  plantConfiguration(sim, controlPlanesOf(sim), (yaml) => {
+  injectConfiguration(sim, controlPlanesOf(sim), (yaml) => {
     const withoutCni = withField(yaml, ["cluster", "network", "cni"], { name: "none" });
     return kubeProxyReplacement
       ? withField(withoutCni, ["cluster", "proxy", "disabled"], true)
       : withoutCni;
   });
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const name of ["kube-flannel", ...(kubeProxyReplacement ? ["kube-proxy"] : [])]) {
       const metadata = { namespace, name };
       removeWithPods(sim, { apiVersion: "apps/v1", kind: "DaemonSet", metadata });
     }
   });
-  plantObjects(sim, ciliumObjects(version));
+  injectObjects(sim, ciliumObjects(version));
   if (bootstrapVersion !== undefined) setCiliumManifest(sim, bootstrapVersion);
 }
 
@@ -42,7 +42,7 @@ export function installCilium(sim: SimulatedCluster, options: CiliumOptions = {}
 export function setCiliumManifest(sim: SimulatedCluster, version: string | undefined): void {
   const documents = version === undefined ? [] : ciliumObjects(version);
   const contents = documents.map((object) => stringify(object)).join("---\n");
-  plantConfiguration(sim, controlPlanesOf(sim), (yaml) => {
+  injectConfiguration(sim, controlPlanesOf(sim), (yaml) => {
     const manifests = inlineManifestsOf(readConfiguration(yaml).cluster);
     const others = manifests.filter(({ name }) => name !== "cilium");
     const own = version === undefined ? [] : [{ name: "cilium", contents }];

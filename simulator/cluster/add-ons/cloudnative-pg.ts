@@ -4,7 +4,7 @@ import { type PodTemplate, startPod } from "../kubernetes/pods";
 import { isTerminating, nodeNameOf } from "../kubernetes/read-objects";
 import { chooseNode } from "../kubernetes/schedule";
 import type { KubernetesObject } from "../object-store";
-import { changeAtOnce } from "../reconcile";
+import { changeAndConverge } from "../reconcile";
 import { actAs } from "../record";
 import type { SimulatedCluster } from "../types";
 import {
@@ -90,7 +90,7 @@ export function installCloudNativePg(
     internalsOf(sim).store.write({ ...cluster, status });
   });
   const status = { currentPrimary: `${name}-1`, targetPrimary: `${name}-1`, phase: phases.waiting };
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const object of operatorObjects()) applyObject(sim, object);
     applyObject(sim, {
       apiVersion,

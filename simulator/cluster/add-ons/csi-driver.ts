@@ -94,7 +94,7 @@ function attachmentsOf(
 
 /** A volume is attached to one node at a time, and its pod does not start before it is. */
 function reconcileAttachments(sim: SimulatedCluster, detaching: Detaching): void {
-  const { store, podReadyAt, isBeginning } = internalsOf(sim);
+  const { store, podReadyAt, isInitializing: isBeginning } = internalsOf(sim);
   const isWorking =
     isBeginning || isAnyRunning(sim, controller.namespace, ["app", controller.name]);
   const uses = claimsInUse(sim, storageClassName).map(({ claim, pod, node }) => {

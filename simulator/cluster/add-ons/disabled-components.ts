@@ -4,7 +4,7 @@ import { syncOptionalStaticPods } from "../kubernetes/static-pods";
 import { disablingSettings, type OptionalComponent } from "../machine-configuration/read";
 import { setConfigurationValue } from "../machine-configuration/set-value";
 import { controlPlanesOf } from "../nodes";
-import { changeAtOnce } from "../reconcile";
+import { changeAndConverge } from "../reconcile";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 
 export interface DisableOptions {
@@ -27,7 +27,7 @@ export function disableComponent(
   const { store } = internalsOf(sim);
   const { path, value } = disablingSettings[component];
   const before = bootstrapManifests(sim);
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const node of nodes) {
       setConfigurationValue(node, path, value);
       syncOptionalStaticPods(sim, node);
@@ -84,7 +84,7 @@ function deployKubeProxy(sim: SimulatedCluster, version: string): void {
   );
   const live = store.peek("DaemonSet", "kube-system", "kube-proxy");
   if (wanted === undefined || live === undefined) return;
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     deleteWithDependents(sim, { kind: live.kind, ...live.metadata });
     store.create(wanted);
   });

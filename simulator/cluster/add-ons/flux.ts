@@ -1,4 +1,4 @@
-import { plantObjects } from "../defects/workload-defects";
+import { injectObjects } from "../defects/workload-defects";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
 
@@ -14,7 +14,7 @@ const controllers = {
 
 /** Installs Flux's controllers as workloads. They reconcile nothing here, and have no PodDisruptionBudget. */
 export function installFlux(sim: SimulatedCluster): void {
-  plantObjects(sim, [
+  injectObjects(sim, [
     {
       apiVersion: "v1",
       kind: "Namespace",

@@ -3,7 +3,7 @@ import type { Webhook } from "../kubernetes/admission";
 import { behaviorAnnotations, type PodBehavior } from "../kubernetes/pod-behavior";
 import { templateOf } from "../kubernetes/pods";
 import type { KubernetesObject } from "../object-store";
-import { changeAtOnce } from "../reconcile";
+import { changeAndConverge } from "../reconcile";
 import type { SimulatedCluster } from "../types";
 import { definitionObject, namespaceObject } from "./stateful-operators";
 
@@ -12,7 +12,7 @@ export const pauseImage = "registry.k8s.io/pause:3.10";
 /** Creates objects and their namespaces as if they had been running for a while. */
 export function installObjects(sim: SimulatedCluster, objects: readonly KubernetesObject[]): void {
   const { store } = internalsOf(sim);
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const object of objects) {
       const { namespace } = object.metadata;
       if (namespace !== undefined && store.peek("Namespace", undefined, namespace) === undefined)

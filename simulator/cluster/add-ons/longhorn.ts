@@ -2,7 +2,7 @@
 import { internalsOf } from "../internals";
 import { startPod } from "../kubernetes/pods";
 import type { KubernetesObject } from "../object-store";
-import { changeAtOnce } from "../reconcile";
+import { changeAndConverge } from "../reconcile";
 import { actAs } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import {
@@ -58,7 +58,7 @@ export function installLonghorn(sim: SimulatedCluster, options: LonghornOptions 
     for (const node of workloadNodes(sim)) syncInstanceManagerPdb(sim, node.name);
     syncSidecarPdbs(sim);
   });
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const object of systemObjects(options)) applyObject(sim, object);
     for (let index = 0; index < volumes + detachedVolumes; index += 1) {
       const named = { namespace: "default", name: `data-${index + 1}` };

@@ -1,9 +1,9 @@
 // Rook Ceph with the defaults of deploy/charts/rook-ceph-cluster/values.yaml. Paths refer to rook/rook at d0c3b9c.
-import { beginning } from "../clocks";
+import { simulationEpoch } from "../clocks";
 import { internalsOf } from "../internals";
 import { placeDeployment } from "../kubernetes/deployments";
 import type { KubernetesObject } from "../object-store";
-import { addOperator, changeAtOnce } from "../reconcile";
+import { addOperator, changeAndConverge } from "../reconcile";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import {
   addController,
@@ -70,7 +70,7 @@ export function installRook(sim: SimulatedCluster, options: RookOptions = {}): v
     checkedAt: 0,
     checkDueAt: undefined,
   };
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     createCluster(ceph, nodes);
   });
   ceph.pods = internalsOf(sim).store.peekAll("Pod", namespace);
@@ -81,7 +81,7 @@ export function installRook(sim: SimulatedCluster, options: RookOptions = {}): v
     reconcileCeph(ceph, requeueAt);
   });
   // The cluster has run for a while, so its status is newer than its pods.
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     checkStatus(ceph, sim.clock.now() + 1_000);
   });
 }
@@ -253,7 +253,7 @@ function writeStatus(ceph: Ceph, time: number, health?: object): void {
   ceph.checkedAt = time;
   const cluster = store.peek("CephCluster", namespace, namespace);
   if (cluster === undefined) return;
-  const lastChecked = new Date(beginning + time).toISOString().replace(/\.\d+Z$/, "Z");
+  const lastChecked = new Date(simulationEpoch + time).toISOString().replace(/\.\d+Z$/, "Z");
   const found = health ?? (cluster.status as { ceph?: object } | undefined)?.ceph;
   store.write({ ...cluster, status: { phase: "Ready", ceph: { ...found, lastChecked } } });
 }

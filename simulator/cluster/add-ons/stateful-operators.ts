@@ -50,7 +50,7 @@ export function harmOf(sim: SimulatedCluster): readonly string[] {
 
 export function reportHarm(sim: SimulatedCluster, harm: string): void {
   // Nothing runs yet while an add-on is being installed.
-  if (internalsOf(sim).isBeginning || harmOf(sim).includes(harm)) return;
+  if (internalsOf(sim).isInitializing || harmOf(sim).includes(harm)) return;
   harms.set(sim, [...harmOf(sim), harm]);
 }
 

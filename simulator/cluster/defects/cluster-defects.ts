@@ -1,53 +1,62 @@
-import { type CreateClusterOptions, defaultSimulatedOptions } from "../create-cluster";
+import { type CreateClusterOptions, defaultClusterOptions } from "../create-cluster";
 import { internalsOf } from "../internals";
 import {
   bootstrapManifests,
   inventoryKey,
   inventoryName,
   inventoryOf,
-  withInventoryMark,
+  withInventoryAnnotation,
 } from "../kubernetes/bootstrap-manifests";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
-import { plantConfiguration, withDocuments } from "./configuration-defects";
+import { injectConfiguration, withDocuments } from "./configuration-defects";
 import type { AccessDefect, DefectOf } from "./defect";
-import { deployment, type ClearFault, nodeOf, plantChange, plantObjects } from "./workload-defects";
+import {
+  deployment,
+  type ClearDefect,
+  nodeOf,
+  injectChange,
+  injectObjects,
+} from "./workload-defects";
 
-export function plantCordon(sim: SimulatedCluster, { node }: DefectOf<"human-cordon">): ClearFault {
+export function injectCordon(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"human-cordon">,
+): ClearDefect {
   const set = (unschedulable: boolean) => (object: KubernetesObject) => {
     object.spec = { ...(object.spec as object), unschedulable };
   };
   const which = { kind: "Node", name: nodeOf(sim, node).name };
-  return plantChange(sim, which, { make: set(true), undo: set(false) });
+  return injectChange(sim, which, { make: set(true), undo: set(false) });
 }
 
 /** Scales coredns up, or allows two kube-proxy pods to be unavailable at once. */
-export function plantChangedObject(
+export function injectChangedObject(
   sim: SimulatedCluster,
   { object }: DefectOf<"changed-object">,
-): ClearFault {
+): ClearDefect {
   const namespace = "kube-system";
   if (object === "coredns") {
     const scale = (replicas: number) => (deployment: KubernetesObject) => {
       deployment.spec = { ...(deployment.spec as object), replicas };
     };
     const which = { kind: "Deployment", namespace, name: "coredns" };
-    return plantChange(sim, which, { make: scale(3), undo: scale(2) });
+    return injectChange(sim, which, { make: scale(3), undo: scale(2) });
   }
   const allow = (maxUnavailable: number) => (set: KubernetesObject) => {
     const updateStrategy = { rollingUpdate: { maxUnavailable }, type: "RollingUpdate" };
     set.spec = { ...(set.spec as object), updateStrategy };
   };
   const which = { kind: "DaemonSet", namespace, name: "kube-proxy" };
-  return plantChange(sim, which, { make: allow(2), undo: allow(1) });
+  return injectChange(sim, which, { make: allow(2), undo: allow(1) });
 }
 
 /** A ConfigMap left by a removed inline manifest. Talos before 1.13 has no inventory, so one is created here. */
-export function plantStaleObject(
+export function injectStaleObject(
   sim: SimulatedCluster,
   { name }: DefectOf<"stale-inventory-object">,
-): ClearFault {
-  const stale = withInventoryMark({
+): ClearDefect {
+  const stale = withInventoryAnnotation({
     apiVersion: "v1",
     kind: "ConfigMap",
     metadata: { name, namespace: "kube-system" },
@@ -56,10 +65,10 @@ export function plantStaleObject(
   const { store } = internalsOf(sim);
   const isNew = store.peek("ConfigMap", "kube-system", inventoryName) === undefined;
   const inventory = isNew ? [inventoryOf(bootstrapManifests(sim))] : [];
-  const clearObjects = plantObjects(sim, [stale, ...inventory]);
+  const clearObjects = injectObjects(sim, [stale, ...inventory]);
   const key = inventoryKey(stale);
   const which = { kind: "ConfigMap", namespace: "kube-system", name: inventoryName };
-  const clearEntry = plantChange(sim, which, {
+  const clearEntry = injectChange(sim, which, {
     make: (object) => {
       object.data = { ...(object.data as object), [key]: "" };
     },
@@ -75,12 +84,12 @@ export function plantStaleObject(
 }
 
 /** While this defect is present, the Kubernetes API serves the resource and counts requests for it. */
-export function plantRemovedResource(
+export function injectRemovedResource(
   sim: SimulatedCluster,
   { apiVersion, objectKind, name }: DefectOf<"removed-resource-in-use">,
-): ClearFault {
+): ClearDefect {
   const metadata = { name, namespace: "default" };
-  return plantObjects(sim, [{ apiVersion, kind: objectKind, metadata, spec: {} }]);
+  return injectObjects(sim, [{ apiVersion, kind: objectKind, metadata, spec: {} }]);
 }
 
 /** Cluster options with an access defect, which cannot be injected after the start. */
@@ -88,7 +97,7 @@ export function withAccessDefect(
   options: CreateClusterOptions,
   defect: AccessDefect,
 ): CreateClusterOptions {
-  const access = options.clientAccess ?? defaultSimulatedOptions.clientAccess;
+  const access = options.clientAccess ?? defaultClusterOptions.clientAccess;
   switch (defect.kind) {
     case "certificate-expires-soon":
       return { ...options, clientAccess: { ...access, validForMs: defect.inMs } };
@@ -104,17 +113,17 @@ const omniDocuments = [
   "apiVersion: v1alpha1\nkind: KmsgLogConfig\nname: omni-kmsg\nurl: tcp://[fdae:41e4:649b:9303::1]:8092\n",
 ];
 
-export function plantManager(
+export function injectManager(
   sim: SimulatedCluster,
   { by }: DefectOf<"managed-elsewhere">,
-): ClearFault {
+): ClearDefect {
   switch (by) {
     case "omni":
-      return plantConfiguration(sim, [...sim.nodes.values()], (yaml) =>
+      return injectConfiguration(sim, [...sim.nodes.values()], (yaml) =>
         withDocuments(yaml, omniDocuments),
       );
     case "tuppr":
-      return plantObjects(sim, [
+      return injectObjects(sim, [
         ...["TalosUpgrade", "KubernetesUpgrade"].map(tupprDefinition),
         deployment({ name: "tuppr", image: "ghcr.io/home-operations/tuppr:0.5.0" }),
       ]);
@@ -142,7 +151,7 @@ function tupprDefinition(kind: string): KubernetesObject {
 }
 
 /** Annotations that Cluster API writes on Nodes (cluster-api v1.7.1 api/v1beta1/common_types.go). */
-function injectClusterApiAnnotations(sim: SimulatedCluster): ClearFault {
+function injectClusterApiAnnotations(sim: SimulatedCluster): ClearDefect {
   const prefix = "cluster.x-k8s.io/";
   const { clusterName } = sim.options;
   const clears = [...sim.nodes.values()].map(({ name, role }) => {
@@ -154,7 +163,7 @@ function injectClusterApiAnnotations(sim: SimulatedCluster): ClearFault {
       [`${prefix}owner-kind`]: isControlPlane ? "TalosControlPlane" : "MachineSet",
       [`${prefix}owner-name`]: `${clusterName}-${isControlPlane ? "control-plane" : "workers"}`,
     };
-    return plantChange(
+    return injectChange(
       sim,
       { kind: "Node", name },
       {

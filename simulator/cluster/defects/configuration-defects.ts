@@ -2,21 +2,21 @@ import { parseAllDocuments } from "yaml";
 import { imageVersion } from "../compatibility";
 import { internalsOf, requestReconcile } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
-import { changeAtOnce } from "../reconcile";
-import { announce } from "../record";
+import { changeAndConverge } from "../reconcile";
+import { notifyListeners } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import type { DefectOf } from "./defect";
-import { type ClearFault, nodeOf } from "./workload-defects";
+import { type ClearDefect, nodeOf } from "./workload-defects";
 
 /** Switches the kubelet to an image of the same version from another repository. */
-export function plantKubeletImage(
+export function injectKubeletImage(
   sim: SimulatedCluster,
   { node: name, repository }: DefectOf<"overridden-kubelet-image">,
-): ClearFault {
+): ClearDefect {
   const node = nodeOf(sim, name);
   const before = configurationOf(node).kubeletImage ?? node.kubelet.image;
   const run = (image: string): void => {
-    changeAtOnce(sim, () => {
+    changeAndConverge(sim, () => {
       rewrite(sim, node, withField(node.machineConfig, ["machine", "kubelet", "image"], image));
       node.kubeletSpecVersion += 1;
       node.kubelet.image = image;
@@ -32,17 +32,17 @@ function rewrite(sim: SimulatedCluster, node: SimulatedNode, yaml: string): void
   node.machineConfig = yaml;
   node.machineConfigVersion += 1;
   internalsOf(sim).stagedConfigurations.delete(node.name);
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
   requestReconcile(sim);
 }
 
 /** talosctl rejects unknown fields and documents (tested with 1.9.5 to 1.13.0). */
-export function plantRejectedConfiguration(
+export function injectRejectedConfiguration(
   sim: SimulatedCluster,
   { node: name, part }: DefectOf<"rejected-configuration">,
-): ClearFault {
+): ClearDefect {
   const node = nodeOf(sim, name);
-  return plantConfiguration(sim, [node], (yaml) =>
+  return injectConfiguration(sim, [node], (yaml) =>
     part === "field"
       ? withField(yaml, ["machine", "features", "retiredFeature"], true)
       : withDocuments(yaml, ["apiVersion: v1alpha1\nkind: RetiredConfig\nname: old\n"]),
@@ -50,11 +50,11 @@ export function plantRejectedConfiguration(
 }
 
 /** Rewrites the configuration of nodes without restarting anything. Clearing restores the previous one. */
-export function plantConfiguration(
+export function injectConfiguration(
   sim: SimulatedCluster,
   nodes: readonly SimulatedNode[],
   change: (yaml: string) => string,
-): ClearFault {
+): ClearDefect {
   const before = new Map(nodes.map((node) => [node, node.machineConfig]));
   for (const node of nodes) rewrite(sim, node, change(node.machineConfig));
   return () => {

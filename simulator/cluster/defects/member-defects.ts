@@ -2,29 +2,29 @@ import { moveLeader, votersOf } from "../etcd/membership";
 import { armFault } from "../faults";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import { changeAtOnce } from "../reconcile";
-import { announce } from "../record";
+import { changeAndConverge } from "../reconcile";
+import { notifyListeners } from "../record";
 import type { SimulatedCluster, SimulatedEtcdMember } from "../types";
 import { ClusterError } from "../cluster-error";
-import { plantConfiguration, withField } from "./configuration-defects";
+import { injectConfiguration, withField } from "./configuration-defects";
 import type { DefectOf } from "./defect";
-import { type ClearFault, memberOn, nodeOf, plantObjects } from "./workload-defects";
+import { type ClearDefect, memberOn, nodeOf, injectObjects } from "./workload-defects";
 
-export function plantAlarm(sim: SimulatedCluster, { node }: DefectOf<"etcd-alarm">): ClearFault {
+export function injectAlarm(sim: SimulatedCluster, { node }: DefectOf<"etcd-alarm">): ClearDefect {
   memberOn(sim, node);
   return armFault(sim, { kind: "etcd-alarm", node });
 }
 
-export function plantLearner(
+export function injectLearner(
   sim: SimulatedCluster,
   { node }: DefectOf<"etcd-learner">,
-): ClearFault {
+): ClearDefect {
   const member = withoutLeadership(sim, node);
   member.isLearner = true;
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   return () => {
     member.isLearner = false;
-    announce(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
   };
 }
 
@@ -38,36 +38,36 @@ function withoutLeadership(sim: SimulatedCluster, node: string): SimulatedEtcdMe
 }
 
 /** `membersSeenFrom` computes the members as each node sees them. */
-export function plantDifferingMemberList(
+export function injectDifferingMemberList(
   sim: SimulatedCluster,
   { node }: DefectOf<"differing-member-list">,
-): ClearFault {
+): ClearDefect {
   memberOn(sim, node);
   return () => undefined;
 }
 
-export function plantMissingMember(
+export function injectMissingMember(
   sim: SimulatedCluster,
   { node }: DefectOf<"missing-member">,
-): ClearFault {
+): ClearDefect {
   const { members } = sim.etcd;
   const member = withoutLeadership(sim, node);
   members.splice(members.indexOf(member), 1);
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   return () => {
     const index = Math.max(...members.map(({ raftIndex }) => raftIndex));
     members.push({ ...member, raftIndex: index, raftAppliedIndex: index });
-    announce(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
   };
 }
 
-export function plantPublicAddress(
+export function injectPublicAddress(
   sim: SimulatedCluster,
   { node: name, address }: DefectOf<"public-address">,
-): ClearFault {
+): ClearDefect {
   const node = nodeOf(sim, name);
   const set = (publicAddress: string | undefined): void => {
-    changeAtOnce(sim, () => {
+    changeAndConverge(sim, () => {
       node.publicAddress = publicAddress;
     });
   };
@@ -77,13 +77,13 @@ export function plantPublicAddress(
   };
 }
 
-export function plantGpu(
+export function injectGpu(
   sim: SimulatedCluster,
   { node: name, talosVersion }: DefectOf<"gpu-not-found">,
-): ClearFault {
+): ClearDefect {
   const node = nodeOf(sim, name);
   const set = (version: string | undefined): void => {
-    changeAtOnce(sim, () => {
+    changeAndConverge(sim, () => {
       node.gpuUnknownTo = version;
     });
   };
@@ -94,12 +94,12 @@ export function plantGpu(
 }
 
 /** A manually joined Node whose kubelet reports, but which has no Talos API. */
-export function plantAnotherSystem(
+export function injectAnotherSystem(
   sim: SimulatedCluster,
   { name, address, system }: DefectOf<"another-system">,
-): ClearFault {
+): ClearDefect {
   const identity = { machineID: "ab".repeat(16), systemUUID: sim.random.uuid() };
-  return plantObjects(sim, [
+  return injectObjects(sim, [
     worker({ name, address, ready: "True", nodeInfo: { ...identity, osImage: system } }, sim),
   ]);
 }
@@ -148,35 +148,35 @@ function worker(
 }
 
 /** Sets `skipNodeRegistration` and deletes the existing Node, as if the kubelet had restarted since. */
-export function plantNeverRegistered(
+export function injectNeverRegistered(
   sim: SimulatedCluster,
   { node: name }: DefectOf<"never-registered">,
-): ClearFault {
-  const clear = plantConfiguration(sim, [nodeOf(sim, name)], (yaml) =>
+): ClearDefect {
+  const clear = injectConfiguration(sim, [nodeOf(sim, name)], (yaml) =>
     withField(yaml, ["machine", "kubelet", "skipNodeRegistration"], true),
   );
   const { store } = internalsOf(sim);
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const { metadata, spec } of store.peekAll("Pod"))
       if ((spec as { nodeName?: string } | undefined)?.nodeName === name)
         store.delete("Pod", metadata.namespace, metadata.name);
     store.delete("Node", undefined, name);
   });
   return () => {
-    changeAtOnce(sim, clear);
+    changeAndConverge(sim, clear);
   };
 }
 
 /** The stale Node stays until an operator or a cloud controller deletes it. */
-export function plantLeftBehindNode(
+export function injectLeftBehindNode(
   sim: SimulatedCluster,
   { node, name }: DefectOf<"left-behind-node">,
-): ClearFault {
+): ClearDefect {
   const { address, uuid, running } = nodeOf(sim, node);
   const nodeInfo = {
     machineID: uuid.replaceAll("-", ""),
     systemUUID: uuid,
     osImage: `Talos (v${running.talosVersion})`,
   };
-  return plantObjects(sim, [worker({ name, address, ready: "Unknown", nodeInfo }, sim)]);
+  return injectObjects(sim, [worker({ name, address, ready: "Unknown", nodeInfo }, sim)]);
 }

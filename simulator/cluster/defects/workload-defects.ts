@@ -3,19 +3,19 @@ import { internalsOf } from "../internals";
 import { placeDeployment } from "../kubernetes/deployments";
 import { isSchedulable } from "../kubernetes/read-objects";
 import type { KubernetesObject } from "../object-store";
-import { changeAtOnce } from "../reconcile";
+import { changeAndConverge } from "../reconcile";
 import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
 import type { DefectOf } from "./defect";
-import { crashingPlugin } from "./seen-defects";
+import { crashingPlugin } from "./passive-defects";
 
-export function plantBudget(
+export function injectBlockingPdb(
   sim: SimulatedCluster,
   { node }: DefectOf<"budget-without-disruptions">,
-): ClearFault {
+): ClearDefect {
   const name = `guarded-${node}`;
   const clears = [
-    plantObjects(sim, [pdb({ name, app: name, minAvailable: 1 })]),
+    injectObjects(sim, [pdb({ name, app: name, minAvailable: 1 })]),
     deployOn(sim, node, deployment({ name })),
   ];
   return inReverse(clears);
@@ -39,65 +39,65 @@ function pdb({
   };
 }
 
-function deployOn(sim: SimulatedCluster, node: string, wanted: KubernetesObject): ClearFault {
+function deployOn(sim: SimulatedCluster, node: string, wanted: KubernetesObject): ClearDefect {
   const target = nodeOf(sim, node);
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     placeDeployment(sim, wanted, target);
   });
   return () => {
-    changeAtOnce(sim, () => {
+    changeAndConverge(sim, () => {
       removeWithPods(sim, wanted);
     });
   };
 }
 
-function inReverse(clears: readonly ClearFault[]): ClearFault {
+function inReverse(clears: readonly ClearDefect[]): ClearDefect {
   return () => {
     for (const clear of clears.toReversed()) clear();
   };
 }
 
-export function plantTwoBudgets(
+export function injectOverlappingPdbs(
   sim: SimulatedCluster,
   { node }: DefectOf<"two-budgets">,
-): ClearFault {
+): ClearDefect {
   const app = `twice-guarded-${node}`;
   const pdbs = [app, `${app}-again`].map((name) => pdb({ name, app, minAvailable: 0 }));
-  const clears = [plantObjects(sim, pdbs), deployOn(sim, node, deployment({ name: app }))];
+  const clears = [injectObjects(sim, pdbs), deployOn(sim, node, deployment({ name: app }))];
   return inReverse(clears);
 }
 
-export function plantBarePod(sim: SimulatedCluster, { node }: DefectOf<"bare-pod">): ClearFault {
-  return plantObjects(sim, [barePod(`bare-${node}`, nodeOf(sim, node))]);
+export function injectBarePod(sim: SimulatedCluster, { node }: DefectOf<"bare-pod">): ClearDefect {
+  return injectObjects(sim, [barePod(`bare-${node}`, nodeOf(sim, node))]);
 }
 
-export function plantLocalVolume(
+export function injectLocalVolume(
   sim: SimulatedCluster,
   { node }: DefectOf<"local-volume">,
-): ClearFault {
+): ClearDefect {
   const name = `local-data-${node}`;
   const volumes = [{ name: "data", persistentVolumeClaim: { claimName: name } }];
   const clears = [
-    plantObjects(sim, localVolume(name, nodeOf(sim, node).name)),
+    injectObjects(sim, localVolume(name, nodeOf(sim, node).name)),
     deployOn(sim, node, deployment({ name, pod: { volumes } })),
   ];
   return inReverse(clears);
 }
 
-export function plantLongGracePeriod(
+export function injectLongGracePeriod(
   sim: SimulatedCluster,
   { node, seconds }: DefectOf<"long-grace-period">,
-): ClearFault {
+): ClearDefect {
   const pod = { terminationGracePeriodSeconds: seconds };
   return deployOn(sim, node, deployment({ name: `slow-to-end-${node}`, pod }));
 }
 
 /** One replica per schedulable node, each requesting more than half of a node. */
-export function plantFullNodes(sim: SimulatedCluster): ClearFault {
+export function injectFullNodes(sim: SimulatedCluster): ClearDefect {
   const nodes = nodesForWorkloads(sim);
   // Every node has 3950m allocatable, and the default pods request less than 1000m.
   const requests = { cpu: "2200m", memory: "256Mi" };
-  return plantObjects(sim, [deployment({ name: "greedy", replicas: nodes.length, requests })]);
+  return injectObjects(sim, [deployment({ name: "greedy", replicas: nodes.length, requests })]);
 }
 
 function nodesForWorkloads(sim: SimulatedCluster): KubernetesObject[] {
@@ -110,19 +110,19 @@ function nodesForWorkloads(sim: SimulatedCluster): KubernetesObject[] {
     });
 }
 
-export function plantPinnedPod(
+export function injectPinnedPod(
   sim: SimulatedCluster,
   { node }: DefectOf<"pinned-to-node">,
-): ClearFault {
+): ClearDefect {
   const { name } = nodeOf(sim, node);
   const pod = { nodeSelector: { "kubernetes.io/hostname": name } };
   return deployOn(sim, node, deployment({ name: `pinned-${node}`, pod }));
 }
 
-export function plantLastReplicas(
+export function injectLastReplicas(
   sim: SimulatedCluster,
   { node }: DefectOf<"last-replicas">,
-): ClearFault {
+): ClearDefect {
   return inReverse(
     ["ledger", "mailer"].map((name) =>
       deployOn(sim, node, deployment({ name: `${name}-${node}` })),
@@ -130,8 +130,8 @@ export function plantLastReplicas(
   );
 }
 
-export function plantPlugin(sim: SimulatedCluster): ClearFault {
-  return plantObjects(sim, [daemonSet(crashingPlugin)]);
+export function injectPlugin(sim: SimulatedCluster): ClearDefect {
+  return injectObjects(sim, [daemonSet(crashingPlugin)]);
 }
 
 const pause = "registry.k8s.io/pause:3.10";
@@ -243,19 +243,19 @@ export function localVolume(name: string, node: string): KubernetesObject[] {
 }
 
 /** Removes an injected defect. */
-export type ClearFault = () => void;
+export type ClearDefect = () => void;
 
 /** Creates objects as if they had existed for a while. This is not logged. */
-export function plantObjects(
+export function injectObjects(
   sim: SimulatedCluster,
   objects: readonly KubernetesObject[],
-): ClearFault {
+): ClearDefect {
   const { store } = internalsOf(sim);
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const object of objects) store.create(object);
   });
   return () => {
-    changeAtOnce(sim, () => {
+    changeAndConverge(sim, () => {
       for (const object of objects) removeWithPods(sim, object);
     });
   };
@@ -265,17 +265,17 @@ export function plantObjects(
 type Change = (object: KubernetesObject) => void;
 
 /** Changes an object without logging it. Clearing reverts the change if the object still exists. */
-export function plantChange(
+export function injectChange(
   sim: SimulatedCluster,
   which: { readonly kind: string; readonly namespace?: string; readonly name: string },
   change: { readonly make: Change; readonly undo: Change },
-): ClearFault {
+): ClearDefect {
   const apply = (make: Change): void => {
     const { store } = internalsOf(sim);
     const object = store.get(which.kind, which.namespace, which.name);
     if (object === undefined) return;
     make(object);
-    changeAtOnce(sim, () => {
+    changeAndConverge(sim, () => {
       store.update(object);
     });
   };

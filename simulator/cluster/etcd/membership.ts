@@ -1,4 +1,4 @@
-import { announce } from "../record";
+import { notifyListeners } from "../record";
 import type { Random } from "../seeded-random";
 import type { SimulatedCluster, SimulatedEtcd, SimulatedEtcdMember, SimulatedNode } from "../types";
 
@@ -10,7 +10,7 @@ export function startMember(sim: SimulatedCluster, node: SimulatedNode): void {
   member.name = node.name;
   const index = Math.max(...sim.etcd.members.map(({ raftIndex }) => raftIndex));
   commitUpTo(member, index);
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   if (sim.etcd.leader === undefined) elect(sim);
 }
 
@@ -32,7 +32,7 @@ function becomeLeader(sim: SimulatedCluster, member: SimulatedEtcdMember): void 
   sim.etcd.leader = member.id;
   sim.etcd.term += 1;
   advanceRaft(sim.etcd);
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
 }
 
 /** Stops a member gracefully. A leader transfers leadership first (etcd v3.6.0 server.Stop). */
@@ -40,7 +40,7 @@ export function stopMember(sim: SimulatedCluster, node: SimulatedNode): void {
   const member = memberOf(sim, node.name);
   if (member === undefined || !member.isStarted) return;
   member.isStarted = false;
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   settleLeadership(sim);
 }
 
@@ -48,7 +48,7 @@ function settleLeadership(sim: SimulatedCluster): void {
   const { etcd } = sim;
   if (!hasQuorum(etcd)) {
     etcd.leader = undefined;
-    announce(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
     return;
   }
   const leader = etcd.members.find(({ id }) => id === etcd.leader);
@@ -63,7 +63,7 @@ export function loseMember(sim: SimulatedCluster, node: SimulatedNode): void {
   const member = memberOf(sim, node.name);
   if (member === undefined || !member.isStarted) return;
   member.isStarted = false;
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   sim.clock.after(electionTimeout, () => {
     settleLeadership(sim);
   });
@@ -76,7 +76,7 @@ export function removeMember(sim: SimulatedCluster, node: SimulatedNode): void {
   if (member === undefined) return;
   if (etcd.leader === member.id) moveLeader(sim, member);
   etcd.members.splice(etcd.members.indexOf(member), 1);
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   settleLeadership(sim);
 }
 
@@ -117,7 +117,7 @@ export function advanceRaft(etcd: SimulatedEtcd, entries = 1): void {
 }
 
 /** The initial etcd state: every control-plane node is a started voter, and a random one is the leader. */
-export function firstEtcd(nodes: readonly SimulatedNode[], random: Random): SimulatedEtcd {
+export function initialEtcd(nodes: readonly SimulatedNode[], random: Random): SimulatedEtcd {
   const revision = 2_000 + random.integer(8_000);
   const raftIndex = revision + 500 + random.integer(1_000);
   const members = nodes.map((node) => newMember(node, raftIndex, random));

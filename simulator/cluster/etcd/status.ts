@@ -7,7 +7,7 @@ export function progressOf(
   { etcd, options }: SimulatedCluster,
   member: SimulatedEtcdMember,
 ): Pick<SimulatedEtcdMember, "raftIndex" | "raftAppliedIndex"> {
-  const written = options.etcdWritesBetweenLooks;
+  const written = options.etcdWritesBetweenPolls;
   advanceRaft(etcd, written);
   const { raftIndex, raftAppliedIndex } = member;
   return { raftIndex, raftAppliedIndex: Math.min(raftAppliedIndex, raftIndex - written) };
@@ -19,7 +19,7 @@ export function localMember(
   node: SimulatedNode,
   api: string,
 ): SimulatedEtcdMember {
-  demandControlPlane(node, api);
+  requireControlPlane(node, api);
   const member = memberOf(sim, node.name);
   if (member?.isStarted !== true)
     throw new ClusterError(
@@ -30,24 +30,24 @@ export function localMember(
 }
 
 /** @throws ClusterError `unimplemented` on a worker, with the name of the API. */
-export function demandControlPlane({ role }: SimulatedNode, api: string): void {
+export function requireControlPlane({ role }: SimulatedNode, api: string): void {
   if (role !== "controlplane")
     throw new ClusterError("unimplemented", `${api} is only available on control plane nodes`);
 }
 
 /** A learner's response to most requests (etcd v3.6.8 server/etcdserver/api/v3rpc/util.go). */
-export const learnerRefusal = "etcdserver: rpc not supported for learner";
+export const learnerError = "etcdserver: rpc not supported for learner";
 
 /**
  * Talos passes on the errors of its etcd client, which have no gRPC code (etcd v3.6.8 api/v3rpc/rpctypes/error.go).
  *
  * @throws ClusterError `unknown` if the member is a learner. `failed` is the prefix that Talos adds.
  */
-export function refuseAsLearner({ isLearner }: SimulatedEtcdMember, failed?: string): void {
+export function rejectIfLearner({ isLearner }: SimulatedEtcdMember, failed?: string): void {
   if (!isLearner) return;
   throw new ClusterError(
     "unknown",
-    failed === undefined ? learnerRefusal : `${failed}: ${learnerRefusal}`,
+    failed === undefined ? learnerError : `${failed}: ${learnerError}`,
   );
 }
 
@@ -90,6 +90,6 @@ export function validateForUpgrade(etcd: SimulatedEtcd): string | undefined {
   // Talos sends each member a linearizable read, which a learner rejects.
   const learner = members.find(({ isLearner }) => isLearner);
   if (learner !== undefined)
-    return `etcd member ${hexOf(learner.id)} is not healthy; all members must be healthy to perform an upgrade: ${learnerRefusal}`;
+    return `etcd member ${hexOf(learner.id)} is not healthy; all members must be healthy to perform an upgrade: ${learnerError}`;
   return undefined;
 }

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import semver from "semver";
-import { isExtensionMissing } from "../defects/seen-defects";
+import { isExtensionMissing } from "../defects/passive-defects";
 import { isImageMissing } from "../faults/install-faults";
 import type { InstalledSystem, SimulatedCluster, SimulatedExtension } from "../types";
 import { factoryVersions, isKubernetesRelease, talosReleases } from "./releases";

@@ -1,5 +1,5 @@
 import semver from "semver";
-import { remembered } from "../../../provider/model/memoize";
+import { memoize } from "../../../provider/model/memoize";
 import type { SimulatedCluster } from "../types";
 
 /** How the image factory differs from one that offers every release. */
@@ -25,7 +25,7 @@ export function changeFactory(sim: SimulatedCluster, change: FactoryState): void
 const builtInTalos = "1.7.7 1.8.4 1.9.6 1.10.9 1.11.6 1.12.12 1.13.14 1.14.8 1.15.0-beta.1";
 
 /** Versions separated by spaces, each with the patches before it, ascending. Every image pull needs this list. */
-const withEarlierPatches = remembered(100, (versions): readonly string[] => {
+const withEarlierPatches = memoize(100, (versions): readonly string[] => {
   const all = versions
     .split(" ")
     .filter(Boolean)

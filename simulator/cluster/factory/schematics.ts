@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import semver from "semver";
 import { Document, isScalar, parseDocument, Scalar, stringify, visit } from "yaml";
-import { isExtensionMissing } from "../defects/seen-defects";
-import { recordFact } from "../record";
+import { isExtensionMissing } from "../defects/passive-defects";
+import { recordEvent } from "../record";
 import type { SimulatedCluster, SimulatedExtension } from "../types";
 import { ClusterError } from "../cluster-error";
 
@@ -84,7 +84,7 @@ export function builtExtensions(
 }
 
 /** The current name of an extension that may have been renamed. */
-export function presentName(name: string): string {
+export function currentExtensionName(name: string): string {
   const owned = officialName(name);
   return (aliases[owned] ?? owned).replace("siderolabs/", "");
 }
@@ -104,7 +104,7 @@ export function createSchematic(sim: SimulatedCluster, text: string): { id: stri
       id,
       extensions.map((name) => ({ name: name.replace("siderolabs/", ""), version: "" })),
     );
-    recordFact(sim, { node: undefined, action: "schematic-created", detail: id });
+    recordEvent(sim, { node: undefined, action: "schematic-created", detail: id });
   }
   return { id, yaml };
 }

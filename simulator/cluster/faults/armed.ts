@@ -44,38 +44,38 @@ export function armedOn<Kind extends KindOnNode>(
 }
 
 /** Returns the armed fault of a kind on a node, and counts it as fired. */
-export function strikes<Kind extends KindOnNode>(
+export function triggerFaultOn<Kind extends KindOnNode>(
   sim: SimulatedCluster,
   kind: Kind,
   node: string,
 ): FaultOf<Kind> | undefined {
   const fault = armedOn(sim, kind, node);
-  if (fault !== undefined) noteFired(sim, fault);
+  if (fault !== undefined) countFired(sim, fault);
   return fault;
 }
 
 /** Returns an armed fault of a kind, and counts it as fired. */
-export function strikesAnywhere<Kind extends FaultKind>(
+export function triggerFault<Kind extends FaultKind>(
   sim: SimulatedCluster,
   kind: Kind,
 ): FaultOf<Kind> | undefined {
   const fault = armedAnywhere(sim, kind);
-  if (fault !== undefined) noteFired(sim, fault);
+  if (fault !== undefined) countFired(sim, fault);
   return fault;
 }
 
 /** Counts a fault as having taken effect. */
-export function noteFired(sim: SimulatedCluster, { kind }: Fault): void {
+export function countFired(sim: SimulatedCluster, { kind }: Fault): void {
   sim.fired.set(kind, (sim.fired.get(kind) ?? 0) + 1);
 }
 
 const fired = new WeakSet<Fault>();
 
 /** Counts a persistent fault once, when a client first observes it. */
-export function noteFiredOnce(sim: SimulatedCluster, fault: Fault): void {
+export function countFiredOnce(sim: SimulatedCluster, fault: Fault): void {
   if (fired.has(fault)) return;
   fired.add(fault);
-  noteFired(sim, fault);
+  countFired(sim, fault);
 }
 
 /** One kind of fault. */

@@ -8,7 +8,7 @@ import {
 } from "../etcd/membership";
 import type { FaultOf } from "../fault";
 import { internalsOf } from "../internals";
-import { announce } from "../record";
+import { notifyListeners } from "../record";
 import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../types";
 import {
   armedOf,
@@ -17,9 +17,9 @@ import {
   drawMember,
   type FaultEntry,
   nodeFault,
-  noteFired,
-  noteFiredOnce,
-  strikes,
+  countFired,
+  countFiredOnce,
+  triggerFaultOn,
 } from "./armed";
 
 /** Faults of etcd members. */
@@ -59,9 +59,9 @@ export const etcdFaults: readonly FaultEntry[] = [
   nodeFault("etcd-lists-differ", "An etcd member omits another from its member list", {
     draw: drawMember,
     arm: (sim) => {
-      announce(sim, { kind: "etcd" });
+      notifyListeners(sim, { kind: "etcd" });
       return () => {
-        announce(sim, { kind: "etcd" });
+        notifyListeners(sim, { kind: "etcd" });
       };
     },
   }),
@@ -92,7 +92,7 @@ function setStuck(
   if (member === undefined) return;
   member.isStuck = change.isStuck;
   advanceRaft(sim.etcd, change.written);
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
 }
 
 /** Does nothing if the member is already a learner, or if the others could not elect a leader. */
@@ -103,10 +103,10 @@ function makeLearner(sim: SimulatedCluster, { node }: FaultOf<"etcd-learner">): 
   if (member === undefined || member.isLearner || others.length < fewest) return () => undefined;
   if (sim.etcd.leader === member.id) moveLeader(sim, member);
   member.isLearner = true;
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   return () => {
     member.isLearner = false;
-    announce(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
   };
 }
 
@@ -117,30 +117,30 @@ export function armAlarm(sim: SimulatedCluster, node: string, alarm: Alarm): () 
   const member = memberOf(sim, node);
   if (member === undefined) return () => undefined;
   member.alarms = [...member.alarms, alarm];
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
   return () => {
     const position = member.alarms.indexOf(alarm);
     member.alarms = member.alarms.filter((_alarm, index) => index !== position);
-    announce(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
   };
 }
 
 /** Called when this node is upgraded. */
-export function moveLeaderAtWorst(sim: SimulatedCluster, node: SimulatedNode): void {
+export function triggerLeaderMove(sim: SimulatedCluster, node: SimulatedNode): void {
   const fault = armedOn(sim, "etcd-leader-moves", node.name);
   const member = memberOf(sim, node.name);
   if (fault === undefined || member === undefined) return;
-  if (moveLeaderTo(sim, member)) noteFired(sim, fault);
+  if (moveLeaderTo(sim, member)) countFired(sim, fault);
 }
 
 /** The member list that this node reports, which is incomplete while `etcd-lists-differ` is armed on it. */
-export function listToldBy(
+export function memberListReportedBy(
   sim: SimulatedCluster,
   node: SimulatedNode,
   members: readonly SimulatedEtcdMember[],
 ): readonly SimulatedEtcdMember[] {
   const unknown = members.findLast((member) => member.node !== node.name);
-  if (unknown === undefined || strikes(sim, "etcd-lists-differ", node.name) === undefined)
+  if (unknown === undefined || triggerFaultOn(sim, "etcd-lists-differ", node.name) === undefined)
     return members;
   return members.filter((member) => member !== unknown);
 }
@@ -148,7 +148,7 @@ export function listToldBy(
 const states = ["etcd-lagging", "etcd-learner", "etcd-alarm", "etcd-corrupt"] as const;
 
 /** Counts the persistent etcd faults as observed. The API servers call this on every read of etcd state. */
-export function noteEtcdSeen(sim: SimulatedCluster): void {
+export function countObservedEtcdFaults(sim: SimulatedCluster): void {
   if (sim.faults.size === 0) return;
-  for (const kind of states) for (const fault of armedOf(sim, kind)) noteFiredOnce(sim, fault);
+  for (const kind of states) for (const fault of armedOf(sim, kind)) countFiredOnce(sim, fault);
 }

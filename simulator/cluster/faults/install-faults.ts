@@ -5,10 +5,10 @@ import {
   drawNode,
   type FaultEntry,
   nodeFault,
-  noteFired,
+  countFired,
   plainFault,
-  strikes,
-  strikesAnywhere,
+  triggerFaultOn,
+  triggerFault,
 } from "./armed";
 
 /** A held machine boots when its fault is cleared. */
@@ -63,11 +63,11 @@ export const installFaults: readonly FaultEntry[] = [
 
 /** How much longer this boot of the node takes, in milliseconds. */
 export function bootDelayOf(sim: SimulatedCluster, node: string): number {
-  return strikes(sim, "boot-slow", node)?.ms ?? 0;
+  return triggerFaultOn(sim, "boot-slow", node)?.ms ?? 0;
 }
 
 /** Go's TLS error for a node in maintenance mode, or undefined for other nodes. */
-export function strangeCertificateOf({ stage }: SimulatedNode): string | undefined {
+export function maintenanceTlsError({ stage }: SimulatedNode): string | undefined {
   if (stage !== "maintenance") return undefined;
   return "authentication handshake failed: tls: failed to verify certificate: x509: certificate signed by unknown authority";
 }
@@ -75,7 +75,7 @@ export function strangeCertificateOf({ stage }: SimulatedNode): string | undefin
 export function isImageMissing(sim: SimulatedCluster, reference: string): boolean {
   for (const fault of armedOf(sim, "image-missing")) {
     if (fault.reference !== reference) continue;
-    noteFired(sim, fault);
+    countFired(sim, fault);
     return true;
   }
   return false;
@@ -83,7 +83,7 @@ export function isImageMissing(sim: SimulatedCluster, reference: string): boolea
 
 /** Whether a request to the factory or a registry fails now. */
 export function isFactoryUnreachable(sim: SimulatedCluster): boolean {
-  return strikesAnywhere(sim, "factory-unreachable") !== undefined;
+  return triggerFault(sim, "factory-unreachable") !== undefined;
 }
 
 /** Talos' image pull timeout, in milliseconds (v1.13.0 internal/pkg/containers/image/image.go). */

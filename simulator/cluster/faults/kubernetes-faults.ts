@@ -4,7 +4,7 @@ import type { FaultOf } from "../fault";
 import { internalsOf, requestReconcile } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
 import type { KubernetesObject } from "../object-store";
-import { announce } from "../record";
+import { notifyListeners } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
 import {
@@ -13,10 +13,10 @@ import {
   drawNode,
   type FaultEntry,
   nodeFault,
-  noteFired,
+  countFired,
   plainFault,
-  strikes,
-  strikesAnywhere,
+  triggerFaultOn,
+  triggerFault,
 } from "./armed";
 
 /** Faults of kubelets, the Kubernetes API and pods. */
@@ -24,9 +24,9 @@ export const kubernetesFaults: readonly FaultEntry[] = [
   // A network plugin that is not ready keeps the Node NotReady (Kubernetes: pkg/kubelet/nodestatus/setters.go).
   nodeFault("kubelet-not-ready", "kubelet runs but its Node is not Ready", {
     arm: (sim, { node }) => {
-      announce(sim, { kind: "node", node });
+      notifyListeners(sim, { kind: "node", node });
       return () => {
-        announce(sim, { kind: "node", node });
+        notifyListeners(sim, { kind: "node", node });
       };
     },
   }),
@@ -80,7 +80,7 @@ function restoreKubelet(
   if (node?.kubelet.isReporting !== true) return;
   node.kubelet.image = configurationOf(node).kubeletImage ?? node.kubelet.image;
   internalsOf(sim).reconcile();
-  announce(sim, { kind: "node", node: name });
+  notifyListeners(sim, { kind: "node", node: name });
 }
 
 const finalizer = "sandbox.example.org/never-removed";
@@ -102,13 +102,13 @@ export function startedKubeletImage(
 ): string {
   const fault = armedOn(sim, "kubelet-other-version", node.name);
   if (fault === undefined || imageVersion(image) === fault.version) return image;
-  noteFired(sim, fault);
+  countFired(sim, fault);
   return image.replace(/:v[^:]+$/, `:v${fault.version}`);
 }
 
 /** Called for client requests. @throws ClusterError `unavailable` while the fault is armed. */
-export function demandApiServer(sim: SimulatedCluster): void {
-  if (strikesAnywhere(sim, "kubernetes-api-away") !== undefined)
+export function requireApiServer(sim: SimulatedCluster): void {
+  if (triggerFault(sim, "kubernetes-api-away") !== undefined)
     throw new ClusterError("unavailable", "the Kubernetes API does not answer");
 }
 
@@ -117,21 +117,21 @@ export function demandApiServer(sim: SimulatedCluster): void {
  *
  * @throws ClusterError `too-many-requests` for one in `oneOf` requests while the fault is armed.
  */
-export function demandCapacity(sim: SimulatedCluster): void {
+export function requireCapacity(sim: SimulatedCluster): void {
   const fault = armedAnywhere(sim, "kubernetes-api-overloaded");
   if (fault === undefined || sim.random.integer(fault.oneOf) !== 0) return;
-  noteFired(sim, fault);
+  countFired(sim, fault);
   throw new ClusterError("too-many-requests", "Too many requests, please try again later.");
 }
 
 /** The extra latency of a request, in milliseconds. Call it once per request. */
 export function kubernetesDelay(sim: SimulatedCluster): number {
-  return strikesAnywhere(sim, "kubernetes-api-slow")?.ms ?? 0;
+  return triggerFault(sim, "kubernetes-api-slow")?.ms ?? 0;
 }
 
 /** Called for Node updates. @throws ClusterError `conflict` while the fault is armed on the node. */
-export function demandNoConflict(sim: SimulatedCluster, node: string): void {
-  if (strikes(sim, "patch-conflicts", node) === undefined) return;
+export function requireNoConflict(sim: SimulatedCluster, node: string): void {
+  if (triggerFaultOn(sim, "patch-conflicts", node) === undefined) return;
   throw new ClusterError(
     "conflict",
     `Operation cannot be fulfilled on nodes "${node}": the object has been modified; please apply your changes to the latest version and try again`,
@@ -139,21 +139,23 @@ export function demandNoConflict(sim: SimulatedCluster, node: string): void {
 }
 
 /** The API's error message for an eviction from this node, if the fault is armed on it. */
-export function refusalOfEviction(
+export function evictionRejection(
   sim: SimulatedCluster,
   node: string | undefined,
 ): string | undefined {
-  if (node === undefined || strikes(sim, "eviction-refused", node) === undefined) return undefined;
+  if (node === undefined || triggerFaultOn(sim, "eviction-refused", node) === undefined)
+    return undefined;
   return "Cannot evict pod as it would violate the pod's disruption budget.";
 }
 
 /** Adds the finalizer to a pod that is being deleted, if the fault is armed on its node. */
-export function keepFinalizer(
+export function addStuckFinalizer(
   sim: SimulatedCluster,
   pod: KubernetesObject,
   node: string | undefined,
 ): void {
-  if (node === undefined || strikes(sim, "pod-stuck-terminating", node) === undefined) return;
+  if (node === undefined || triggerFaultOn(sim, "pod-stuck-terminating", node) === undefined)
+    return;
   pod.metadata.finalizers = [...(pod.metadata.finalizers ?? []), finalizer];
 }
 

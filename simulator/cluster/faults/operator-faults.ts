@@ -7,7 +7,7 @@ import { upgradeLegacy } from "../operations/upgrade";
 import { actAs } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
-import { drawNode, drawWorker, type FaultEntry, nodeFault, noteFired } from "./armed";
+import { drawNode, drawWorker, type FaultEntry, nodeFault, countFired } from "./armed";
 
 /** Concurrent changes by other actors. Clearing the fault does not revert them. */
 export const operatorFaults: readonly FaultEntry[] = [
@@ -25,7 +25,7 @@ export const operatorFaults: readonly FaultEntry[] = [
       if (node === undefined) return false;
       actAs(sim, "second-upgrader", () => {
         if (act === "reboot") reboot(sim, node, "default");
-        else upgradeByHand(sim, node, nextPatch(sim, node));
+        else upgradeManually(sim, node, nextPatch(sim, node));
       });
       return true;
     }),
@@ -49,7 +49,7 @@ export const operatorFaults: readonly FaultEntry[] = [
       const node = idleNode(sim, name);
       if (node === undefined) return false;
       actAs(sim, operator, () => {
-        upgradeByHand(sim, node, talosVersion);
+        upgradeManually(sim, node, talosVersion);
       });
       return true;
     }),
@@ -85,7 +85,7 @@ export const operatorFaults: readonly FaultEntry[] = [
 /** Performs an action that is never reverted, and counts the fault as fired if the action had an effect. */
 function permanent<F extends Fault>(act: (sim: SimulatedCluster, fault: F) => boolean) {
   return (sim: SimulatedCluster, fault: F): (() => void) => {
-    if (act(sim, fault)) noteFired(sim, fault);
+    if (act(sim, fault)) countFired(sim, fault);
     return () => undefined;
   };
 }
@@ -140,7 +140,7 @@ function imageOf(image: string, talosVersion: string): string {
 }
 
 /** `talosctl upgrade --legacy` to another version of the node's image. A rejection is only logged. */
-export function upgradeByHand(
+export function upgradeManually(
   sim: SimulatedCluster,
   node: SimulatedNode,
   talosVersion: string,

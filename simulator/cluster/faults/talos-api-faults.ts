@@ -1,16 +1,16 @@
 import type { Fault, FaultOf } from "../fault";
 import { controlPlanesOf } from "../nodes";
-import { announce } from "../record";
+import { notifyListeners } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import {
   armedOf,
   drawNode,
   type FaultEntry,
   nodeFault,
-  noteFired,
+  countFired,
   plainFault,
-  strikes,
-  strikesAnywhere,
+  triggerFaultOn,
+  triggerFault,
 } from "./armed";
 
 const formerAddressesBySim = new WeakMap<SimulatedCluster, Map<string, Fault>>();
@@ -90,35 +90,35 @@ function move(sim: SimulatedCluster, name: string, address: string): void {
   const node = sim.nodes.get(name);
   if (node === undefined) return;
   node.address = address;
-  announce(sim, { kind: "node", node: name });
+  notifyListeners(sim, { kind: "node", node: name });
 }
 
 /** Whether a legacy upgrade fails to acquire the mutex now. */
 export function isMutexHeldElsewhere(sim: SimulatedCluster): boolean {
-  return strikesAnywhere(sim, "upgrade-mutex-held") !== undefined;
+  return triggerFault(sim, "upgrade-mutex-held") !== undefined;
 }
 
 /** The node that responds to a read addressed to this one. Call it once per request. */
-export function answererFor(sim: SimulatedCluster, node: SimulatedNode): SimulatedNode {
-  const fault = strikes(sim, "apid-answers-for-another", node.name);
+export function respondingNode(sim: SimulatedCluster, node: SimulatedNode): SimulatedNode {
+  const fault = triggerFaultOn(sim, "apid-answers-for-another", node.name);
   const instead = fault === undefined ? undefined : sim.nodes.get(fault.instead);
   return instead?.isUp === true ? instead : node;
 }
 
 /** The extra latency of a request, in milliseconds. Call it once per request. */
 export function apidDelayOf(sim: SimulatedCluster, node: string): number {
-  return strikes(sim, "apid-answers-late", node)?.ms ?? 0;
+  return triggerFaultOn(sim, "apid-answers-late", node)?.ms ?? 0;
 }
 
 /** Whether a client can currently use this node as an endpoint. */
 export function isUsableEndpoint(sim: SimulatedCluster, node: SimulatedNode): boolean {
   if (node.role !== "controlplane" || !node.isUp) return false;
   if (armedOf(sim, "endpoint-dead").size === 0) return true;
-  return strikes(sim, "endpoint-dead", node.name) === undefined;
+  return triggerFaultOn(sim, "endpoint-dead", node.name) === undefined;
 }
 
 /** Counts a request to a node's former address. The API servers call this for every address without a node. */
-export function noteFormerAddress(sim: SimulatedCluster, address: string): void {
+export function countFormerAddressRequest(sim: SimulatedCluster, address: string): void {
   const fault = formerAddressesBySim.get(sim)?.get(address);
-  if (fault !== undefined) noteFired(sim, fault);
+  if (fault !== undefined) countFired(sim, fault);
 }

@@ -1,7 +1,7 @@
 import type { FaultOf, TalosctlCommand, TalosctlFaultKind } from "../fault";
 import type { Random } from "../seeded-random";
 import type { SimulatedCluster } from "../types";
-import { armedOf, type FaultEntry, noteFired, oneOf, plainFault, strikesAnywhere } from "./armed";
+import { armedOf, type FaultEntry, countFired, oneOf, plainFault, triggerFault } from "./armed";
 
 const hour = 3_600_000;
 
@@ -62,7 +62,7 @@ function drawMoment(random: Random): { afterMs: number; command: TalosctlCommand
 export function clockOffset(sim: SimulatedCluster): number {
   let offset = 0;
   for (const fault of armedOf(sim, "clock-jumps")) {
-    noteFired(sim, fault);
+    countFired(sim, fault);
     offset += fault.ms;
   }
   return offset;
@@ -70,7 +70,7 @@ export function clockOffset(sim: SimulatedCluster): number {
 
 /** Whether a write fails now. */
 export function isDiskFull(sim: SimulatedCluster): boolean {
-  return strikesAnywhere(sim, "disk-full") !== undefined;
+  return triggerFault(sim, "disk-full") !== undefined;
 }
 
 /** The armed fault of a kind that affects a command. */

@@ -38,7 +38,7 @@ interface AdmissionRequest {
 }
 
 /** @throws ClusterError `internal` while a fail-closed webhook that matches the request is unavailable. */
-export function demandAdmission(sim: SimulatedCluster, request: AdmissionRequest): void {
+export function requireAdmission(sim: SimulatedCluster, request: AdmissionRequest): void {
   const failure = admissionFailure(sim, request);
   if (failure !== undefined) throw new ClusterError("internal", failure);
 }
@@ -74,7 +74,7 @@ export function hasUnavailableWebhook(sim: SimulatedCluster): boolean {
 }
 
 function unavailableWebhooks(sim: SimulatedCluster): readonly Webhook[] {
-  const { store, isBeginning } = internalsOf(sim);
+  const { store, isInitializing: isBeginning } = internalsOf(sim);
   // The initial objects predate the webhooks.
   if (isBeginning) return [];
   return ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"]

@@ -187,7 +187,7 @@ export const inventoryName = "talos-bootstrap-manifests-inventory";
 /** The annotation that an applied object carries (siderolabs/go-kubernetes v0.2.36 kubernetes/ssa/inventory.go). */
 const inventoryAnnotation = "config.k8s.io/owning-inventory";
 
-export function withInventoryMark(object: KubernetesObject): KubernetesObject {
+export function withInventoryAnnotation(object: KubernetesObject): KubernetesObject {
   const { metadata } = object;
   const annotations = { ...metadata.annotations, [inventoryAnnotation]: inventoryName };
   return { ...object, metadata: { ...metadata, annotations } };

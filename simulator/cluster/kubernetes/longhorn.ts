@@ -84,7 +84,7 @@ interface VolumeReplica extends ReplicaSpec {
 }
 
 /** The replicas of all volumes. Empty without Longhorn. */
-export function volumeCopies(sim: SimulatedCluster): readonly VolumeReplica[] {
+export function volumeReplicas(sim: SimulatedCluster): readonly VolumeReplica[] {
   const { store } = internalsOf(sim);
   return store.peekAll("Replica").flatMap(({ spec }) => {
     const replica = spec as unknown as ReplicaSpec;

@@ -1,11 +1,11 @@
 import { versionTagOf } from "../node/version-tag";
 import semver from "semver";
 import { imageVersion } from "../compatibility";
-import { armedOn, noteFiredOnce } from "../faults/armed";
+import { armedOn, countFiredOnce } from "../faults/armed";
 import { internalsOf, requestReconcile } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
 import type { KubernetesObject } from "../object-store";
-import { recordFact } from "../record";
+import { recordEvent } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { admissionFailure } from "./admission";
 import {
@@ -38,7 +38,7 @@ function cordon(sim: SimulatedCluster, node: SimulatedNode, object: KubernetesOb
     metadata: { ...object.metadata, annotations },
     spec: { ...(object.spec as object | undefined), unschedulable: true },
   });
-  recordFact(sim, { node: node.name, action: "cordon", detail: "by Talos" });
+  recordEvent(sim, { node: node.name, action: "cordon", detail: "by Talos" });
 }
 
 /** The node writes with its kubelet's credentials, so it waits for kubelet after a boot. */
@@ -52,7 +52,7 @@ function uncordon(sim: SimulatedCluster, node: SimulatedNode, object: Kubernetes
     metadata: { ...object.metadata, annotations },
     spec: without(object.spec as Record<string, unknown>, "unschedulable"),
   });
-  recordFact(sim, { node: node.name, action: "uncordon", detail: "by Talos" });
+  recordEvent(sim, { node: node.name, action: "uncordon", detail: "by Talos" });
 }
 
 function mayUpdate(sim: SimulatedCluster, object: KubernetesObject): boolean {
@@ -199,7 +199,7 @@ function withReady(
 function readyCondition(sim: SimulatedCluster, node: SimulatedNode): Condition {
   const notReady = armedOn(sim, "kubelet-not-ready", node.name);
   if (notReady !== undefined) {
-    noteFiredOnce(sim, notReady);
+    countFiredOnce(sim, notReady);
     return {
       type: "Ready",
       status: "False",

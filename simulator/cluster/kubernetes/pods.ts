@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { isCrashing } from "../defects/seen-defects";
-import { isStuck, keepFinalizer } from "../faults/kubernetes-faults";
+import { isCrashing } from "../defects/passive-defects";
+import { isStuck, addStuckFinalizer } from "../faults/kubernetes-faults";
 import { internalsOf, reconcileAfter } from "../internals";
 import { copyJson } from "../json";
 import type { KubernetesObject } from "../object-store";
@@ -45,7 +45,7 @@ export function bindPod(sim: SimulatedCluster, pod: KubernetesObject, node: Simu
 }
 
 function startContainers(sim: SimulatedCluster, pod: KubernetesObject): void {
-  const { isBeginning, podReadyAt } = internalsOf(sim);
+  const { isInitializing: isBeginning, podReadyAt } = internalsOf(sim);
   const { runSeconds } = behaviorOf(pod);
   const startMs = isBeginning ? 0 : startTimeOf(sim, pod);
   podReadyAt.set(pod.metadata.uid ?? "", sim.clock.now() + startMs);
@@ -75,7 +75,7 @@ export function terminatePod(sim: SimulatedCluster, { metadata }: KubernetesObje
   // The API server sets the end of the grace period here, not the time of the request.
   marked.metadata.deletionTimestamp = timestampAt(sim.clock.now() + grace * 1000);
   marked.metadata.deletionGracePeriodSeconds = grace;
-  keepFinalizer(sim, marked, nodeNameOf(pod));
+  addStuckFinalizer(sim, marked, nodeNameOf(pod));
   podGoneAt.set(pod.metadata.uid ?? "", sim.clock.now() + terminationMs);
   reconcileAfter(sim, terminationMs);
   store.write(marked);

@@ -1,4 +1,4 @@
-import { beginning, timestampOf } from "../clocks";
+import { simulationEpoch, timestampOf } from "../clocks";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster, SimulatedNode } from "../types";
@@ -142,5 +142,5 @@ export function isShuttingDown({ isUp, kubelet, stage }: SimulatedNode): boolean
 
 /** Formats a simulated time in milliseconds as a Kubernetes timestamp. */
 export function timestampAt(simulatedTime: number): string {
-  return new Date(beginning + simulatedTime).toISOString().replace(/\.\d+Z$/, "Z");
+  return new Date(simulationEpoch + simulatedTime).toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -1,18 +1,18 @@
 import { timestampOf } from "../clocks";
 import { hasQuorum } from "../etcd/membership";
-import { demandApiServer, demandNoConflict } from "../faults/kubernetes-faults";
+import { requireApiServer, requireNoConflict } from "../faults/kubernetes-faults";
 import type { KubernetesObject, MemoryObjectStore, ObjectStore } from "../object-store";
 import { recordMutation } from "../record";
 import type { SimulatedCluster } from "../types";
 import { ClusterError } from "../cluster-error";
-import { demandAdmission } from "./admission";
+import { requireAdmission } from "./admission";
 import { terminatePod } from "./pods";
 import { isCordoned } from "./read-objects";
 
 /** The clients' view of Kubernetes: it requires etcd quorum, and logs every change. */
 export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore): ObjectStore {
   const guarded = <T>(call: () => T): T => {
-    demandQuorum(sim);
+    requireQuorum(sim);
     return call();
   };
   return {
@@ -24,7 +24,7 @@ export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore):
     watch: (listener) => store.watch(listener),
     create: (object) =>
       guarded(() => {
-        demandAdmission(sim, { operation: "CREATE", object });
+        requireAdmission(sim, { operation: "CREATE", object });
         const created = store.create(object);
         recordWrite(sim, "create", created);
         return created;
@@ -34,7 +34,7 @@ export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore):
       guarded(() => {
         const existing = store.get(kind, namespace, name);
         if (existing === undefined) return undefined;
-        demandAdmission(sim, { operation: "DELETE", object: existing });
+        requireAdmission(sim, { operation: "DELETE", object: existing });
         recordWrite(sim, "delete", existing);
         return deleteGracefully(sim, store, existing);
       }),
@@ -61,8 +61,8 @@ function updateAndRecord(
 ): KubernetesObject {
   const { kind, metadata } = object;
   const before = store.get(kind, metadata.namespace, metadata.name);
-  demandAdmission(sim, { operation: "UPDATE", object });
-  if (kind === "Node") demandNoConflict(sim, metadata.name);
+  requireAdmission(sim, { operation: "UPDATE", object });
+  if (kind === "Node") requireNoConflict(sim, metadata.name);
   const after = store.update(object);
   if (after.metadata.resourceVersion === before?.metadata.resourceVersion) return after;
   const action = kind === "Node" && before !== undefined ? cordonChange(before, after) : undefined;
@@ -102,7 +102,7 @@ function deleteGracefully(
 }
 
 /** @throws ClusterError `unavailable` while the API server is unreachable or etcd has no quorum. */
-export function demandQuorum(sim: SimulatedCluster): void {
-  demandApiServer(sim);
+export function requireQuorum(sim: SimulatedCluster): void {
+  requireApiServer(sim);
   if (!hasQuorum(sim.etcd)) throw new ClusterError("unavailable", "etcdserver: no leader");
 }

@@ -198,7 +198,7 @@ function shortageOn(
     .map(({ spec }) => requestsOf(spec as PodTemplate["spec"]))
     .reduce(sum, nothing);
   const allocatable = allocatableOf(node);
-  if (hasRoom(allocatable, taken, wanted)) return undefined;
+  if (hasCapacity(allocatable, taken, wanted)) return undefined;
   return `Insufficient ${taken.cpuMillis + wanted.cpuMillis > allocatable.cpuMillis ? "cpu" : "memory"}`;
 }
 
@@ -249,7 +249,7 @@ export function requestedByNode(sim: SimulatedCluster): ReadonlyMap<string, Reso
   return requested;
 }
 
-export function hasRoom(
+export function hasCapacity(
   allocatable: Resources,
   taken: Resources | undefined,
   wanted: Resources,

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { remembered } from "../../../provider/model/memoize";
+import { memoize } from "../../../provider/model/memoize";
 import { imageVersion } from "../compatibility";
 import { internalsOf } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
@@ -96,7 +96,7 @@ function isFromSameManifest(existing: KubernetesObject, pod: SimulatedStaticPod)
   return existing.metadata.annotations?.["kubernetes.io/config.hash"] === hash;
 }
 
-const hashOf = remembered(100, (text) => createHash("md5").update(text).digest("hex"));
+const hashOf = memoize(100, (text) => createHash("md5").update(text).digest("hex"));
 
 function manifestHash({ image, configVersion }: SimulatedStaticPod): string {
   return hashOf(`${image} ${String(configVersion)}`);

@@ -1,5 +1,5 @@
 import { parseAllDocuments } from "yaml";
-import { imageVersion, judgesKubernetesInConfiguration, kubernetesProblem } from "../compatibility";
+import { imageVersion, validatesKubernetesImages, kubernetesProblem } from "../compatibility";
 import { isJsonObject, isSameJson, type JsonObject } from "../json";
 import type { ControlPlaneComponentName, SimulatedNode, AddedReleases } from "../types";
 import { ClusterError } from "../cluster-error";
@@ -58,7 +58,7 @@ function addToCache(yaml: string, configuration: Configuration): Configuration {
 }
 
 /** Caches a configuration that the simulator rendered itself, to avoid parsing it. */
-export function noteConfiguration(
+export function cacheConfiguration(
   yaml: string,
   sections: Pick<Configuration, "machine" | "cluster">,
 ): void {
@@ -169,7 +169,7 @@ function imageProblems(
   wanted: Configuration,
   releases?: AddedReleases,
 ): string[] {
-  if (!judgesKubernetesInConfiguration(node.running.talosVersion)) return [];
+  if (!validatesKubernetesImages(node.running.talosVersion)) return [];
   const images = { kubelet: wanted.kubeletImage, ...componentImages(node, wanted) };
   return Object.entries(images).flatMap(([name, image]) => {
     if (image === undefined) return [];

@@ -1,10 +1,10 @@
 import { stringify } from "yaml";
 import type { Role } from "../../../provider/model/node";
-import { remembered } from "../../../provider/model/memoize";
+import { memoize } from "../../../provider/model/memoize";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import type { Random } from "../seeded-random";
 import type { ClusterOptions } from "../types";
-import { noteConfiguration } from "./read";
+import { cacheConfiguration } from "./read";
 
 interface ConfigurationOptions {
   readonly sim: ClusterOptions;
@@ -15,7 +15,7 @@ interface ConfigurationOptions {
 }
 
 /** The nodes of one role have the same configuration. */
-const yamlOf = remembered(2, (json) => stringify(JSON.parse(json), { lineWidth: 0, indent: 4 }));
+const yamlOf = memoize(2, (json) => stringify(JSON.parse(json), { lineWidth: 0, indent: 4 }));
 
 /** A machine configuration as `talosctl gen config` of the starting Talos version writes it, without the comments. */
 export function renderConfiguration(options: ConfigurationOptions): string {
@@ -27,7 +27,7 @@ export function renderConfiguration(options: ConfigurationOptions): string {
   const yaml = yamlOf(
     JSON.stringify({ version: "v1alpha1", debug: false, persist: true, ...sections }),
   );
-  noteConfiguration(yaml, sections);
+  cacheConfiguration(yaml, sections);
   return yaml;
 }
 

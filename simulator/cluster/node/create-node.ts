@@ -47,7 +47,7 @@ export function createNode(options: NodeOptions, random: Random): SimulatedNode 
     bootId,
     bootCount: 1,
     readyBootId: bootId,
-    tellsStaticPods: true,
+    reportsStaticPods: true,
     lastDownAt: undefined,
     lastUpAt: 0,
     running,
@@ -79,7 +79,7 @@ export function createNode(options: NodeOptions, random: Random): SimulatedNode 
 
 function initialSystem(sim: ClusterOptions): InstalledSystem {
   return {
-    image: firstInstallerImage(sim),
+    image: initialInstallerImage(sim),
     talosVersion: sim.talosVersion,
     schematicId: sim.schematic?.id,
     factory: sim.schematic?.factory,
@@ -112,7 +112,7 @@ function initialStaticPods(
 }
 
 /** A node's initial installer image. Since 1.10 its name includes the platform (v1.10.0 hack/release.toml). */
-export function firstInstallerImage(options: ClusterOptions): string {
+export function initialInstallerImage(options: ClusterOptions): string {
   const { schematic, talosVersion, platform, secureBoot } = options;
   if (schematic === undefined) return `ghcr.io/siderolabs/installer:v${talosVersion}`;
   const prefix = isAtLeastMinor(talosVersion, 10) ? `${platform}-` : "";

@@ -1,9 +1,9 @@
 import { isAtLeastMinor } from "../../../provider/model/version";
-import { bootPartitionBytesOf } from "../defects/seen-defects";
+import { bootPartitionBytesOf } from "../defects/passive-defects";
 import { documentsOfKind } from "../machine-configuration/documents";
 import { readConfiguration } from "../machine-configuration/read";
 import type { SimulatedCluster, SimulatedNode } from "../types";
-import { firstInstallerImage } from "./create-node";
+import { initialInstallerImage } from "./create-node";
 
 /** A partition of the system disk. */
 export interface Partition {
@@ -76,7 +76,7 @@ export function platformOf(
       : isAtLeastMinor(running.talosVersion, 14) &&
         machineConfig !== undefined &&
         hasNoLegacyInstall(machineConfig);
-  if (!isUnified || running.image === firstInstallerImage(options)) return options.platform;
+  if (!isUnified || running.image === initialInstallerImage(options)) return options.platform;
   return /\/([A-Za-z-]+)-installer(?:-secureboot)?\//.exec(running.image)?.[1] ?? "metal";
 }
 

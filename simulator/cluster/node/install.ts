@@ -2,15 +2,15 @@ import { isAtLeastMinor } from "../../../provider/model/version";
 import {
   hostProblem,
   imageVersion,
-  judgesKubernetesInConfiguration,
+  validatesKubernetesImages,
   kubernetesProblem,
 } from "../compatibility";
 import { emptySchematic, findImage, pinned, withoutDigest } from "../factory/registry";
-import { armedOn, noteFiredOnce, strikes } from "../faults/armed";
+import { armedOn, countFiredOnce, triggerFaultOn } from "../faults/armed";
 import { pullTimeout } from "../faults/install-faults";
 import { configurationOf } from "../machine-configuration/read";
-import { answer, demandUp, type Procedure } from "../play";
-import { announce, recordFact, recordMutation } from "../record";
+import { runRequest, requireUp, type Procedure } from "../procedure";
+import { notifyListeners, recordEvent, recordMutation } from "../record";
 import type { InstalledSystem, SimulatedCluster, SimulatedNode } from "../types";
 import { versionTagOf } from "./version-tag";
 import { ClusterError } from "../cluster-error";
@@ -35,21 +35,21 @@ export function* runInstaller(
   const prepared = prepareInstall(sim, node, request);
   if (prepared.kind === "refused") {
     onLine(`error: ${prepared.line}`);
-    recordFact(sim, { node: node.name, action: "installer-failed", detail: prepared.line });
+    recordEvent(sim, { node: node.name, action: "installer-failed", detail: prepared.line });
     return prepared.exitCode;
   }
   onLine("all pre-flight checks successful");
   yield (install * 9) / 10;
   const fail = (line: string): number => {
     onLine(`error: ${line}`);
-    recordFact(sim, { node: node.name, action: "installer-failed", detail: line });
+    recordEvent(sim, { node: node.name, action: "installer-failed", detail: line });
     return 1;
   };
-  if (strikes(sim, "installer-fails", node.name) !== undefined)
+  if (triggerFaultOn(sim, "installer-fails", node.name) !== undefined)
     return fail("failed to write boot assets: input/output error");
-  if (strikes(sim, "upgrade-exits-without-doing", node.name) === undefined)
+  if (triggerFaultOn(sim, "upgrade-exits-without-doing", node.name) === undefined)
     installSystem(sim, node, prepared.system);
-  if (strikes(sim, "installer-fails-late", node.name) !== undefined)
+  if (triggerFaultOn(sim, "installer-fails-late", node.name) !== undefined)
     return fail("failed to sync the disk: input/output error");
   onLine(`installation of v${prepared.system.talosVersion} complete`);
   return 0;
@@ -86,7 +86,7 @@ export function prepareInstall(
 
 /** Installers up to 1.10 check the kubelet and control-plane image versions (v1.10.0 …/preflight.go). */
 function oldInstallerKubernetesProblem(node: SimulatedNode, target: string): string | undefined {
-  if (judgesKubernetesInConfiguration(target)) return undefined;
+  if (validatesKubernetesImages(target)) return undefined;
   const components = [...node.staticPods].map(([name, { image }]) => ({ name, image }));
   for (const { name, image } of [{ name: "kubelet", image: node.kubelet.image }, ...components]) {
     const version = imageVersion(image);
@@ -120,8 +120,8 @@ export function installSystem(
   node.bootTarget = asServed(sim, node, system);
   node.upgradeTag = true;
   if (node.board.changesUuid === true) node.board.nextUuid = sim.random.uuid();
-  recordFact(sim, { node: node.name, action: "installed", detail: system.image });
-  announce(sim, { kind: "node", node: node.name });
+  recordEvent(sim, { node: node.name, action: "installed", detail: system.image });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }
 
 /** What a registry serves to this node under the name of the image. */
@@ -132,10 +132,13 @@ function asServed(
 ): InstalledSystem {
   if (
     system.schematicId !== undefined &&
-    strikes(sim, "another-schematic", node.name) !== undefined
+    triggerFaultOn(sim, "another-schematic", node.name) !== undefined
   )
     return { ...system, schematicId: emptySchematic, extensions: [] };
-  if (system.extensions.length > 0 && strikes(sim, "extensions-lost", node.name) !== undefined)
+  if (
+    system.extensions.length > 0 &&
+    triggerFaultOn(sim, "extensions-lost", node.name) !== undefined
+  )
     return { ...system, extensions: [] };
   return system;
 }
@@ -162,7 +165,7 @@ export function pullImage(
   request: PullRequest,
   onProgress: (progress: PullProgress) => void,
 ): Promise<{ name: string }> {
-  return answer(sim, node, pull(sim, node, request, onProgress));
+  return runRequest(sim, node, pull(sim, node, request, onProgress));
 }
 
 /** Pulls an image unless it is already present. */
@@ -172,7 +175,7 @@ function* pull(
   { namespace, image }: PullRequest,
   onProgress: (progress: PullProgress) => void,
 ): Procedure<{ name: string }> {
-  demandUp(node);
+  requireUp(node);
   // `inmem` was added in 1.13.
   if (namespace === "inmem" && !isAtLeastMinor(node.running.talosVersion, 13))
     throw new ClusterError("invalid-argument", `unsupported containerd namespace inmem`);
@@ -203,7 +206,7 @@ function* download(
       `error pulling image: 1 error(s) occurred:\n\tfailed to pull image "${image}": failed to resolve reference "${image}": ${image}: not found`,
     );
   }
-  if (strikes(sim, "pull-fails", node.name) !== undefined)
+  if (triggerFaultOn(sim, "pull-fails", node.name) !== undefined)
     throw new ClusterError(
       "unknown",
       `failed to pull image "${image}": unexpected status from HEAD request: 503 Service Unavailable`,
@@ -214,7 +217,7 @@ function* download(
       yield duration / (layers.length * 4);
       onProgress({ layer, offset: (total * part) / 4, total, isComplete: part === 4 });
     }
-  if (!node.isUp) demandUp(node);
+  if (!node.isUp) requireUp(node);
 }
 
 /** How often a stalled pull checks whether it can continue, in milliseconds. */
@@ -225,7 +228,7 @@ function* stall(sim: SimulatedCluster, node: SimulatedNode, image: string): Proc
   for (let waited = 0; waited < pullTimeout; waited += stallStep) {
     const fault = armedOn(sim, "pull-stalls", node.name);
     if (fault === undefined) return;
-    noteFiredOnce(sim, fault);
+    countFiredOnce(sim, fault);
     yield stallStep;
   }
   throw new ClusterError("unknown", `failed to pull image "${image}": context deadline exceeded`);
@@ -238,7 +241,7 @@ function storeImage(
 ): void {
   node.images[namespace].add(withoutDigest(image));
   recordMutation(sim, { node: node.name, action: "pull-image", detail: `${namespace} ${image}` });
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }
 
 /** The tagged reference, if the image is in that containerd namespace. Matches by tag, digest or both. */

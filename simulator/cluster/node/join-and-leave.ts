@@ -4,7 +4,7 @@ import { silenceKubelet } from "../kubernetes/node-objects";
 import { nodeNameOf } from "../kubernetes/read-objects";
 import { configurationOf } from "../machine-configuration/read";
 import { createSecrets } from "../machine-configuration/render";
-import { announce, recordFact } from "../record";
+import { notifyListeners, recordEvent } from "../record";
 import type { InstalledSystem, SimulatedCluster, SimulatedNode } from "../types";
 import { createNode } from "./create-node";
 
@@ -30,9 +30,9 @@ export function joinWorker(
   node.kubelet.image = configurationOf(node).kubeletImage ?? model.kubelet.image;
   node.lastUpAt = sim.clock.now();
   sim.nodes.set(name, node);
-  recordFact(sim, { node: name, action: "joined", detail: `Talos ${node.running.talosVersion}` });
+  recordEvent(sim, { node: name, action: "joined", detail: `Talos ${node.running.talosVersion}` });
   internalsOf(sim).reconcile();
-  announce(sim, { kind: "node", node: name });
+  notifyListeners(sim, { kind: "node", node: name });
   return true;
 }
 
@@ -63,12 +63,12 @@ export function leaveCluster(sim: SimulatedCluster, node: SimulatedNode): void {
   internals.departed.set(node, sim.clock.now());
   internals.heldBoots.delete(node.name);
   internals.stagedConfigurations.delete(node.name);
-  recordFact(sim, { node: node.name, action: "left", detail: "removed" });
+  recordEvent(sim, { node: node.name, action: "left", detail: "removed" });
   for (const pod of internals.store.peekAll("Pod"))
     if (nodeNameOf(pod) === node.name)
       internals.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
   internals.store.delete("Node", undefined, node.name);
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }
 
 /** v1.13.0 internal/app/machined/pkg/controllers/cluster/discovery_service.go, defaultDiscoveryTTL. */

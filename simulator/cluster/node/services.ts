@@ -2,7 +2,7 @@ import type { MachineStage, Role } from "../../../provider/model/node";
 import { copyJson, isSameJson } from "../json";
 import { isNodeReady } from "../kubernetes/read-objects";
 import { configurationOf } from "../machine-configuration/read";
-import { announce, recordFact } from "../record";
+import { notifyListeners, recordEvent } from "../record";
 import type { Random } from "../seeded-random";
 import type {
   NodeEvent,
@@ -48,7 +48,7 @@ export function setService(
   change: ServiceChange,
 ): void {
   publishService(sim, node, change);
-  judgeMachine(sim, node);
+  updateMachineStatus(sim, node);
 }
 
 function publishService(sim: SimulatedCluster, node: SimulatedNode, change: ServiceChange): void {
@@ -106,7 +106,7 @@ export function startServices(
     publishService(sim, node, { id, state: "Running" });
     if (!slow.includes(id)) publishService(sim, node, { id, state: "Running", healthy: true });
   }
-  judgeMachine(sim, node);
+  updateMachineStatus(sim, node);
 }
 
 export function stopService(sim: SimulatedCluster, node: SimulatedNode, id: string): void {
@@ -140,7 +140,7 @@ function publish(sim: SimulatedCluster, node: SimulatedNode, unmet: UnmetConditi
     ready: node.ready,
     unmet: copyJson(unmet),
   });
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
   if (node.stage === "running" && node.ready) commitUpgrade(sim, node);
 }
 
@@ -148,12 +148,12 @@ function publish(sim: SimulatedCluster, node: SimulatedNode, unmet: UnmetConditi
 function commitUpgrade(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.upgradeTag) {
     node.upgradeTag = false;
-    announce(sim, { kind: "node", node: node.name });
+    notifyListeners(sim, { kind: "node", node: node.name });
   }
   const wasAnnounced = node.readyBootId === node.bootId;
   node.readyBootId = node.bootId;
   if (!wasAnnounced)
-    recordFact(sim, {
+    recordEvent(sim, {
       node: node.name,
       action: "ready",
       detail: `running and ready on Talos ${node.running.talosVersion}`,
@@ -189,7 +189,7 @@ function serviceProblems(node: SimulatedNode): string {
 
 function staticPodProblems(node: SimulatedNode): string {
   const problems: string[] = [];
-  if (!node.tellsStaticPods) return "";
+  if (!node.reportsStaticPods) return "";
   for (const [name, pod] of node.staticPods)
     if (!pod.isReady) problems.push(`kube-system/${name}-${node.name} not ready`);
   return problems.join(", ");
@@ -204,7 +204,7 @@ function nodeProblem(sim: SimulatedCluster, node: SimulatedNode): string {
  * Evaluates readiness and publishes any change. Conditions apply only while booting and running; `upgrading` and
  * `rebooting` report ready=true (v1.12.0 internal/app/machined/pkg/controllers/runtime/machine_status.go).
  */
-export function judgeMachine(sim: SimulatedCluster, node: SimulatedNode): void {
+export function updateMachineStatus(sim: SimulatedCluster, node: SimulatedNode): void {
   if (!node.isUp) return;
   const unmet = unmetConditions(sim, node);
   if (unmet.length === 0 && node.unmet.length === 0) return;
@@ -225,7 +225,7 @@ export function emitEvent(
 ): void {
   const event: NodeEvent = { ...body, id: xid(sim.random), actorId, at: sim.clock.now() };
   node.events.push(event);
-  announce(sim, { kind: "event", node: node.name, event });
+  notifyListeners(sim, { kind: "event", node: node.name, event });
 }
 
 /** 12 bytes as 20 characters of base32hex: the form of every Talos event id. */

@@ -10,8 +10,8 @@ import {
   readConfiguration,
 } from "../machine-configuration/read";
 import { syncMultipathService } from "../node/extension-services";
-import { demandUp, playOn, type Procedure } from "../play";
-import { recordFact, recordMutation } from "../record";
+import { requireUp, runOnNode, type Procedure } from "../procedure";
+import { recordEvent, recordMutation } from "../record";
 import { startExtensionService } from "../sequences/boot";
 import {
   adoptConfiguration,
@@ -55,7 +55,7 @@ export function applyConfiguration(
   node: SimulatedNode,
   request: ApplyRequest,
 ): ApplyResult {
-  demandUp(node);
+  requireUp(node);
   const wanted = readConfiguration(request.yaml);
   requireKnownKinds(node, request.yaml);
   const problems = configurationProblems(node, wanted, sim.options.releases);
@@ -109,7 +109,7 @@ function record(
     action: "apply-configuration",
     detail: [mode, ...(isSame ? ["unchanged"] : changes)].join(", "),
   };
-  if (isSame) recordFact(sim, entry);
+  if (isSame) recordEvent(sim, entry);
   if (!isSame) recordMutation(sim, entry);
 }
 
@@ -134,7 +134,7 @@ function apply(
       adoptAndFollow(sim, node, yaml);
       return;
     case "try":
-      playOn(sim, node, revertAfterTrial(sim, node, node.machineConfig));
+      runOnNode(sim, node, revertAfterTrial(sim, node, node.machineConfig));
       adoptAndFollow(sim, node, yaml);
       return;
     case "staged":
@@ -174,7 +174,7 @@ export function changeService(
   node: SimulatedNode,
   { id, action }: ServiceRequest,
 ): { response: string } {
-  demandUp(node);
+  requireUp(node);
   const service = node.services.get(id);
   if (service === undefined) throw new ClusterError("unknown", `service "${id}" is not registered`);
   if (id !== "kubelet" || action === "stop")
@@ -184,6 +184,6 @@ export function changeService(
     );
   recordMutation(sim, { node: node.name, action: `service-${action}`, detail: id });
   if (action === "restart" || service.state !== "Running")
-    playOn(sim, node, restartKubelet(sim, node));
+    runOnNode(sim, node, restartKubelet(sim, node));
   return { response: `Service "${id}" ${pastTense[action]}` };
 }

@@ -2,11 +2,11 @@ import { createHash } from "node:crypto";
 import { writeDatabase } from "../etcd/bbolt";
 import { hasQuorum, moveLeader, stopMember } from "../etcd/membership";
 import { etcdBuckets, etcdKeys, restoreSnapshot } from "../etcd/snapshot";
-import { demandControlPlane, localMember } from "../etcd/status";
+import { requireControlPlane, localMember } from "../etcd/status";
 import { etcdDataOf, internalsOf, setEtcdData } from "../internals";
 import { setService } from "../node/services";
-import { demandUp, playOn, type Procedure } from "../play";
-import { announce, recordFact, recordMutation } from "../record";
+import { requireUp, runOnNode, type Procedure } from "../procedure";
+import { notifyListeners, recordEvent, recordMutation } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
 
@@ -28,11 +28,11 @@ export function bootstrapEtcd(
   node: SimulatedNode,
   request: BootstrapRequest,
 ): void {
-  demandUp(node);
+  requireUp(node);
   const state = node.services.get("etcd")?.state;
   if (node.sequence !== undefined && node.sequence !== "boot")
     throw new ClusterError("failed-precondition", "bootstrap is not available yet");
-  demandControlPlane(node, "bootstrap");
+  requireControlPlane(node, "bootstrap");
   if (etcdDataOf(sim, node) !== "empty" || hasQuorum(sim.etcd))
     throw new ClusterError("already-exists", "etcd data directory is not empty");
   if (state !== "Preparing" && state !== "Failed")
@@ -46,7 +46,7 @@ export function bootstrapEtcd(
   setEtcdData(sim, node, "recovering");
   setService(sim, node, { id: "etcd", state: "Finished", message: "Bootstrap requested" });
   setService(sim, node, { id: "etcd", state: "Preparing" });
-  playOn(sim, node, recovery(sim, node, request));
+  runOnNode(sim, node, recovery(sim, node, request));
 }
 
 function* recovery(
@@ -78,9 +78,9 @@ function* recovery(
   uploadedSnapshots.delete(node.name);
   setEtcdData(sim, node, "sound");
   const detail = `revision ${String(sim.etcd.revision)}`;
-  recordFact(sim, { node: node.name, action: "etcd-recovered", detail });
+  recordEvent(sim, { node: node.name, action: "etcd-recovered", detail });
   setService(sim, node, { id: "etcd", state: "Running" });
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
 }
 
 function fail(sim: SimulatedCluster, node: SimulatedNode, reason: string): void {
@@ -95,7 +95,7 @@ function fail(sim: SimulatedCluster, node: SimulatedNode, reason: string): void 
  * @throws ClusterError `unavailable`, `unimplemented` on workers, `unknown` when no other member can lead.
  */
 export function forfeitLeadership(sim: SimulatedCluster, node: SimulatedNode): { member: string } {
-  demandUp(node);
+  requireUp(node);
   const member = localMember(sim, node, "etcd forfeit leadership");
   if (sim.etcd.members.length === 1)
     throw new ClusterError(
@@ -117,7 +117,7 @@ export function forfeitLeadership(sim: SimulatedCluster, node: SimulatedNode): {
 export function loseEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.role !== "controlplane") return;
   setEtcdData(sim, node, "damaged");
-  recordFact(sim, { node: node.name, action: "etcd-lost", detail: "data directory corrupted" });
+  recordEvent(sim, { node: node.name, action: "etcd-lost", detail: "data directory corrupted" });
   if (!node.isUp) return;
   stopMember(sim, node);
   setService(sim, node, { id: "etcd", state: "Failed" });
@@ -130,11 +130,11 @@ export function loseEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
  * @throws ClusterError `unavailable`, or `unimplemented` on workers.
  */
 export function snapshotEtcd(sim: SimulatedCluster, node: SimulatedNode): Uint8Array {
-  demandUp(node);
+  requireUp(node);
   localMember(sim, node, "etcd snapshot");
   const database = writeDatabase(etcdBuckets(sim));
   const tail = createHash("sha256").update(database).digest();
-  recordFact(sim, {
+  recordEvent(sim, {
     node: node.name,
     action: "etcd-snapshot",
     detail: `revision ${String(sim.etcd.revision)}`,
@@ -155,7 +155,7 @@ export function snapshotEtcd(sim: SimulatedCluster, node: SimulatedNode): Uint8A
  * @throws ClusterError `unavailable`, or `unimplemented` on workers.
  */
 export function uploadSnapshot(sim: SimulatedCluster, node: SimulatedNode, file: Uint8Array): void {
-  demandUp(node);
-  demandControlPlane(node, "etcd recover");
+  requireUp(node);
+  requireControlPlane(node, "etcd recover");
   internalsOf(sim).uploadedSnapshots.set(node.name, file);
 }

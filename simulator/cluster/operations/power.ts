@@ -1,8 +1,8 @@
 import { isAtLeastMinor } from "../../../provider/model/version";
 import { hasQuorum, removeMember } from "../etcd/membership";
 import { internalsOf, setEtcdData } from "../internals";
-import { demandUp, type Procedure } from "../play";
-import { announce, recordMutation } from "../record";
+import { requireUp, type Procedure } from "../procedure";
+import { notifyListeners, recordMutation } from "../record";
 import { rebootPhases, resetPhases, type Sequence, SequenceError } from "../sequences/run-sequence";
 import { drain, shutdownWork, startSequence } from "../sequences/shutdown";
 import type { SimulatedCluster, SimulatedNode } from "../types";
@@ -16,7 +16,7 @@ export function reboot(
   node: SimulatedNode,
   mode: RebootMode,
 ): { actorId: string } {
-  demandUp(node);
+  requireUp(node);
   if (mode === "force" && !isAtLeastMinor(node.running.talosVersion, 12))
     throw new ClusterError("invalid-argument", "invalid reboot mode");
   const actorId = sim.random.uuid();
@@ -60,7 +60,7 @@ export function resetNode(
   node: SimulatedNode,
   { graceful, reboot, systemPartitions }: ResetRequest,
 ): { actorId: string } {
-  demandUp(node);
+  requireUp(node);
   if (!reboot || !systemPartitions.includes("EPHEMERAL"))
     throw new ClusterError("unimplemented", "only EPHEMERAL can be reset here, with a reboot");
   const wipesEtcdVolume = systemPartitions.includes("ETCD");
@@ -121,13 +121,13 @@ function* wipe(
  * @throws ClusterError `unavailable`, or `unknown` when there is no other slot.
  */
 export function rollback(sim: SimulatedCluster, node: SimulatedNode): void {
-  demandUp(node);
+  requireUp(node);
   const target = node.bootTarget === node.running ? node.fallback : node.running;
   if (target === undefined) throw new ClusterError("unknown", "no UKI to revert to found");
   recordMutation(sim, { node: node.name, action: "rollback", detail: target.image });
   node.bootTarget = target;
   node.upgradeTag = false;
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
   const sequence = rebootSequence(sim, node, { mode: "default", actorId: "" });
   startSequence(sim, node, sequence, true);
 }

@@ -1,13 +1,13 @@
 import { hasLifecycleApi, preserveSkipsEtcdCheck } from "../compatibility";
 import { validateForUpgrade } from "../etcd/status";
 import { findImage } from "../factory/registry";
-import { strikes } from "../faults/armed";
-import { moveLeaderAtWorst, noteEtcdSeen } from "../faults/etcd-faults";
+import { triggerFaultOn } from "../faults/armed";
+import { triggerLeaderMove, countObservedEtcdFaults } from "../faults/etcd-faults";
 import { isMutexHeldElsewhere } from "../faults/talos-api-faults";
 import { internalsOf } from "../internals";
 import { storedImage, type PullRequest, runInstaller } from "../node/install";
-import { answer, demandUp, type Procedure } from "../play";
-import { announce, recordFact, recordMutation } from "../record";
+import { runRequest, requireUp, type Procedure } from "../procedure";
+import { notifyListeners, recordEvent, recordMutation } from "../record";
 import {
   type Sequence,
   SequenceError,
@@ -37,7 +37,7 @@ export function upgradeLegacy(
   node: SimulatedNode,
   request: LegacyUpgradeRequest,
 ): Promise<{ actorId: string }> {
-  return answer(sim, node, accept(sim, node, request));
+  return runRequest(sim, node, accept(sim, node, request));
 }
 
 function* accept(
@@ -45,14 +45,14 @@ function* accept(
   node: SimulatedNode,
   request: LegacyUpgradeRequest,
 ): Procedure<{ actorId: string }> {
-  demandUp(node);
-  moveLeaderAtWorst(sim, node);
+  requireUp(node);
+  triggerLeaderMove(sim, node);
   try {
     yield* validateImage(sim, node, request.image);
     if (checksEtcd(node, request)) yield* checkUnderMutex(sim, node);
   } catch (error) {
     if (error instanceof ClusterError)
-      recordFact(sim, { node: node.name, action: "upgrade-refused", detail: error.message });
+      recordEvent(sim, { node: node.name, action: "upgrade-refused", detail: error.message });
     throw error;
   }
   const actorId = sim.random.uuid();
@@ -100,7 +100,7 @@ function* checkUnderMutex(sim: SimulatedCluster, node: SimulatedNode): Procedure
     yield etcdCheckTime;
     const problem = validateForUpgrade(etcd);
     if (problem === undefined) return;
-    noteEtcdSeen(sim);
+    countObservedEtcdFaults(sim);
     throw new ClusterError("unknown", `error validating etcd for upgrade: ${problem}`);
   } finally {
     setMutex(sim, undefined);
@@ -109,7 +109,7 @@ function* checkUnderMutex(sim: SimulatedCluster, node: SimulatedNode): Procedure
 
 function setMutex(sim: SimulatedCluster, holder: string | undefined): void {
   sim.etcd.upgradeMutex = holder;
-  announce(sim, { kind: "etcd" });
+  notifyListeners(sim, { kind: "etcd" });
 }
 
 function sequenceFor(
@@ -159,8 +159,8 @@ export function upgradeLifecycle(
   request: PullRequest,
   onLine: (line: string) => void,
 ): Promise<{ exitCode: number }> {
-  const installation = answer(sim, node, installInNamespace(sim, node, request, onLine));
-  return strikes(sim, "apid-stream-dies", node.name) === undefined
+  const installation = runRequest(sim, node, installInNamespace(sim, node, request, onLine));
+  return triggerFaultOn(sim, "apid-stream-dies", node.name) === undefined
     ? installation
     : abortStream(sim, installation);
 }
@@ -171,8 +171,8 @@ function* installInNamespace(
   request: PullRequest,
   onLine: (line: string) => void,
 ): Procedure<{ exitCode: number }> {
-  demandUp(node);
-  moveLeaderAtWorst(sim, node);
+  requireUp(node);
+  triggerLeaderMove(sim, node);
   const image = acceptedImage(node, request);
   recordMutation(sim, { node: node.name, action: "lifecycle-upgrade", detail: image });
   setInstalling(sim, node, true);
@@ -202,7 +202,7 @@ function acceptedImage(node: SimulatedNode, request: PullRequest): string {
 
 function setInstalling(sim: SimulatedCluster, node: SimulatedNode, isInstalling: boolean): void {
   node.isInstalling = isInstalling;
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }
 
 /** Breaks the stream while the installer continues (v1.13.0 internal/app/lifecycle/container.go). */
@@ -235,6 +235,6 @@ export function upgradeOutOfBand(
   node.lastDownAt = sim.clock.now();
   node.lastUpAt = sim.clock.now();
   internalsOf(sim).reconcile();
-  recordFact(sim, { node: node.name, action: "out-of-band", detail: `Talos ${talosVersion}` });
-  announce(sim, { kind: "node", node: node.name });
+  recordEvent(sim, { node: node.name, action: "out-of-band", detail: `Talos ${talosVersion}` });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }

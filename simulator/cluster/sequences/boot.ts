@@ -1,26 +1,32 @@
-import { takesFlags } from "../compatibility";
+import { etcdAcceptsFlags } from "../compatibility";
 import { startMember } from "../etcd/membership";
 import { findImage } from "../factory/registry";
-import { strikes } from "../faults/armed";
+import { triggerFaultOn } from "../faults/armed";
 import { bootDelayOf } from "../faults/install-faults";
 import { etcdDataOf, internalsOf, setEtcdData } from "../internals";
 import { acceptsEtcdArguments } from "../machine-configuration/startup";
 import { syncMultipathService } from "../node/extension-services";
 import { installSystem, prepareInstall } from "../node/install";
-import { emitEvent, judgeMachine, setService, setStage, startServices } from "../node/services";
-import { play, playOn, type Procedure } from "../play";
-import { announce, recordFact } from "../record";
+import {
+  emitEvent,
+  updateMachineStatus,
+  setService,
+  setStage,
+  startServices,
+} from "../node/services";
+import { runProcedure, runOnNode, type Procedure } from "../procedure";
+import { notifyListeners, recordEvent } from "../record";
 import type { ExtensionService, SimulatedCluster, SimulatedNode } from "../types";
 import { adoptStagedConfiguration, runStaticPods, startKubelet } from "./configuration-work";
 import { bootPhases } from "./run-sequence";
 
 /** Boots a machine up to the point where machined responds. A fault may hold it down until it is cleared. */
 export function boot(sim: SimulatedCluster, node: SimulatedNode): void {
-  if (strikes(sim, "node-stays-down", node.name) !== undefined) {
+  if (triggerFaultOn(sim, "node-stays-down", node.name) !== undefined) {
     hold(sim, node);
     return;
   }
-  play(sim, bootProcedure(sim, node));
+  runProcedure(sim, bootProcedure(sim, node));
 }
 
 function hold(sim: SimulatedCluster, node: SimulatedNode): void {
@@ -34,9 +40,9 @@ function* bootProcedure(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   yield bootTime + (node.board.extraBootMs ?? 0) + bootDelayOf(sim, node.name);
   // The machine was removed in the meantime.
   if (sim.nodes.get(node.name) !== node) return;
-  if (strikes(sim, "maintenance-mode", node.name) !== undefined) {
+  if (triggerFaultOn(sim, "maintenance-mode", node.name) !== undefined) {
     node.stage = "maintenance";
-    announce(sim, { kind: "node", node: node.name });
+    notifyListeners(sim, { kind: "node", node: node.name });
     hold(sim, node);
     return;
   }
@@ -64,7 +70,7 @@ function takesOldSlot(sim: SimulatedCluster, node: SimulatedNode): boolean {
   if (!node.upgradeTag || node.bootTarget === node.running) return false;
   const { overlay } = node.board;
   if (overlay !== undefined && node.bootTarget.overlay !== overlay) return true;
-  return strikes(sim, "boot-fallback", node.name) !== undefined || !isSignedFor(sim, node);
+  return triggerFaultOn(sim, "boot-fallback", node.name) !== undefined || !isSignedFor(sim, node);
 }
 
 /** Secure Boot starts only what is signed for it. */
@@ -90,16 +96,16 @@ function comeUp(sim: SimulatedCluster, node: SimulatedNode): void {
   node.services.clear();
   awaitingExtensions.delete(node);
   node.unmet = [];
-  node.tellsStaticPods = false;
+  node.reportsStaticPods = false;
   node.stage = "booting";
   node.ready = false;
-  announce(sim, { kind: "node", node: node.name });
-  recordFact(sim, {
+  notifyListeners(sim, { kind: "node", node: node.name });
+  recordEvent(sim, {
     node: node.name,
     action: "up",
     detail: `booted Talos ${node.running.talosVersion}`,
   });
-  playOn(sim, node, startUp(sim, node));
+  runOnNode(sim, node, startUp(sim, node));
 }
 
 /** Delay until kubelet reports its static pods, in milliseconds. */
@@ -131,7 +137,7 @@ function* startUp(sim: SimulatedCluster, node: SimulatedNode): Procedure {
     passed = at;
     run(sim, node);
   }
-  judgeMachine(sim, node);
+  updateMachineStatus(sim, node);
 }
 
 function beginBoot(sim: SimulatedCluster, node: SimulatedNode): void {
@@ -161,12 +167,12 @@ function rejoinEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
   const data = etcdDataOf(sim, node);
   const isAbleToRun =
     data !== "damaged" &&
-    takesFlags(node.running.talosVersion, sim.options) &&
+    etcdAcceptsFlags(node.running.talosVersion, sim.options) &&
     acceptsEtcdArguments(sim, node);
   if (!isAbleToRun) setService(sim, node, { id: "etcd", state: "Failed" });
   if (!isAbleToRun || data !== "sound") return;
   const { bootId } = node;
-  if (strikes(sim, "etcd-stays-down", node.name) === undefined) {
+  if (triggerFaultOn(sim, "etcd-stays-down", node.name) === undefined) {
     startEtcd(sim, node);
     return;
   }
@@ -181,8 +187,8 @@ function startEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
 }
 
 function reportStaticPods(sim: SimulatedCluster, node: SimulatedNode): void {
-  node.tellsStaticPods = true;
-  judgeMachine(sim, node);
+  node.reportsStaticPods = true;
+  updateMachineStatus(sim, node);
 }
 
 /** Lets the service wait for its condition and then run (v1.13.0 …/system/service_runner.go, waitFor). */
@@ -194,7 +200,7 @@ export function startExtensionService(
   const message = `Waiting for ${service.waitsFor}`;
   setService(sim, node, { id: `ext-${service.name}`, state: "Waiting", message });
   if (Number.isFinite(service.startsAfterMs))
-    playOn(sim, node, runExtensionService(sim, node, service));
+    runOnNode(sim, node, runExtensionService(sim, node, service));
 }
 
 function* runExtensionService(
@@ -235,6 +241,6 @@ function endBoot(sim: SimulatedCluster, node: SimulatedNode): void {
   emitEvent(sim, node, { kind: "sequence", sequence: "boot", action: "STOP", error: undefined });
   node.sequence = undefined;
   setStage(sim, node, "running");
-  judgeMachine(sim, node);
-  announce(sim, { kind: "node", node: node.name });
+  updateMachineStatus(sim, node);
+  notifyListeners(sim, { kind: "node", node: node.name });
 }

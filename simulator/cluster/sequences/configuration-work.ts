@@ -8,9 +8,9 @@ import { syncOptionalStaticPods } from "../kubernetes/static-pods";
 import { effectiveImage } from "../machine-configuration/default-images";
 import { configurationOf, readConfiguration } from "../machine-configuration/read";
 import { extraArgsOf, rendersStaticPod, startsKubelet } from "../machine-configuration/startup";
-import { judgeMachine, setService, stopService } from "../node/services";
-import { playOn, type Procedure } from "../play";
-import { announce } from "../record";
+import { updateMachineStatus, setService, stopService } from "../node/services";
+import { runOnNode, type Procedure } from "../procedure";
+import { notifyListeners } from "../record";
 import {
   type ControlPlaneComponentName,
   controlPlaneComponents,
@@ -47,7 +47,7 @@ export function adoptConfiguration(
   if (before.disabled.join() !== after.disabled.join()) syncOptionalStaticPods(sim, node);
   const kubelet = before.kubeletImage !== after.kubeletImage;
   if (kubelet) node.kubeletSpecVersion += 1;
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
   return { kubelet, components };
 }
 
@@ -81,8 +81,8 @@ export function followConfiguration(
   change: ConfigurationChange,
 ): void {
   for (const component of change.components)
-    playOn(sim, node, restartStaticPod(sim, node, component));
-  if (change.kubelet) playOn(sim, node, restartKubelet(sim, node));
+    runOnNode(sim, node, restartStaticPod(sim, node, component));
+  if (change.kubelet) runOnNode(sim, node, restartKubelet(sim, node));
 }
 
 /** kubelet starts with the image of the configuration, unless it rejects its settings. */
@@ -99,7 +99,7 @@ export function registerKubelet(sim: SimulatedCluster, node: SimulatedNode, imag
   node.kubelet.silentSince = undefined;
   internalsOf(sim).reconcile();
   setService(sim, node, { id: "kubelet", state: "Running", healthy: true });
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }
 
 /** kubelet stops, comes back with the image of the configuration, and is healthy again. */
@@ -125,7 +125,7 @@ export function runStaticPods(sim: SimulatedCluster, node: SimulatedNode): void 
     pod.isReady = canRun(sim, node, component);
   }
   internalsOf(sim).reconcile();
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }
 
 /** Replaces a static pod and waits until it is Ready. A newer configuration supersedes the restart. */
@@ -164,6 +164,6 @@ function setReady(
   const pod = node.staticPods.get(component);
   if (pod !== undefined) pod.isReady = isReady;
   internalsOf(sim).reconcile();
-  judgeMachine(sim, node);
-  announce(sim, { kind: "node", node: node.name });
+  updateMachineStatus(sim, node);
+  notifyListeners(sim, { kind: "node", node: node.name });
 }

@@ -1,7 +1,7 @@
 import type { MachineStage } from "../../../provider/model/node";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import { emitEvent, setStage } from "../node/services";
-import type { Procedure } from "../play";
+import type { Procedure } from "../procedure";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 
 interface Phase {

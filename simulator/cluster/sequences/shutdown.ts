@@ -1,14 +1,14 @@
 import { hasQuorum, loseMember, stopMember } from "../etcd/membership";
-import { refusalOfEviction } from "../faults/kubernetes-faults";
+import { evictionRejection } from "../faults/kubernetes-faults";
 import { internalsOf, requestReconcile } from "../internals";
-import { budgetThatForbids } from "../kubernetes/budgets";
+import { blockingPdb } from "../kubernetes/pdbs";
 import { silenceKubelet } from "../kubernetes/node-objects";
 import { terminatePod } from "../kubernetes/pods";
 import { isCordoned, isMirrorPod, isTerminating, nodeNameOf } from "../kubernetes/read-objects";
 import { emitEvent, ephemeralServicesOf, setStage, stopService } from "../node/services";
 import type { KubernetesObject } from "../object-store";
-import { playOn, type Procedure } from "../play";
-import { announce, recordFact } from "../record";
+import { runOnNode, type Procedure } from "../procedure";
+import { notifyListeners, recordEvent } from "../record";
 import type { SimulatedCluster, SimulatedNode } from "../types";
 import { boot } from "./boot";
 import { runSequence, type Sequence, SequenceError } from "./run-sequence";
@@ -38,7 +38,7 @@ export function* drain(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   }
   const left = stillThere().map(({ metadata }) => metadata.name);
   if (left.length > 0)
-    recordFact(sim, {
+    recordEvent(sim, {
       node: node.name,
       action: "drain-gave-up",
       detail: `pods killed with the node: ${left.join(", ")}`,
@@ -73,10 +73,10 @@ function nameOf({ metadata }: KubernetesObject): string {
 }
 
 function evict(sim: SimulatedCluster, node: SimulatedNode, pod: KubernetesObject): boolean {
-  if (!hasQuorum(sim.etcd) || budgetThatForbids(sim, pod) !== undefined) return false;
-  if (refusalOfEviction(sim, node.name) !== undefined) return false;
+  if (!hasQuorum(sim.etcd) || blockingPdb(sim, pod) !== undefined) return false;
+  if (evictionRejection(sim, node.name) !== undefined) return false;
   terminatePod(sim, pod);
-  recordFact(sim, {
+  recordEvent(sim, {
     node: node.name,
     action: "evict",
     detail: `${nameOf(pod)} by Talos`,
@@ -95,8 +95,8 @@ export function goDown(sim: SimulatedCluster, node: SimulatedNode, cause: string
   node.isInstalling = false;
   node.lastDownAt = sim.clock.now();
   if (sim.etcd.upgradeMutex === node.name) sim.etcd.upgradeMutex = undefined;
-  recordFact(sim, { node: node.name, action: "down", detail: cause });
-  announce(sim, { kind: "node", node: node.name });
+  recordEvent(sim, { node: node.name, action: "down", detail: cause });
+  notifyListeners(sim, { kind: "node", node: node.name });
   boot(sim, node);
 }
 
@@ -113,7 +113,7 @@ export function shutdownWork(
       stopService(sim, node, "kubelet");
       silenceKubelet(sim, node);
       for (const pod of node.staticPods.values()) pod.isReady = false;
-      announce(sim, { kind: "node", node: node.name });
+      notifyListeners(sim, { kind: "node", node: node.name });
       yield wait;
     },
     *stopServices() {
@@ -147,7 +147,7 @@ export function startSequence(
   const { currentSequences } = internalsOf(sim);
   node.sequence = sequence.name;
   currentSequences.set(node.name, sequence);
-  playOn(
+  runOnNode(
     sim,
     node,
     guarded(sim, node, sequence),
@@ -188,5 +188,5 @@ function revertBootTarget(sim: SimulatedCluster, node: SimulatedNode): void {
   if (!node.upgradeTag) return;
   node.bootTarget = node.running;
   node.upgradeTag = false;
-  announce(sim, { kind: "node", node: node.name });
+  notifyListeners(sim, { kind: "node", node: node.name });
 }

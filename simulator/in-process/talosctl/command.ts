@@ -1,7 +1,7 @@
 import type { CommandOptions, CommandResult } from "../../../provider/ports";
-import { noteFormerAddress } from "../../cluster/faults/talos-api-faults";
+import { countFormerAddressRequest } from "../../cluster/faults/talos-api-faults";
 import { internalsOf } from "../../cluster/internals";
-import { demandQuorum } from "../../cluster/kubernetes/recording-store";
+import { requireQuorum } from "../../cluster/kubernetes/recording-store";
 import { findNode } from "../../cluster/nodes";
 import type { MemoryObjectStore } from "../../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
@@ -135,7 +135,7 @@ export async function during<T>(command: RunningCommand, call: Promise<T>): Prom
 /** The command's target node. @throws ClusterError `unavailable` if it is unreachable. */
 export function nodeAt(sim: SimulatedCluster, address: string): SimulatedNode {
   const node = findNode(sim, address);
-  if (node === undefined) noteFormerAddress(sim, address);
+  if (node === undefined) countFormerAddressRequest(sim, address);
   if (node?.isUp === true) return node;
   throw new ClusterError("unavailable", `connection error: dial tcp ${address}:50000: no answer`);
 }
@@ -167,9 +167,9 @@ export async function poll(command: RunningCommand, wait: Poll): Promise<void> {
 }
 
 /** Read-only access to the Kubernetes objects. @throws ClusterError `unavailable`. */
-export function lookAtKubernetes(
+export function kubernetesStore(
   sim: SimulatedCluster,
 ): Pick<MemoryObjectStore, "peek" | "peekAll"> {
-  demandQuorum(sim);
+  requireQuorum(sim);
   return internalsOf(sim).store;
 }

@@ -11,7 +11,7 @@ import {
   type SimulatedCluster,
   type SimulatedNode,
 } from "../../cluster/types";
-import { lookAtKubernetes, nodeAt, poll, type RunningCommand } from "./command";
+import { kubernetesStore, nodeAt, poll, type RunningCommand } from "./command";
 
 interface HealthTask extends Pick<HealthOptions, "nodes"> {
   readonly node: string;
@@ -86,11 +86,11 @@ function unexpectedNodes(
   sim: SimulatedCluster,
   nodes: readonly SimulatedNode[],
 ): string | undefined {
-  return nodeMismatch(nodes, lookAtKubernetes(sim).peekAll("Node"));
+  return nodeMismatch(nodes, kubernetesStore(sim).peekAll("Node"));
 }
 
 function unreadyNodes(sim: SimulatedCluster): string | undefined {
-  const bad = lookAtKubernetes(sim)
+  const bad = kubernetesStore(sim)
     .peekAll("Node")
     .filter((node) => !hasCondition(node, "Ready"));
   if (bad.length === 0) return undefined;
@@ -101,7 +101,7 @@ function unreadyNodes(sim: SimulatedCluster): string | undefined {
 function unreadyPods(kind: string, app: string): HealthCheck["problem"] {
   return (sim) => {
     const labelled = (wanted: string) =>
-      lookAtKubernetes(sim)
+      kubernetesStore(sim)
         .peekAll(wanted, "kube-system")
         .filter(({ metadata }) => metadata.labels?.["k8s-app"] === app);
     if (labelled(kind).length === 0) return undefined;
@@ -112,7 +112,7 @@ function unreadyPods(kind: string, app: string): HealthCheck["problem"] {
 }
 
 function cordonedNodes(sim: SimulatedCluster): string | undefined {
-  const bad = lookAtKubernetes(sim).peekAll("Node").filter(isCordoned);
+  const bad = kubernetesStore(sim).peekAll("Node").filter(isCordoned);
   if (bad.length === 0) return undefined;
   return `some nodes are not schedulable: [${bad.map(({ metadata }) => metadata.name).join(" ")}]`;
 }

@@ -7,7 +7,7 @@ import { addressesIn, hasCondition } from "../../cluster/kubernetes/read-objects
 import { effectiveImage } from "../../cluster/machine-configuration/default-images";
 import {
   configurationOf,
-  noteConfiguration,
+  cacheConfiguration,
   sectionOf,
 } from "../../cluster/machine-configuration/read";
 import { pullImage } from "../../cluster/node/install";
@@ -23,7 +23,7 @@ import {
 import {
   CommandFailure,
   during,
-  lookAtKubernetes,
+  kubernetesStore,
   nodeAt,
   poll,
   type RunningCommand,
@@ -81,7 +81,7 @@ function requireResolved({ options }: SimulatedCluster, endpoint: string | undef
 
 /** Uses only pod images, so a run that was interrupted during the kubelet updates can resume (detect.go). */
 function lowestRunning({ sim }: RunningCommand, clientVersion: string): string {
-  const versions = lookAtKubernetes(sim)
+  const versions = kubernetesStore(sim)
     .peekAll("Pod", "kube-system")
     .filter(({ metadata }) => isVersioned(metadata.labels?.["k8s-app"]))
     .flatMap(({ spec }) => (spec as { containers: { image: string }[] }).containers)
@@ -119,7 +119,7 @@ function requirePath(from: string, to: string): void {
 
 /** talosctl assumes that every Node is a Talos machine (pkg/kubernetes/kubernetes.go, NodeIPs). */
 function requireMachines({ sim }: RunningCommand): void {
-  const nodes = lookAtKubernetes(sim).peekAll("Node");
+  const nodes = kubernetesStore(sim).peekAll("Node");
   if (!nodes.some(({ metadata }) => sim.nodes.get(metadata.name)?.role === "controlplane"))
     throw new CommandFailure("no controlplane nodes discovered");
   for (const node of nodes)
@@ -190,7 +190,7 @@ function staticPodProblem(
   node: SimulatedNode,
   component: ControlPlaneComponentName,
 ): string | undefined {
-  const pod = lookAtKubernetes(sim).peek("Pod", "kube-system", `${component}-${node.name}`);
+  const pod = kubernetesStore(sim).peek("Pod", "kube-system", `${component}-${node.name}`);
   const version = pod?.metadata.annotations?.["talos.dev/config-version"];
   if (pod === undefined || version !== String(node.componentVersions[component])) {
     return `waiting for ${component} to be updated`;
@@ -222,7 +222,7 @@ function kubeletProblem(
   { sim }: RunningCommand,
   { node, to }: Omit<Target, "imageOf">,
 ): string | undefined {
-  const object = lookAtKubernetes(sim).peek("Node", undefined, node.name);
+  const object = kubernetesStore(sim).peek("Node", undefined, node.name);
   const status = object?.status as { nodeInfo?: { kubeletVersion?: string } } | undefined;
   if (object === undefined || status?.nodeInfo?.kubeletVersion !== `v${to}`) {
     return "waiting for kubelet to be updated";
@@ -263,7 +263,7 @@ function rolloutProblem(
   { sim }: RunningCommand,
   manifests: readonly KubernetesObject[],
 ): string | undefined {
-  const kubernetes = lookAtKubernetes(sim);
+  const kubernetes = kubernetesStore(sim);
   const sets = manifests
     .filter(({ kind }) => kind === "DaemonSet")
     .flatMap(
@@ -318,7 +318,7 @@ function replaceImage(node: SimulatedNode, { path, from, to }: ImageChange): str
   const configuration = configurationOf(node);
   const { [section]: sections } = configuration;
   const changed = { ...sections, [component]: { ...sectionOf(sections, component), image: to } };
-  noteConfiguration(yaml, { ...configuration, [section]: changed });
+  cacheConfiguration(yaml, { ...configuration, [section]: changed });
   return yaml;
 }
 

@@ -13,7 +13,7 @@ import {
   withoutResourceVersion,
 } from "./write-objects";
 
-export interface PatchAsked {
+export interface PatchOptions {
   readonly body: Body;
   readonly isDryRun: boolean;
   /** `fieldManager` of the query. */
@@ -29,7 +29,7 @@ const applyType = "application/apply-patch+yaml";
 export function patchObject(
   { store, applied }: { store: ObjectStore; applied: AppliedBefore },
   request: NamedRequest,
-  options: PatchAsked,
+  options: PatchOptions,
 ): KubernetesObject {
   if (options.body.mediaType === applyType)
     return applyObject({ store, applied }, request, options);
@@ -43,7 +43,7 @@ export function patchObject(
 function applyObject(
   { store, applied }: { store: ObjectStore; applied: AppliedBefore },
   request: NamedRequest,
-  options: PatchAsked,
+  options: PatchOptions,
 ): KubernetesObject {
   if (options.manager === "") throw badRequest("fieldManager is required for apply patch");
   const { resource, namespace, name } = request;

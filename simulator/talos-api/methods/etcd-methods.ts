@@ -24,16 +24,16 @@ import {
   ResetResponseSchema,
 } from "../../proto/generated/machine_pb";
 import { etcdVersion } from "../../cluster/compatibility";
-import { membersSeenFrom } from "../../cluster/defects/seen-defects";
+import { membersSeenFrom } from "../../cluster/defects/passive-defects";
 import {
-  demandControlPlane,
+  requireControlPlane,
   localMember,
   progressOf,
-  refuseAsLearner,
+  rejectIfLearner,
   statusErrors,
 } from "../../cluster/etcd/status";
-import { noteEtcdSeen } from "../../cluster/faults/etcd-faults";
-import { announce } from "../../cluster/record";
+import { countObservedEtcdFaults } from "../../cluster/faults/etcd-faults";
+import { notifyListeners } from "../../cluster/record";
 import type { SimulatedEtcdMember } from "../../cluster/types";
 import { type NodeCall, StatusError, type UnaryMethod } from "../router/node-call";
 
@@ -48,7 +48,7 @@ export function etcdMemberList(
   { queryLocal }: Pick<EtcdMemberListRequest, "queryLocal">,
 ): EtcdMemberListResponse {
   const local = localMember(call.sim, call.node, "member list");
-  if (queryLocal) refuseAsLearner(local);
+  if (queryLocal) rejectIfLearner(local);
   const { etcd, nodes } = call.sim;
   if (etcd.leader === undefined) {
     throw new StatusError(status.UNAVAILABLE, "etcdserver: no leader");
@@ -74,7 +74,7 @@ export function etcdMemberList(
 /** The status of this node's own member. */
 export function etcdStatus(call: NodeCall): EtcdStatusResponse {
   const member = localMember(call.sim, call.node, "etcd status");
-  noteEtcdSeen(call.sim);
+  countObservedEtcdFaults(call.sim);
   const { etcd } = call.sim;
   const progress = progressOf(call.sim, member);
   const runs = etcdVersion(call.node.running.talosVersion, call.sim.options);
@@ -101,7 +101,7 @@ export function etcdStatus(call: NodeCall): EtcdStatusResponse {
 
 /** All alarms of the cluster, which every member reports. */
 export function etcdAlarmList(call: NodeCall): EtcdAlarmListResponse {
-  refuseAsLearner(
+  rejectIfLearner(
     localMember(call.sim, call.node, "etcd alarm list"),
     "failed to list etcd alarms",
   );
@@ -109,7 +109,7 @@ export function etcdAlarmList(call: NodeCall): EtcdAlarmListResponse {
 }
 
 function alarmsOf({ sim }: NodeCall): { memberId: bigint; alarm: EtcdMemberAlarm_AlarmType }[] {
-  noteEtcdSeen(sim);
+  countObservedEtcdFaults(sim);
   return sim.etcd.members.flatMap(({ id, alarms }) =>
     alarms.map((alarm) => ({ memberId: id, alarm: EtcdMemberAlarm_AlarmType[alarm] })),
   );
@@ -117,13 +117,13 @@ function alarmsOf({ sim }: NodeCall): { memberId: bigint; alarm: EtcdMemberAlarm
 
 /** Clears the alarms and returns them. */
 export function etcdAlarmDisarm(call: NodeCall): EtcdAlarmDisarmResponse {
-  refuseAsLearner(
+  rejectIfLearner(
     localMember(call.sim, call.node, "etcd alarm list"),
     "failed to disarm etcd alarm",
   );
   const memberAlarms = alarmsOf(call);
   for (const member of call.sim.etcd.members) member.alarms = [];
-  announce(call.sim, { kind: "etcd" });
+  notifyListeners(call.sim, { kind: "etcd" });
   return create(EtcdAlarmDisarmResponseSchema, { messages: [{ memberAlarms }] });
 }
 
@@ -143,7 +143,7 @@ export async function etcdSnapshot(
   _request: unknown,
   send: (frame: Data) => void,
 ): Promise<void> {
-  demandControlPlane(call.node, "etcd snapshot");
+  requireControlPlane(call.node, "etcd snapshot");
   const file = await call.operations.snapshotEtcd(call.sim, call.node);
   for (let offset = 0; offset < file.length; offset += chunkBytes) {
     send(create(DataSchema, { bytes: Buffer.from(file.subarray(offset, offset + chunkBytes)) }));
@@ -151,7 +151,7 @@ export async function etcdSnapshot(
 }
 
 /** Wraps a method so that it reads the etcd state as seen by the target node's member. */
-export function seeingEtcd<Request, Response>(
+export function withMemberView<Request, Response>(
   method: (call: NodeCall, request: Request) => Response,
 ): UnaryMethod<Request, Response> {
   return async (call, request) => {

@@ -35,7 +35,7 @@ import {
   type VersionResponse,
   VersionResponseSchema,
 } from "../../proto/generated/machine_pb";
-import { demandControlPlane } from "../../cluster/etcd/status";
+import { requireControlPlane } from "../../cluster/etcd/status";
 import { configurationOf } from "../../cluster/machine-configuration/read";
 import { platformOf } from "../../cluster/node/hardware";
 import { versionTagOf } from "../../cluster/node/version-tag";
@@ -218,7 +218,7 @@ export async function kubeconfig(
   _request: unknown,
   send: (frame: Data) => void,
 ): Promise<void> {
-  demandControlPlane(call.node, "kubeconfig");
+  requireControlPlane(call.node, "kubeconfig");
   // Talos 1.14 can run without Kubernetes (v1.14.0-rc.1 v1alpha1_server.go Kubeconfig).
   if (configurationOf(call.node).cluster.ca === undefined)
     throw new ClusterError("failed-precondition", "k8s API server CA config is not set");

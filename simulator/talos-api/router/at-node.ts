@@ -1,8 +1,12 @@
 import { isIP } from "node:net";
 import { type ServerUnaryCall, status } from "@grpc/grpc-js";
 import { pause } from "../../cluster/clocks";
-import { strangeCertificateOf } from "../../cluster/faults/install-faults";
-import { answererFor, apidDelayOf, noteFormerAddress } from "../../cluster/faults/talos-api-faults";
+import { maintenanceTlsError } from "../../cluster/faults/install-faults";
+import {
+  respondingNode,
+  apidDelayOf,
+  countFormerAddressRequest,
+} from "../../cluster/faults/talos-api-faults";
 import { findNode } from "../../cluster/nodes";
 import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
 import { type Endpoint, type NodeCall, StatusError } from "./node-call";
@@ -22,10 +26,10 @@ export function reachNode(sim: SimulatedCluster, target: string): SimulatedNode 
   }
   const node = findNode(sim, target);
   if (node === undefined) {
-    noteFormerAddress(sim, target);
+    countFormerAddressRequest(sim, target);
     throw unreachable(unknownHostReason(target));
   }
-  const tlsError = strangeCertificateOf(node);
+  const tlsError = maintenanceTlsError(node);
   if (tlsError !== undefined) throw connectionError(tlsError);
   if (!node.isUp)
     throw unreachable(`dial tcp ${node.address}:${apidPort}: connect: connection refused`);
@@ -71,7 +75,7 @@ export async function atNode<Result>(
   if (!mayCall(path, caller.roles)) {
     throw new StatusError(status.PERMISSION_DENIED, "not authorized");
   }
-  const node = isRead(path) ? answererFor(sim, target) : target;
+  const node = isRead(path) ? respondingNode(sim, target) : target;
   const delayMs = apidDelayOf(sim, target.name);
   const ending = endWith(sim, node, caller);
   try {

@@ -6,11 +6,17 @@ import { parseArgs } from "node:util";
 import { pulumiStack, type PulumiStack } from "../../../scripts/demo/pulumi-stack";
 import { getPulumi, getTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
-import { askTalos, endpointsOf, type Access } from "./commands";
+import { runTalosctl, endpointsOf, type Access } from "./commands";
 import { createCluster, stayAlive, type CreatedCluster } from "./create";
-import { judge, type Ended, type Evidence, type Upgrade, type Versions } from "./evaluate";
-import { look, type ClusterFacts } from "./observe";
-import { describeFindings, describeForOthers, describeNodes } from "./report";
+import {
+  evaluate,
+  type PulumiResult,
+  type Evidence,
+  type Upgrade,
+  type Versions,
+} from "./evaluate";
+import { observeCluster, type ClusterFacts } from "./observe";
+import { describeFindings, describeAnonymously, describeNodes } from "./report";
 import { startWatching } from "./watch";
 
 const usage = `npm run accept -- --talosconfig FILE [--kubeconfig FILE] [--to TALOS/KUBERNETES] [--allow HAZARD]… [--yes]
@@ -58,7 +64,7 @@ async function main(commandLine: readonly string[]): Promise<number> {
     const talosconfig = created?.talosconfig ?? request.talosconfig ?? "";
     const access = await openAccess({ ...request, talosconfig }, folder);
     const evidence = await accept(request, access, folder);
-    await writeFile(file, describeForOthers(evidence));
+    await writeFile(file, describeAnonymously(evidence));
     print(`\n${describeFindings(evidence)}\n`);
     print(`Anonymised report to send in: ${file}`);
     const isDone = request.to === undefined || evidence.upgrade !== undefined;
@@ -141,7 +147,7 @@ async function openAccess(
   if (request.kubeconfig === undefined) {
     const [endpoint = ""] = await endpointsOf({ talosctl, talosconfig });
     const args = ["-n", endpoint, "kubeconfig", kubeconfig, "--merge=false"];
-    const { isGood, complaint } = await askTalos({ talosctl, talosconfig }, args);
+    const { isGood, errorText: complaint } = await runTalosctl({ talosctl, talosconfig }, args);
     if (!isGood)
       throw new Error(`Cannot get a kubeconfig from Talos. Pass --kubeconfig.\n${complaint}`);
   }
@@ -150,7 +156,7 @@ async function openAccess(
 
 async function accept(request: Options, access: Access, folder: string): Promise<Evidence> {
   print("Checking the cluster …\n");
-  const before = await look(access, { minutes: 2 });
+  const before = await observeCluster(access, { minutes: 2 });
   print(describeNodes(before));
   const evidence = { request: request.to ?? versionsOf(before), before };
   if (!isPassing(evidence)) {
@@ -167,7 +173,7 @@ async function accept(request: Options, access: Access, folder: string): Promise
 }
 
 function isPassing(evidence: Evidence): boolean {
-  return judge(evidence).every(({ isGood }) => isGood);
+  return evaluate(evidence).every(({ isGood }) => isGood);
 }
 
 function versionsOf({ nodes }: ClusterFacts): Versions {
@@ -215,7 +221,7 @@ async function run(
   stack: PulumiStack,
   output: readonly string[],
   ...command: readonly string[]
-): Promise<Ended> {
+): Promise<PulumiResult> {
   print(`\n$ pulumi ${command.join(" ")}`);
   const from = output.length;
   const isGood = await stack.show(...command).then(
@@ -256,7 +262,7 @@ async function upgrade(
   const minutes = Math.ceil((performance.now() - startedAt) / 60_000);
   const previewAfterwards = await run(stack, output, "preview", "--expect-no-changes");
   print("\nChecking the cluster again …");
-  const after = await look(access, { minutes: 10, before });
+  const after = await observeCluster(access, { minutes: 10, before });
   const seen = await watching.finish();
   process.off("SIGINT", stayAlive);
   return { up, minutes, previewAfterwards, after, seen };

@@ -9,13 +9,13 @@ export interface Access {
   readonly kubeconfig: string;
 }
 
-export interface Answer {
+export interface CommandResult {
   /** Whether it exited with 0. */
   readonly isGood: boolean;
   /** Whether it timed out. */
-  readonly isLate: boolean;
+  readonly isTimedOut: boolean;
   readonly text: string;
-  readonly complaint: string;
+  readonly errorText: string;
 }
 
 export interface RunOptions {
@@ -23,11 +23,11 @@ export interface RunOptions {
   readonly input?: string;
 }
 
-export function askTalos(
+export function runTalosctl(
   { talosctl, talosconfig }: Pick<Access, "talosctl" | "talosconfig">,
   command: readonly string[],
   runOptions?: RunOptions,
-): Promise<Answer> {
+): Promise<CommandResult> {
   return runCommand(talosctl, ["--talosconfig", talosconfig, ...command], runOptions);
 }
 
@@ -35,18 +35,18 @@ export function askTalos(
 export async function endpointsOf(
   access: Pick<Access, "talosctl" | "talosconfig">,
 ): Promise<readonly string[]> {
-  const { text } = await askTalos(access, ["config", "info", "--output=json"]);
+  const { text } = await runTalosctl(access, ["config", "info", "--output=json"]);
   const { endpoints } = JSON.parse(text || "{}") as {
     readonly endpoints?: readonly string[] | null;
   };
   return endpoints ?? [];
 }
 
-export function askKubernetes(
+export function runKubectl(
   { kubectl, kubeconfig }: Pick<Access, "kubectl" | "kubeconfig">,
   command: readonly string[],
   runOptions?: RunOptions,
-): Promise<Answer> {
+): Promise<CommandResult> {
   return runCommand(kubectl, ["--kubeconfig", kubeconfig, ...command], runOptions);
 }
 
@@ -55,7 +55,7 @@ function runCommand(
   binary: string,
   command: readonly string[],
   { seconds = 30, input }: RunOptions = {},
-): Promise<Answer> {
+): Promise<CommandResult> {
   return new Promise((resolve) => {
     const options = {
       timeout: seconds * 1_000,
@@ -65,7 +65,12 @@ function runCommand(
     const child = execFile(binary, command, options, (error, text, stderr) => {
       const isLate = error?.killed === true;
       const fallbackError = isLate ? `timed out after ${seconds} s` : (error?.message ?? "");
-      resolve({ isGood: error === null, isLate, text, complaint: stderr.trim() || fallbackError });
+      resolve({
+        isGood: error === null,
+        isTimedOut: isLate,
+        text,
+        errorText: stderr.trim() || fallbackError,
+      });
     });
     // A process that exits before reading its input reports the reason itself.
     child.stdin?.on("error", () => undefined);

@@ -1,5 +1,5 @@
 import type { ClusterFacts, NodeFacts } from "./observe";
-import type { Seen } from "./watch";
+import type { WatchResult } from "./watch";
 
 export interface Versions {
   readonly talos: string;
@@ -7,26 +7,26 @@ export interface Versions {
 }
 
 /** The result of a Pulumi command, with the error codes that it printed. */
-export interface Ended {
+export interface PulumiResult {
   readonly isGood: boolean;
   readonly codes: readonly string[];
 }
 
 /** The results after the first preview, if the upgrade was started. */
 export interface Upgrade {
-  readonly up: Ended;
+  readonly up: PulumiResult;
   readonly minutes: number;
   /** Succeeds only if nothing is pending. */
-  readonly previewAfterwards: Ended;
+  readonly previewAfterwards: PulumiResult;
   readonly after: ClusterFacts;
-  readonly seen: Seen;
+  readonly seen: WatchResult;
 }
 
 /** Everything that the verdict is based on. */
 export interface Evidence {
   readonly request: Versions;
   readonly before: ClusterFacts;
-  readonly preview?: Ended;
+  readonly preview?: PulumiResult;
   readonly upgrade?: Upgrade;
 }
 
@@ -37,7 +37,7 @@ export interface Finding {
 }
 
 /** Evaluates the output of talosctl and kubectl before, during and after the upgrade, and Pulumi's exit codes. */
-export function judge({ request, before, preview, upgrade }: Evidence): readonly Finding[] {
+export function evaluate({ request, before, preview, upgrade }: Evidence): readonly Finding[] {
   return [
     finding(
       "before",
@@ -72,19 +72,19 @@ function evaluateUpgrade(
   ];
 }
 
-function commandFinding(what: string, { isGood, codes }: Ended, success: string): Finding {
+function commandFinding(what: string, { isGood, codes }: PulumiResult, success: string): Finding {
   return finding(what, isGood ? [] : [`it failed: ${codes.join(", ") || "no code"}`], success);
 }
 
-function evaluateWatch(seen: Seen): readonly Finding[] {
+function evaluateWatch(seen: WatchResult): readonly Finding[] {
   const {
     writes,
     lost,
     reads,
     stale,
     pauseSeconds,
-    looks: probes,
-    blind: inconclusive,
+    probes: probes,
+    inconclusive: inconclusive,
     down,
   } = seen;
   const atOnce = down.length > 1 ? [`down at once: ${down.join(", ")}`] : [];
@@ -134,7 +134,7 @@ function wrongKubernetesVersions(
 }
 
 /** The cluster's problems, regardless of its earlier state. */
-function degradationsOf({ nodes, illness }: ClusterFacts): readonly string[] {
+function degradationsOf({ nodes, healthError: illness }: ClusterFacts): readonly string[] {
   const controlPlane = nodes.filter(({ isControlPlane }) => isControlPlane);
   const members = controlPlane[0]?.etcd ?? [];
   return [

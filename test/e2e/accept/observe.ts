@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises";
-import { askKubernetes, askTalos, type Access } from "./commands";
+import { runKubectl, runTalosctl, type Access } from "./commands";
 
 export interface NodeFacts {
   readonly name: string;
@@ -22,7 +22,7 @@ export interface NodeFacts {
 export interface ClusterFacts {
   readonly nodes: readonly NodeFacts[];
   /** The error of `talosctl health`, or empty. */
-  readonly illness: string;
+  readonly healthError: string;
   /** Workloads with a pod that is not ready, as `namespace/name`. */
   readonly unready: readonly string[];
 }
@@ -30,7 +30,7 @@ export interface ClusterFacts {
 const unreachable = "unreachable";
 
 /** Reads the cluster. Waits up to `minutes` until it is healthy and no workload is less ready than before. */
-export async function look(
+export async function observeCluster(
   access: Access,
   { minutes, before }: { readonly minutes: number; readonly before?: ClusterFacts },
 ): Promise<ClusterFacts> {
@@ -41,12 +41,12 @@ export async function look(
     if (before === undefined || worse.length === 0 || performance.now() > end) {
       const first = nodes.find(({ isControlPlane }) => isControlPlane)?.address ?? "";
       const waitFlags = [`--wait-timeout=${minutes}m`];
-      const health = askTalos(access, ["-n", first, "health", ...waitFlags], {
+      const health = runTalosctl(access, ["-n", first, "health", ...waitFlags], {
         seconds: minutes * 60 + 30,
       });
       const observed = Promise.all(nodes.map((node) => observeTalos(access, node)));
-      const { isGood, complaint } = await health;
-      return { nodes: await observed, unready, illness: isGood ? "" : lastLineOf(complaint) };
+      const { isGood, errorText: complaint } = await health;
+      return { nodes: await observed, unready, healthError: isGood ? "" : lastLineOf(complaint) };
     }
     await setTimeout(5_000);
   }
@@ -111,9 +111,9 @@ async function observeKubernetes(
 async function list<T>(access: Access, command: readonly string[]): Promise<readonly T[]> {
   let complaint = "";
   for (let attempt = 0; attempt < 10; attempt += 1) {
-    const result = await askKubernetes(access, [...command, "--output=json"]);
+    const result = await runKubectl(access, [...command, "--output=json"]);
     if (result.isGood) return (JSON.parse(result.text) as { readonly items: readonly T[] }).items;
-    complaint = result.complaint;
+    complaint = result.errorText;
     await setTimeout(3_000);
   }
   throw new Error(`kubectl ${command.join(" ")}: ${complaint}`);
@@ -156,7 +156,7 @@ async function observeTalos(access: Access, node: KubernetesNode): Promise<NodeF
   // Retries while a node is busy or has just come back.
   const queryNode = async (...command: readonly string[]) => {
     for (let attempt = 1; ; attempt += 1) {
-      const result = await askTalos(access, ["-n", node.address, ...command]);
+      const result = await runTalosctl(access, ["-n", node.address, ...command]);
       if (result.isGood || attempt === 5) return result;
       await setTimeout(2_000);
     }

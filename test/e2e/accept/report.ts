@@ -1,4 +1,4 @@
-import { judge, type Evidence } from "./evaluate";
+import { evaluate, type Evidence } from "./evaluate";
 import type { ClusterFacts, NodeFacts } from "./observe";
 
 /** The nodes of a cluster, one per line. */
@@ -17,7 +17,7 @@ export function describeNodes({ nodes }: ClusterFacts): string {
 
 /** The findings and the observations, one per line. */
 export function describeFindings(evidence: Evidence): string {
-  const rows = judge(evidence).map(({ what, isGood, detail }) => [
+  const rows = evaluate(evidence).map(({ what, isGood, detail }) => [
     isGood ? "ok" : "WRONG",
     what,
     detail,
@@ -26,7 +26,7 @@ export function describeFindings(evidence: Evidence): string {
 }
 
 /** The report to send in. Every name from the cluster is replaced before it is written. */
-export function describeForOthers(evidence: Evidence): string {
+export function describeAnonymously(evidence: Evidence): string {
   const { before, request, upgrade } = hideNames(evidence);
   const parts = [
     `requested: Talos ${request.talos}, Kubernetes ${request.kubernetes}`,
@@ -73,9 +73,12 @@ function aliases(nodes: readonly NodeFacts[]): Hide {
   return hide;
 }
 
-function hideCluster({ nodes, illness, unready }: ClusterFacts, hide: Hide): ClusterFacts {
+function hideCluster(
+  { nodes, healthError: illness, unready }: ClusterFacts,
+  hide: Hide,
+): ClusterFacts {
   return {
-    illness: illness === "" ? "" : "talosctl health failed",
+    healthError: illness === "" ? "" : "talosctl health failed",
     unready: unready.map((name) => hide("workload", name)),
     nodes: nodes.map((node) => ({
       ...node,

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { askKubernetes, askTalos, endpointsOf, type Access } from "./commands";
+import { runKubectl, runTalosctl, endpointsOf, type Access } from "./commands";
 import type { NodeFacts } from "./observe";
 
 /** What was observed from outside during the upgrade. */
-export interface Seen {
+export interface WatchResult {
   /** Acknowledged writes, and how many of them were missing in the end. */
   readonly writes: number;
   readonly lost: number;
@@ -14,15 +14,15 @@ export interface Seen {
   /** The longest time without an acknowledged write. */
   readonly pauseSeconds: number;
   /** How often the control-plane nodes' etcd was probed, and how many of those probes were inconclusive. */
-  readonly looks: number;
-  readonly blind: number;
+  readonly probes: number;
+  readonly inconclusive: number;
   /** The most control-plane nodes that were down at once, by name. */
   readonly down: readonly string[];
 }
 
 export interface Watching {
   /** Stops, reads back what was written, and deletes it. */
-  finish(): Promise<Seen>;
+  finish(): Promise<WatchResult>;
 }
 
 interface Pace {
@@ -54,7 +54,7 @@ export function startWatching(access: Access, nodes: readonly NodeFacts[]): Watc
       const [pauseSeconds, reading, probing] = await Promise.all([writer.ended, reader, prober]);
       const found = new Set(await readBack(access, writer.label));
       // Also deletes what a killed run left.
-      await askKubernetes(access, [...namespace, "delete", "configmaps", "-l", labelKey]);
+      await runKubectl(access, [...namespace, "delete", "configmaps", "-l", labelKey]);
       return {
         writes: writer.acknowledged.length,
         lost: writer.acknowledged.filter((name) => !found.has(name)).length,
@@ -84,7 +84,7 @@ function writeContinuously(access: Access, pace: Pace) {
         metadata: { name, labels: { [labelKey]: run } },
       });
       const create = [...namespace, "create", "--validate=false", "-f", "-"];
-      const { isGood } = await askKubernetes(access, create, { seconds: 10, input });
+      const { isGood } = await runKubectl(access, create, { seconds: 10, input });
       longest = Math.max(longest, performance.now() - last);
       if (isGood) {
         // Based on the fastest write, so that an outage does not lengthen the interval and look longer itself.
@@ -107,7 +107,7 @@ async function readContinuously(access: Access, pace: Pace, acknowledged: readon
     const newest = acknowledged.at(-1);
     if (newest !== undefined) {
       const get = [...namespace, "get", "configmap", newest, "--output=name"];
-      const { isGood, complaint } = await askKubernetes(access, get, { seconds: 10 });
+      const { isGood, errorText: complaint } = await runKubectl(access, get, { seconds: 10 });
       const isStale = complaint.includes("(NotFound)");
       if (isGood || isStale) reads += 1;
       if (isStale) stale += 1;
@@ -121,7 +121,7 @@ async function readContinuously(access: Access, pace: Pace, acknowledged: readon
 async function readBack(access: Access, label: string): Promise<readonly string[]> {
   const get = [...namespace, "get", "configmaps", "-l", label, "--output=name"];
   for (let attempt = 0; attempt < 20; attempt += 1) {
-    const { isGood, text } = await askKubernetes(access, get);
+    const { isGood, text } = await runKubectl(access, get);
     if (isGood) return text.split("\n").map((line) => line.replace("configmap/", "").trim());
     await setTimeout(5_000);
   }
@@ -150,7 +150,7 @@ async function probeControlPlane(access: Access, pace: Pace, nodes: readonly Nod
     else if (down.length > worst.length) worst = down.map(({ name }) => name);
     await pause(pace);
   }
-  return { looks: probes, blind: inconclusive, down: worst };
+  return { probes, inconclusive, down: worst };
 }
 
 type State = "up" | "down" | "unknown";
@@ -164,10 +164,10 @@ async function statesOf(
   const stateOf = async ({ address }: NodeFacts): Promise<State> => {
     const status = ["-n", address, "etcd", "status"];
     const results = await Promise.all(
-      routes.map((route) => askTalos(access, [...route, ...status])),
+      routes.map((route) => runTalosctl(access, [...route, ...status])),
     );
     if (results.some(({ isGood }) => isGood)) return "up";
-    return results.every(({ isLate }) => isLate) ? "unknown" : "down";
+    return results.every(({ isTimedOut: isLate }) => isLate) ? "unknown" : "down";
   };
   return new Map(
     await Promise.all(nodes.map(async (node) => [node, await stateOf(node)] as const)),

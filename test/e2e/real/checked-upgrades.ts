@@ -3,8 +3,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Context } from "mocha";
 import type { Access } from "../accept/commands";
-import { judge, type Versions } from "../accept/evaluate";
-import { look } from "../accept/observe";
+import { evaluate, type Versions } from "../accept/evaluate";
+import { observeCluster } from "../accept/observe";
 import { startWatching } from "../accept/watch";
 import {
   openEngine,
@@ -15,7 +15,7 @@ import {
 import type { RealCluster } from "./real-cluster";
 
 /** Upgrades a real cluster with `pulumi up`, and checks the result with talosctl and kubectl only. */
-export interface JudgedUpgrades {
+export interface CheckedUpgrades {
   readonly access: Access;
   readonly engine: Engine;
   /** What the provider and the CLI need to reach the cluster and its registry. */
@@ -23,16 +23,16 @@ export interface JudgedUpgrades {
   request(wanted: Versions, settings?: Readonly<Record<string, unknown>>): void;
   up(): StartedCommand;
   /** Runs `upgrade`, and checks the cluster before, during and after it. */
-  judged(wanted: Versions, upgrade: () => Promise<unknown>): Promise<void>;
+  checked(wanted: Versions, upgrade: () => Promise<unknown>): Promise<void>;
 }
 
 /** For `afterEach`: the runner reports a spec only when all its tests have finished, which takes an hour. */
-export function tellOutcome(this: Context): void {
+export function logOutcome(this: Context): void {
   const { state = "", title = "", duration = 0, err } = this.currentTest ?? {};
   console.error(`${state} after ${Math.round(duration / 1_000)} s: ${title}`, err?.message ?? "");
 }
 
-export async function openUpgrades({ directory, registry }: RealCluster): Promise<JudgedUpgrades> {
+export async function openUpgrades({ directory, registry }: RealCluster): Promise<CheckedUpgrades> {
   const access: Access = {
     talosctl: join(directory, "bin", "talosctl"),
     kubectl: join(directory, "bin", "kubectl"),
@@ -71,8 +71,8 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
       });
       return { ...started, ended };
     },
-    judged: async (wanted, upgrade) => {
-      const before = await look(access, { minutes: 5 });
+    checked: async (wanted, upgrade) => {
+      const before = await observeCluster(access, { minutes: 5 });
       const watching = startWatching(access, before.nodes);
       try {
         await upgrade();
@@ -80,11 +80,11 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
         await watching.finish();
         throw error;
       }
-      const after = await look(access, { minutes: 10, before });
+      const after = await observeCluster(access, { minutes: 10, before });
       const seen = await watching.finish();
       const succeeded = { isGood: true, codes: [] };
       const results = { up: succeeded, previewAfterwards: succeeded, minutes: 0, after, seen };
-      const findings = judge({ request: wanted, before, upgrade: results });
+      const findings = evaluate({ request: wanted, before, upgrade: results });
       console.error("observed during the upgrade:", JSON.stringify(seen));
       assert.deepEqual(
         findings.filter(({ isGood }) => !isGood),

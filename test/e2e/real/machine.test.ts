@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { findTalosctl } from "../../../scripts/find-tools";
-import { askAll, requireRecorded } from "../../integration/contract/talos-answers";
+import { queryAll, requireRecorded } from "../../integration/contract/talos-responses";
 import { fail, succeed } from "../../integration/engine/support/engine";
-import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./checked-upgrades";
+import { type CheckedUpgrades, openUpgrades, logOutcome } from "./checked-upgrades";
 import { longestMs, type RealCluster, startRealMachine } from "./real-cluster";
 
 const kubernetes = "1.35.0";
@@ -10,7 +10,7 @@ const kubernetes = "1.35.0";
 describe("pulumi up on a real Talos machine", function () {
   this.timeout(longestMs);
   let machine: RealCluster;
-  let upgrades: JudgedUpgrades;
+  let upgrades: CheckedUpgrades;
   const cleanups: (() => unknown)[] = [];
 
   before(async function () {
@@ -22,7 +22,7 @@ describe("pulumi up on a real Talos machine", function () {
     });
   });
 
-  afterEach(tellOutcome);
+  afterEach(logOutcome);
 
   after(async () => {
     for (const cleanup of cleanups) await cleanup();
@@ -43,19 +43,21 @@ describe("pulumi up on a real Talos machine", function () {
     const { talosconfig: admin } = upgrades.access;
     const talosctl = await findTalosctl("1.13.0");
     const [address] = machine.controlPlanes;
-    requireRecorded(await askAll({ talosctl, admin, reader: admin, nodes: { machine: address } }));
+    requireRecorded(
+      await queryAll({ talosctl, admin, reader: admin, nodes: { machine: address } }),
+    );
   });
 
   it("installs a new Talos in the other boot slot and boots it", async () => {
     request("1.13.4");
-    await upgrades.judged({ talos: "1.13.4", kubernetes }, async () =>
+    await upgrades.checked({ talos: "1.13.4", kubernetes }, async () =>
       succeed(await upgrades.up().ended),
     );
   });
 
   it("reports a fallback to the old slot, and does not retry that image", async () => {
     request("1.13.5");
-    await upgrades.judged({ talos: "1.13.4", kubernetes }, async () => {
+    await upgrades.checked({ talos: "1.13.4", kubernetes }, async () => {
       assert.match(fail(await upgrades.up().ended), /Code: NODE_FELL_BACK$/m);
       assert.match(fail(await upgrades.up().ended), /NODE_FELL_BACK_BEFORE/);
       request("1.13.4");
@@ -65,7 +67,7 @@ describe("pulumi up on a real Talos machine", function () {
 
   it("downgrades Talos", async () => {
     request("1.13.0", "downgrade");
-    await upgrades.judged({ talos: "1.13.0", kubernetes }, async () =>
+    await upgrades.checked({ talos: "1.13.0", kubernetes }, async () =>
       succeed(await upgrades.up().ended),
     );
   });

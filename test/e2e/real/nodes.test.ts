@@ -5,18 +5,18 @@ import { isDeepStrictEqual } from "node:util";
 import { execSync, spawnSync } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
 import type { Versions } from "../accept/evaluate";
-import { type Access, type Answer, askKubernetes, askTalos } from "../accept/commands";
+import { type Access, type CommandResult, runKubectl, runTalosctl } from "../accept/commands";
 import { pdbScenarios, pdbStatusOf } from "../../integration/contract/pdb-scenarios";
-import { askAll, requireRecorded, unknown } from "../../integration/contract/talos-answers";
+import { queryAll, requireRecorded, unknown } from "../../integration/contract/talos-responses";
 import { fail, succeed } from "../../integration/engine/support/engine";
 import { findTalosctl } from "../../../scripts/find-tools";
 import {
   endLanguageHostsOf,
   signalProvider,
-  whenNobodyWorks,
+  whenProviderExits,
 } from "../../integration/engine/support/traces";
 import { program } from "../../unit/cli/run-program";
-import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./checked-upgrades";
+import { type CheckedUpgrades, openUpgrades, logOutcome } from "./checked-upgrades";
 import { longestMs, type RealCluster, startRealNodes } from "./real-cluster";
 import { failClosedWebhook, shop } from "./workloads";
 
@@ -27,7 +27,7 @@ const versions = ["--talos", "1.13.0,1.13.4", "--kubernetes", "1.34.0,1.35.0,1.3
 describe("pulumi up on real Talos nodes", function () {
   this.timeout(longestMs);
   let nodes: RealCluster;
-  let upgrades: JudgedUpgrades;
+  let upgrades: CheckedUpgrades;
   const cleanups: (() => unknown)[] = [];
 
   before(async function () {
@@ -39,7 +39,7 @@ describe("pulumi up on real Talos nodes", function () {
     });
   });
 
-  afterEach(tellOutcome);
+  afterEach(logOutcome);
 
   after(async () => {
     for (const cleanup of cleanups) await cleanup();
@@ -63,25 +63,25 @@ describe("pulumi up on real Talos nodes", function () {
   };
 
   const runOnWorker = (...command: readonly string[]) =>
-    requireSuccess(askTalos(upgrades.access, ["--nodes", nodes.workers.join(), ...command]));
+    requireSuccess(runTalosctl(upgrades.access, ["--nodes", nodes.workers.join(), ...command]));
 
   const checked = (wanted: Versions, upgrade: () => Promise<unknown>) =>
-    withPdbCheck(upgrades.access, () => upgrades.judged(wanted, upgrade));
+    withPdbCheck(upgrades.access, () => upgrades.checked(wanted, upgrade));
 
   const killUpAt = async (line: RegExp): Promise<void> => {
     const { engine, up } = upgrades;
     const killed = up();
-    await killed.said(line);
+    await killed.waitForOutput(line);
     killed.signal("SIGKILL");
     signalProvider({ engine }, "SIGKILL");
     endLanguageHostsOf({ engine });
-    await Promise.all([killed.ended, whenNobodyWorks({ engine })]);
+    await Promise.all([killed.ended, whenProviderExits({ engine })]);
     await engine.cancel("dev");
   };
 
   const interruptUpAt = async (line: RegExp): Promise<string> => {
     const interrupted = upgrades.up();
-    await interrupted.said(line);
+    await interrupted.waitForOutput(line);
     interrupted.signal("SIGINT");
     return fail(await interrupted.ended);
   };
@@ -90,13 +90,13 @@ describe("pulumi up on real Talos nodes", function () {
     const { access } = upgrades;
     const reader = join(nodes.directory, "reader");
     const create = ["config", "new", "--roles", "os:reader", reader];
-    await requireSuccess(askTalos(access, create));
+    await requireSuccess(runTalosctl(access, create));
     const talosctl = await findTalosctl("1.13.0");
     const { talosconfig: admin } = access;
     const [controlPlane] = nodes.controlPlanes;
     const [worker] = nodes.workers;
     requireRecorded(
-      await askAll({ talosctl, admin, reader, nodes: { controlPlane, worker, unknown } }),
+      await queryAll({ talosctl, admin, reader, nodes: { controlPlane, worker, unknown } }),
     );
   });
 
@@ -158,8 +158,8 @@ describe("pulumi up on real Talos nodes", function () {
     const kubectl = async (command: string, objects?: readonly object[]): Promise<string> => {
       const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: objects });
       const args = ["--namespace", namespace, ...command.split(" ")];
-      const result = await askKubernetes(upgrades.access, args, { input, seconds: 600 });
-      assert.ok(result.isGood, result.complaint);
+      const result = await runKubectl(upgrades.access, args, { input, seconds: 600 });
+      assert.ok(result.isGood, result.errorText);
       return result.text;
     };
     await kubectl(`create namespace ${namespace}`);
@@ -234,15 +234,15 @@ describe("pulumi up on real Talos nodes", function () {
 /** Runs `upgrade` next to a Deployment with two replicas and a PDB, and asserts that one is always available. */
 async function withPdbCheck(access: Access, upgrade: () => Promise<void>): Promise<void> {
   const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: [web, budget] });
-  await requireSuccess(askKubernetes(access, ["apply", "-f", "-"], { input }));
+  await requireSuccess(runKubectl(access, ["apply", "-f", "-"], { input }));
   const wait = ["rollout", "status", "deployment", "web"];
-  await requireSuccess(askKubernetes(access, wait, { seconds: 300 }));
+  await requireSuccess(runKubectl(access, wait, { seconds: 300 }));
   const available: number[] = [];
   const stop = new AbortController();
   const watch = async (): Promise<void> => {
     const get = ["get", "deployment", "web", "--output=jsonpath={.status.availableReplicas}"];
     while (!stop.signal.aborted) {
-      const { isGood, text } = await askKubernetes(access, get);
+      const { isGood, text } = await runKubectl(access, get);
       if (isGood) available.push(Number(text));
       await setTimeout(2_000);
     }
@@ -255,8 +255,8 @@ async function withPdbCheck(access: Access, upgrade: () => Promise<void>): Promi
   assert.ok(available.length > 0 && !available.includes(0), `replicas: ${available.join("")}`);
 }
 
-async function requireSuccess(result: Promise<Answer>): Promise<void> {
-  const { isGood, complaint } = await result;
+async function requireSuccess(result: Promise<CommandResult>): Promise<void> {
+  const { isGood, errorText: complaint } = await result;
   assert.ok(isGood, complaint);
 }
 

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Context } from "mocha";
-import { askTalos, type Access } from "../../e2e/accept/commands";
-import { look } from "../../e2e/accept/observe";
+import { runTalosctl, type Access } from "../../e2e/accept/commands";
+import { observeCluster } from "../../e2e/accept/observe";
 import { startWatching } from "../../e2e/accept/watch";
 import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { armFault } from "../../../simulator/cluster/faults";
@@ -92,13 +92,13 @@ describe("accept", function () {
   it("detects two control-plane nodes that are down at once", async () => {
     simulator = await startSimulator({ directory, sim });
     const access = accessTo(simulator);
-    const { nodes } = await look(access, { minutes: 1 });
+    const { nodes } = await observeCluster(access, { minutes: 1 });
     const watching = startWatching(access, nodes);
     const two = nodes.filter(({ isControlPlane }) => isControlPlane).slice(0, 2);
     const clears: (() => void)[] = [];
     for (const { name, address } of two) {
       clears.push(armFault(simulator.sim, { kind: "node-stays-down", node: name }));
-      await askTalos(access, ["-n", address, "reboot", "--wait=false"]);
+      await runTalosctl(access, ["-n", address, "reboot", "--wait=false"]);
     }
     await setTimeout(30_000);
     for (const clear of clears) clear();

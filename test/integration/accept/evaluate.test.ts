@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { judge, type Evidence, type Upgrade } from "../../e2e/accept/evaluate";
+import { evaluate, type Evidence, type Upgrade } from "../../e2e/accept/evaluate";
 import type { ClusterFacts, NodeFacts } from "../../e2e/accept/observe";
-import { describeForOthers } from "../../e2e/accept/report";
+import { describeAnonymously } from "../../e2e/accept/report";
 
 const members = ["1111aaaa cp-secret-1", "2222bbbb cp-secret-2", "3333cccc cp-secret-3"];
 
@@ -25,7 +25,7 @@ function node(index: number, change: Partial<NodeFacts>): NodeFacts {
 function cluster(change: Partial<NodeFacts>, others: Partial<ClusterFacts> = {}): ClusterFacts {
   return {
     nodes: [1, 2, 3].map((index) => node(index, change)),
-    illness: "",
+    healthError: "",
     unready: [],
     ...others,
   };
@@ -47,8 +47,8 @@ const upgrade: Upgrade = {
     reads: 600,
     stale: 0,
     pauseSeconds: 4,
-    looks: 300,
-    blind: 0,
+    probes: 300,
+    inconclusive: 0,
     down: ["cp-secret-2"],
   },
 };
@@ -63,7 +63,7 @@ function evidence(change: Partial<Upgrade>): Evidence {
 }
 
 function failures(change: Partial<Upgrade>): readonly string[] {
-  return judge(evidence(change))
+  return evaluate(evidence(change))
     .filter(({ isGood }) => !isGood)
     .map(({ what, detail }) => `${what}: ${detail}`);
 }
@@ -82,7 +82,7 @@ describe("acceptance checks", () => {
     [{ after: cluster({ ...upgraded, etcd: members.slice(1) }) }, /^after: .*lists as etcd/],
     [{ after: cluster({ ...upgraded, isCordoned: true }) }, /^nodes: cp-secret-1 is cordoned/],
     [{ after: cluster({ ...upgraded, extensions: [] }) }, /^extensions: /],
-    [{ after: cluster(upgraded, { illness: "kubelet is down" }) }, /^after: kubelet is down$/],
+    [{ after: cluster(upgraded, { healthError: "kubelet is down" }) }, /^after: kubelet is down$/],
     [{ after: cluster(upgraded, { unready: ["shop/web"] }) }, /^pods: shop\/web is not ready$/],
     [{ seen: { ...seen, down: ["cp-secret-1", "cp-secret-2"] } }, /^control plane: down at once/],
     [{ seen: { ...seen, lost: 1 } }, /^writes: 1 of 600 are lost$/],
@@ -101,9 +101,9 @@ describe("the shareable report", () => {
   it("contains versions and problems, but no node names, addresses, workloads or extensions", () => {
     const after = cluster(
       { ...upgraded, extensions: [], isCordoned: true },
-      { illness: "192.0.2.1: refused", unready: ["shop/web"] },
+      { healthError: "192.0.2.1: refused", unready: ["shop/web"] },
     );
-    const text = describeForOthers(
+    const text = describeAnonymously(
       evidence({ after, seen: { ...upgrade.seen, down: ["cp-secret-1", "cp-secret-2"] } }),
     );
     assert.match(text, /control-plane-1 .*Talos 1\.13\.0 .*Kubernetes 1\.35\.1/);
@@ -126,7 +126,7 @@ describe("the shareable report", () => {
         etcd: [`1111aaaa ${own}`],
       };
       const nodes = [1, 2].map((index) => node(index, { ...change, name: `marker-${index}` }));
-      return { nodes, illness: own, unready: [`${own}/${own}`] };
+      return { nodes, healthError: own, unready: [`${own}/${own}`] };
     };
     const allFailing: Evidence = {
       request: { talos: "1.13.0-marker", kubernetes: "1.35.1+marker" },
@@ -140,8 +140,8 @@ describe("the shareable report", () => {
         seen: { ...upgrade.seen, lost: 1, stale: 1, down: ["marker-1", "marker-2"] },
       },
     };
-    const text = describeForOthers(allFailing);
-    assert.equal(text.match(/WRONG/g)?.length, judge(allFailing).length, text);
+    const text = describeAnonymously(allFailing);
+    assert.equal(text.match(/WRONG/g)?.length, evaluate(allFailing).length, text);
     assert.doesNotMatch(text, /marker/i);
     assert.match(text, /requested: Talos 1\.13\.0-build-\d, Kubernetes 1\.35\.1-build-\d\n/);
   });

@@ -9,7 +9,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../../../scripts/project-root";
-import { removeFolder } from "../../support/remove-folder";
+import { removeDirectory } from "../../support/remove-directory";
 
 /** The commit of every published package, oldest first. */
 export const releaseCommits = [
@@ -36,7 +36,7 @@ export function buildRelease(commit: string): string | undefined {
   try {
     run("git", "-C", root, "archive", "--output", join(checkout, "source.tar"), commit);
     run("tar", "-xf", "source.tar");
-    removeFolder(join(checkout, "test"));
+    removeDirectory(join(checkout, "test"));
     // Old sources need not type-check against newer dependencies.
     run(process.execPath, join(root, "node_modules/@typescript/native/bin/tsc"), "--noCheck");
     // Some versions of npm run `prepare` despite --ignore-scripts, and it would install and build again.
@@ -46,6 +46,6 @@ export function buildRelease(commit: string): string | undefined {
     renameSync(join(checkout, run("npm", "pack", "--silent").trim()), tarball);
     return tarball;
   } finally {
-    removeFolder(checkout);
+    removeDirectory(checkout);
   }
 }

@@ -7,7 +7,7 @@ import { projectRoot } from "../../../scripts/project-root";
 import { makeProgram, succeed } from "../engine/support/engine";
 import { openStage, runningOn } from "../engine/support/stage";
 import { skipBecause } from "../../support/skip-because";
-import { removeFolder } from "../../support/remove-folder";
+import { removeDirectory } from "../../support/remove-directory";
 import { buildRelease, releaseCommits } from "./build-release";
 
 const secret = "quiet-5f1d";
@@ -39,7 +39,7 @@ describe("upgrading from an earlier release", () => {
   });
 
   after(() => {
-    removeFolder(dir);
+    removeDirectory(dir);
   });
 
   for (const commit of releaseCommits) {

@@ -54,4 +54,4 @@ export type PublicData = [
 ];
 
 /** Where check names, hook variables and the webhook payload come from. */
-export type Sources = [Check, Parameters<typeof hooks.tellWebhooks>[1], typeof hooks];
+export type Sources = [Check, Parameters<typeof hooks.notifyWebhooks>[1], typeof hooks];

@@ -13,8 +13,8 @@ import {
 } from "../../../provider/adapters/kubernetes/kubernetes-leases";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import { readStoredState } from "../../../provider/lifecycle/engine/outputs";
-import { cordonMark } from "../../../provider/model/node";
-import { attemptMark, fallbackMark } from "../../../provider/model/fallback";
+import { cordonAnnotation } from "../../../provider/model/node";
+import { attemptAnnotation, fallbackAnnotation } from "../../../provider/model/fallback";
 import { readAttempt, readFallback } from "../../../provider/lease/fallbacks";
 import { parseRecord, recordText } from "../../../provider/lease/lease-record";
 import {
@@ -88,11 +88,11 @@ describe("data stored by the first release", () => {
   it("keeps the Node annotations", () => {
     const ofRun = read("marks-of-run.json") as Record<string, string>;
     const ofFallback = read("marks-of-fallback.json") as Record<string, string>;
-    assert.deepEqual(Object.keys(ofRun), [cordonMark, attemptMark]);
-    assert.deepEqual(Object.keys(ofFallback), [fallbackMark]);
-    const attempt = ofRun[attemptMark] ?? "";
+    assert.deepEqual(Object.keys(ofRun), [cordonAnnotation, attemptAnnotation]);
+    assert.deepEqual(Object.keys(ofFallback), [fallbackAnnotation]);
+    const attempt = ofRun[attemptAnnotation] ?? "";
     assertKept(JSON.parse(attempt), readAttempt(attempt));
-    const fallback = ofFallback[fallbackMark] ?? "";
+    const fallback = ofFallback[fallbackAnnotation] ?? "";
     assertKept(JSON.parse(fallback), readFallback("demo-worker-1", fallback));
   });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { scheduleObjects } from "../../../components/backup-schedule/schedule-objects";
 import { readScheduleSettings } from "../../../components/backup-schedule/schedule-settings";
-import { allArguments, leastArguments } from "../../unit/components/support/schedule-arguments";
+import { allArguments, minimalArguments } from "../../unit/components/support/schedule-arguments";
 import { openAccess } from "./kubernetes-under-test";
 import { startRealKubernetes } from "./real-kubernetes";
 
@@ -41,7 +41,7 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
   const dryRun = "?dryRun=All&fieldValidation=Strict";
 
   for (const [which, args] of [
-    ["minimal", leastArguments],
+    ["minimal", minimalArguments],
     ["all", allArguments],
   ] as const) {
     const settings = readScheduleSettings("nightly", args);
@@ -80,7 +80,7 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
   it("accepts the namespace that the schedule creates", async () => {
     const { namespace } = scheduleObjects(
       "nightly",
-      readScheduleSettings("nightly", { ...leastArguments, namespace: "made" }),
+      readScheduleSettings("nightly", { ...minimalArguments, namespace: "made" }),
     );
     assert.ok(namespace);
     await create(`/api/v1/namespaces${dryRun}`, namespace);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { objectOf, smallSimulated } from "../../unit/simulator/cluster/fixtures/small-world";
+import { objectOf, smallCluster } from "../../unit/simulator/cluster/fixtures/small-cluster";
 import { type Manifest, pdbScenarios, pdbStatusOf } from "./pdb-scenarios";
 
 function inDefault(manifest: Manifest) {
@@ -9,7 +9,7 @@ function inDefault(manifest: Manifest) {
 describe("the simulator's PodDisruptionBudget status", () => {
   for (const { title, objects, updates, podDisruptionBudget, expected } of pdbScenarios)
     it(`is that of Kubernetes for ${title}`, () => {
-      const { sim, rest } = smallSimulated({ workers: 1, workloads: [] });
+      const { sim, rest } = smallCluster({ workers: 1, workloads: [] });
       for (const object of objects) sim.kubernetes.create(inDefault(object));
       rest();
       for (const object of updates) sim.kubernetes.update(inDefault(object));

@@ -4,8 +4,8 @@ import { runHealthChecks } from "../../../provider/health-checks/run-health-chec
 import type { HealthCheck } from "../../../provider/model/request";
 import type { LeaseContent, LeaseKey, Leases } from "../../../provider/ports/leases";
 import type { ObjectCount } from "../../../provider/ports/object-counts";
-import { recordMark } from "../../../provider/lease/lease";
-import { longestRecord } from "../../../provider/lease/lease-record";
+import { recordAnnotation } from "../../../provider/lease/lease";
+import { maxRecordLength } from "../../../provider/lease/lease-record";
 import type { KubernetesUnderTest } from "./kubernetes-under-test";
 
 /** The access review behavior that the preflight checks rely on. */
@@ -185,7 +185,7 @@ export function leaseContract(leases: () => Leases): void {
   });
 
   it("accepts the longest run record in multi-byte characters", async () => {
-    const annotations = { [recordMark]: "€".repeat(longestRecord) };
+    const annotations = { [recordAnnotation]: "€".repeat(maxRecordLength) };
     const made = await leases().create({ ...key("long"), ...content, annotations });
     assert.deepEqual(made.annotations, annotations);
   });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startSimulator } from "../../../simulator/start-simulator";
 import { findTalosctl } from "../../../scripts/find-tools";
-import { askAll, readRecordedAnswers, unknown, type Answers } from "./talos-answers";
+import { queryAll, readRecordedResponses, unknown, type Responses } from "./talos-responses";
 
 /**
  * Accepted differences from the recording: query, lines and reason. Lines that only the recorded nodes print are
@@ -27,7 +27,7 @@ const acceptedDifferences: readonly (readonly [RegExp, RegExp, string])[] = [
 ];
 
 describe("the simulated Talos", () => {
-  let simulated: Answers;
+  let simulated: Responses;
 
   before(async () => {
     const directory = await mkdtemp(join(tmpdir(), "contract-"));
@@ -37,7 +37,7 @@ describe("the simulated Talos", () => {
     const [controlPlane, worker] = simulator.sim.nodes.values();
     const reader = join(directory, "reader");
     await writeFile(reader, await simulator.sign({ roles: ["os:reader"] }));
-    simulated = await askAll({
+    simulated = await queryAll({
       talosctl: await findTalosctl("1.13.0"),
       admin: simulator.talosconfigPath,
       reader,
@@ -53,7 +53,7 @@ describe("the simulated Talos", () => {
   });
 
   it("prints nothing that real nodes did not print", () => {
-    const recorded = readRecordedAnswers();
+    const recorded = readRecordedResponses();
     const isAccepted = (query: string, line: string) =>
       acceptedDifferences.some(
         ([queryPattern, linePattern]) => queryPattern.test(query) && linePattern.test(line),
@@ -67,7 +67,7 @@ describe("the simulated Talos", () => {
   });
 
   it("responds to every query that real nodes responded to", () => {
-    const silent = Object.entries(readRecordedAnswers())
+    const silent = Object.entries(readRecordedResponses())
       .filter(([query, lines]) => lines.length > 0 && simulated[query]?.length === 0)
       .map(([query]) => query);
     // Only what was pulled for an upgrade is in the simulated store.

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ListObjectsV2Command } from "@aws-sdk/client-s3";
 import { openCipher } from "../../../provider/backup/encryption/age";
-import { manifestEnding } from "../../../provider/backup/file-names";
+import { manifestSuffix } from "../../../provider/backup/file-names";
 import { type BackupManifest, parseManifest } from "../../../provider/backup/manifest";
 import type { LastUpgrade } from "../../../provider/model/state";
 import { type S3Server, startS3Server } from "../../unit/provider/backup/stores/s3-server";
@@ -178,7 +178,7 @@ const forgetfulStore = `
 `;
 
 function manifestIn(dir: string): BackupManifest {
-  const names = readdirSync(dir).filter((name) => name.endsWith(manifestEnding));
+  const names = readdirSync(dir).filter((name) => name.endsWith(manifestSuffix));
   assert.equal(names.length, 1);
   const manifest = parseManifest(readFileSync(join(dir, names[0] ?? ""), "utf8"));
   assert.ok(manifest !== undefined);

@@ -26,7 +26,7 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
       node: "demo-worker-1",
     });
     const up = stage.start("up");
-    const stopping = up.said(/Stopping: /);
+    const stopping = up.waitForOutput(/Stopping: /);
     await whenLogged(stage, ({ node, action }) => node === "demo-worker-1" && action === "down");
     up.signal("SIGINT");
     await stopping;

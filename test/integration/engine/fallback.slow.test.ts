@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { fallbackMark } from "../../../provider/model/fallback";
+import { fallbackAnnotation } from "../../../provider/model/fallback";
 import { armFault } from "../../../simulator/cluster/faults";
 import { nodeAnnotations } from "../../simulation/node-objects";
 import { mutationsOf, openStage, runningOn, type Stage } from "./support/stage";
@@ -10,7 +10,7 @@ describe("engine: a node that fell back", function () {
   let stage: Stage;
   let clearFault: () => void;
   const request = { talosVersion: "1.13.0", upgradeType: "os" };
-  const annotation = () => nodeAnnotations(stage.simulator.sim, node)[fallbackMark];
+  const annotation = () => nodeAnnotations(stage.simulator.sim, node)[fallbackAnnotation];
 
   before(async () => {
     stage = await openStage({ sim: { controlPlanes: 3, workers: 0 } });
@@ -51,7 +51,7 @@ describe("engine: a node that fell back", function () {
     const { kubernetes } = stage.simulator.sim;
     const object = kubernetes.get("Node", undefined, node);
     assert.ok(object);
-    const { [fallbackMark]: _removed, ...annotations } = object.metadata.annotations ?? {};
+    const { [fallbackAnnotation]: _removed, ...annotations } = object.metadata.annotations ?? {};
     kubernetes.update({ ...object, metadata: { ...object.metadata, annotations } });
     const output = await stage.fails("preview");
     assert.match(output, /NODE_FELL_BACK_BEFORE/);

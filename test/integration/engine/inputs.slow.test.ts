@@ -5,7 +5,7 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { projectRoot } from "../../../scripts/project-root";
 import { findTalosctl } from "../../../scripts/find-tools";
-import { removeFolder } from "../../support/remove-folder";
+import { removeDirectory } from "../../support/remove-directory";
 import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
 import { clusterIn, makeProgram, storedCluster } from "./support/engine";
 
@@ -164,7 +164,7 @@ describe("engine: a run of a large cluster that fails early", () => {
   });
 
   after(() => {
-    removeFolder(dir);
+    removeDirectory(dir);
   });
 
   it("exits and stores the partial state, with 500 workers", async () => {

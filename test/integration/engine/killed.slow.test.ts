@@ -9,7 +9,7 @@ import {
   requireProcesses,
   secretDirectoriesOf,
   signalProvider,
-  whenNobodyWorks,
+  whenProviderExits,
   providerProcessesOf,
 } from "./support/traces";
 
@@ -60,7 +60,7 @@ describe("engine: SIGTERM to the provider while no node is down", () => {
     assert.notEqual(holderOf(stage), undefined);
     signalProvider(stage, "SIGTERM");
     const output = fail(await up.ended);
-    await whenNobodyWorks(stage);
+    await whenProviderExits(stage);
     assert.match(output, /The lease kube-system\/pulumi-talos-upgrade is released\./);
     assert.equal(holderOf(stage), undefined);
     assert.deepEqual(secretDirectoriesOf(stage), []);
@@ -91,13 +91,13 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     const up = stage.start("up");
     await whenFirstWorkerIsDown(stage);
     assert.equal(secretDirectoriesOf(stage).length, 1);
-    const stopping = up.said(/Stopping: Pulumi was interrupted/);
+    const stopping = up.waitForOutput(/Stopping: Pulumi was interrupted/);
     up.signal("SIGINT");
     await stopping;
     up.signal("SIGINT");
     const output = fail(await up.ended);
     letBoot();
-    await whenNobodyWorks(stage);
+    await whenProviderExits(stage);
     assert.deepEqual(secretDirectoriesOf(stage), []);
     // Pulumi kills a provider that has not exited within five seconds, and then it prints nothing
     // (sdk/go/common/util/cmdutil/child_unix.go).
@@ -139,7 +139,7 @@ describe("engine: the Pulumi CLI is killed while a node is upgraded", () => {
     up.signal("SIGKILL");
     assert.equal((await up.ended).exitCode, -1);
     assert.notDeepEqual(providerProcessesOf(stage), []);
-    await whenNobodyWorks(stage);
+    await whenProviderExits(stage);
     assert.deepEqual(secretDirectoriesOf(stage), []);
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.12.0"]);
     await assertNothingLeft(stage, { but: ["record"] });

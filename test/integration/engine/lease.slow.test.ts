@@ -61,7 +61,7 @@ describe("engine: the cluster's Lease", () => {
       node: "demo-worker-1",
     });
     const run = stage.start("up");
-    const stopping = run.said(/Stopping: /);
+    const stopping = run.waitForOutput(/Stopping: /);
     await whenLogged(stage, ({ node, action }) => node === "demo-worker-1" && action === "down");
     await execa("node", [program, "stop", "--talosconfig", stage.simulator.talosconfigPath]);
     await stopping;

@@ -14,7 +14,7 @@ import {
   endLanguageHostsOf,
   requireProcesses,
   signalProvider,
-  whenNobodyWorks,
+  whenProviderExits,
 } from "./support/traces";
 
 const programs = "pulumi|kubectl|talosctl|npx|npm|node|etcdctl|etcdutl";
@@ -116,7 +116,7 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     // The node stays down until the command has reached the run.
     const letBoot = armFault(stage.simulator.sim, { kind: "node-stays-down", node });
     const up = startPulumi("pulumi up");
-    const stopping = up.said(/Stopping: /);
+    const stopping = up.waitForOutput(/Stopping: /);
     await whenLogged(stage, (entry) => entry.node === node && entry.action === "down");
     assert.equal((await ours("npx pulumi-talos-upgrade stop --talosconfig <file>")).exitCode, 0);
     await stopping;
@@ -132,7 +132,7 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     await whenLogged(stage, ({ node, action }) => node === "demo-worker-2" && action === "cordon");
     up.signal("SIGKILL");
     signalProvider(stage, "SIGKILL");
-    await Promise.all([up.ended, whenNobodyWorks(stage)]);
+    await Promise.all([up.ended, whenProviderExits(stage)]);
     const lease = await kubectl("kubectl -n kube-system get lease pulumi-talos-upgrade -o yaml");
     assert.match(lease, /talos-upgrade\.pulumi\.com\/run\b.*demo-worker-2/);
     const status = await ours("npx pulumi-talos-upgrade status --talosconfig <file>");

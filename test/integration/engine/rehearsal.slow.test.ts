@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { armFault } from "../../../simulator/cluster/faults";
-import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { clusterIn } from "./support/engine";
 import { mutationsOf, openStage, type Stage } from "./support/stage";
 
@@ -32,7 +32,7 @@ describe("engine: preflight checks in a preview", function () {
     const healthy = await runPreview();
     const codes = healthy.messages.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
     assert.deepEqual(codes, ["(talos-patch-newer)"]);
-    const clear = plantDefect(stage.simulator.sim, {
+    const clear = injectDefect(stage.simulator.sim, {
       kind: "long-grace-period",
       node: worker,
       seconds: 7_200,
@@ -45,9 +45,9 @@ describe("engine: preflight checks in a preview", function () {
 
   it("report all blocking findings at once, with remedies", async () => {
     const clears = [
-      plantDefect(stage.simulator.sim, { kind: "budget-without-disruptions", node: worker }),
-      plantDefect(stage.simulator.sim, { kind: "managed-elsewhere", by: "omni" }),
-      plantDefect(stage.simulator.sim, {
+      injectDefect(stage.simulator.sim, { kind: "budget-without-disruptions", node: worker }),
+      injectDefect(stage.simulator.sim, { kind: "managed-elsewhere", by: "omni" }),
+      injectDefect(stage.simulator.sim, {
         kind: "missing-permission",
         verb: "create",
         resource: "leases",

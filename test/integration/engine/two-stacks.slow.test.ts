@@ -55,7 +55,7 @@ describe("engine: two stacks share a backup directory and run at the same time",
     const fault = { kind: "node-stays-down", node: "demo-worker-1" } as const;
     const letBoot = armFault(stageOf("prod").simulator.sim, fault);
     const [prod, test] = [up("prod"), up("test")];
-    const stopping = prod.said(/Stopping: /);
+    const stopping = prod.waitForOutput(/Stopping: /);
     await whenLogged(
       stageOf("prod"),
       ({ node, action }) => node === "demo-worker-1" && action === "down",

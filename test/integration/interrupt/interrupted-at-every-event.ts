@@ -1,6 +1,6 @@
 import { otherInterruptions } from "../../simulation/interrupts/interruptions";
 import { nameOf, type Row } from "../../simulation/interrupts/rows";
-import { tableTimeoutMs, tellTable } from "../../simulation/interrupts/table";
+import { tableTimeoutMs, runTable } from "../../simulation/interrupts/table";
 
 /**
  * Interrupts these clusters in memory at every event, in every way except `kill -9`, which
@@ -11,7 +11,7 @@ export function interruptedAtEveryEvent(rows: readonly Row[], least: number): vo
     it("the next run resumes, and no invariant is violated", async function () {
       this.timeout(tableTimeoutMs);
       const interruptions = otherInterruptions;
-      await tellTable("other interruptions at every event", { rows, interruptions, least });
+      await runTable("other interruptions at every event", { rows, interruptions, least });
     });
   });
 }

@@ -1,10 +1,10 @@
 import { killed } from "../../simulation/interrupts/interruptions";
 import { rows } from "../../simulation/interrupts/rows";
-import { tableTimeoutMs, tellTable } from "../../simulation/interrupts/table";
+import { tableTimeoutMs, runTable } from "../../simulation/interrupts/table";
 
 describe("interrupt: kill -9 at every event", () => {
   it("the next run resumes, and no invariant is violated", async function () {
     this.timeout(tableTimeoutMs);
-    await tellTable("kill -9 at every event", { rows, interruptions: [killed], least: 1_600 });
+    await runTable("kill -9 at every event", { rows, interruptions: [killed], least: 1_600 });
   });
 });

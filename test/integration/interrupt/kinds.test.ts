@@ -127,7 +127,7 @@ function signalled(name: NodeJS.Signals): Interruption["act"] {
 }
 
 async function interruptTwice(_scene: Scene, run: StartedCommand): Promise<void> {
-  const stopping = run.said(/Stopping: Pulumi was interrupted/);
+  const stopping = run.waitForOutput(/Stopping: Pulumi was interrupted/);
   run.signal("SIGINT");
   await stopping;
   run.signal("SIGINT");

@@ -6,7 +6,7 @@ import { execa } from "execa";
 import { projectRoot } from "../../../scripts/project-root";
 import { succeed } from "../engine/support/engine";
 import { openStage } from "../engine/support/stage";
-import { removeFolder } from "../../support/remove-folder";
+import { removeDirectory } from "../../support/remove-directory";
 
 const program = `
   const pulumi = require("@pulumi/pulumi");
@@ -66,7 +66,7 @@ describe("a user's own Pulumi project", () => {
         assert.match(succeed(await stage.engine.run("dev", ...up)).output, /1 deleted/);
       } finally {
         stage.close();
-        removeFolder(dir);
+        removeDirectory(dir);
       }
     });
   }

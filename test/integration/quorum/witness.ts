@@ -1,6 +1,6 @@
 import type { RealEtcd } from "../../../simulator/processes/real-etcd";
 import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
-import { attemptMark } from "../../../provider/model/fallback";
+import { attemptAnnotation } from "../../../provider/model/fallback";
 import type { Clock } from "../../../provider/ports";
 import type { InProcess } from "../../../simulator/in-process";
 import type { FollowedLeaders, Stage } from "./stage";
@@ -142,7 +142,7 @@ export function watchEngine(
         ...kubernetes,
         annotateNode: async (node, annotations) => {
           await kubernetes.annotateNode(node, annotations);
-          if (typeof annotations[attemptMark] === "string") await onAttempt(node);
+          if (typeof annotations[attemptAnnotation] === "string") await onAttempt(node);
         },
       },
     },

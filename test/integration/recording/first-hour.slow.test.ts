@@ -16,7 +16,7 @@ import { findPulumi, findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import { steady } from "./steady";
 import { openTerminal, type Terminal } from "./terminal";
-import { removeFolder } from "../../support/remove-folder";
+import { removeDirectory } from "../../support/remove-directory";
 
 const program = `const pulumi = require("@pulumi/pulumi");
 const { TalosClusterVersion } = require("pulumi-talos-upgrade");
@@ -80,7 +80,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
   after(() => {
     terminal.close();
     simulator.stop();
-    removeFolder(dir);
+    removeDirectory(dir);
   });
 
   it("matches the recording and upgrades the cluster", async function () {

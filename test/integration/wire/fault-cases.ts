@@ -1,7 +1,7 @@
 import type { ErrorCode } from "../../../provider/errors/catalogue";
 import {
   type CreateClusterOptions,
-  defaultSimulatedOptions,
+  defaultClusterOptions,
 } from "../../../simulator/cluster/create-cluster";
 import type { Fault } from "../../../simulator/cluster/fault";
 
@@ -46,7 +46,7 @@ const ofWorkers: readonly FaultCase[] = [
   {
     fault: { kind: "another-schematic", node: worker },
     end: "NODE_CAME_BACK_DIFFERENT",
-    requestAfter: { schematicId: defaultSimulatedOptions.schematic?.id },
+    requestAfter: { schematicId: defaultClusterOptions.schematic?.id },
   },
   {
     fault: { kind: "maintenance-mode", node: worker },

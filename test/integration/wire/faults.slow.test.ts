@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { armFault } from "../../../simulator/cluster/faults";
-import { announce } from "../../../simulator/cluster/record";
+import { notifyListeners } from "../../../simulator/cluster/record";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { skipBecause } from "../../support/skip-because";
 import { watchOneRun } from "../../simulation/assertions";
@@ -168,7 +168,7 @@ function armWhenDue(sim: SimulatedCluster, { fault, since, lastsMs }: FaultCase)
 
 /** Notifies the simulator's servers that the node has changed. */
 function notifyNodeChanged(sim: SimulatedCluster, fault: FaultCase["fault"]): void {
-  if ("node" in fault) announce(sim, { kind: "node", node: fault.node });
+  if ("node" in fault) notifyListeners(sim, { kind: "node", node: fault.node });
 }
 
 function atAction(sim: SimulatedCluster, action: string, happen: () => void): void {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import {
   type ScheduleObjects,
-  talosFolder,
+  talosDirectory,
 } from "../../../components/backup-schedule/schedule-objects";
 import {
   readScheduleSettings,
@@ -50,7 +50,7 @@ export function layOutPod(
   writeFileSync(join(dir, "talos", "config"), talosconfig, secret);
   writeFileSync(join(dir, "kubeconfig"), kubeconfig, secret);
   const config = configMap.data["backup.yaml"]
-    .replaceAll(talosFolder, join(dir, "talos"))
+    .replaceAll(talosDirectory, join(dir, "talos"))
     .replaceAll(workingDirectory, join(dir, "work"))
     // The service account has a fixed path, which a test cannot use.
     .replace("inCluster: true", `kubeconfigPath: ${join(dir, "kubeconfig")}`);

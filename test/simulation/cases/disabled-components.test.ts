@@ -8,7 +8,7 @@ import { setConfigurationValue } from "../../../simulator/cluster/machine-config
 import { controlPlanesOf } from "../../../simulator/cluster/nodes";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { applyConfiguration } from "../../../simulator/cluster/operations/apply-configuration";
-import { changeAtOnce } from "../../../simulator/cluster/reconcile";
+import { changeAndConverge } from "../../../simulator/cluster/reconcile";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { caseCluster, type CaseCluster } from "./case-cluster";
 
@@ -21,7 +21,7 @@ function edit(
 ): void {
   const live = sim.kubernetes.get(kind, "kube-system", name);
   assert.ok(live);
-  changeAtOnce(sim, () => void write(live));
+  changeAndConverge(sim, () => void write(live));
 }
 
 function addOwnKubeProxy(sim: SimulatedCluster): void {

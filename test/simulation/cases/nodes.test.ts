@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { armFault } from "../../../simulator/cluster/faults";
-import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { openCluster } from "../../../provider/lifecycle/connect/open-cluster";
 import { systemFiles } from "../../../provider/adapters/system/files";
 import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { buildRequest } from "../../support/request-builder";
-import { patientClock } from "../../unit/provider/lifecycle/support/patient-clock";
+import { lenientClock } from "../../unit/provider/lifecycle/support/lenient-clock";
 import { assertRuns } from "../assertions";
 import { simulate } from "../simulate";
 import { caseCluster, type CaseCluster } from "./case-cluster";
@@ -78,7 +78,7 @@ describe("control-plane nodes that never register with Kubernetes", () => {
     const cluster = caseCluster();
     const names = [...cluster.sim.nodes.keys()].filter((name) => name.includes("control-plane"));
     const clears = names.map((node) =>
-      plantDefect(cluster.sim, { kind: "never-registered", node }),
+      injectDefect(cluster.sim, { kind: "never-registered", node }),
     );
     const output = await cluster.preview();
     for (const name of names) assert.ok(output.includes(name), output);
@@ -95,7 +95,7 @@ function withNas(): CaseCluster {
   const cluster = caseCluster();
   const system = "Ubuntu 22.04.5 LTS";
   const nas = { kind: "another-system", name: "nas-01", address: "10.5.0.50", system } as const;
-  plantDefect(cluster.sim, nas);
+  injectDefect(cluster.sim, nas);
   return cluster;
 }
 
@@ -123,7 +123,7 @@ describe("a Node that a machine left behind under its former name", () => {
   it("is reported by the preview, with the machine that has its address and the command to delete it", async () => {
     const cluster = caseCluster();
     const node = "demo-worker-1";
-    const clear = plantDefect(cluster.sim, {
+    const clear = injectDefect(cluster.sim, {
       kind: "left-behind-node",
       node,
       name: "worker-old-1",
@@ -139,7 +139,7 @@ describe("a Node that a machine left behind under its former name", () => {
 
   it("blocks nothing if nothing is pending", async () => {
     const { preview, sim } = caseCluster();
-    plantDefect(sim, { kind: "left-behind-node", node: "demo-worker-1", name: "worker-old-1" });
+    injectDefect(sim, { kind: "left-behind-node", node: "demo-worker-1", name: "worker-old-1" });
     const runs = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
     assert.equal(await preview(runs), "");
   });
@@ -150,7 +150,7 @@ function withPublicAddresses(): CaseCluster {
   const cluster = caseCluster();
   for (const { name, address } of cluster.sim.nodes.values()) {
     const open = address.replace("10.5.", "5.75.");
-    plantDefect(cluster.sim, { kind: "public-address", node: name, address: open });
+    injectDefect(cluster.sim, { kind: "public-address", node: name, address: open });
   }
   return cluster;
 }
@@ -172,7 +172,7 @@ describe("machines whose public address sorts before their private one", () => {
 describe("a cluster whose Talos discovery is unavailable", () => {
   it("is upgraded normally", async () => {
     const cluster = caseCluster();
-    plantDefect(cluster.sim, { kind: "discovery-away" });
+    injectDefect(cluster.sim, { kind: "discovery-away" });
     assert.match(await cluster.preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
     assert.equal((await cluster.up()).kind, "done");
     assert.equal(await cluster.preview(), "");
@@ -182,7 +182,7 @@ describe("a cluster whose Talos discovery is unavailable", () => {
     const cluster = caseCluster();
     const { clock, sim } = cluster;
     clock.after(300_000, () => {
-      const clear = plantDefect(sim, { kind: "discovery-away" });
+      const clear = injectDefect(sim, { kind: "discovery-away" });
       clock.after(600_000, clear);
     });
     assert.equal((await cluster.up()).kind, "done");
@@ -208,7 +208,7 @@ describe("a cluster endpoint that only its nodes can resolve", () => {
   const open = (settings: object = {}) =>
     openCluster(
       buildRequest({ talosconfig: { kind: "path", path: simulator.talosconfigPath }, ...settings }),
-      { clock: patientClock, files: systemFiles },
+      { clock: lenientClock, files: systemFiles },
     );
 
   it("is reported with a remedy, without blaming the Talos API", async () => {

@@ -5,12 +5,12 @@ import { builtInMatrix } from "../../../provider/releases/matrix";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { memoryFiles } from "../../../simulator/in-process/memory-files";
 import { virtualClock } from "../../../simulator/cluster/clocks";
-import { createCluster, defaultSimulatedOptions } from "../../../simulator/cluster/create-cluster";
+import { createCluster, defaultClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { publishCustomBuild } from "../../../simulator/cluster/factory/registry";
 import { changeFactory } from "../../../simulator/cluster/factory/releases";
 import { armFault } from "../../../simulator/cluster/faults";
 import { bundledPatch } from "../../support/releases";
-import { type Place, startProcess } from "../runner/engine-process";
+import { type ProcessOptions, startProcess } from "../runner/engine-process";
 import { newStack, preview, up } from "../runner/pulumi";
 import { talosconfig } from "../runner/stage";
 
@@ -32,7 +32,7 @@ async function upgradeThroughMinor(changes: Properties = {}) {
     ...changes,
   };
   const machine = { files: memoryFiles(), lines: [] as string[], processes: 0 };
-  const launch = (place: Partial<Place> = {}) => {
+  const launch = (place: Partial<ProcessOptions> = {}) => {
     machine.lines = [];
     machine.processes += 1;
     return startProcess({
@@ -48,14 +48,15 @@ async function upgradeThroughMinor(changes: Properties = {}) {
   });
   return {
     ...{ sim, machine, launch, play, request },
-    preview: async (place?: Partial<Place>) =>
+    preview: async (place?: Partial<ProcessOptions>) =>
       (await play(preview(launch(place), newStack(), request))).join("\n"),
-    up: async (place?: Partial<Place>) => (await play(up(launch(place), newStack(), request))).kind,
+    up: async (place?: Partial<ProcessOptions>) =>
+      (await play(up(launch(place), newStack(), request))).kind,
     /** The patches of 1.12 that any node has run. */
     installed: () => patchesIn([...installed].join(" ")),
     findings: (code: string) => machine.lines.filter((line) => line.endsWith(`(${code})`)),
     /** Interrupts the run as soon as the condition holds. */
-    stoppingWhen: (condition: () => boolean): Partial<Place> => ({
+    stoppingWhen: (condition: () => boolean): Partial<ProcessOptions> => ({
       stopSource: (stop) => {
         const listener = (): void => {
           if (condition()) stop({ cause: "cancelled", reason: "Pulumi was interrupted" });
@@ -98,7 +99,7 @@ describe("the Talos patch of an intermediate hop", () => {
   }
 
   it("is one that a mirror has, whatever the factory behind it lists", async () => {
-    const path = `mirror.test/talos/metal-installer/${defaultSimulatedOptions.schematic?.id ?? ""}`;
+    const path = `mirror.test/talos/metal-installer/${defaultClusterOptions.schematic?.id ?? ""}`;
     const cluster = await upgradeThroughMinor({ installerImage: path });
     const contents = { extensions: [], versionSuffix: "", tagSuffix: "" };
     publishCustomBuild(cluster.sim, path, contents);
@@ -143,7 +144,7 @@ describe("the Talos patch of an intermediate hop", () => {
 });
 
 describe("the requests to the factory", () => {
-  const counting = (calls: string[]): Partial<Place> => ({
+  const counting = (calls: string[]): Partial<ProcessOptions> => ({
     isSilent: (call) => {
       if (call.startsWith("factory.")) calls.push(call);
       return false;

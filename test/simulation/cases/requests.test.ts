@@ -11,7 +11,7 @@ import { type Simulator, startSimulator } from "../../../simulator/start-simulat
 import { assertDone, assertRuns } from "../assertions";
 import { simulate } from "../simulate";
 import { buildRequest } from "../../support/request-builder";
-import { patientClock } from "../../unit/provider/lifecycle/support/patient-clock";
+import { lenientClock } from "../../unit/provider/lifecycle/support/lenient-clock";
 import { previewOn } from "./case-cluster";
 
 describe("an upgrade of only one component that is incompatible with the other", () => {
@@ -162,7 +162,7 @@ describe("a kubeconfig that cannot be used", () => {
       talosconfig: { kind: "path", path: simulator.talosconfigPath },
       kubeconfig: { kind: "content", content: stringify(kubeconfig) },
     });
-    const ports = { clock: patientClock, files: systemFiles };
+    const ports = { clock: lenientClock, files: systemFiles };
     const error: unknown = await openCluster(request, ports).then(
       (cluster) => {
         cluster.close();

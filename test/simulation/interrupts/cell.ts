@@ -3,9 +3,9 @@ import { drive, codesOf, pass, type Running } from "../runner/runs";
 import { type Network, openNetwork } from "../runner/failing-ports";
 import { newStack } from "../runner/pulumi";
 import { openStage, type Stage } from "../runner/stage";
-import type { Told } from "../runner/timeline";
+import type { TraceEvent } from "../runner/timeline";
 import { ScenarioFailed } from "../oracle/check-success";
-import { judgeRun, leaseHolders, watchScenario, type ScenarioWatch } from "./check-cell";
+import { checkRun, leaseHolders, watchScenario, type ScenarioWatch } from "./check-cell";
 import { recordEvents, type RecordedEvent } from "./record-events";
 import { scenarioOfRow, type Row } from "./rows";
 
@@ -55,11 +55,11 @@ const pausesMs = [1_000, 120_000] as const;
 const maxRuns = 12;
 
 /** Interrupts the row's run at this event, retries until it succeeds, and checks the result. Throws ScenarioFailed. */
-export async function playCell(
+export async function runCell(
   row: Row,
   interruption: Interruption,
   moment: number,
-  onTrace: (event: Told) => void = () => undefined,
+  onTrace: (event: TraceEvent) => void = () => undefined,
 ): Promise<CellEnd> {
   const stage = await openStage(scenarioOfRow(row), onTrace);
   const watch = watchScenario(stage);
@@ -67,7 +67,7 @@ export async function playCell(
     const { event, isKept } = await runInterrupted(stage, watch, { interruption, moment });
     const isDead = leaseHolders(stage.sim).length > 0 && !isKept;
     const { runs, lines } = await retryUntilDone(stage, watch, moment);
-    watch.judgeEnd({ isKept });
+    watch.checkEnd({ isKept });
     const tookOver = lines.some((line) =>
       /^The lease .* This run (?:takes it over|releases it)/.test(line),
     );
@@ -174,7 +174,7 @@ async function retryUntilDone(
     await pass(stage, pausesMs[runs === 1 ? moment % pausesMs.length : 1] ?? 0);
     const run = watch.start({ name: `next-${runs}`, stack: stage.stack });
     await drive(stage.clock, run.isOver);
-    judgeRun(run, stage.sim);
+    checkRun(run, stage.sim);
     lines.push(...run.lines);
     if (run.outcome?.kind === "done") return { runs, lines };
     stage.trace("end", codesOf(run).join(", "));

@@ -9,7 +9,7 @@ import { cordonedNodes } from "../node-objects";
 import type { Stage } from "../runner/stage";
 import {
   assertReached,
-  assertWhole,
+  assertHealthy,
   invariantOptions,
   ScenarioFailed,
 } from "../oracle/check-success";
@@ -19,7 +19,7 @@ export interface ScenarioWatch {
   /** Starts a `pulumi up` that is watched. */
   readonly start: (start: StartUp) => Running;
   /** Throws ScenarioFailed if anything is wrong after the request was reached. */
-  readonly judgeEnd: (lease: { readonly isKept: boolean }) => void;
+  readonly checkEnd: (lease: { readonly isKept: boolean }) => void;
 }
 
 export function watchScenario(stage: Stage): ScenarioWatch {
@@ -31,13 +31,13 @@ export function watchScenario(stage: Stage): ScenarioWatch {
       watchBackup(sim, start.files ?? stage.files, start.name);
       return startUp(stage, start);
     },
-    judgeEnd: ({ isKept }) => {
+    checkEnd: ({ isKept }) => {
       checker.finish();
       unwatch();
       for (const { invariant, detail, at } of sim.violations)
         throw new ScenarioFailed(`${invariant} at ${at} ms: ${detail}`);
       assertReached(sim, stage.request, [...sim.nodes.keys()]);
-      assertWhole(sim);
+      assertHealthy(sim);
       assertSchedulable(sim);
       assertNothingLeft(sim, isKept ? ["holder", "record"] : []);
       assertUpgradedOnce(stage);
@@ -136,7 +136,7 @@ function isCausedByOtherRun(code: string, { nodes }: SimulatedCluster): boolean 
 }
 
 /** A run that was not interrupted must succeed, or be refused because of another run. */
-export function judgeRun(run: Running, sim: SimulatedCluster): void {
+export function checkRun(run: Running, sim: SimulatedCluster): void {
   const codes = codesOf(run).filter((code) => !isCausedByOtherRun(code, sim));
   if (codes.length === 0) return;
   throw new ScenarioFailed(`${run.name} failed with ${codes.join(", ")}`);

@@ -5,7 +5,7 @@ import type { StopReason } from "../../../provider/ports/external";
 import { drive, codesOf, pass } from "../runner/runs";
 import type { Stage } from "../runner/stage";
 import type { Consequence, Interrupted, Interruption } from "./cell";
-import { assertNothingLeft, assertSchedulable, judgeRun, leaseHolders } from "./check-cell";
+import { assertNothingLeft, assertSchedulable, checkRun, leaseHolders } from "./check-cell";
 
 /** `kill -9` of the provider. */
 export const killed: Interruption = {
@@ -34,7 +34,7 @@ const interruptedTwice: Interruption = {
   name: "SIGINT twice",
   losesState: true,
   strike: ({ run, kill, afterEvents }, { number }) => {
-    run.ask(cancelled);
+    run.requestStop(cancelled);
     afterEvents(number % 6, () => void run.end("SIGINT").then(kill));
     return {};
   },
@@ -62,7 +62,7 @@ function requestStop({ run, stage }: Interrupted, request: StopReason): Conseque
   const { sim } = stage;
   const downs = (): number => sim.log.filter(({ action }) => action === "down").length;
   const before = downs();
-  run.ask(request);
+  run.requestStop(request);
   return {
     judge: () => {
       const codes = codesOf(run).filter((code) => code !== "RUN_STOPPED");
@@ -145,7 +145,7 @@ const secondUp: Interruption = {
       afterwards: () => drive(stage.clock, second.isOver),
       judge: () => {
         assert.equal(run.outcome?.kind, "done", "the first is not disturbed");
-        judgeRun(second, stage.sim);
+        checkRun(second, stage.sim);
       },
     };
   },

@@ -1,6 +1,6 @@
 import { killed } from "./interruptions";
 import { rows } from "./rows";
-import { tableTimeoutMs, tellTable } from "./table";
+import { tableTimeoutMs, runTable } from "./table";
 
 /** Every ninth event. `npm run test:interrupt` takes them all. */
 const every = 9;
@@ -8,7 +8,7 @@ const every = 9;
 describe("kill -9 at every ninth event", () => {
   it("the next run resumes and no invariant is violated", async function () {
     this.timeout(tableTimeoutMs);
-    await tellTable("kill -9 at every ninth event", {
+    await runTable("kill -9 at every ninth event", {
       rows,
       interruptions: [killed],
       least: 150,

@@ -3,7 +3,7 @@ import { recordRun, type Interruption } from "./cell";
 import { otherInterruptions } from "./interruptions";
 import { eventKinds, type EventKind } from "./record-events";
 import { rows } from "./rows";
-import { type Moments, playRow, tableTimeoutMs, tellTable } from "./table";
+import { type Moments, runRow, tableTimeoutMs, runTable } from "./table";
 
 /** Each row meets each interruption, but only at some events. `npm run test:interrupt` takes them all. */
 const every = 151;
@@ -22,7 +22,7 @@ async function interruptAt(
     const event = (await recordRun(row)).find((each) => each.kind === kind);
     if (event === undefined) continue;
     const moments = { first: event.number, every: Number.POSITIVE_INFINITY };
-    const { counts, failures } = await playRow(row, interruption, moments);
+    const { counts, failures } = await runRow(row, interruption, moments);
     return counts.has(kind) ? failures : [...failures, `${interruption.name} not at ${kind}`];
   }
   return [`no run has an event of the kind ${kind}`];
@@ -31,7 +31,7 @@ async function interruptAt(
 describe("other interruptions, at events of every kind", () => {
   it("the next run resumes and no invariant is violated", async function () {
     this.timeout(tableTimeoutMs);
-    const results = await tellTable("other interruptions at some events", {
+    const results = await runTable("other interruptions at some events", {
       rows,
       interruptions: otherInterruptions,
       least: 100,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { playCell, recordRun } from "./cell";
+import { runCell, recordRun } from "./cell";
 import { killed, otherInterruptions } from "./interruptions";
 import { eventKinds } from "./record-events";
 import { type Row, rowNamed, rows } from "./rows";
@@ -12,14 +12,14 @@ describe("a run that is interrupted", () => {
     const events = await recordRun(row);
     for (const kind of eventKinds) {
       const event = events.find((each) => each.kind === kind);
-      if (event !== undefined) await playCell(row, killed, event.number);
+      if (event !== undefined) await runCell(row, killed, event.number);
     }
   });
 
   for (const interruption of otherInterruptions) {
     it(`by ${interruption.name}: the next run resumes and no invariant is violated`, async () => {
       // A run writes few files, and the first of them before it changes anything.
-      const { event } = await playCell(row, interruption, interruption.at === "write" ? 3 : 60);
+      const { event } = await runCell(row, interruption, interruption.at === "write" ? 3 : 60);
       assert.ok(event !== undefined, "the run ended before the event");
     });
   }

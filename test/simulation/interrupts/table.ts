@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type CellEnd, type Interruption, playCell } from "./cell";
+import { type CellEnd, type Interruption, runCell } from "./cell";
 import { nameOf, type Row } from "./rows";
 import { type EventKind, eventKinds } from "./record-events";
 
@@ -17,14 +17,14 @@ interface TablePart {
 }
 
 /** Runs and prints the table. Throws if a cell failed. */
-export async function tellTable(
+export async function runTable(
   title: string,
   { rows, interruptions, least, momentsOf = () => everyMoment }: TablePart,
 ): Promise<readonly TableRow[]> {
   const results: TableRow[] = [];
   for (const [index, row] of rows.entries())
     for (const [column, interruption] of interruptions.entries())
-      results.push(await playRow(row, interruption, momentsOf(index, column)));
+      results.push(await runRow(row, interruption, momentsOf(index, column)));
   process.stdout.write(`${tableLines(title, results).join("\n")}\n`);
   assert.deepEqual(
     results.flatMap(({ failures }) => failures),
@@ -60,7 +60,7 @@ export interface Moments {
 const everyMoment: Moments = { first: 1, every: 1 };
 
 /** Interrupts the row at each of these events. */
-export async function playRow(
+export async function runRow(
   row: Row,
   interruption: Interruption,
   { first, every }: Moments = everyMoment,
@@ -89,7 +89,7 @@ interface Cell {
 async function tryCell(cell: Cell, failures: string[]): Promise<CellEnd | undefined> {
   const { row, interruption, moment } = cell;
   try {
-    return await playCell(row, interruption, moment);
+    return await runCell(row, interruption, moment);
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     failures.push(`${message.replace(/\s+/g, " ")} — ${replayCommand(cell)}`);

@@ -1,7 +1,7 @@
 import type { ErrorCode } from "../../../provider/errors/catalogue";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import type { FaultKind } from "../../../simulator/cluster/fault";
-import type { DeedKind } from "../scenario/scenario";
+import type { ActionKind } from "../scenario/scenario";
 
 /** What can cause a failure. At least one of these must have happened. */
 export interface Causes {
@@ -9,7 +9,7 @@ export interface Causes {
   readonly anywhere: readonly FaultKind[];
   /** Faults that count only on a node that the message names. Without a name, any node counts. */
   readonly onNode: readonly FaultKind[];
-  readonly deeds?: readonly DeedKind[];
+  readonly deeds?: readonly ActionKind[];
   readonly defects?: readonly Defect["kind"][];
   /** Whether an earlier run that was killed can be the cause. */
   readonly killed?: boolean;

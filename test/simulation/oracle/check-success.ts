@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { cordonedNodes } from "../node-objects";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import { cordonMark } from "../../../provider/model/node";
-import { attemptMark, baselineAnnotation, fallbackMark } from "../../../provider/model/fallback";
+import { cordonAnnotation } from "../../../provider/model/node";
+import {
+  attemptAnnotation,
+  baselineAnnotation,
+  fallbackAnnotation,
+} from "../../../provider/model/fallback";
 import type { Degradations } from "../../../simulator/invariants/degradations";
-import { presentName } from "../../../simulator/cluster/factory/schematics";
+import { currentExtensionName } from "../../../simulator/cluster/factory/schematics";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { platformOf } from "../../../simulator/cluster/node/hardware";
 import type { InstalledSystem, SimulatedCluster } from "../../../simulator/cluster/types";
@@ -60,9 +64,9 @@ function assertKeepsSystem(
     assert.equal(`${name} ${running.schematicId ?? "none"}`, `${name} ${created}`);
   }
   const held = schematics.get(running.schematicId ?? "") ?? [];
-  const runs = running.extensions.map((extension) => presentName(extension.name));
+  const runs = running.extensions.map((extension) => currentExtensionName(extension.name));
   const lost = held
-    .map((extension) => presentName(extension.name))
+    .map((extension) => currentExtensionName(extension.name))
     .filter((each) => !runs.includes(each));
   assert.deepEqual(lost, [], `${name} has lost ${lost.join(", ")}`);
 }
@@ -84,10 +88,15 @@ export function assertSound(
   }
 }
 
-const ourAnnotations = [attemptMark, baselineAnnotation, cordonMark, fallbackMark];
+const ourAnnotations = [
+  attemptAnnotation,
+  baselineAnnotation,
+  cordonAnnotation,
+  fallbackAnnotation,
+];
 
 /** Once the faults are over, etcd, nodes and workloads must all be healthy. */
-export function assertWhole(sim: SimulatedCluster): void {
+export function assertHealthy(sim: SimulatedCluster): void {
   for (const { node, isStarted, isLearner, alarms } of sim.etcd.members) {
     assert.ok(
       isStarted && !isLearner && alarms.length === 0,

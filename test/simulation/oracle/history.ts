@@ -1,15 +1,15 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
-import { lockMark } from "../../../provider/model/node";
+import { lockAnnotation } from "../../../provider/model/node";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import type { Scenario } from "../scenario/scenario";
 
 /** The ground truth at the end of a run, independent of what the run reports. */
-export interface Seen {
+export interface GroundTruth {
   readonly sim: SimulatedCluster;
   readonly scenario: Scenario;
   readonly request: Properties;
-  readonly history: Chronicle;
+  readonly history: ClusterHistory;
   /** When the run began, in milliseconds of virtual time. */
   readonly startedAt: number;
   readonly wasKilledBefore: boolean;
@@ -20,7 +20,7 @@ export interface Seen {
 }
 
 /** The history of the simulated cluster, to check our messages against. All times are virtual. */
-export interface Chronicle {
+export interface ClusterHistory {
   /** When a node or an etcd member was last unhealthy. Undefined: never. */
   readonly lastUnhealthyAt: () => number | undefined;
   /** Whether the node, or `etcd`, was unhealthy at any time since then. */
@@ -38,7 +38,7 @@ export interface Chronicle {
 }
 
 /** Starts recording. It observes only the simulated cluster, never the engine's output. */
-export function keepChronicle(sim: SimulatedCluster): Chronicle {
+export function recordHistory(sim: SimulatedCluster): ClusterHistory {
   const unhealthy = new Set<string>();
   let lastUnhealthyAt: number | undefined;
   const unhealthyAt = new Map<string, number>();
@@ -87,7 +87,7 @@ export function keepChronicle(sim: SimulatedCluster): Chronicle {
 
 function isLocked(sim: SimulatedCluster, node: string): boolean {
   const found = internalsOf(sim).store.peek("Node", undefined, node);
-  return found?.metadata.annotations?.[lockMark] !== undefined;
+  return found?.metadata.annotations?.[lockAnnotation] !== undefined;
 }
 
 function isEtcdHealthy({ etcd }: SimulatedCluster): boolean {

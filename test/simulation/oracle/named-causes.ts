@@ -1,18 +1,18 @@
 import { hasCondition } from "../../../simulator/cluster/kubernetes/read-objects";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
-import { beginning } from "../../../simulator/cluster/clocks";
+import { simulationEpoch } from "../../../simulator/cluster/clocks";
 import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
 import { cordonedNodes } from "../node-objects";
 import type { Reason } from "../runner/pulumi";
-import type { Seen } from "./history";
+import type { GroundTruth } from "./history";
 
 /** A run's message may describe the state up to two minutes ago: final checks and clean-up take time. */
 const maxAgeMs = 120_000;
 
 /** Whether the components named in `missing` really run those versions. Undefined if it names none. */
 export function isMissingTrue(
-  { sim, history, deeds }: Seen,
+  { sim, history, deeds }: GroundTruth,
   { values }: Reason,
 ): boolean | undefined {
   const missing = String(values["missing"]);
@@ -51,7 +51,7 @@ function hasMovedSince(sim: SimulatedCluster, name: string, since: number): bool
 
 /** In virtual time, to the second. */
 function createdAt({ creationTimestamp = "" }: KubernetesObject["metadata"]): number {
-  return Date.parse(creationTimestamp) - beginning;
+  return Date.parse(creationTimestamp) - simulationEpoch;
 }
 
 function versionsOf(sim: SimulatedCluster, component: string, name: string): readonly string[] {
@@ -88,8 +88,8 @@ interface PodSpec {
 }
 
 /** Whether the failure that `talosctl health` reported is real. Undefined if it names no known check. */
-export function isHealthAnswerTrue(
-  { scenario, sim, history }: Seen,
+export function isHealthFailureReal(
+  { scenario, sim, history }: GroundTruth,
   { values }: Reason,
 ): boolean | undefined {
   const since = sim.clock.now() - maxAgeMs;

@@ -8,8 +8,8 @@ import type { Reason } from "../runner/pulumi";
 import { generateScenario } from "../scenario/generate-scenario";
 import { neverInSimulation } from "./causes";
 import { truths } from "./true-reasons";
-import { keepChronicle, type Seen } from "./history";
-import { isHealthAnswerTrue, isMissingTrue } from "./named-causes";
+import { recordHistory, type GroundTruth } from "./history";
+import { isHealthFailureReal, isMissingTrue } from "./named-causes";
 
 describe("reasons for which a simulated run may end", () => {
   it("every error code has a predicate, or a reason why no simulated run ends with it", () => {
@@ -18,10 +18,10 @@ describe("reasons for which a simulated run may end", () => {
   });
 });
 
-function observe(change: (sim: SimulatedCluster) => void = () => undefined): Seen {
+function observe(change: (sim: SimulatedCluster) => void = () => undefined): GroundTruth {
   const clock = virtualClock();
   const sim = createCluster({ kubernetesVersion: "1.34.1" }, clock);
-  const history = keepChronicle(sim);
+  const history = recordHistory(sim);
   clock.advance(600_000);
   change(sim);
   clock.advance(60_000);
@@ -72,11 +72,11 @@ describe("isHealthFailureReal", () => {
   );
 
   it("holds only for the node that is named", () => {
-    assert.equal(isHealthAnswerTrue(observe(), unready), false);
+    assert.equal(isHealthFailureReal(observe(), unready), false);
     const notReady = (node: string) => (sim: SimulatedCluster) =>
       void armFault(sim, { kind: "kubelet-not-ready", node });
-    assert.equal(isHealthAnswerTrue(observe(notReady("demo-worker-2")), unready), false);
-    assert.equal(isHealthAnswerTrue(observe(notReady("demo-worker-1")), unready), true);
+    assert.equal(isHealthFailureReal(observe(notReady("demo-worker-2")), unready), false);
+    assert.equal(isHealthFailureReal(observe(notReady("demo-worker-1")), unready), true);
   });
 
   it("holds for diagnostics, cordons and etcd members only if they exist", () => {
@@ -84,19 +84,19 @@ describe("isHealthFailureReal", () => {
     const cordoned = healthFailure("schedulable: some nodes are not schedulable: [demo-worker-1]");
     const members = healthFailure("etcd members to be consistent: 1 etcd members are not started");
     for (const failure of [diagnostics, cordoned, members])
-      assert.equal(isHealthAnswerTrue(observe(), failure), false);
+      assert.equal(isHealthFailureReal(observe(), failure), false);
     const withDiagnostic = observe(({ nodes }) =>
       nodes.get("demo-worker-1")?.diagnostics.push({ message: "a problem", details: [] }),
     );
-    assert.equal(isHealthAnswerTrue(withDiagnostic, diagnostics), true);
+    assert.equal(isHealthFailureReal(withDiagnostic, diagnostics), true);
     const byHuman = observe((sim) => {
       armFault(sim, { kind: "operator-cordons", node: "demo-worker-1" });
     });
-    assert.equal(isHealthAnswerTrue(byHuman, cordoned), true);
+    assert.equal(isHealthFailureReal(byHuman, cordoned), true);
     const learner = observe((sim) => {
       armFault(sim, { kind: "etcd-learner", node: "demo-control-plane-2" });
     });
-    assert.equal(isHealthAnswerTrue(learner, members), true);
-    assert.equal(isHealthAnswerTrue(observe(), healthFailure("coredns: exit code 1")), undefined);
+    assert.equal(isHealthFailureReal(learner, members), true);
+    assert.equal(isHealthFailureReal(observe(), healthFailure("coredns: exit code 1")), undefined);
   });
 });

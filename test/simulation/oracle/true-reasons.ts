@@ -4,16 +4,16 @@ import type { ErrorCode } from "../../../provider/errors/catalogue";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import { isSupportedPair } from "../../../simulator/invariants/versions";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
-import { volumeCopies } from "../../../simulator/cluster/kubernetes/longhorn";
+import { volumeReplicas } from "../../../simulator/cluster/kubernetes/longhorn";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { Reason } from "../runner/pulumi";
 import { causesOf, type Causes } from "./causes";
-import { isHealthAnswerTrue, isMissingTrue } from "./named-causes";
+import { isHealthFailureReal, isMissingTrue } from "./named-causes";
 import { isWithin, ScenarioFailed } from "./check-success";
-import type { Seen } from "./history";
+import type { GroundTruth } from "./history";
 
 /** Whether the reported reason holds in the simulated cluster. */
-type Truth = (seen: Seen, reason: Reason) => boolean;
+type Truth = (seen: GroundTruth, reason: Reason) => boolean;
 
 /**
  * When each refusal or failure is justified, according to the simulated cluster's history rather than our snapshot.
@@ -54,7 +54,8 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   CLUSTER_UNREACHABLE: wasUnhealthyOrCaused,
   CLUSTER_EMPTY: wasUnhealthyOrCaused,
   ETCD_WITHOUT_LEADER: wasUnhealthyOrCaused,
-  HEALTH_CHECK_FAILED: (seen, reason) => isHealthAnswerTrue(seen, reason) ?? isCaused(seen, reason),
+  HEALTH_CHECK_FAILED: (seen, reason) =>
+    isHealthFailureReal(seen, reason) ?? isCaused(seen, reason),
   CHECKS_FAILED: wasUnhealthyOrCaused,
   CLUSTER_CALL_FAILED: wasUnhealthyOrCaused,
   CLUSTER_NOT_OBSERVABLE: wasUnhealthyOrCaused,
@@ -78,7 +79,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     scenario.care !== undefined &&
     scenario.care.closed.from <= sim.clock.now() &&
     scenario.care.closed.to >= startedAt,
-  STORAGE_NOT_READY: ({ sim }) => volumeCopies(sim).some(({ failedAt }) => failedAt !== ""),
+  STORAGE_NOT_READY: ({ sim }) => volumeReplicas(sim).some(({ failedAt }) => failedAt !== ""),
   LEASE_TAKEOVER_UNSAFE: (seen, reason) =>
     (seen.wasKilledBefore || seen.deeds.has("broken-lease")) && wasUnhealthyOrCaused(seen, reason),
   LEASE_UNPROVEN: wasUnhealthyOrCaused,
@@ -143,7 +144,7 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
 /** Throws ScenarioFailed if a run fails although nothing went wrong. Pods that cannot be evicted need no cause. */
 export function requireCause(
   reasons: readonly Reason[],
-  { scenario, fired, deeds, wasKilledBefore }: Seen,
+  { scenario, fired, deeds, wasKilledBefore }: GroundTruth,
 ): void {
   const isQuiet = scenario.defects.length === 0 && fired.size === 0 && deeds.size === 0;
   if (!isQuiet || wasKilledBefore) return;
@@ -156,7 +157,7 @@ export function requireCause(
 }
 
 /** Throws ScenarioFailed if the reason is not true in the simulated cluster. */
-export function requireTrue(reason: Reason, seen: Seen): void {
+export function requireTrue(reason: Reason, seen: GroundTruth): void {
   const truth = truths[reason.code as ErrorCode] ?? truthsOfFindings[reason.code];
   if (truth === undefined) {
     throw new ScenarioFailed(`no run may end with ${reason.code}: ${reason.text}`);
@@ -189,7 +190,10 @@ export function isLasting(reason: Pick<Reason, "code">, sim: SimulatedCluster): 
 }
 
 /** The operator pressed Ctrl-C, the deadline has passed, or the maintenance window has closed. */
-function isStopJustified({ request, sim, history, startedAt }: Seen, { text }: Reason): boolean {
+function isStopJustified(
+  { request, sim, history, startedAt }: GroundTruth,
+  { text }: Reason,
+): boolean {
   const { runSeconds } = (request["timeouts"] ?? {}) as { readonly runSeconds?: number };
   const isOver = runSeconds !== undefined && sim.clock.now() - startedAt >= runSeconds * 1_000;
   if (text.includes("maintenance window")) return !isWithin(request, sim.clock.now());
@@ -202,7 +206,7 @@ function isStopJustified({ request, sim, history, startedAt }: Seen, { text }: R
  * Whether a control-plane node needs the legacy upgrade call: Talos before 1.13, now or on the way (v1.13.0
  * hack/release.toml), or own kernel arguments.
  */
-function takesLegacyCall({ request, sim: { options, nodes } }: Seen): boolean {
+function takesLegacyCall({ request, sim: { options, nodes } }: GroundTruth): boolean {
   return (
     semver.lt(options.talosVersion, "1.13.0") ||
     semver.satisfies(String(request["talosVersion"]), "<1.12.0") ||
@@ -212,7 +216,7 @@ function takesLegacyCall({ request, sim: { options, nodes } }: Seen): boolean {
 }
 
 /** The only member that answers may leave one member out of its list. */
-function isMemberUnlisted({ fired }: Seen): boolean {
+function isMemberUnlisted({ fired }: GroundTruth): boolean {
   return fired.has("etcd-lists-differ");
 }
 
@@ -229,7 +233,7 @@ function namedHazards(text: string): readonly string[] {
   return [...list.matchAll(/"([^"]+)"/g)].map(([, name = ""]) => name);
 }
 
-function isDowngrade({ request, sim }: Seen): boolean {
+function isDowngrade({ request, sim }: GroundTruth): boolean {
   const { talosVersion, kubernetesVersion } = request;
   const runs = [...sim.nodes.values()];
   return (
@@ -247,19 +251,19 @@ function kubernetesIn({ options }: SimulatedCluster, request: Properties): strin
   );
 }
 
-function isAnyLocked({ deeds, scenario }: Seen): boolean {
+function isAnyLocked({ deeds, scenario }: GroundTruth): boolean {
   const locks = (scenario.deeds ?? []).some(
     ({ deed }) => deed.kind === "lock" || (deed.kind === "keep-node" && deed.by === "lock"),
   );
   return locks && (deeds.has("lock") || deeds.has("keep-node"));
 }
 
-function wasUnhealthyOrCaused(seen: Seen, reason: Reason): boolean {
+function wasUnhealthyOrCaused(seen: GroundTruth, reason: Reason): boolean {
   return wasUnhealthy(seen) || isCaused(seen, reason);
 }
 
 /** Whether one of the code's causes occurred, on the named node if the table requires that. */
-function isCaused(seen: Seen, reason: Reason): boolean {
+function isCaused(seen: GroundTruth, reason: Reason): boolean {
   const causes = (causesOf as Partial<Record<string, Causes>>)[reason.code];
   if (causes === undefined) return false;
   const { scenario, fired, deeds } = seen;
@@ -284,25 +288,25 @@ function namedNodes({ values, text }: Reason): readonly string[] {
   return [...new Set([...text.matchAll(/\bdemo-[a-z-]+-\d+/g)].map(([name]) => name))];
 }
 
-function isUnhealthy({ history, sim }: Seen): boolean {
+function isUnhealthy({ history, sim }: GroundTruth): boolean {
   const at = history.lastUnhealthyAt();
   return at !== undefined && sim.clock.now() - at < 300_000;
 }
 
-function wasUnhealthy({ history, startedAt }: Seen): boolean {
+function wasUnhealthy({ history, startedAt }: GroundTruth): boolean {
   const at = history.lastUnhealthyAt();
   return at !== undefined && at >= startedAt;
 }
 
-function hasDefect({ scenario }: Seen, kinds: readonly Defect["kind"][]): boolean {
+function hasDefect({ scenario }: GroundTruth, kinds: readonly Defect["kind"][]): boolean {
   return scenario.defects.some(({ kind }) => kinds.includes(kind));
 }
 
-function hasEtcdDefect(seen: Seen): boolean {
+function hasEtcdDefect(seen: GroundTruth): boolean {
   return hasDefect(seen, ["etcd-alarm", "etcd-learner", "differing-member-list", "missing-member"]);
 }
 
-function isEtcdAtFault(seen: Seen): boolean {
+function isEtcdAtFault(seen: GroundTruth): boolean {
   const hasFired = [...seen.fired].some(
     (kind) => kind.startsWith("etcd-") || kind.startsWith("apid-"),
   );
@@ -310,7 +314,7 @@ function isEtcdAtFault(seen: Seen): boolean {
 }
 
 /** Whether the drain setting that the text names really refuses. */
-function isRefusedBySetting({ request }: Seen, { text }: Reason): boolean {
+function isRefusedBySetting({ request }: GroundTruth, { text }: Reason): boolean {
   const [, setting = ""] = /drain\.(barePods|localData)/.exec(text) ?? [];
   const drain = { barePods: "refuse", ...((request["drain"] ?? {}) as Properties) } as Properties;
   return (
@@ -341,7 +345,7 @@ function otherSchedulableNodes(
 }
 
 /** Whether one of the named PDBs exists, or existed until its action ended. */
-function hasNamedPdb({ sim, deeds }: Seen, { text }: Reason): boolean {
+function hasNamedPdb({ sim, deeds }: GroundTruth, { text }: Reason): boolean {
   const pdbs = sim.kubernetes.list("PodDisruptionBudget");
   const isThere = pdbs.some(({ metadata }) =>
     text.includes(`${metadata.namespace ?? "default"}/${metadata.name}`),
@@ -349,12 +353,12 @@ function hasNamedPdb({ sim, deeds }: Seen, { text }: Reason): boolean {
   return isThere || (deeds.has("budget") && text.includes("/also-"));
 }
 
-function hasPdb({ sim }: Seen): boolean {
+function hasPdb({ sim }: GroundTruth): boolean {
   return sim.kubernetes.list("PodDisruptionBudget").length > 0;
 }
 
 /** Whether the node does not run the image that was requested last. */
-function lacksRequestedImage({ sim, history }: Seen, { values }: Reason): boolean {
+function lacksRequestedImage({ sim, history }: GroundTruth, { values }: Reason): boolean {
   const node = sim.nodes.get(String(values["node"]));
   if (node === undefined) return false;
   if (typeof values["image"] === "string") return values["image"] !== node.running.image;

@@ -18,7 +18,7 @@ import {
 } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { placeReplicas } from "../../../simulator/cluster/kubernetes/deployments";
-import { changeAtOnce } from "../../../simulator/cluster/reconcile";
+import { changeAndConverge } from "../../../simulator/cluster/reconcile";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { CaseCluster } from "../cases/case-cluster";
@@ -114,7 +114,7 @@ export async function upgrade(
 /** Adds a Deployment in `default` with a pod on each of the nodes. */
 export function placeWorkload(sim: SimulatedCluster, name: string, nodes: readonly string[]): void {
   const options = { namespace: "default", name, image: pauseImage, replicas: nodes.length };
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     const deployment = internalsOf(sim).store.create(workloadObject("Deployment", options));
     placeReplicas(
       sim,

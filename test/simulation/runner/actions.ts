@@ -1,17 +1,17 @@
-import { lockMark } from "../../../provider/model/node";
+import { lockAnnotation } from "../../../provider/model/node";
 import { memberOf, moveLeaderTo } from "../../../simulator/cluster/etcd/membership";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
 import { joinWorker } from "../../../simulator/cluster/node/join-and-leave";
 import { actAs } from "../../../simulator/cluster/record";
-import { barePod, plantObjects } from "../../../simulator/cluster/defects/workload-defects";
+import { barePod, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 import { internalsOf, requestReconcile } from "../../../simulator/cluster/internals";
 import { setService } from "../../../simulator/cluster/node/services";
 import { ClusterError } from "../../../simulator/cluster/cluster-error";
-import type { Deed } from "../scenario/scenario";
+import type { ExternalAction } from "../scenario/scenario";
 
 /** Actions that target our processes rather than the cluster. */
-export interface Hands {
+export interface ProcessControls {
   /** Starts the same upgrade from another directory. It waits this long for the lease. */
   readonly startAnother: (waitSeconds: number) => void;
   /** Presses Ctrl-C once for the running process. */
@@ -23,10 +23,17 @@ type Undo = () => void;
 
 const noUndo: Undo = () => undefined;
 
-type ActionOf<Kind extends Deed["kind"]> = Extract<Deed, { readonly kind: Kind }>;
+type ActionOf<Kind extends ExternalAction["kind"]> = Extract<
+  ExternalAction,
+  { readonly kind: Kind }
+>;
 
 /** Performs the action now, or as soon as Kubernetes accepts it: other clients get the same errors as we do. */
-export function doDeed(sim: SimulatedCluster, action: Deed, controls: Hands): Undo {
+export function performAction(
+  sim: SimulatedCluster,
+  action: ExternalAction,
+  controls: ProcessControls,
+): Undo {
   switch (action.kind) {
     case "lock":
       return lock(sim, action.node, action.reason);
@@ -66,10 +73,10 @@ export function doDeed(sim: SimulatedCluster, action: Deed, controls: Hands): Un
 }
 
 function lock(sim: SimulatedCluster, node: string, reason: string): Undo {
-  const giveUp = annotate(sim, node, { [lockMark]: reason });
+  const giveUp = annotate(sim, node, { [lockAnnotation]: reason });
   return () => {
     giveUp();
-    annotate(sim, node, { [lockMark]: undefined });
+    annotate(sim, node, { [lockAnnotation]: undefined });
   };
 }
 
@@ -112,7 +119,7 @@ function resistCordon(sim: SimulatedCluster, { node, by, afterMs }: ActionOf<"ke
   const react = (): void => {
     const giveUp =
       by === "lock"
-        ? annotate(sim, node, { [lockMark]: "it is needed now" })
+        ? annotate(sim, node, { [lockAnnotation]: "it is needed now" })
         : changeNode(sim, node, (found) => ({
             ...found,
             spec: { ...(found.spec as object), unschedulable: false },
@@ -128,7 +135,7 @@ function resistCordon(sim: SimulatedCluster, { node, by, afterMs }: ActionOf<"ke
   return () => {
     sim.listeners.delete(onChange);
     for (const timer of timers) timer.cancel();
-    if (by === "lock") annotate(sim, node, { [lockMark]: undefined });
+    if (by === "lock") annotate(sim, node, { [lockAnnotation]: undefined });
   };
 }
 
@@ -195,20 +202,20 @@ const program = "another program";
 
 /** A second PDB for the pods of a workload. */
 function addPdb(sim: SimulatedCluster, { workload, minAvailable }: ActionOf<"budget">): Undo {
-  return plantObjects(sim, [pdb({ name: `also-${workload}`, app: workload, minAvailable })]);
+  return injectObjects(sim, [pdb({ name: `also-${workload}`, app: workload, minAvailable })]);
 }
 
 /** A running pod without a controller. */
 function addBarePod(sim: SimulatedCluster, node: string): Undo {
   const machine = sim.nodes.get(node);
   if (machine === undefined) return () => undefined;
-  return plantObjects(sim, [barePod(`by-hand-${node}`, machine)]);
+  return injectObjects(sim, [barePod(`by-hand-${node}`, machine)]);
 }
 
 /** A controller keeps a pod on the node, bypassing the scheduler. The pod's PDB allows every eviction. */
 function recreatePod(sim: SimulatedCluster, { node, everyMs }: ActionOf<"sticky-pod">): Undo {
   const name = `sticky-${node}`;
-  const clear = plantObjects(sim, [pdb({ name, app: name, minAvailable: 0 })]);
+  const clear = injectObjects(sim, [pdb({ name, app: name, minAvailable: 0 })]);
   let timer: { cancel(): void } | undefined;
   let number = 0;
   const reconcile = (): void => {

@@ -40,7 +40,7 @@ import {
 } from "./failing-ports";
 
 /** The environment of a process: the simulated cluster, and a disk that outlives the process. */
-export interface Place {
+export interface ProcessOptions {
   readonly sim: SimulatedCluster;
   readonly files: MemoryFiles;
   readonly talosctlVersion?: string;
@@ -76,7 +76,7 @@ export interface EngineProcess {
 export const programDirectory = realpathSync(process.cwd());
 
 /** Starts the real lifecycle on ports in memory. */
-export function startProcess(options: Place): EngineProcess {
+export function startProcess(options: ProcessOptions): EngineProcess {
   const { sim, files, onLine } = options;
   const lifeline = createLifeline(sim);
   let isDead = false;
@@ -125,7 +125,7 @@ function portsOf(
 function inMemoryDependencies(
   ports: EnginePorts,
   images: Parameters<typeof preflightUpgrade>[1]["images"],
-  { name: runId, stopSource: source, beforeEnd, readOwnPod }: Place,
+  { name: runId, stopSource: source, beforeEnd, readOwnPod }: ProcessOptions,
 ): Dependencies {
   const withTalosctl: Dependencies["withTalosctl"] = (_options, work) => work(ports.talosctl);
   const { clock, files, reporter } = ports;

@@ -6,7 +6,7 @@ import { virtualClock } from "../../../simulator/cluster/clocks";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { scenarioOf } from "../scenario/scenario";
 import { mortal, openNetwork, severable } from "./failing-ports";
-import { playProcess } from "./runs";
+import { runProcess } from "./runs";
 import { openStage } from "./stage";
 import { up } from "./pulumi";
 
@@ -74,7 +74,7 @@ describe("a process that is killed", () => {
   it("does nothing to the cluster after the event at which it dies", async () => {
     const stage = await openStage(scenario);
     // Around this event the first node is asked to upgrade. It may still accept a request that it has received.
-    const killed = await playProcess(stage, {
+    const killed = await runProcess(stage, {
       killAt: 1_300,
       work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
     });

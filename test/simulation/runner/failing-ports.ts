@@ -6,7 +6,7 @@ import {
   type CommandResult,
 } from "../../../provider/ports";
 import { FileError } from "../../../provider/ports/file-error";
-import { NoAnswer } from "../../../provider/ports/waiting";
+import { ResponseTimeoutError } from "../../../provider/ports/waiting";
 import type { InProcess } from "../../../simulator/in-process";
 
 /** Whether a process of ours still lives. It can be killed at any call. */
@@ -67,7 +67,7 @@ export function withSilentCalls<Port extends object>(
 
 async function silence(clock: Clock, name: string, [path]: readonly unknown[]): Promise<never> {
   await clock.sleep(timeoutMs);
-  const reason = new NoAnswer(timeoutMs);
+  const reason = new ResponseTimeoutError(timeoutMs);
   if (name === "files") throw new FileError("use", String(path), reason);
   throw new PortError({ kind: "unreachable", message: reason.message });
 }

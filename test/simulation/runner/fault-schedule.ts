@@ -1,29 +1,29 @@
 import type { ReportedLine } from "../../../simulator/in-process";
 import { armFault } from "../../../simulator/cluster/faults";
 import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
-import type { DeedKind, Occasion, Scenario } from "../scenario/scenario";
-import { doDeed, type Hands } from "./actions";
-import type { Tell } from "./timeline";
+import type { ActionKind, Trigger, Scenario } from "../scenario/scenario";
+import { performAction, type ProcessControls } from "./actions";
+import type { Trace } from "./timeline";
 
 /** Starts the faults and external actions of a scenario when their triggers fire. */
 export interface FaultSchedule {
   /** Takes a line that one of our processes printed. */
-  readonly hear: (text: string, kind: ReportedLine["kind"]) => void;
+  readonly onLine: (text: string, kind: ReportedLine["kind"]) => void;
   /** Counts an event of our processes. */
   readonly count: () => void;
   /** Whether an action of this kind is in effect. */
-  readonly stands: (kind: DeedKind) => boolean;
+  readonly isActive: (kind: ActionKind) => boolean;
   /** Kinds of the actions that have begun so far. */
-  readonly done: ReadonlySet<DeedKind>;
+  readonly done: ReadonlySet<ActionKind>;
   /** Ends all faults and actions. Those that have not begun never will. */
-  readonly calm: () => void;
+  readonly endAll: () => void;
 }
 
 /** A fault or an action that waits for its trigger. */
 interface Planned {
-  readonly begins: Occasion;
+  readonly begins: Trigger;
   readonly lastsMs: number | undefined;
-  readonly deed: DeedKind | undefined;
+  readonly deed: ActionKind | undefined;
   readonly words: string;
   /** Returns the function that undoes it. */
   readonly begin: () => () => void;
@@ -32,10 +32,10 @@ interface Planned {
 export function scheduleFaults(
   sim: SimulatedCluster,
   scenario: Scenario,
-  { trace, controls }: { readonly trace: Tell; readonly controls: Hands },
+  { trace, controls }: { readonly trace: Trace; readonly controls: ProcessControls },
 ): FaultSchedule {
   const planned = plannedIn(sim, scenario, controls);
-  const done = new Set<DeedKind>();
+  const done = new Set<ActionKind>();
   let lines = 0;
   let events = 0;
   const counts = new Map<string, number>();
@@ -93,13 +93,13 @@ export function scheduleFaults(
   };
   return {
     done,
-    stands: (kind) => [...clears.keys()].some(({ deed }) => deed === kind),
+    isActive: (kind) => [...clears.keys()].some(({ deed }) => deed === kind),
     count: () => {
       events += 1;
       for (const each of [...waiting])
         if (each.begins.kind === "event" && each.begins.number === events) arm(each);
     },
-    hear: (text, kind) => {
+    onLine: (text, kind) => {
       matchText(text);
       if (kind !== "info" || !text.endsWith(".")) return;
       lines += 1;
@@ -107,7 +107,7 @@ export function scheduleFaults(
         if (each.begins.kind === "line" && each.begins.number === lines) arm(each);
       }
     },
-    calm: () => {
+    endAll: () => {
       sim.listeners.delete(onChange);
       for (const timer of timers) timer.cancel();
       waiting.clear();
@@ -119,7 +119,7 @@ export function scheduleFaults(
 function plannedIn(
   sim: SimulatedCluster,
   { faults, deeds = [] }: Scenario,
-  controls: Hands,
+  controls: ProcessControls,
 ): readonly Planned[] {
   return [
     ...faults.map(({ fault, begins, lastsMs }) => ({
@@ -134,7 +134,7 @@ function plannedIn(
       lastsMs,
       deed: deed.kind,
       words: JSON.stringify(deed),
-      begin: () => doDeed(sim, deed, controls),
+      begin: () => performAction(sim, deed, controls),
     })),
   ];
 }

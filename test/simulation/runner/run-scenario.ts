@@ -4,30 +4,30 @@ import { attachChecker, invariants } from "../../../simulator/invariants";
 import { cordonStateRestored } from "../../../simulator/invariants/conduct";
 import {
   allDegradations,
-  followDegradations,
+  trackDegradations,
   type Degradations,
 } from "../../../simulator/invariants/degradations";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import {
   assertReached,
   assertSound,
-  assertWhole,
+  assertHealthy,
   invariantsOfOneRun,
   invariantOptions,
   ScenarioFailed,
 } from "../oracle/check-success";
 import { type Covered, coveredBy } from "./coverage";
-import type { Seen } from "../oracle/history";
+import type { GroundTruth } from "../oracle/history";
 import { isLasting, requireCause, requireTrue } from "../oracle/true-reasons";
 import type { Scenario } from "../scenario/scenario";
 import { followAdvice, withoutDeadline, withoutRetries } from "./operator";
-import { drive, type Ended, playProcess, reasonsOf } from "./runs";
+import { drive, type Ended, runProcess, reasonsOf } from "./runs";
 import { destroy, type Outcome, preview, refresh, up } from "./pulumi";
 import { openStage, type RunEnd, type Stage } from "./stage";
-import type { Told } from "./timeline";
+import type { TraceEvent } from "./timeline";
 
 /** The result of a scenario. */
-export interface Played {
+export interface ScenarioSummary {
   readonly ends: readonly RunEnd[];
   /** How often each kind of fault fired. */
   readonly fired: Readonly<Record<string, number>>;
@@ -49,11 +49,11 @@ const inFlightMs = 120_000;
 const recentChangeMs = 600_000;
 
 /** The result of a scenario, or how it failed. */
-export type Tried =
-  | { readonly played: Played; readonly failure?: undefined }
+export type ScenarioOutcome =
+  | { readonly played: ScenarioSummary; readonly failure?: undefined }
   | { readonly played?: undefined; readonly failure: string };
 
-export async function tryScenario(scenario: Scenario): Promise<Tried> {
+export async function tryScenario(scenario: Scenario): Promise<ScenarioOutcome> {
   try {
     return { played: await runScenario(scenario) };
   } catch (error) {
@@ -64,8 +64,8 @@ export async function tryScenario(scenario: Scenario): Promise<Tried> {
 /** Runs a scenario to its end. Throws ScenarioFailed if a check fails. */
 export async function runScenario(
   scenario: Scenario,
-  onTrace: (event: Told) => void = () => undefined,
-): Promise<Played> {
+  onTrace: (event: TraceEvent) => void = () => undefined,
+): Promise<ScenarioSummary> {
   const lines = new Set<string>();
   const stage = await openStage(scenario, (event) => {
     if (event.subject === "us" || event.subject === "end") lines.add(event.text);
@@ -91,7 +91,7 @@ function assertCleared({ programs }: Stage, isLost: boolean): void {
   if (!isLost && programs.isSet()) throw new ScenarioFailed("the afterRun hooks were not run");
 }
 
-function summarize(stage: Stage, lines: Set<string>): Played {
+function summarize(stage: Stage, lines: Set<string>): ScenarioSummary {
   const { sim, clock, ends } = stage;
   return {
     ends,
@@ -143,7 +143,7 @@ function calm(stage: Stage): void {
   if (stage.isCalm) return;
   stage.isCalm = true;
   trace("operator", "waits until all faults have ended");
-  faults.calm();
+  faults.endAll();
   stage.request = withoutDeadline(stage.request);
   clock.advance(settleMs);
 }
@@ -159,9 +159,9 @@ async function runOnce(stage: Stage, run: number): Promise<RunEnd> {
   );
   trace("operator", `pulumi up, run ${run}`);
   const startedAt = clock.now();
-  const degradations = followDegradations(sim, allDegradations);
-  sim.listeners.add(degradations.hear);
-  const ended = await playProcess(stage, {
+  const degradations = trackDegradations(sim, allDegradations);
+  sim.listeners.add(degradations.observe);
+  const ended = await runProcess(stage, {
     killAt: kill?.event,
     work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
   });
@@ -170,7 +170,7 @@ async function runOnce(stage: Stage, run: number): Promise<RunEnd> {
   await checkRivals(stage);
   // A node carries out a call that it has received even after the kill. That still counts as part of this run.
   if (ended.kind === "killed") clock.advance(Math.max(inFlightMs, kill?.pauseMs ?? 0));
-  sim.listeners.delete(degradations.hear);
+  sim.listeners.delete(degradations.observe);
   checker.finish();
   assertNoViolation(stage);
   if (end.codes.length > 0) clock.advance(retryDelayMs);
@@ -181,9 +181,9 @@ async function runOnce(stage: Stage, run: number): Promise<RunEnd> {
 async function checkRivals(stage: Stage): Promise<void> {
   const { rivals, clock, sim } = stage;
   await drive(clock, () => rivals.every(({ run }) => run.isOver()));
-  for (const rival of rivals.filter(({ isJudged }) => !isJudged)) {
+  for (const rival of rivals.filter(({ isChecked: isJudged }) => !isJudged)) {
     const { run, request, startedAt } = rival;
-    rival.isJudged = true;
+    rival.isChecked = true;
     stage.trace("rival", `${run.name} has ended: ${run.outcome?.kind ?? ""}`);
     if (run.outcome?.kind === "done") assertReached(sim, request, reachable(stage));
     const seen = { ...groundTruthOf(stage, startedAt), request };
@@ -226,7 +226,7 @@ function hasChangedSince({ log }: SimulatedCluster, since: number): boolean {
 function groundTruthOf(
   { sim, scenario, request, history, ends, faults }: Stage,
   startedAt: number,
-): Seen {
+): GroundTruth {
   return {
     sim,
     scenario,
@@ -258,7 +258,7 @@ async function checkFinalState(stage: Stage): Promise<void> {
   stage.repair();
   stage.clock.advance(settleMs);
   assertReached(sim, stage.request, [...sim.nodes.keys()]);
-  assertWhole(sim);
+  assertHealthy(sim);
   const left = await withoutWriting(stage, (lifecycle) => preview(lifecycle, stack, stage.request));
   assert.deepEqual(left, [], "a finished cluster has nothing pending");
   const again = await withoutWriting(stage, (lifecycle) => up(lifecycle, stack, stage.request));
@@ -270,7 +270,7 @@ async function checkFinalState(stage: Stage): Promise<void> {
 async function withoutWriting<T>(stage: Stage, work: Work<T>): Promise<T> {
   const options = { ...invariantOptions(stage.request), readOnly: true };
   const checker = attachChecker(stage.sim, invariants, options);
-  const ended = await playProcess(stage, { killAt: undefined, work });
+  const ended = await runProcess(stage, { killAt: undefined, work });
   checker.finish();
   assertNoViolation(stage);
   if (ended.kind === "ended") return ended.value;

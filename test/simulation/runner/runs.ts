@@ -2,11 +2,11 @@ import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecy
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { ShutdownHandler } from "../../../provider/lifecycle/dependencies";
 import type { StopReason } from "../../../provider/ports/external";
-import { lastWordsMs } from "../../../provider/adapters/system/shutdown-handler";
+import { shutdownTimeoutMs } from "../../../provider/adapters/system/shutdown-handler";
 import type { ReportedLine } from "../../../simulator/in-process";
 import type { VirtualClock } from "../../../simulator/cluster/clocks";
-import { chainsEnd } from "../../../simulator/cluster/clocks";
-import { startProcess, type Place } from "./engine-process";
+import { drainMicrotasks } from "../../../simulator/cluster/clocks";
+import { startProcess, type ProcessOptions } from "./engine-process";
 import { newStack, up, type Outcome, type Reason, type StackState } from "./pulumi";
 import type { Stage } from "./stage";
 import type { Subject } from "./timeline";
@@ -21,14 +21,14 @@ export interface Running<Result = Outcome> {
   /** Rethrows the error if the process crashed. */
   readonly isOver: () => boolean;
   /** Requests a stop, as the engine does. False if the process is not listening yet. */
-  readonly ask: (request: StopReason) => boolean;
+  readonly requestStop: (request: StopReason) => boolean;
   /** Sends it a signal. It may clean up, and then ends. */
   readonly end: (signal: string) => Promise<void>;
   readonly kill: () => void;
 }
 
 /** How to start a process. Default: on the disk of the stage. */
-export interface Start extends Partial<Omit<Place, "name" | "sim" | "onLine">> {
+export interface Start extends Partial<Omit<ProcessOptions, "name" | "sim" | "onLine">> {
   /** Unique among all processes of the scenario. */
   readonly name: string;
   readonly onLine?: (text: string, kind: ReportedLine["kind"]) => void;
@@ -86,13 +86,13 @@ function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Runn
       if ("failure" in end) throw end.failure;
       return end.isOver;
     },
-    ask: (request) => {
+    requestStop: (request) => {
       for (const listener of stopListeners) listener(request);
       return stopListeners.size > 0;
     },
     end: async (signal) => {
       const handled = Promise.all([...shutdownHandlers].map((handler) => handler(signal)));
-      await Promise.race([handled, after(stage, lastWordsMs)]);
+      await Promise.race([handled, after(stage, shutdownTimeoutMs)]);
       engine.kill();
     },
     kill: engine.kill,
@@ -121,7 +121,7 @@ export type Ended<Result> =
  * Runs a process to its end in virtual time, with the faults and actions of the scenario. `killAt` is the event at
  * which it is killed: a change of the simulated cluster or a call of a port.
  */
-export async function playProcess<Result>(
+export async function runProcess<Result>(
   stage: Stage,
   { killAt, work }: { readonly killAt: number | undefined; readonly work: Work<Result> },
 ): Promise<Ended<Result>> {
@@ -140,7 +140,7 @@ export async function playProcess<Result>(
   };
   sim.listeners.add(onEvent);
   const start = { name: String(stage.ends.length + 1), outside: programs.outside };
-  const run = startWork(stage, { ...start, onCall: onEvent, onLine: faults.hear }, work);
+  const run = startWork(stage, { ...start, onCall: onEvent, onLine: faults.onLine }, work);
   stage.running = run;
   try {
     await drive(clock, () => isKilled || run.isOver());
@@ -175,10 +175,10 @@ const longestMs = 48 * 3_600_000;
  */
 export async function drive(clock: VirtualClock, isOver: () => boolean): Promise<void> {
   const latest = clock.now() + longestMs;
-  await chainsEnd();
+  await drainMicrotasks();
   while (!isOver()) {
     if (!clock.advanceToNext()) throw new Error("Deadlock: no timer is left.");
     if (clock.now() > latest) throw new Error("Still running after two days of virtual time.");
-    await chainsEnd();
+    await drainMicrotasks();
   }
 }

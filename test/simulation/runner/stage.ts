@@ -3,22 +3,22 @@ import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { StopReason } from "../../../provider/ports/external";
 import { memoryFiles, type MemoryFiles } from "../../../simulator/in-process/memory-files";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
-import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { installLonghorn } from "../../../simulator/cluster/kubernetes/longhorn";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../../simulator/cluster/clocks";
-import type { OutsideSimulated } from "../../../simulator/in-process/external-port";
-import { ourActOf, type Invariant } from "../../../simulator/invariants/invariant";
+import type { ExternalStubs } from "../../../simulator/in-process/external-port";
+import { ourMutationOf, type Invariant } from "../../../simulator/invariants/invariant";
 import { createCertificateAuthority } from "../../../simulator/pki/certificate-authority";
 import { renderTalosconfig } from "../../../simulator/pki/access";
-import { type Chronicle, keepChronicle } from "../oracle/history";
+import { type ClusterHistory, recordHistory } from "../oracle/history";
 import { addOns } from "../scenario/add-ons";
 import type { Scenario } from "../scenario/scenario";
 import { programDirectory } from "./engine-process";
 import { type FaultSchedule, scheduleFaults } from "./fault-schedule";
 import { newStack, type Outcome, type StackState } from "./pulumi";
 import { startUp, type Running } from "./runs";
-import type { Tell, Told } from "./timeline";
+import type { Trace, TraceEvent } from "./timeline";
 
 /** How one run of a scenario ended. */
 export interface RunEnd {
@@ -32,7 +32,7 @@ export interface Rival {
   readonly request: Properties;
   /** Virtual time, in milliseconds. */
   readonly startedAt: number;
-  isJudged: boolean;
+  isChecked: boolean;
 }
 
 /** The state of a running scenario. */
@@ -43,7 +43,7 @@ export interface Stage {
   readonly files: MemoryFiles;
   readonly stack: StackState;
   readonly faults: FaultSchedule;
-  readonly history: Chronicle;
+  readonly history: ClusterHistory;
   /** The runs that have ended so far. */
   readonly ends: RunEnd[];
   readonly programs: OwnPrograms;
@@ -53,7 +53,7 @@ export interface Stage {
   isCalm: boolean;
   /** Removes the defects that the cluster had from the start. */
   readonly repair: () => void;
-  readonly trace: Tell;
+  readonly trace: Trace;
   /** Our current process, or the last one. */
   running?: Running<unknown>;
   readonly rivals: Rival[];
@@ -65,18 +65,18 @@ const profilePath = join(programDirectory, "Pulumi.yaml");
 /** Creates the simulated cluster of a scenario, before its first run. */
 export async function openStage(
   scenario: Scenario,
-  onTrace: (event: Told) => void = () => undefined,
+  onTrace: (event: TraceEvent) => void = () => undefined,
 ): Promise<Stage> {
   const clock = virtualClock();
   const sim = createCluster(scenario.sim, clock);
   // An operator's cordon is intentional, so it is not repaired.
   const clears = scenario.defects.flatMap((defect) => {
-    const clear = plantDefect(sim, defect);
+    const clear = injectDefect(sim, defect);
     return defect.kind === "human-cordon" ? [] : [clear];
   });
   for (const name of scenario.addOns ?? []) addOns[name](sim);
   if (scenario.care !== undefined) installLonghorn(sim, scenario.care);
-  const trace: Tell = (subject, text, node) => {
+  const trace: Trace = (subject, text, node) => {
     onTrace({ at: clock.now(), subject, text, node });
   };
   traceCluster(sim, trace);
@@ -91,7 +91,7 @@ export async function openStage(
         stage.rivals.push(startRival(stage, waitSeconds));
       },
       interrupt: () => {
-        if (stage.running?.ask(ctrlC) === true) stage.history.noteInterrupt();
+        if (stage.running?.requestStop(ctrlC) === true) stage.history.noteInterrupt();
       },
     },
   });
@@ -100,9 +100,9 @@ export async function openStage(
     scenario,
     clock,
     sim,
-    files: withReadOnlyBackups(diskWith(scenario), () => faults.stands("closed-folder")),
+    files: withReadOnlyBackups(diskWith(scenario), () => faults.isActive("closed-folder")),
     stack: newStack(),
-    history: keepChronicle(sim),
+    history: recordHistory(sim),
     ends: [],
     programs,
     faults,
@@ -130,7 +130,7 @@ function startRival(stage: Stage, waitSeconds: number): Rival {
     files: diskWith(scenario),
     outside: programs.outside,
   });
-  return { run, request, startedAt: clock.now(), isJudged: false };
+  return { run, request, startedAt: clock.now(), isChecked: false };
 }
 
 /** A disk with the profile as it is before the first run. */
@@ -141,7 +141,7 @@ function diskWith(scenario: Scenario): MemoryFiles {
 }
 
 /** Adds the simulated cluster's log, the faults that fired and the broken invariants to the timeline. */
-function traceCluster(sim: SimulatedCluster, trace: Tell): void {
+function traceCluster(sim: SimulatedCluster, trace: Trace): void {
   const reported = new Map<string, number>();
   let violations = 0;
   sim.listeners.add((change) => {
@@ -172,7 +172,7 @@ function firstProfile({ sim }: Scenario): string {
 
 /** The user's own programs in a scenario: the health check `is-well`, and the hooks `set` and `clear`. */
 interface OwnPrograms {
-  readonly outside: OutsideSimulated;
+  readonly outside: ExternalStubs;
   /** Whether `set` has run and `clear` has not run since. */
   readonly isSet: () => boolean;
   /** A node's upgrade may start only if `is-well` passed the last time it ran. */
@@ -198,7 +198,7 @@ function ownPrograms(isClosed: () => boolean): OwnPrograms {
       name: "checks-heeded",
       watch: (_sim, report) => ({
         onChange(change) {
-          const act = ourActOf(change);
+          const act = ourMutationOf(change);
           if (act?.action === "cordon" && !hasPassed)
             report(`${act.node ?? ""} was cordoned although is-well had failed`);
         },

@@ -13,7 +13,7 @@ export type Subject =
   | "violation";
 
 /** An event of a scenario. */
-export interface Told {
+export interface TraceEvent {
   readonly at: number;
   readonly subject: Subject;
   readonly text: string;
@@ -21,7 +21,7 @@ export interface Told {
 }
 
 /** Adds an event to the timeline, at the current virtual time. */
-export type Tell = (subject: Subject, text: string, node?: string) => void;
+export type Trace = (subject: Subject, text: string, node?: string) => void;
 
 const labels: Readonly<Record<Subject, string>> = {
   scenario: "scenario",
@@ -38,7 +38,7 @@ const labels: Readonly<Record<Subject, string>> = {
 };
 
 /** An event as a line: virtual time, subject, node, text. */
-export function timelineOf({ at, subject, text, node }: Told): string {
+export function timelineOf({ at, subject, text, node }: TraceEvent): string {
   const [first = "", ...rest] = text.split("\n");
   const head = `${timeOf(at)} ${labels[subject].padEnd(9)} ${(node ?? "").padEnd(21)} ${first}`;
   return [head, ...rest.map((line) => `${" ".repeat(24)}${line}`)].join("\n").trimEnd();

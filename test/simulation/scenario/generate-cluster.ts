@@ -3,7 +3,7 @@ import type { Random } from "../../../simulator/cluster/seeded-random";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import {
   type CreateClusterOptions,
-  defaultSimulatedOptions,
+  defaultClusterOptions,
 } from "../../../simulator/cluster/create-cluster";
 import type { WorkloadOptions, SimulatedCluster } from "../../../simulator/cluster/types";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
@@ -88,7 +88,7 @@ export function drawCluster(random: Random, seed: number, move: Move): CreateClu
     talosVersion: move.from.talos,
     kubernetesVersion: move.from.kubernetes,
     bootloader: happens(random, 20) ? "grub" : "systemd-boot",
-    schematic: isPlain ? undefined : defaultSimulatedOptions.schematic,
+    schematic: isPlain ? undefined : defaultClusterOptions.schematic,
     workloads: drawWorkloads(random, shape),
     durations: {
       boot: 5_000 + random.integer(120_000),

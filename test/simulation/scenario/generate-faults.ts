@@ -5,7 +5,7 @@ import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { choose, happens, logarithmic, oneOf } from "./choose";
-import type { Deed, Occasion, PlannedDeed, PlannedFault, Scenario } from "./scenario";
+import type { ExternalAction, Trigger, PlannedAction, PlannedFault, Scenario } from "./scenario";
 
 /** Enough faults for two or three to fire: each waits for its trigger and for its node. */
 export function drawFaults(
@@ -62,8 +62,8 @@ const actions = [
   "apply-configuration",
 ] as const;
 
-function drawTrigger(random: Random): Occasion {
-  return choose<() => Occasion>(random, [
+function drawTrigger(random: Random): Trigger {
+  return choose<() => Trigger>(random, [
     [30, () => ({ kind: "time", ms: 0 })],
     [15, () => ({ kind: "time", ms: random.integer(1_800_000) })],
     [30, () => ({ kind: "log", action: oneOf(random, actions), times: 1 + random.integer(5) })],
@@ -110,11 +110,11 @@ function drawDegradation(random: Random, members: readonly string[]): PlannedFau
 }
 
 /** The external actions of a scenario; usually none. */
-export function drawDeeds(
+export function drawActions(
   random: Random,
   sim: SimulatedCluster,
   options: CreateClusterOptions,
-): readonly PlannedDeed[] {
+): readonly PlannedAction[] {
   const labels = happens(random, 15) ? drawLabels(random, sim) : [];
   if (!happens(random, 34)) return labels;
   const deeds = drawKind(random, sim, options);
@@ -127,7 +127,7 @@ export function drawDeeds(
 }
 
 /** Labels that divide the workers into groups. One group stays without a label. */
-function drawLabels(random: Random, sim: SimulatedCluster): readonly PlannedDeed[] {
+function drawLabels(random: Random, sim: SimulatedCluster): readonly PlannedAction[] {
   const workers = [...sim.nodes.values()].filter(({ role }) => role === "worker");
   return workers.flatMap(({ name }) => {
     const pool = oneOf(random, ["a", "b", ""]);
@@ -140,7 +140,7 @@ function drawKind(
   random: Random,
   sim: SimulatedCluster,
   options: CreateClusterOptions,
-): readonly Deed[] {
+): readonly ExternalAction[] {
   const nodes = [...sim.nodes.values()];
   const workers = nodes.filter(({ role }) => role === "worker");
   const node = oneOf(random, nodes).name;
@@ -151,7 +151,7 @@ function drawKind(
   const target = workers.length === 0 ? node : oneOf(random, workers).name;
   const workload = oneOf(random, options.workloads ?? []).name;
   const afterMs = random.integer(20_000);
-  return choose<readonly Deed[]>(random, [
+  return choose<readonly ExternalAction[]>(random, [
     [12, [{ kind: "lock", node, reason: happens(random, 70) ? "a long job" : "" }]],
     [14, [{ kind: "keep-node", node: target, by: "uncordon", afterMs }]],
     [7, [{ kind: "keep-node", node, by: "lock", afterMs }]],
@@ -169,8 +169,8 @@ function drawKind(
 }
 
 /** Half of the actions happen before the first run observes the cluster. */
-function drawActionTrigger(random: Random): Occasion {
-  return choose<Occasion>(random, [
+function drawActionTrigger(random: Random): Trigger {
+  return choose<Trigger>(random, [
     [40, { kind: "time", ms: 0 }],
     [25, { kind: "event", number: 1 + random.integer(4_000) }],
     [15, { kind: "line", number: 1 + random.integer(16) }],

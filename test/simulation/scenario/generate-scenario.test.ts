@@ -4,7 +4,7 @@ import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { generateScenario } from "./generate-scenario";
 import type { Move } from "./generate-cluster";
-import { rarities, type Rarity } from "./rare-cases";
+import { rareCases, type RareCase } from "./rare-cases";
 
 const seeds = Array.from({ length: 100 }, (_, index) => index + 1);
 
@@ -36,7 +36,7 @@ const move: Move = {
 };
 
 describe("rare cases", () => {
-  for (const [name, draw] of Object.entries<Rarity>(rarities)) {
+  for (const [name, draw] of Object.entries<RareCase>(rareCases)) {
     it(`${name} applies to a 3+2 cluster and is serialisable`, () => {
       const plain = generateScenario(1);
       const scenario = {

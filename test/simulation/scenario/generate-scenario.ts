@@ -1,11 +1,11 @@
 import { createCluster } from "../../../simulator/cluster/create-cluster";
-import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { happens, logarithmic } from "./choose";
 import { drawCluster, drawDefects, drawMove, drawRequest } from "./generate-cluster";
-import { drawDeeds, drawFaults, drawSlowDrains } from "./generate-faults";
-import { withRarity } from "./rare-cases";
+import { drawActions, drawFaults, drawSlowDrains } from "./generate-faults";
+import { withRareCases } from "./rare-cases";
 import type { Kill, Scenario } from "./scenario";
 
 /** The same seed always gives the same scenario. */
@@ -23,21 +23,21 @@ export function generateScenario(seed: number): Scenario {
     ({ kind }) => kind !== "long-grace-period" || slowDrains.defects.length === 0,
   );
   const defects = [...initial, ...slowDrains.defects];
-  for (const defect of defects) plantDefect(sim, defect);
+  for (const defect of defects) injectDefect(sim, defect);
   const scenario: Scenario = {
     seed,
     sim: options,
     defects,
     request,
     faults: [...drawFaults(random, sim, move.to.talos), ...slowDrains.faults],
-    deeds: drawDeeds(random, sim, options),
+    deeds: drawActions(random, sim, options),
     kills: [1, 2, 3].flatMap((run) =>
       happens(random, run === 1 ? 38 : 8) ? [drawKill(random, run)] : [],
     ),
     refreshes: happens(random, 15) ? [1 + random.integer(3)] : [],
     destroys: happens(random, 5),
   };
-  return withRarity(scenario, move);
+  return withRareCases(scenario, move);
 }
 
 function drawKill(random: Random, run: number): Kill {

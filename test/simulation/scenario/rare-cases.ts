@@ -4,7 +4,7 @@ import { virtualClock } from "../../../simulator/cluster/clocks";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { drawAddOns } from "./add-ons";
 import { choose, happens, logarithmic, oneOf } from "./choose";
-import type { Deed, Occasion, PlannedFault, Scenario } from "./scenario";
+import type { ExternalAction, Trigger, PlannedFault, Scenario } from "./scenario";
 import { drawFaults } from "./generate-faults";
 import type { Move } from "./generate-cluster";
 
@@ -22,7 +22,7 @@ const streamOffset = 7_000_003;
  * Adds to some scenarios a rare case, interference with our process, a deadline, more faults, a maintenance window,
  * hooks or add-ons. These use a separate random stream, so that all other scenarios are unaffected.
  */
-export function withRarity(scenario: Scenario, move: Move): Scenario {
+export function withRareCases(scenario: Scenario, move: Move): Scenario {
   const random = seededRandom(scenario.seed + streamOffset);
   for (let turn = 0; turn < 4; turn += 1) random.integer(2);
   const rare = happens(random, rarePercent)
@@ -57,7 +57,8 @@ function withChecksAndHooks(random: Random, scenario: Scenario): Scenario {
 }
 
 function drawRareCase(random: Random, scenario: Scenario, move: Move): Partial<Scenario> {
-  const draw: Rarity = rarities[oneOf(random, Object.keys(rarities) as (keyof typeof rarities)[])];
+  const draw: RareCase =
+    rareCases[oneOf(random, Object.keys(rareCases) as (keyof typeof rareCases)[])];
   const sim = createCluster(scenario.sim, virtualClock());
   return draw({ random, sim, move, scenario }) ?? {};
 }
@@ -65,7 +66,7 @@ function drawRareCase(random: Random, scenario: Scenario, move: Move): Partial<S
 /** Ctrl-C, a second engine or a broken lease, at any event. */
 function withInterference(random: Random, scenario: Scenario): Scenario {
   const waitSeconds = happens(random, 50) ? 0 : 600 * logarithmic(random, 20);
-  const deed = choose<Deed>(random, [
+  const deed = choose<ExternalAction>(random, [
     [4, { kind: "second-engine", waitSeconds }],
     [3, { kind: "interrupt" }],
     [3, { kind: "broken-lease", by: happens(random, 50) ? "unlock" : "theft" }],
@@ -111,16 +112,16 @@ interface RareCaseInput {
 }
 
 /** The changes to the scenario. Undefined if its cluster does not suit them. */
-export type Rarity = (input: RareCaseInput) => Partial<Scenario> | undefined;
+export type RareCase = (input: RareCaseInput) => Partial<Scenario> | undefined;
 
-const atOnce: Occasion = { kind: "time", ms: 0 };
+const atOnce: Trigger = { kind: "time", ms: 0 };
 const minute = 60_000;
 
 /**
  * Combinations that random scenarios hardly ever contain. Each is named after the result that it can lead to, and
  * sets up what that needs; the result itself is not certain.
  */
-export const rarities = {
+export const rareCases = {
   CLUSTER_KEEPS_CHANGING: growingPool,
   DRAIN_HAS_NO_PLACE: otherNodesCordoned,
   GUARDED_POD_LEFT: recreatedPod,
@@ -131,9 +132,9 @@ export const rarities = {
   STILL_PENDING: stuckAnnotation,
   "generic-image": imageWithoutExtensions,
   "worker-leaves": workerGoesFirst,
-} as const satisfies Readonly<Record<string, Rarity>>;
+} as const satisfies Readonly<Record<string, RareCase>>;
 
-function afterWords(words: string): Occasion {
+function afterWords(words: string): Trigger {
   return { kind: "words", words, times: 1 };
 }
 
@@ -162,7 +163,7 @@ function growingPool({
   const workers = namesOf(sim, "worker");
   if (workers.length === 0 || !movesTalos(move, scenario)) return undefined;
   const everyMs = 1.5 * minute + random.integer(2 * minute);
-  const deed: Deed = { kind: "growing-pool", worker: oneOf(random, workers), everyMs };
+  const deed: ExternalAction = { kind: "growing-pool", worker: oneOf(random, workers), everyMs };
   return {
     request: { ...scenario.request, workers: { parallel: 1 } },
     faults: [],
@@ -224,7 +225,7 @@ function reelectedLeader({
     [1, random.integer(1_000)],
     [1, 2_000 + random.integer(4_000)],
   ]);
-  const deed: Deed = { kind: "leader-again", node: leader, afterMs };
+  const deed: ExternalAction = { kind: "leader-again", node: leader, afterMs };
   return { faults: [], deeds: [{ deed, begins: atOnce }] };
 }
 
@@ -286,7 +287,7 @@ function workerGoesFirst({ random, sim }: RareCaseInput): Partial<Scenario> | un
   const workers = namesOf(sim, "worker");
   if (workers.length === 0) return undefined;
   const node = oneOf(random, workers);
-  const begins = choose<Occasion>(random, [
+  const begins = choose<Trigger>(random, [
     [1, afterWords("Upgrade the workers")],
     [1, { kind: "words", words: "schedulable again", times: 1 + random.integer(5) }],
   ]);

@@ -6,7 +6,7 @@ import type { AddOn } from "./add-ons";
 
 export interface PlannedFault {
   readonly fault: Fault;
-  readonly begins: Occasion;
+  readonly begins: Trigger;
   /** Milliseconds until the fault is cleared. Default: until all faults end. */
   readonly lastsMs?: number;
 }
@@ -36,7 +36,7 @@ export interface Scenario {
   readonly request: Properties;
   readonly faults: readonly PlannedFault[];
   /** External actions. Default: none. */
-  readonly deeds?: readonly PlannedDeed[];
+  readonly deeds?: readonly PlannedAction[];
   readonly kills: readonly Kill[];
   /** Numbers of the runs before which the operator refreshes. */
   readonly refreshes: readonly number[];
@@ -49,7 +49,7 @@ export interface Scenario {
 }
 
 /** What operators and controllers do to the cluster or to our process. These are not faults. */
-export type Deed =
+export type ExternalAction =
   /** An operator locks the node until the action ends. */
   | { readonly kind: "lock"; readonly node: string; readonly reason: string }
   /** Each time we cordon the node, an operator uncordons or locks it after `afterMs`. */
@@ -86,17 +86,17 @@ export type Deed =
   /** The backup directory cannot be written. */
   | { readonly kind: "closed-folder" };
 
-export type DeedKind = Deed["kind"];
+export type ActionKind = ExternalAction["kind"];
 
-export interface PlannedDeed {
-  readonly deed: Deed;
-  readonly begins: Occasion;
+export interface PlannedAction {
+  readonly deed: ExternalAction;
+  readonly begins: Trigger;
   /** Milliseconds until the action is undone. Default: until all faults end. */
   readonly lastsMs?: number;
 }
 
 /** When a fault or an action begins. Counts continue across runs. */
-export type Occasion =
+export type Trigger =
   /** Milliseconds of virtual time since the scenario began. */
   | { readonly kind: "time"; readonly ms: number }
   /** When the simulated cluster's log has this many entries with the action. */

@@ -2,20 +2,20 @@ import { type ChildProcess, fork } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import type { Scenario } from "../scenario/scenario";
-import type { Tried } from "../runner/run-scenario";
+import type { ScenarioOutcome } from "../runner/run-scenario";
 
 interface SearchOptions {
   readonly first: number;
   readonly count: number;
   /** Called for each finished seed. Returning false stops the search. */
-  readonly onFound: (found: Found) => boolean;
+  readonly onFound: (found: SeedResult) => boolean;
 }
 
 /**
  * Runs `count` scenarios, with one process per core. Each process gets a new seed when it has finished one.
  * Throws if a process ends too early.
  */
-export async function hunt({ first, count, onFound }: SearchOptions): Promise<void> {
+export async function searchSeeds({ first, count, onFound }: SearchOptions): Promise<void> {
   const children = Array.from({ length: Math.min(count, availableParallelism()) }, startChild);
   let next = first;
   let isStopped = false;
@@ -48,14 +48,14 @@ function startChild(): ChildProcess {
   });
 }
 
-function runSeed(child: ChildProcess, seed: number): Promise<Found> {
+function runSeed(child: ChildProcess, seed: number): Promise<SeedResult> {
   return new Promise((resolve, reject) => {
     const fail = (reason: unknown): void => {
       reject(new Error(`A search worker exited early: ${String(reason)}`));
     };
     const onMessage = (found: unknown): void => {
       child.off("error", fail).off("exit", fail);
-      resolve(found as Found);
+      resolve(found as SeedResult);
     };
     child.once("error", fail).once("exit", fail).once("message", onMessage);
     child.send(seed);
@@ -63,10 +63,10 @@ function runSeed(child: ChildProcess, seed: number): Promise<Found> {
 }
 
 /** The result of one seed. */
-export interface Found {
+export interface SeedResult {
   readonly seed: number;
   readonly shape: Shape;
-  readonly tried: Tried;
+  readonly tried: ScenarioOutcome;
   /** Processor time in milliseconds. */
   readonly cpuMs: number;
 }

@@ -1,9 +1,9 @@
-import type { Found } from "./search";
+import type { SeedResult } from "./search";
 
 export type Tally = ReturnType<typeof tallyOf>;
 
 /** Totals of the scenarios that succeeded. */
-export function tallyOf(found: readonly Found[]) {
+export function tallyOf(found: readonly SeedResult[]) {
   const results = found.flatMap(({ tried: { played }, shape, cpuMs }) =>
     played === undefined ? [] : [{ ...played, shape, cpuMs, kinds: Object.keys(played.fired) }],
   );

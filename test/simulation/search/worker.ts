@@ -1,9 +1,9 @@
 import { tryScenario } from "../runner/run-scenario";
 import { generateScenario } from "../scenario/generate-scenario";
-import { type Found, shapeOf } from "./search";
+import { type SeedResult, shapeOf } from "./search";
 
 /** A search worker runs the scenario of each seed that it receives, and sends the result back. */
-async function runSeed(seed: number): Promise<Found> {
+async function runSeed(seed: number): Promise<SeedResult> {
   const before = process.cpuUsage();
   const scenario = generateScenario(seed);
   const tried = await tryScenario(scenario);

@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { manifestText } from "../../../provider/backup/manifest";
 import { allCommands } from "../../../cli/all-commands";
 import { kubernetesLeases } from "../../../provider/adapters/kubernetes/kubernetes-leases";
-import { endedMark } from "../../../provider/lease/lease";
+import { holderEndedAnnotation } from "../../../provider/lease/lease";
 import { systemClock } from "../../../provider/adapters/system/clock";
 import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { findTalosctl } from "../../../scripts/find-tools";
@@ -207,7 +207,7 @@ describe("every command", () => {
       await kubernetesLeases(simulator.kubeconfig, { clock: systemClock }).create({
         ...{ namespace: "kube-system", name: "pulumi-talos-upgrade", holder: hostile },
         ...{ durationMs: 120_000, acquiredAt: now, renewedAt: now, transitions: 0 },
-        annotations: { [endedMark]: hostile },
+        annotations: { [holderEndedAnnotation]: hostile },
       });
     });
 

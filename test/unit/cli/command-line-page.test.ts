@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { allCommands as commands } from "../../../cli/all-commands";
 import { parseCommandLine } from "../../../cli/command-line/parse-command-line";
-import { longestManifest } from "../../../provider/backup/manifest";
-import { longestFile } from "../../../provider/model/parse-yaml";
+import { maxManifestLength } from "../../../provider/backup/manifest";
+import { maxFileLength } from "../../../provider/model/parse-yaml";
 import { describeLimit, fileLimits } from "../../../provider/ports/file-limits";
 import { projectRoot } from "../../../scripts/project-root";
 
@@ -31,8 +31,8 @@ describe("the command-line reference", () => {
   it("states every file size limit", () => {
     const limits = [
       ...Object.values(fileLimits).map(describeLimit),
-      `${longestManifest / 1024} KiB`,
-      `${longestFile.toLocaleString("en")} characters`,
+      `${maxManifestLength / 1024} KiB`,
+      `${maxFileLength.toLocaleString("en")} characters`,
     ];
     for (const limit of limits) assert.ok(page.includes(` ${limit}`), limit);
   });

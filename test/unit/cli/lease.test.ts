@@ -11,14 +11,14 @@ import {
 } from "../../../cli/lease";
 import { type LeaseRecord, recordText } from "../../../provider/lease/lease-record";
 import {
-  inFlightMark,
+  inFlightAnnotation,
   inFlightOn,
-  recordMark,
+  recordAnnotation,
   stopRequestedOn,
   withStopRequest,
 } from "../../../provider/lease/lease";
 import { plainTerminal } from "../../../cli/command-line/terminal";
-import { answerTo } from "../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../cli/command-line/run-command-line";
 import { PortError } from "../../../provider/ports";
 import { buildRecord } from "../provider/lease/build-record";
 import { heldLease, holder } from "./lease/held-lease";
@@ -37,7 +37,7 @@ describe("breakLease", () => {
   });
 
   it("shows the lease in the prompt, then clears the holder and keeps the run record", async () => {
-    const annotations = { [inFlightMark]: "demo-worker-1", [recordMark]: "kept" };
+    const annotations = { [inFlightAnnotation]: "demo-worker-1", [recordAnnotation]: "kept" };
     const access = await heldLease({ annotations });
     let prompt = "";
     const answer = await breakLease(access, (question) => {
@@ -47,7 +47,7 @@ describe("breakLease", () => {
     assert.match(prompt, /held by alice@laptop[^]*In flight: demo-worker-1[^]*Break the lease\?$/);
     assert.equal(answer.exitCode, 0);
     const left = await access.leases.read(access.request);
-    assert.deepEqual([left?.holder, left?.annotations], ["", { [recordMark]: "kept" }]);
+    assert.deepEqual([left?.holder, left?.annotations], ["", { [recordAnnotation]: "kept" }]);
   });
 
   it("changes nothing if declined or without a terminal", async () => {
@@ -118,7 +118,10 @@ describe("describeLease", () => {
   it("shows the step from the holder's record, and ignores another run's record", async () => {
     const run = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
     const describeWith = async (record: LeaseRecord) =>
-      describeLease(await leaseOf({ annotations: { [recordMark]: recordText(record) } }), 600_000);
+      describeLease(
+        await leaseOf({ annotations: { [recordAnnotation]: recordText(record) } }),
+        600_000,
+      );
     assert.match(
       await describeWith(buildRecord({ run })),
       /At step "Upgrade the workers" since .*\n {2}Its etcd backup is \/srv\/.* on laptop\.\n$/,
@@ -163,7 +166,7 @@ describe("prepareForLease", () => {
           return Promise.resolve({ exitCode: 0, stdout: "", stderr: "" });
         }),
     };
-    const { exitCode, stderr } = await answerTo(
+    const { exitCode, stderr } = await executeCommandLine(
       ["look"],
       { commands: [command], version: "1.2.3" },
       plainTerminal(tmpdir()),

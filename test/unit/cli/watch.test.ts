@@ -5,23 +5,23 @@ import { describeFrame, describeOutcome } from "../../../cli/watch-view";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import type { LeaseFacts } from "../../../provider/ports/leases";
 import {
-  progressMark,
+  progressAnnotation,
   progressText,
-  recordMark,
+  recordAnnotation,
   withHolderEnded,
-  withMarks,
+  withAnnotations,
   withoutHolder,
 } from "../../../provider/lease/lease";
 import { recordText } from "../../../provider/lease/lease-record";
 import { buildRequest } from "../../support/request-builder";
 import { buildSnapshot } from "../../support/snapshot-builder";
 import {
-  type FakeSimulated,
-  fakeSimulated,
+  type FakeEnvironment,
+  fakeEnvironment,
   passingClock,
   seizeLease,
   unreachable,
-} from "../provider/lifecycle/support/fake-joints";
+} from "../provider/lifecycle/support/fake-dependencies";
 import { buildRecord } from "../provider/lease/build-record";
 
 const run = { who: "bob", host: "desk", stack: "dev", processId: 7, runId: "9" };
@@ -30,16 +30,16 @@ const rebooting = "Rebooting, 40 s of ~50 s";
 const progressOf = (rows: Readonly<Record<string, string>>): string =>
   progressText({ overview: "1/5 done, ~9 min", doing: "", rows: new Map(Object.entries(rows)) });
 const annotations = {
-  [progressMark]: progressOf({ "demo-worker-1": rebooting }),
-  [recordMark]: record,
+  [progressAnnotation]: progressOf({ "demo-worker-1": rebooting }),
+  [recordAnnotation]: record,
 };
 const hour = 3_600_000;
 
 describe("status --watch", () => {
-  let sim: FakeSimulated;
+  let sim: FakeEnvironment;
 
   beforeEach(async () => {
-    sim = await fakeSimulated();
+    sim = await fakeEnvironment();
   });
 
   afterEach(() => {
@@ -70,7 +70,7 @@ describe("status --watch", () => {
   }
 
   const released = (lease: LeaseFacts, text: string) =>
-    withoutHolder(withMarks(lease, { [recordMark]: text }));
+    withoutHolder(withAnnotations(lease, { [recordAnnotation]: text }));
   const endedWell = recordText(buildRecord({ run, hasEndedWell: true }));
   const endings = [
     ["removes its record", record, "", "succeeded", 0],
@@ -81,7 +81,7 @@ describe("status --watch", () => {
   ] as const;
   for (const [title, before, after, state, exitCode] of endings) {
     it(`reports a run that ${title} as ${state}`, async () => {
-      await seizeLease(sim, { annotations: before === "" ? {} : { [recordMark]: before } });
+      await seizeLease(sim, { annotations: before === "" ? {} : { [recordAnnotation]: before } });
       const { last } = await watch((lease) => released(lease, after));
       assert.deepEqual([last.state, describeOutcome(last).exitCode], [state, exitCode]);
       assert.equal(sim.calls.closed, 1);
@@ -145,7 +145,7 @@ describe("status --watch", () => {
   });
 
   async function frameOf(parts: Partial<Frame>, rows?: Record<string, string>): Promise<Frame> {
-    const marks = { ...annotations, ...(rows && { [progressMark]: progressOf(rows) }) };
+    const marks = { ...annotations, ...(rows && { [progressAnnotation]: progressOf(rows) }) };
     const lease = await seizeLease(sim, { annotations: marks });
     const nodes = nodeStatuses(buildSnapshot());
     return { state: "running", at: sim.now, lease, nodes, remainingMs: 0, problem: "", ...parts };

@@ -5,7 +5,7 @@ import { backupPod } from "../../../components/backup-schedule/schedule-objects"
 import { readScheduleSettings } from "../../../components/backup-schedule/schedule-settings";
 import { backupCommand } from "../../../cli/backup/backup";
 import { projectRoot } from "../../../scripts/project-root";
-import { leastArguments } from "./support/schedule-arguments";
+import { minimalArguments } from "./support/schedule-arguments";
 
 const dockerfile = readFileSync(join(projectRoot(), "Dockerfile"), "utf8");
 const lines = dockerfile.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
@@ -16,7 +16,11 @@ const wordsOf = (instruction: string) =>
 
 // Builds no image. Its entry point is tested in test/integration/wire/scheduled-backup.slow.test.ts.
 describe("the Dockerfile", () => {
-  const pod = backupPod("nightly", readScheduleSettings("nightly", leastArguments), "/etc/config");
+  const pod = backupPod(
+    "nightly",
+    readScheduleSettings("nightly", minimalArguments),
+    "/etc/config",
+  );
   const [container] = pod.containers;
 
   it("runs as the pod's numeric user", () => {

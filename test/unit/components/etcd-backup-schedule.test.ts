@@ -7,10 +7,10 @@ import { readScheduleSettings } from "../../../components/backup-schedule/schedu
 import { EtcdBackupSchedule } from "../../../components";
 import { projectRoot } from "../../../scripts/project-root";
 import { recordResources } from "./support/record-resources";
-import { allArguments, leastArguments } from "./support/schedule-arguments";
+import { allArguments, minimalArguments } from "./support/schedule-arguments";
 
 describe("EtcdBackupSchedule", function () {
-  for (const args of [leastArguments, allArguments]) {
+  for (const args of [minimalArguments, allArguments]) {
     const made = (args.createNamespace ?? true) ? "with" : "without";
     it(`registers every object as rendered, ${made} the namespace`, async () => {
       const registered = recordResources();
@@ -29,7 +29,7 @@ describe("EtcdBackupSchedule", function () {
 
   it("registers nothing if an argument is invalid", async () => {
     const registered = recordResources();
-    const wrong = { ...leastArguments, schedule: "never" };
+    const wrong = { ...minimalArguments, schedule: "never" };
     assert.throws(() => new EtcdBackupSchedule("nightly", wrong), /schedule/);
     await pulumi.runtime.disconnect();
     assert.deepEqual(registered, []);

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { parseAllDocuments } from "yaml";
 import { openCipher } from "../../../provider/backup/encryption/age";
 import { createCertificateAuthority } from "../../../simulator/pki/certificate-authority";
-import { sealed } from "../provider/backup/encryption/scenarios";
+import { encryptBytes } from "../provider/backup/encryption/scenarios";
 
 /** A function that parses untrusted text or data. */
 export interface Parser {
@@ -180,6 +180,6 @@ async function encryptedFile(): Promise<Samples["sealed"]> {
   const identity = await generateIdentity();
   const recipients = [await identityToRecipient(identity)];
   const to = { recipients, passphrase: undefined };
-  const file = await sealed(await openCipher(), Buffer.from("etcd"), to);
+  const file = await encryptBytes(await openCipher(), Buffer.from("etcd"), to);
   return { identity: `# made for this test\n${identity}\n`, file };
 }

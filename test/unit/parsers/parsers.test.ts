@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { RunError } from "@pulumi/pulumi";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { PortError } from "../../../provider/ports";
-import { SealingError, StoreError } from "../../../provider/backup/ports";
+import { EncryptionError, StoreError } from "../../../provider/backup/ports";
 import { purposeVariable } from "../../../scripts/find-tools";
 import { testEnvironment } from "../provider/adapters/talosctl/real-talosctl";
 import { backupParsers, scheduleParsers } from "./lists/backup";
@@ -77,7 +77,7 @@ async function givesValue({ name, parse }: Parser, input: unknown): Promise<bool
 }
 
 function isOurs(error: unknown): error is Error {
-  return [UpgradeError, PortError, SealingError, StoreError, RunError].some(
+  return [UpgradeError, PortError, EncryptionError, StoreError, RunError].some(
     (kind) => error instanceof kind,
   );
 }

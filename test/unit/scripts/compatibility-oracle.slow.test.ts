@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { execa } from "execa";
-import { findProgram } from "../../../scripts/look-up";
+import { findExecutables } from "../../../scripts/look-up";
 import { projectRoot } from "../../../scripts/project-root";
 import { skipBecause } from "../../support/skip-because";
 
@@ -17,7 +17,7 @@ describe("the compatibility oracle", () => {
   // A cold build takes half a minute of CPU time.
 
   it("prints the committed tables", async function () {
-    if (findProgram("go", process.env).length === 0) skipBecause(this, "go is not on PATH");
+    if (findExecutables("go", process.env).length === 0) skipBecause(this, "go is not on PATH");
     const sources = await go("list", "-deps", ".");
     const reason = sources.stderr.trim().split("\n").at(-1) ?? "";
     if (sources.failed) skipBecause(this, `the Go module is unavailable: ${reason}`);

@@ -16,16 +16,16 @@ import {
   lookUps,
   purposeVariable,
 } from "../../../scripts/find-tools";
-import { found, isToolMissing, missing, type Way } from "../../../scripts/tool";
+import { found, isToolMissing, missing, type ToolSource } from "../../../scripts/tool";
 import { bareHost, fakeTool, programText } from "./fixtures/fake-tool";
 import {
-  type Answer,
-  answerFile,
+  type Handler,
+  serveFile,
   checksumLine,
   type ReleaseServer,
   startReleaseServer,
 } from "./fixtures/release-server";
-import { scratchFolder, writeScript } from "./fixtures/scratch-folder";
+import { scratchDirectory, writeScript } from "./fixtures/scratch-directory";
 
 const program = programText("2.0.0");
 const sums = checksumLine(program, "hammer-linux");
@@ -33,19 +33,22 @@ const sums = checksumLine(program, "hammer-linux");
 describe("getTool", () => {
   it("uses the first source that has the tool", async () => {
     const installation = { binary: "/b", directory: "/", version: "2.0.0" };
-    const never: Way = { name: "never", look: () => Promise.reject(new Error("was asked")) };
-    const ways: Way[] = [
-      { name: "one", look: () => Promise.resolve(missing("no")) },
-      { name: "two", look: () => Promise.resolve(found(installation)) },
+    const never: ToolSource = {
+      name: "never",
+      resolve: () => Promise.reject(new Error("was asked")),
+    };
+    const ways: ToolSource[] = [
+      { name: "one", resolve: () => Promise.resolve(missing("no")) },
+      { name: "two", resolve: () => Promise.resolve(found(installation)) },
       never,
     ];
-    const tool = await getTool(fakeTool(), ways, bareHost(scratchFolder()));
+    const tool = await getTool(fakeTool(), ways, bareHost(scratchDirectory()));
     assert.deepEqual(tool, installation);
   });
 
   it("lists every source that was tried, and one remedy", async () => {
     await assert.rejects(
-      getTool(fakeTool(), allWays, bareHost(scratchFolder())),
+      getTool(fakeTool(), allWays, bareHost(scratchDirectory())),
       (error: Error) => {
         assert.ok(isToolMissing(error));
         const lines = error.message.split("\n");
@@ -68,7 +71,7 @@ describe("getTool", () => {
       getTool(talosctl(version), lookUps, bareHost(folder, { [purposeVariable]: "integration" }));
 
     it("does not find an installed tool that the purpose does not include", async () => {
-      const folder = scratchFolder();
+      const folder = scratchDirectory();
       const binary = writeScript(join(folder, "path", "talosctl"), 'echo "Talos v1.12.0"');
       assert.equal((await getTool(talosctl("1.12.0"), lookUps, bareHost(folder))).binary, binary);
       await assert.rejects(find(folder, "1.12.0"), (error: Error) => {
@@ -84,7 +87,7 @@ describe("getTool", () => {
     });
 
     it("fails instead of allowing a skip if a required tool is missing", async () => {
-      await assert.rejects(find(scratchFolder(), "1.13.0"), (error: Error) => {
+      await assert.rejects(find(scratchDirectory(), "1.13.0"), (error: Error) => {
         assert.match(error.message, /^talosctl 1\.13\.0 is not available/);
         return !isToolMissing(error);
       });
@@ -98,14 +101,14 @@ describe("getTool", () => {
 
     it("gets the tool once when two want it at once", async () => {
       server = await startReleaseServer({
-        "/v2.0.0/sums.txt": answerFile(sums),
+        "/v2.0.0/sums.txt": serveFile(sums),
         "/v2.0.0/hammer-linux": (request, response) => {
           setTimeout(() => {
-            answerFile(program)(request, response);
+            serveFile(program)(request, response);
           }, 300);
         },
       });
-      const folder = scratchFolder();
+      const folder = scratchDirectory();
       const [first, second] = await Promise.all([
         resultOf(startGetting(folder, server)),
         resultOf(startGetting(folder, server)),
@@ -117,9 +120,9 @@ describe("getTool", () => {
 
     it("recovers from a killed process, and does not use a partial installation", async () => {
       let isFirst = true;
-      const firstStalls: Answer = (request, response) => {
+      const firstStalls: Handler = (request, response) => {
         if (!isFirst) {
-          answerFile(program)(request, response);
+          serveFile(program)(request, response);
           return;
         }
         isFirst = false;
@@ -127,10 +130,10 @@ describe("getTool", () => {
         response.write(program.slice(0, 12));
       };
       server = await startReleaseServer({
-        "/v2.0.0/sums.txt": answerFile(sums),
+        "/v2.0.0/sums.txt": serveFile(sums),
         "/v2.0.0/hammer-linux": firstStalls,
       });
-      const folder = scratchFolder();
+      const folder = scratchDirectory();
       const place = join(folder, "cache/hammer/2.0.0/linux-x64");
       const killed = startGetting(folder, server);
       while (!existsSync(`${place}.download/hammer-linux`)) await sleep(20);
@@ -150,7 +153,7 @@ describe("getNeeds", () => {
 
   it("fails without a required tool, and continues without an optional one", async () => {
     const notes: string[] = [];
-    const bare = bareHost(scratchFolder());
+    const bare = bareHost(scratchDirectory());
     const progress = { ...bare.progress, note: (line: string) => notes.push(line) };
     await getNeeds([welcome], { ...bare, progress });
     assert.match(notes.join("\n"), /is not available\. Tried:[^]*The work goes on by hand\./);
@@ -158,7 +161,7 @@ describe("getNeeds", () => {
   });
 
   it("does not go on when a variable is wrong", async () => {
-    const folder = scratchFolder();
+    const folder = scratchDirectory();
     const environment = { HAMMER: join(folder, "nowhere") };
     const host = bareHost(folder, environment);
     await assert.rejects(getNeeds([welcome], host), /HAMMER is wrong/);
@@ -172,7 +175,7 @@ describe("findTalosctl", () => {
   });
 
   it("lists where it searched, and neither downloads nor builds", async () => {
-    const folder = scratchFolder();
+    const folder = scratchDirectory();
     await assert.rejects(findTalosctl("1.13.0", bareHost(folder)), (error: Error) => {
       assert.match(error.message, /environment .*\n {2}PATH .*\n {2}cache .*\nDo this: /);
       return true;

@@ -5,22 +5,22 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
-import { downloadWay, goBuildWay, install } from "../../../scripts/install-tool";
+import { downloadSource, goBuildSource, install } from "../../../scripts/install-tool";
 import type { GoBuild, Outcome, Tool } from "../../../scripts/tool";
 import type { HostEnvironment } from "../../../scripts/environment";
 import { bareHost, fakeTool, hammerRelease, programText } from "./fixtures/fake-tool";
 import {
-  type Answer,
-  answerCutOff,
-  answerFile,
-  answerNever,
-  answerStalled,
-  answerStatus,
+  type Handler,
+  serveTruncated,
+  serveFile,
+  neverRespond,
+  serveStalled,
+  serveStatus,
   checksumLine,
   type ReleaseServer,
   startReleaseServer,
 } from "./fixtures/release-server";
-import { scratchFolder, writeScript, writeText } from "./fixtures/scratch-folder";
+import { scratchDirectory, writeScript, writeText } from "./fixtures/scratch-directory";
 
 const hammer = fakeTool({ release: hammerRelease });
 const program = programText("2.0.0");
@@ -29,8 +29,8 @@ const sumsPath = "/v2.0.0/sums.txt";
 const filePath = "/v2.0.0/hammer-linux";
 const validRelease = releaseOf(program);
 
-function releaseOf(content: string, published = sums): Readonly<Record<string, Answer>> {
-  return { [sumsPath]: answerFile(published), [filePath]: answerFile(content) };
+function releaseOf(content: string, published = sums): Readonly<Record<string, Handler>> {
+  return { [sumsPath]: serveFile(published), [filePath]: serveFile(content) };
 }
 
 describe("downloadWay", () => {
@@ -38,7 +38,7 @@ describe("downloadWay", () => {
   let server: ReleaseServer | undefined;
 
   beforeEach(() => {
-    directory = scratchFolder();
+    directory = scratchDirectory();
   });
 
   afterEach(async () => {
@@ -47,16 +47,16 @@ describe("downloadWay", () => {
   });
 
   async function download(
-    handlers: Readonly<Record<string, Answer>>,
+    handlers: Readonly<Record<string, Handler>>,
     { tool = hammer, ...overrides }: { tool?: Tool } & Partial<HostEnvironment> = {},
   ): Promise<Outcome> {
     await server?.close();
     server = await startReleaseServer(handlers);
     const host = bareHost(directory, { HAMMER_RELEASES: server.address });
-    return downloadWay.look(tool, { ...host, ...overrides });
+    return downloadSource.resolve(tool, { ...host, ...overrides });
   }
 
-  async function reasonOf(handlers: Readonly<Record<string, Answer>>): Promise<string> {
+  async function reasonOf(handlers: Readonly<Record<string, Handler>>): Promise<string> {
     const outcome = await download(handlers);
     if (outcome.kind === "missing") return outcome.reason;
     return assert.fail(`found ${outcome.installation.binary}`);
@@ -79,7 +79,7 @@ describe("downloadWay", () => {
   });
 
   const other = programText("1.9.9");
-  const refused: readonly (readonly [string, Readonly<Record<string, Answer>>, RegExp])[] = [
+  const refused: readonly (readonly [string, Readonly<Record<string, Handler>>, RegExp])[] = [
     [
       "a wrong checksum",
       releaseOf(program, checksumLine("something else", "hammer-linux")),
@@ -96,8 +96,8 @@ describe("downloadWay", () => {
       /is unusable: .* is version 1\.9\.9, expected 2\.0\.0/,
     ],
     ["no such release", {}, /sums\.txt returned HTTP 404/],
-    ["no such file", { [sumsPath]: answerFile(sums) }, /hammer-linux returned HTTP 404/],
-    ["a server error", { [sumsPath]: answerStatus(500) }, /returned HTTP 500/],
+    ["no such file", { [sumsPath]: serveFile(sums) }, /hammer-linux returned HTTP 404/],
+    ["a server error", { [sumsPath]: serveStatus(500) }, /returned HTTP 500/],
     [
       "a server that hangs up",
       { [sumsPath]: (request) => request.socket.destroy() },
@@ -105,7 +105,7 @@ describe("downloadWay", () => {
     ],
     [
       "an interrupted download",
-      { ...validRelease, [filePath]: answerCutOff(program, 10) },
+      { ...validRelease, [filePath]: serveTruncated(program, 10) },
       /hammer-linux was interrupted/,
     ],
   ];
@@ -121,39 +121,39 @@ describe("downloadWay", () => {
   });
 
   it("resumes an interrupted download", async () => {
-    await reasonOf({ ...validRelease, [filePath]: answerCutOff(program, 10) });
+    await reasonOf({ ...validRelease, [filePath]: serveTruncated(program, 10) });
     assert.equal((await download(validRelease)).kind, "found");
     assert.ok(server?.requests.includes(`GET ${filePath} from 10`));
     assert.equal(readFileSync(installed(), "utf8"), program);
   });
 
   it("restarts if the server does not support range requests", async () => {
-    await reasonOf({ ...validRelease, [filePath]: answerCutOff(program, 10) });
-    const fromStart: Answer = (_request, response) => response.writeHead(200).end(program);
+    await reasonOf({ ...validRelease, [filePath]: serveTruncated(program, 10) });
+    const fromStart: Handler = (_request, response) => response.writeHead(200).end(program);
     assert.equal((await download({ ...validRelease, [filePath]: fromStart })).kind, "found");
     assert.equal(readFileSync(installed(), "utf8"), program);
   });
 
   it("restarts if the partial download belongs to another file", async () => {
     const another = "another file ".repeat(20);
-    await reasonOf({ ...validRelease, [filePath]: answerCutOff(another, 20) });
+    await reasonOf({ ...validRelease, [filePath]: serveTruncated(another, 20) });
     assert.match(await reasonOf(validRelease), /the file was deleted/);
     assert.equal((await download(validRelease)).kind, "found");
   });
 
   it("aborts a stalled download", async () => {
-    const stalled = { ...validRelease, [filePath]: answerStalled(program, 10) };
-    const outcome = await download(stalled, { silenceMs: 300 });
+    const stalled = { ...validRelease, [filePath]: serveStalled(program, 10) };
+    const outcome = await download(stalled, { idleTimeoutMs: 300 });
     assert.match(JSON.stringify(outcome), /was interrupted: no data received for 0\.3 s/);
   });
 
   it("does not retry a server that never responded", async () => {
-    server = await startReleaseServer({ [sumsPath]: answerNever });
+    server = await startReleaseServer({ [sumsPath]: neverRespond });
     const bare = bareHost(directory, { HAMMER_RELEASES: server.address });
-    const host: HostEnvironment = { ...bare, answerMs: 300 };
-    const first = await downloadWay.look(hammer, host);
+    const host: HostEnvironment = { ...bare, responseTimeoutMs: 300 };
+    const first = await downloadSource.resolve(hammer, host);
     assert.match(JSON.stringify(first), /cannot be reached: no data received for 0\.3 s/);
-    const second = await downloadWay.look(hammer, host);
+    const second = await downloadSource.resolve(hammer, host);
     assert.match(JSON.stringify(second), /unreachable on an earlier attempt/);
     assert.equal(server.requests.length, 1);
   });
@@ -188,8 +188,8 @@ describe("downloadWay", () => {
     });
     const outcome = await download(
       {
-        "/sums.txt": answerFile(checksumLine(archive, "hammer.tar.gz")),
-        "/hammer.tar.gz": answerFile(archive),
+        "/sums.txt": serveFile(checksumLine(archive, "hammer.tar.gz")),
+        "/hammer.tar.gz": serveFile(archive),
       },
       { tool },
     );
@@ -223,13 +223,13 @@ describe("goBuildWay", () => {
   let directory: string;
 
   beforeEach(() => {
-    directory = scratchFolder();
+    directory = scratchDirectory();
     writeText(join(directory, "scripts/tools/hammer/go.mod"), "module tools/hammer\n\ngo 1.20\n");
   });
 
   const tool = fakeTool({ builds: [hammerBuild] });
   const build = (environment: NodeJS.ProcessEnv = {}) =>
-    goBuildWay.look(tool, bareHost(directory, environment));
+    goBuildSource.resolve(tool, bareHost(directory, environment));
 
   function writeGo(...lines: readonly string[]): NodeJS.ProcessEnv {
     writeScript(join(directory, "path", "go"), ...lines);
@@ -254,7 +254,7 @@ describe("install", () => {
   let destination: string;
 
   beforeEach(() => {
-    directory = scratchFolder();
+    directory = scratchDirectory();
     destination = join(directory, "cache/hammer/2.0.0/linux-x64");
   });
 
@@ -290,7 +290,7 @@ describe("install", () => {
   it("rejects a broken binary or the wrong version", async () => {
     const host = bareHost(directory);
     await assert.rejects(install(fakeTool(), host, fillWith("1.0.0")), /is unusable/);
-    const lenient = fakeTool({ fits: () => true });
+    const lenient = fakeTool({ accepts: () => true });
     await assert.rejects(
       install(lenient, host, fillWith("1.0.0")),
       /is version 1\.0\.0, expected 2\.0\.0/,

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import releases from "../../../provider/releases/releases.json";
 import { projectRoot } from "../../../scripts/project-root";
 import { refreshFile, refreshReleases, type ReleaseFile } from "../../../scripts/refresh-releases";
-import { answerFile, type ReleaseServer, startReleaseServer } from "./fixtures/release-server";
+import { serveFile, type ReleaseServer, startReleaseServer } from "./fixtures/release-server";
 
 /**
  * Recorded with `git ls-remote --tags --refs` from copies of siderolabs/kubelet (2026-06-12) and siderolabs/talos
@@ -61,10 +61,10 @@ describe("refreshFile", () => {
   /** The factory returns a JSON list of tags (image-factory 26b95ca, docs/api.md). */
   async function serve(available: unknown, broken: unknown) {
     server = await startReleaseServer({
-      "/versions": answerFile(JSON.stringify(available)),
+      "/versions": serveFile(JSON.stringify(available)),
       ...(broken === undefined
         ? {}
-        : { "/versions?broken=true": answerFile(JSON.stringify(broken)) }),
+        : { "/versions?broken=true": serveFile(JSON.stringify(broken)) }),
     });
     return { factory: server.address, kubelet: directory };
   }

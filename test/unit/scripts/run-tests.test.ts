@@ -5,7 +5,7 @@ import { execa } from "execa";
 import { projectRoot } from "../../../scripts/project-root";
 import { purposeVariable } from "../../../scripts/find-tools";
 import { listSpecFiles, selectSpecFiles } from "../../../scripts/run-tests";
-import { scratchFolder, writeText } from "./fixtures/scratch-folder";
+import { scratchDirectory, writeText } from "./fixtures/scratch-directory";
 
 const specs: Readonly<Record<string, string>> = {
   "good.test.js": 'it("adds", () => {}); it("subtracts", () => {});',
@@ -30,7 +30,7 @@ describe("run-tests", () => {
   }
 
   function runSpecs(...files: readonly string[]) {
-    const root = scratchFolder();
+    const root = scratchDirectory();
     writeText(join(root, ".mocharc.json"), '{"timeout": 60000}');
     for (const file of files) writeText(join(root, file), specs[file] ?? "");
     return run("fixtures/run-spec-files.js", root, ...files);
@@ -59,7 +59,7 @@ describe("run-tests", () => {
 
   /** A runner in a project of its own, because this project's tests are running. */
   function runnerOf(files: Readonly<Record<string, string>>): string {
-    const root = scratchFolder();
+    const root = scratchDirectory();
     for (const [file, text] of Object.entries(files)) writeText(join(root, file), text);
     cpSync(join(projectRoot(), "dist/scripts"), join(root, "dist", "scripts"), { recursive: true });
     for (const name of ["node_modules", "dist/provider"])
@@ -81,7 +81,7 @@ describe("run-tests", () => {
   });
 
   it("loads first what .mocharc.json requires, also with one job", async () => {
-    const first = writeText(join(scratchFolder(), "first.js"), "globalThis.isLoaded = true;");
+    const first = writeText(join(scratchDirectory(), "first.js"), "globalThis.isLoaded = true;");
     const program = runnerOf({
       ...{ "package.json": "{}", ".mocharc.json": JSON.stringify({ require: [first] }) },
       "dist/test/a.test.js": 'it("is second", () => require("assert")(globalThis.isLoaded));',
@@ -120,7 +120,7 @@ const among = (...only: readonly string[]) => selectSpecFiles(files, { only, tie
 
 describe("listSpecFiles", () => {
   it("lists only specs, those with real binaries first and simulations last", () => {
-    const root = scratchFolder();
+    const root = scratchDirectory();
     const written = [
       "dist/test/a.test.js",
       "dist/test/a.test.js.map",

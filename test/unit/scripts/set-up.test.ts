@@ -8,14 +8,14 @@ import { execa } from "execa";
 import { loadSetUp, setUpFile } from "../../../scripts/load-set-up";
 import { projectRoot } from "../../../scripts/project-root";
 import { quietProgress } from "../../../scripts/environment";
-import { scratchFolder, writeScript, writeText } from "./fixtures/scratch-folder";
+import { scratchDirectory, writeScript, writeText } from "./fixtures/scratch-directory";
 
 describe("set-up", () => {
   let root: string;
 
   // A tiny project with a fake compiler. The set-up itself is the real one.
   beforeEach(() => {
-    root = scratchFolder();
+    root = scratchDirectory();
     cpSync(join(projectRoot(), "scripts/set-up"), join(root, "scripts/set-up"), {
       recursive: true,
     });
@@ -107,7 +107,7 @@ describe("installDependencies", () => {
 
   beforeEach(async () => {
     const { installDependencies } = await loadSetUp("run-set-up");
-    root = scratchFolder();
+    root = scratchDirectory();
     writeText(join(root, "package-lock.json"), "{}");
     environment = { PATH: `${join(root, "bin")}:/bin:/usr/bin` };
     install = () => installDependencies({ root, progress: quietProgress, environment });
@@ -181,7 +181,7 @@ describe("build", function () {
 
   beforeEach(async () => {
     const module = await loadSetUp("build");
-    root = scratchFolder();
+    root = scratchDirectory();
     steps = [];
     const progress = {
       note: () => undefined,
@@ -251,7 +251,7 @@ describe("runCommand", () => {
   });
 
   beforeEach(() => {
-    directory = scratchFolder();
+    directory = scratchDirectory();
   });
 
   it("returns the exit code and all output, and reports the process ID", async () => {

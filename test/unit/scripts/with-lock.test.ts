@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { skipBecause } from "../../support/skip-because";
 import { loadSetUp, setUpFile } from "../../../scripts/load-set-up";
-import { scratchFolder, writeText } from "./fixtures/scratch-folder";
+import { scratchDirectory, writeText } from "./fixtures/scratch-directory";
 
 describe("withLock", () => {
   let withLock: Awaited<ReturnType<typeof loadSetUp<"with-lock">>>["withLock"];
@@ -18,7 +18,7 @@ describe("withLock", () => {
   });
 
   beforeEach(() => {
-    lock = join(scratchFolder(), "below", "x.lock");
+    lock = join(scratchDirectory(), "below", "x.lock");
   });
 
   function writeOwner(owner: { host: string; pids: readonly number[] }): void {

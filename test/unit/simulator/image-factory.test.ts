@@ -3,12 +3,12 @@ import { createHash } from "node:crypto";
 import { startImageFactory } from "../../../simulator/image-factory";
 import { emptySchematic, findImage } from "../../../simulator/cluster/factory/registry";
 import { armFault } from "../../../simulator/cluster/faults";
-import { serveSimulated } from "./image-factory/serve-world";
-import { smallSimulated } from "./cluster/fixtures/small-world";
+import { serveCluster } from "./image-factory/serve-cluster";
+import { smallCluster } from "./cluster/fixtures/small-cluster";
 
 describe("the image factory server", () => {
   it("serves the static routes, and HEAD without a body", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       for (const path of ["/healthz", "/readyz", "/v2/", "/v2"])
         assert.equal((await get(path)).status, 200, path);
       const head = await get("/versions", { method: "HEAD" });
@@ -18,14 +18,14 @@ describe("the image factory server", () => {
     }));
 
   it("rejects unknown paths and methods", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       assert.equal((await get("/nothing")).status, 404);
       assert.equal((await get("/versions", { method: "POST" })).status, 405);
       assert.equal((await get("/schematics")).status, 405);
     }));
 
   it("rejects an oversized body", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       const answer = await get("/schematics", { method: "POST", body: "#".repeat(2_000_000) });
       assert.equal(answer.status, 400);
     }));
@@ -33,14 +33,14 @@ describe("the image factory server", () => {
 
 describe("releases over HTTP", () => {
   it("list Talos versions with a v prefix, excluding broken ones", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       const versions = (await (await get("/versions")).json()) as string[];
       assert.ok(versions.includes("v1.13.0") && !versions.includes("v1.13.99"));
       assert.deepEqual(await (await get("/versions?broken=true")).json(), []);
     }));
 
   it("list extensions and overlays of a version, with and without v", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       for (const version of ["v1.12.0", "1.12.0"]) {
         const answer = await get(`/version/${version}/extensions/official`);
         const extensions = (await answer.json()) as Record<string, string>[];
@@ -58,7 +58,7 @@ describe("releases over HTTP", () => {
     }));
 
   it("return 404 for an unreleased version", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       for (const kind of ["extensions", "overlays"])
         assert.equal((await get(`/version/v1.99.0/${kind}/official`)).status, 404);
     }));
@@ -66,7 +66,7 @@ describe("releases over HTTP", () => {
 
 describe("schematics over HTTP", () => {
   it("can be posted as YAML or JSON and read back", () =>
-    serveSimulated(async ({ get, sim }) => {
+    serveCluster(async ({ get, sim }) => {
       const extensions = { officialExtensions: ["siderolabs/zfs"] };
       const body = JSON.stringify({ customization: { systemExtensions: extensions } });
       const posted = await get("/schematics", { method: "POST", body });
@@ -81,7 +81,7 @@ describe("schematics over HTTP", () => {
     }));
 
   it("return 400 if invalid and 404 if unknown", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       const refused = await get("/schematics", { method: "POST", body: "customisation: {}" });
       assert.equal(refused.status, 400);
       assert.match(await refused.text(), /customisation/);
@@ -96,7 +96,7 @@ const path = `/v2/metal-installer/${emptySchematic}/manifests`;
 
 describe("manifests over HTTP", () => {
   it("need no token on the factory, and HEAD returns the digest of the GET body", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       const answer = await get(`${path}/v1.13.0`);
       const digest = createHash("sha256")
         .update(await answer.text())
@@ -107,7 +107,7 @@ describe("manifests over HTTP", () => {
     }));
 
   it("fail on the factory for an unknown schematic or version, a missing extension or a fault", () =>
-    serveSimulated(async ({ get, sim }) => {
+    serveCluster(async ({ get, sim }) => {
       const unknown = `/v2/metal-installer/${"0".repeat(64)}/manifests/v1.13.0`;
       assert.equal((await get(unknown)).status, 404);
       assert.equal((await get(`${path}/v1.99.0`)).status, 404);
@@ -123,7 +123,7 @@ describe("manifests over HTTP", () => {
     }));
 
   it("require an anonymous token on a plain registry", () =>
-    serveSimulated(async ({ get }) => {
+    serveCluster(async ({ get }) => {
       const manifest = "/v2/siderolabs/installer/manifests/v1.13.0?ns=ghcr.io";
       const refused = await get(manifest);
       assert.equal(refused.status, 401);
@@ -140,7 +140,7 @@ describe("manifests over HTTP", () => {
 
 describe("startImageFactory", () => {
   it("serves on loopback, and nodes can pull images from its host", async () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const { host, close } = await startImageFactory(sim);
     const image = `${host}/metal-installer/${emptySchematic}:v1.13.0`;
     assert.match(host, /^127\.0\.0\.1:\d+$/);
@@ -152,7 +152,7 @@ describe("startImageFactory", () => {
   });
 
   it("drops connections while unreachable, but nodes can still pull", async () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const { host, close } = await startImageFactory(sim);
     const clear = armFault(sim, { kind: "factory-unreachable" });
     await assert.rejects(fetch(`http://${host}/versions`));

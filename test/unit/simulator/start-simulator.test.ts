@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CoreV1Api, KubeConfig } from "@kubernetes/client-node";
 import { servedSnapshot, startSimulator } from "../../../simulator/start-simulator";
-import { smallSimulated } from "./cluster/fixtures/small-world";
+import { smallCluster } from "./cluster/fixtures/small-cluster";
 
 describe("servedSnapshot", () => {
   it("serves the file from any node that is up, and logs it", async () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const file = Buffer.from("bytes");
     const snapshot = servedSnapshot(() => file);
     assert.equal(await snapshot(sim, controlPlane(1)), file);

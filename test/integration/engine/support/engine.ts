@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { parse, stringify } from "yaml";
 import { findPulumi } from "../../../../scripts/find-tools";
 import { projectRoot } from "../../../../scripts/project-root";
-import { removeFolder } from "../../../support/remove-folder";
+import { removeDirectory } from "../../../support/remove-directory";
 
 /** Output and exit code of an engine command. */
 export interface CommandOutcome {
@@ -21,7 +21,7 @@ export interface StartedCommand {
   /** Signals only the CLI, not its child processes. */
   signal(name: NodeJS.Signals): void;
   /** Resolves when the output matches. */
-  said(text: RegExp): Promise<void>;
+  waitForOutput(text: RegExp): Promise<void>;
   readonly ended: Promise<CommandOutcome>;
 }
 
@@ -148,7 +148,7 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
     state: (stack) =>
       readFileSync(join(dir, "state", ".pulumi", "stacks", project, `${stack}.json`), "utf8"),
     remove: () => {
-      removeFolder(dir);
+      removeDirectory(dir);
     },
   };
 }
@@ -207,7 +207,7 @@ function startCommand(
   child.stdin.end(input);
   return {
     signal: (name) => child.kill(name),
-    said: (text) => waitForOutput(child, text),
+    waitForOutput: (text) => waitForOutput(child, text),
     ended: outcomeOf(child),
   };
 }

@@ -1,6 +1,6 @@
 import type { SimulatedChange } from "../../../../simulator/cluster/types";
 import { type CommandOutcome, type StartedCommand, succeed } from "./engine";
-import { assertNothingLeft, endLanguageHostsOf, signalProvider, whenNobodyWorks } from "./traces";
+import { assertNothingLeft, endLanguageHostsOf, signalProvider, whenProviderExits } from "./traces";
 import { evaluate, stepsIn, type Evaluation } from "./evaluate";
 import { openScene, type Scenario, type Scene } from "./scene";
 
@@ -26,7 +26,7 @@ export async function interruptAtStep(
   try {
     await interruption.prepare?.(scene);
     const outcome = await runInterrupted(scene, step, interruption);
-    await whenNobodyWorks(scene.stage);
+    await whenProviderExits(scene.stage);
     await interruption.after?.(scene, outcome);
     await assertNothingLeft(scene.stage, { but: ["lease", "record", "cordon", "annotation"] });
     const resumedAt = scene.stage.simulator.sim.log.length;

@@ -232,6 +232,6 @@ export function secretDirectoriesOf({ engine }: Stage): readonly string[] {
 }
 
 /** Waits until no provider process of the engine is left. The time limit is the test's own. */
-export async function whenNobodyWorks(stage: Pick<Stage, "engine">): Promise<void> {
+export async function whenProviderExits(stage: Pick<Stage, "engine">): Promise<void> {
   while (providerProcessesOf(stage).length > 0) await setTimeout(50);
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { backupSubjectOf } from "../../../../provider/backup/subject";
-import { proofLevels } from "../../../../provider/backup/settings";
+import { verificationLevels } from "../../../../provider/backup/settings";
 import { readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { BackupPorts, TalosApi } from "../../../../provider/ports";
@@ -33,7 +33,7 @@ export function backupsSuite(pair: WirePair): void {
 
     after(() => opened?.close());
 
-    for (const level of proofLevels) {
+    for (const level of verificationLevels) {
       it(`is taken and verified at level ${level}`, async () => {
         const lines: string[] = [];
         const talos = (opened ??= openTalosApi(cluster()));

@@ -11,7 +11,7 @@ import {
   talosInspection,
 } from "../../../../provider/adapters/talos/talos-api";
 import type { Defect } from "../../../../simulator/cluster/defects/defect";
-import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { nodeAt, titleOf, useWireCluster, type WireCluster, type WirePair } from "../wire-cluster";
 
 /** The real talosctl must see what our inspections see, and fail at the same defects. */
@@ -68,7 +68,7 @@ function resources(cluster: () => WireCluster, inspection: () => OpenTalosInspec
 
 function defects(pair: WirePair, cluster: () => WireCluster): void {
   const withDefect = async (defect: Defect, test: () => Promise<void>): Promise<void> => {
-    const clear = plantDefect(cluster().simulator.sim, defect);
+    const clear = injectDefect(cluster().simulator.sim, defect);
     try {
       await test();
     } finally {

@@ -3,11 +3,11 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
-  proveSnapshot,
-  type SnapshotProof,
+  verifySnapshotFile,
+  type SnapshotVerification,
 } from "../../../../provider/backup/verify/verify-snapshot";
 import { openRestorations } from "../../../../provider/backup/verify/open-restorations";
-import { type ProofLevel, proofLevels } from "../../../../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../../../../provider/backup/settings";
 import {
   type CountedResource,
   countedResources,
@@ -48,7 +48,7 @@ export function realDataSuite(pairs: readonly WirePair[]): void {
       assert.ok(status.revision > 1_000);
     });
 
-    for (const level of proofLevels) {
+    for (const level of verificationLevels) {
       it(`is verified directly at level ${level}`, async () => {
         await withTempDirectory(async (dir) => {
           const path = join(dir, "etcd.snapshot");
@@ -91,7 +91,7 @@ function describePair(pair: WirePair, dataOf: () => RealData): void {
       const address = controlPlanes[0]?.address ?? assert.fail();
       const result = await client.etcdSnapshot(address, path, { deadlineMs: 280_000 });
       assert.equal(result.exitCode, 0, result.stderr);
-      for (const level of proofLevels) {
+      for (const level of verificationLevels) {
         assertVerified(await verify(path, level, dataOf().live), level, dataOf());
       }
     });
@@ -114,7 +114,11 @@ async function takeRealData(): Promise<RealData> {
   });
 }
 
-async function verify(path: string, level: ProofLevel, live: LiveEtcd): Promise<SnapshotProof> {
+async function verify(
+  path: string,
+  level: VerificationLevel,
+  live: LiveEtcd,
+): Promise<SnapshotVerification> {
   const binaries = {
     PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
     PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
@@ -126,14 +130,18 @@ async function verify(path: string, level: ProofLevel, live: LiveEtcd): Promise<
   const counts = countedResources.map((resource): ObjectCount => {
     return { resource, count: live.counts[resource], revision: live.status.revision };
   });
-  return proveSnapshot(systemFiles, path, {
+  return verifySnapshotFile(systemFiles, path, {
     level,
     around: { before: counts, after: counts, memberIds: live.memberIds },
     restore: (task) => restorations.restore({ ...task, path, deadlineMs: 280_000 }),
   });
 }
 
-function assertVerified(proof: SnapshotProof, level: ProofLevel, { live, file }: RealData): void {
+function assertVerified(
+  proof: SnapshotVerification,
+  level: VerificationLevel,
+  { live, file }: RealData,
+): void {
   assert.ok(proof.kind === "proven", JSON.stringify(proof));
   assert.equal(proof.size, file.length);
   assert.equal(proof.etcdRevision, live.status.revision);

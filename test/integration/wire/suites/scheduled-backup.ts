@@ -5,7 +5,7 @@ import {
   scheduleObjects,
   type ScheduleObjects,
 } from "../../../../components/backup-schedule/schedule-objects";
-import { manifestEnding } from "../../../../provider/backup/file-names";
+import { manifestSuffix } from "../../../../provider/backup/file-names";
 import { manifestText } from "../../../../provider/backup/manifest";
 import { readBackups } from "../../../../provider/backup/archive/read-backups";
 import { once } from "../../../../provider/backup/content";
@@ -67,8 +67,8 @@ export function scheduledBackupSuite(pair: WirePair): void {
       assert.ok(backup);
       const { base, manifest } = backup;
       const text = manifestText({ ...manifest, takenAt: manifest.takenAt - 86_400_000 });
-      await store.remove(`${base}${manifestEnding}`);
-      await store.write(`${base}${manifestEnding}`, once(Buffer.from(text)), {});
+      await store.remove(`${base}${manifestSuffix}`);
+      await store.write(`${base}${manifestSuffix}`, once(Buffer.from(text)), {});
       await store.close();
     }
 

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { backupCommand } from "../../../../cli/backup/backup";
 
 const run = (...words: readonly string[]) =>
-  answerTo(
+  executeCommandLine(
     ["backup", ...words],
     { commands: [backupCommand], version: "1.2.3" },
     plainTerminal(tmpdir()),

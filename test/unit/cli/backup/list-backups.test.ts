@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import {
   describeFailures,
   describeListings,
@@ -24,7 +24,7 @@ describe("list-backups", () => {
   });
 
   const run = (...words: readonly string[]) =>
-    answerTo(
+    executeCommandLine(
       ["list-backups", ...words],
       { commands: [listBackupsCommand], version: "1.2.3" },
       plainTerminal(stored.folder),

@@ -6,9 +6,9 @@ import { systemFiles } from "../../../../provider/adapters/system/files";
 import { type Simulator, startSimulator } from "../../../../simulator/start-simulator";
 import { openForBackup, openTalos } from "../../../../cli/backup/open-cluster";
 import { loseEtcd } from "../../../../simulator/cluster/operations/etcd";
-import { patientClock } from "../../provider/lifecycle/support/patient-clock";
+import { lenientClock } from "../../provider/lifecycle/support/lenient-clock";
 
-const ports = { clock: patientClock, files: systemFiles };
+const ports = { clock: lenientClock, files: systemFiles };
 
 describe("openForBackup", () => {
   let dir: string;
@@ -63,7 +63,7 @@ describe("openForBackup", () => {
 
 describe("openTalos", () => {
   const dir = mkdtempSync(join(tmpdir(), "open-talos-"));
-  const ports = { files: systemFiles, clock: patientClock };
+  const ports = { files: systemFiles, clock: lenientClock };
 
   after(() => {
     rmSync(dir, { recursive: true });

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { restoreHelpCommand } from "../../../../cli/backup/restore-help";
 
 const run = (...words: readonly string[]) =>
-  answerTo(
+  executeCommandLine(
     ["restore-help", ...words],
     { commands: [restoreHelpCommand], version: "1.2.3" },
     plainTerminal(tmpdir()),

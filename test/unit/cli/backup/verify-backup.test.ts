@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { truncateSync } from "node:fs";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import {
   describeVerification,
   readIdentities,
@@ -24,7 +24,7 @@ describe("verify-backup", () => {
   });
 
   const run = (...words: readonly string[]) =>
-    answerTo(
+    executeCommandLine(
       ["verify-backup", ...words],
       { commands: [verifyBackupCommand], version: "1.2.3" },
       plainTerminal(stored.folder),

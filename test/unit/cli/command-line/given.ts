@@ -1,4 +1,4 @@
-import type { Given } from "../../../../cli/command-line/command";
+import type { ParsedArguments } from "../../../../cli/command-line/command";
 
 /** Builds the parsed arguments of a command. */
 export function given(parts: {
@@ -6,7 +6,7 @@ export function given(parts: {
   readonly lists?: Readonly<Record<string, readonly string[]>>;
   readonly switches?: readonly string[];
   readonly positional?: string;
-}): Given {
+}): ParsedArguments {
   return {
     texts: new Map(Object.entries(parts.texts ?? {})),
     lists: new Map(Object.entries(parts.lists ?? {})),

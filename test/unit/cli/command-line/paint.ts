@@ -9,7 +9,7 @@ export const colouredPaint: Paint = {
   strong: written("strong"),
   faint: written("faint"),
   good: written("good"),
-  doubtful: written("doubtful"),
+  warn: written("warn"),
   bad: written("bad"),
 };
 

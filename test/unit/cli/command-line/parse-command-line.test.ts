@@ -5,7 +5,7 @@ import {
   parseCommandLine,
   type Program,
 } from "../../../../cli/command-line/parse-command-line";
-import type { Command, Given } from "../../../../cli/command-line/command";
+import type { Command, ParsedArguments } from "../../../../cli/command-line/command";
 import { rowsOf } from "../../../support/rows-of";
 import { given } from "./given";
 
@@ -15,9 +15,9 @@ const path: Command = {
   name: "path",
   summary: "show the way",
   flags: {
-    from: { kind: "text", means: "what runs" },
-    allow: { kind: "list", means: "accept a hazard", choices: ["downgrade", "force-drain"] },
-    json: { kind: "switch", means: "print JSON" },
+    from: { kind: "text", description: "what runs" },
+    allow: { kind: "list", description: "accept a hazard", choices: ["downgrade", "force-drain"] },
+    json: { kind: "switch", description: "print JSON" },
   },
   examples: [["path --from 1", "the way from 1"]],
   prepare: nothing,
@@ -26,7 +26,7 @@ const path: Command = {
 const completion: Command = {
   name: "completion",
   summary: "print a script",
-  positional: { name: "shell", means: "bash or zsh", choices: ["bash", "zsh"] },
+  positional: { name: "shell", description: "bash or zsh", choices: ["bash", "zsh"] },
   flags: {},
   examples: [],
   prepare: nothing,
@@ -49,7 +49,7 @@ const validationErrorsOf = (line: string): readonly string[] => {
 };
 
 describe("parseCommandLine", () => {
-  const lines: readonly [string, Given][] = [
+  const lines: readonly [string, ParsedArguments][] = [
     [
       "path --from=1.30 --allow a --allow b",
       given({ texts: { from: "1.30" }, lists: { allow: ["a", "b"] } }),
@@ -169,7 +169,11 @@ describe("completion", () => {
     ["verify talos-backups/d", ""],
     ["verify --", "--help"],
   ];
-  const verify = { ...completion, name: "verify", positional: { name: "file", means: "a file" } };
+  const verify = {
+    ...completion,
+    name: "verify",
+    positional: { name: "file", description: "a file" },
+  };
   for (const [typed, offered] of offers) {
     it(`offers ${offered || "nothing"} after "${typed}"`, () => {
       const line = [completionKey, "pulumi-talos-upgrade", ...typed.split(" ")];

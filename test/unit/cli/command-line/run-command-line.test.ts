@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
-import type { Answer, Command, Prepared } from "../../../../cli/command-line/command";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
+import type { CommandResult, Command, PreparedCommand } from "../../../../cli/command-line/command";
 import { openTerminal, plainTerminal } from "../../../../cli/command-line/terminal";
 import { rememberSecrets } from "../../../../provider/errors/redact";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
@@ -19,7 +19,7 @@ const command = {
   name: "long", summary: "say much", flags: {}, examples: [],
   prepare: () => {
     setTimeout(() => undefined, 600_000);
-    return Promise.resolve({ kind: "ready", answer: () => Promise.resolve(answer) });
+    return Promise.resolve({ kind: "ready", run: () => Promise.resolve(answer) });
   },
 };
 const hanging = {
@@ -28,7 +28,7 @@ const hanging = {
   prepare: () =>
     new Promise((resolve) => {
       const answer = () => Promise.resolve({ exitCode: 1, stdout: "", stderr: "no answer\\n" });
-      setTimeout(() => resolve({ kind: "ready", answer }), 100).unref();
+      setTimeout(() => resolve({ kind: "ready", run: answer }), 100).unref();
     }),
 };
 const crashing = {
@@ -82,13 +82,13 @@ describe("runCommandLine", () => {
   });
 });
 
-function commandWith(prepare: () => Promise<Prepared>): Command {
+function commandWith(prepare: () => Promise<PreparedCommand>): Command {
   return {
     name: "look",
     summary: "look at it",
     flags: {
-      from: { kind: "text", means: "what runs" },
-      json: { kind: "switch", means: "print JSON" },
+      from: { kind: "text", description: "what runs" },
+      json: { kind: "switch", description: "print JSON" },
     },
     examples: [],
     prepare,
@@ -96,16 +96,16 @@ function commandWith(prepare: () => Promise<Prepared>): Command {
   };
 }
 
-const returning = (answer: Partial<Answer>) =>
+const returning = (answer: Partial<CommandResult>) =>
   commandWith(() =>
     Promise.resolve({
       kind: "ready",
-      answer: () => Promise.resolve({ exitCode: 0, stdout: "", stderr: "", ...answer }),
+      run: () => Promise.resolve({ exitCode: 0, stdout: "", stderr: "", ...answer }),
     }),
   );
 
 const failing = (error: Error) =>
-  commandWith(() => Promise.resolve({ kind: "ready", answer: () => Promise.reject(error) }));
+  commandWith(() => Promise.resolve({ kind: "ready", run: () => Promise.reject(error) }));
 
 const two = returning({ exitCode: 2, stdout: "two\n" });
 const wrong = commandWith(() =>
@@ -119,7 +119,11 @@ const unusable = new UpgradeError("STACK_FILE_UNUSABLE", {
 });
 
 const run = (command: Command, line: string) =>
-  answerTo(line.split(" "), { commands: [command], version: "1.2.3" }, plainTerminal("/"));
+  executeCommandLine(
+    line.split(" "),
+    { commands: [command], version: "1.2.3" },
+    plainTerminal("/"),
+  );
 
 describe("executeCommandLine", () => {
   const all = `Invalid command line.
@@ -203,7 +207,11 @@ Code: COMMAND_LINE_WRONG
   it("shows errors in red if colours are enabled", async () => {
     const stream = { isTTY: true };
     const terminal = openTerminal({ directory: "/", variables: {}, stdout: {}, stderr: stream });
-    const { stderr } = await answerTo(["x"], { commands: [two], version: "1.2.3" }, terminal);
+    const { stderr } = await executeCommandLine(
+      ["x"],
+      { commands: [two], version: "1.2.3" },
+      terminal,
+    );
     assert.ok(stderr.startsWith("\u001b[31mInvalid command line.\u001b[39m\n"));
   });
 });

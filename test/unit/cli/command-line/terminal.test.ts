@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
 import { forTerminal } from "../../../../cli/command-line/output";
-import { askPerson, openTerminal, plainTerminal } from "../../../../cli/command-line/terminal";
+import { promptYesNo, openTerminal, plainTerminal } from "../../../../cli/command-line/terminal";
 
 const screen = { isTTY: true, columns: 80 };
 const pipe = {};
@@ -49,8 +49,8 @@ describe("plainTerminal", () => {
   it("leaves texts as they are", () => {
     const { stdout, stderr, directory } = plainTerminal("here");
     assert.equal(directory, "here");
-    for (const { strong, faint, good, doubtful, bad } of [stdout, stderr]) {
-      const texts = [strong, faint, good, doubtful, bad].map((paint) => paint("x"));
+    for (const { strong, faint, good, warn, bad } of [stdout, stderr]) {
+      const texts = [strong, faint, good, warn, bad].map((paint) => paint("x"));
       assert.deepEqual(texts, ["x", "x", "x", "x", "x"]);
     }
   });
@@ -59,7 +59,7 @@ describe("plainTerminal", () => {
 async function answer(text: string): Promise<{ isYes: boolean; shown: string }> {
   const input = new PassThrough();
   const output = new PassThrough();
-  const pending = askPerson("Break it?", { input, output });
+  const pending = promptYesNo("Break it?", { input, output });
   input.end(text);
   const isYes = await pending;
   return { isYes, shown: String(output.read() ?? "") };

@@ -12,7 +12,7 @@ const prepare = (positional?: string) =>
 async function scriptFor(shell: string): Promise<string> {
   const prepared = await prepare(shell);
   if (prepared.kind === "invalid") throw new Error(`${shell} is not known`);
-  const { exitCode, stdout, stderr } = await prepared.answer();
+  const { exitCode, stdout, stderr } = await prepared.run();
   assert.deepEqual({ exitCode, stderr }, { exitCode: 0, stderr: "" });
   return stdout;
 }

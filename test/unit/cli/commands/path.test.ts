@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { pathCommand } from "../../../../cli/commands/path";
 import type { PathSummaryJson } from "../../../../cli/path/path-summary";
@@ -10,7 +10,7 @@ import type { PathSummaryJson } from "../../../../cli/path/path-summary";
 const directory = mkdtempSync(join(tmpdir(), "path-command-"));
 
 const run = (line: string) =>
-  answerTo(
+  executeCommandLine(
     ["path", ...line.split(" ")],
     { commands: [pathCommand], version: "1.2.3" },
     plainTerminal(directory),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { planCommand } from "../../../../cli/commands/plan";
 import { bundledPatch } from "../../../support/releases";
@@ -11,7 +11,7 @@ const directory = mkdtempSync(join(tmpdir(), "plan-command-"));
 const request = ["--talos", "1.13.0", "--kubernetes", "1.35.1"];
 
 const run = (...words: readonly string[]) =>
-  answerTo(
+  executeCommandLine(
     ["plan", ...words],
     { commands: [planCommand], version: "1.2.3" },
     plainTerminal(directory),

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { stopCommand } from "../../../../cli/commands/stop";
 
 const run = (...words: readonly string[]) =>
-  answerTo(
+  executeCommandLine(
     ["stop", ...words],
     { commands: [stopCommand], version: "1.2.3" },
     plainTerminal(tmpdir()),

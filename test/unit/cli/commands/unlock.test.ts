@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { unlockCommand } from "../../../../cli/commands/unlock";
 
 const run = (...words: readonly string[]) =>
-  answerTo(
+  executeCommandLine(
     ["unlock", ...words],
     { commands: [unlockCommand], version: "1.2.3" },
     plainTerminal(tmpdir()),

@@ -1,7 +1,7 @@
 import type { LeaseFacts } from "../../../../provider/ports/leases";
 import type { LeaseAccess } from "../../../../cli/lease";
 import { defaultLease } from "../../../../provider/inputs/defaults";
-import { inFlightMark } from "../../../../provider/lease/lease";
+import { inFlightAnnotation } from "../../../../provider/lease/lease";
 import { memoryLeases, type MemoryLeases } from "../../provider/lifecycle/support/memory-leases";
 
 export const holder = "alice@laptop, stack dev, process 4711, run 8f2a";
@@ -20,7 +20,7 @@ export async function heldLease(
       acquiredAt: 0,
       renewedAt: 570_000,
       transitions: 0,
-      annotations: { [inFlightMark]: "demo-worker-1" },
+      annotations: { [inFlightAnnotation]: "demo-worker-1" },
       ...overrides,
     });
   }

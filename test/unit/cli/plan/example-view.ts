@@ -1,4 +1,4 @@
-import type { View } from "../../../../cli/plan/view";
+import type { PlanView } from "../../../../cli/plan/view";
 import type { Finding } from "../../../../provider/model/plan";
 import { summary } from "../path/example-summary";
 
@@ -21,7 +21,7 @@ export const note: Finding = {
 const changes = summary.hops.flatMap((hop) => hop.changes);
 
 /** Two pending hops and one drifted node, without findings. */
-export const view: View = {
+export const view: PlanView = {
   clusterUid: "0b7c9c52-5d5e-4b63-9d8e-6a5f1f3f9d11",
   plan: {
     changes,
@@ -41,7 +41,7 @@ export const view: View = {
 };
 
 /** The same cluster with nothing pending. */
-export const idle: View = {
+export const idle: PlanView = {
   ...view,
   plan: { changes: [], hops: [], hazards: [], lines: [] },
 };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { calibrate } from "../../../../cli/rehearse/calibrate";
 import { runScenario } from "../../../../cli/rehearse/run-scenario";
-import { pictureOf } from "../../../../cli/report/picture";
+import { chartOf } from "../../../../cli/report/chart";
 import { defaultDurations } from "../../../../provider/plan/lines/estimate";
 import { buildCopy } from "./build-copy";
 
@@ -15,7 +15,7 @@ describe("calibrate", () => {
     const durations = await calibrate(...input);
     const { report, problem } = await runScenario({ ...input[0], durations }, run);
     assert.equal(problem, undefined);
-    return pictureOf(report).length;
+    return chartOf(report).length;
   }
 
   function assertNear(actualMs: number, expectedMs: number): void {

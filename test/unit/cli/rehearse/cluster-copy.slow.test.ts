@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../../provider/lifecycle/engine/outputs";
-import { lockMark } from "../../../../provider/model/node";
+import { lockAnnotation } from "../../../../provider/model/node";
 import { installCiRunners } from "../../../../simulator/cluster/add-ons/ci-runners";
 import { installCloudNativePg } from "../../../../simulator/cluster/add-ons/cloudnative-pg";
 import { disableComponent } from "../../../../simulator/cluster/add-ons/disabled-components";
@@ -17,10 +17,10 @@ import {
   pdbObject,
   workloadObject,
 } from "../../../../simulator/cluster/add-ons/stateful-operators";
-import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { internalsOf } from "../../../../simulator/cluster/internals";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
-import { changeAtOnce } from "../../../../simulator/cluster/reconcile";
+import { changeAndConverge } from "../../../../simulator/cluster/reconcile";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { caseCluster } from "../../../simulation/cases/case-cluster";
 import {
@@ -61,7 +61,7 @@ function editNode(
   const { store } = internalsOf(sim);
   const node = store.get("Node", undefined, name) ?? assert.fail();
   edit(node);
-  changeAtOnce(sim, () => void store.write(node));
+  changeAndConverge(sim, () => void store.write(node));
 }
 
 function apart(name: string, topologyKey = "kubernetes.io/hostname"): object {
@@ -144,7 +144,7 @@ const cases: Readonly<Record<string, Case>> = {
     paused: ["twin"],
   },
   "a bare pod that must not be evicted": {
-    install: (sim) => void plantDefect(sim, { kind: "bare-pod", node: worker2 }),
+    install: (sim) => void injectDefect(sim, { kind: "bare-pod", node: worker2 }),
     request: { drain: { barePods: "refuse" } },
     fails: "DRAIN_REFUSED",
     named: [/Downtime/],
@@ -217,7 +217,7 @@ const cases: Readonly<Record<string, Case>> = {
       editNode(
         sim,
         worker2,
-        ({ metadata }) => void (metadata.annotations = { [lockMark]: "repair" }),
+        ({ metadata }) => void (metadata.annotations = { [lockAnnotation]: "repair" }),
       );
     },
     request: { workers: { groups: ["tier=canary"] } },

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { tryOutside } from "../../../../cli/rehearse/probe-external";
+import { probeExternal } from "../../../../cli/rehearse/probe-external";
 import { buildRequest } from "../../../support/request-builder";
 
 describe("tryOutside", () => {
@@ -11,7 +11,7 @@ describe("tryOutside", () => {
     };
     const outside = { send: () => Promise.resolve({ status: 502, text: "" }) };
     const context = { cluster: "production", now: 0, kubernetes, outside };
-    const [tried] = await tryOutside({ ...buildRequest(), silences }, context);
+    const [tried] = await probeExternal({ ...buildRequest(), silences }, context);
     assert.equal(tried?.isGood, true);
   });
 
@@ -33,7 +33,7 @@ describe("tryOutside", () => {
       },
       silences: { alertmanager: "http://alerts.example/", matchers: [] },
     };
-    const tried = await tryOutside(request, { cluster: "production", now: 0, outside });
+    const tried = await probeExternal(request, { cluster: "production", now: 0, outside });
     assert.deepEqual(
       tried.map(({ isGood, text, remedy }) => [isGood, text, remedy]),
       [

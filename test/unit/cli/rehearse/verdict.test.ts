@@ -5,7 +5,7 @@ import { describeRehearsal } from "../../../../cli/rehearse/describe-rehearsal";
 import { rehearsalPage } from "../../../../cli/rehearse/rehearsal-page";
 import { planRuns } from "../../../../cli/rehearse/scenarios";
 import type { Simulation } from "../../../../cli/rehearse/simulate";
-import { runScenario, type Told } from "../../../../cli/rehearse/run-scenario";
+import { runScenario, type ScenarioResult } from "../../../../cli/rehearse/run-scenario";
 import { assess, type Preflight, type Rehearsal } from "../../../../cli/rehearse/verdict";
 import type { Finding } from "../../../../provider/model/plan";
 import { buildCopy } from "./build-copy";
@@ -32,8 +32,8 @@ interface Case extends Partial<Simulation> {
 }
 
 describe("the verdict of a rehearsal", () => {
-  let faultFree: Told;
-  let allRuns: readonly Told[];
+  let faultFree: ScenarioResult;
+  let allRuns: readonly ScenarioResult[];
 
   before(async () => {
     faultFree = await runScenario(copy, { seed: 0, faults: [] });

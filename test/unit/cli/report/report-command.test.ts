@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { reportCommand } from "../../../../cli/commands/report";
-import { keepRehearsal } from "../../../../cli/rehearse/store-rehearsal";
+import { storeRehearsal } from "../../../../cli/rehearse/store-rehearsal";
 import type { UpgradeReport } from "../../../../provider/model/state";
 import { fileLimits } from "../../../../provider/ports/file-limits";
 import { reportPath } from "../../../../provider/report/cluster-files";
@@ -52,7 +52,7 @@ describe("the report command", () => {
   });
 
   const run = (...words: readonly string[]) =>
-    answerTo(
+    executeCommandLine(
       ["report", ...words],
       { commands: [reportCommand], version: "0.0.0" },
       {
@@ -136,9 +136,9 @@ describe("the report command", () => {
     setState("prod");
     store(prod);
     const simulated = buildReport({ clusterUid: "simulated" });
-    await keepRehearsal({ directory, clusterUid: "uid-single" }, simulated, systemFiles);
+    await storeRehearsal({ directory, clusterUid: "uid-single" }, simulated, systemFiles);
     assert.doesNotMatch((await run()).stdout, /^Rehearsed/m);
-    await keepRehearsal({ directory, clusterUid: prod.clusterUid }, simulated, systemFiles);
+    await storeRehearsal({ directory, clusterUid: prod.clusterUid }, simulated, systemFiles);
     assert.match((await run()).stdout, /^Rehearsed/m);
   });
 

@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { html } from "../../../../cli/report/html";
 import { reportPage } from "../../../../cli/report/report-page";
-import { findProgram } from "../../../../scripts/look-up";
+import { findExecutables } from "../../../../scripts/look-up";
 import { skipBecause } from "../../../support/skip-because";
 import { buildReport } from "./build-report";
 
@@ -37,7 +37,7 @@ describe("the page of a report in Chromium", function () {
 
   before(function () {
     const names = ["chromium", "chromium-browser", "google-chrome"];
-    const found = names.flatMap((name) => findProgram(name, process.env))[0];
+    const found = names.flatMap((name) => findExecutables(name, process.env))[0];
     if (found === undefined) skipBecause(this, "there is no Chromium on PATH");
     chromium = found;
   });

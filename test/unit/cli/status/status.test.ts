@@ -9,24 +9,27 @@ import {
 import { fieldsOf } from "../../../../provider/model/fields";
 import type { Leases } from "../../../../provider/ports/leases";
 import {
-  endedMark,
-  inFlightMark,
-  progressMark,
+  holderEndedAnnotation,
+  inFlightAnnotation,
+  progressAnnotation,
   progressText,
-  recordMark,
+  recordAnnotation,
 } from "../../../../provider/lease/lease";
 import { recordText } from "../../../../provider/lease/lease-record";
 import { backupStores } from "../../../../provider/backup/stores/open-stores";
 import { buildRequest } from "../../../support/request-builder";
-import { type FakeSimulated, fakeSimulated } from "../../provider/lifecycle/support/fake-joints";
+import {
+  type FakeEnvironment,
+  fakeEnvironment,
+} from "../../provider/lifecycle/support/fake-dependencies";
 import { buildRecord, freeLease } from "../../provider/lease/build-record";
 import { heldLease, holder } from "../lease/held-lease";
 
 describe("status", () => {
-  let sim: FakeSimulated;
+  let sim: FakeEnvironment;
 
   beforeEach(async () => {
-    sim = await fakeSimulated();
+    sim = await fakeEnvironment();
   });
 
   afterEach(() => {
@@ -75,7 +78,7 @@ describe("status", () => {
   it("shows the holder, its operations in flight and its step", async () => {
     const run = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
     const record = recordText(buildRecord({ run }));
-    const annotations = { [inFlightMark]: "demo-worker-1", [recordMark]: record };
+    const annotations = { [inFlightAnnotation]: "demo-worker-1", [recordAnnotation]: record };
     const { leases } = await heldLease({ annotations, renewedAt: sim.now });
     const text = await render(true, buildRequest(), leases);
     assert.match(text, /held by alice@laptop[^]*In flight: demo-worker-1/);
@@ -98,11 +101,11 @@ describe("status", () => {
     ["that renews its lease", -30_000, {}, "running"],
     ["whose lease has expired", -6 * 3_600_000, {}, "stale"],
     ["whose clock is ahead", 3_600_000, {}, "stale"],
-    ["that was terminated", -1_000, { [endedMark]: holder }, "dead"],
+    ["that was terminated", -1_000, { [holderEndedAnnotation]: holder }, "dead"],
   ] as const;
   for (const [title, offsetMs, marks, state] of holders) {
     it(`reports a holder ${title} as ${state}`, async () => {
-      const annotations = { [progressMark]: progress, ...marks };
+      const annotations = { [progressAnnotation]: progress, ...marks };
       const { leases } = await heldLease({ annotations, renewedAt: sim.now + offsetMs });
       const status = await read(true, buildRequest(), leases);
       assert.equal(fieldsOf(statusAsJson(status, sim.now))["state"], state);

@@ -1,13 +1,13 @@
-import type { Answer } from "../../../../cli/command-line/command";
-import { answerTo } from "../../../../cli/command-line/run-command-line";
+import type { CommandResult } from "../../../../cli/command-line/command";
+import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { versionsCommand } from "../../../../cli/commands/versions";
 import type { SurveyAsJson } from "../../../../cli/versions/survey-json";
 
 /** Runs `versions` with these space-separated arguments. */
-export function runVersions(directory: string, line: string): Promise<Answer> {
+export function runVersions(directory: string, line: string): Promise<CommandResult> {
   const program = { commands: [versionsCommand], version: "0.0.0" };
-  return answerTo(["versions", ...line.split(" ")], program, plainTerminal(directory));
+  return executeCommandLine(["versions", ...line.split(" ")], program, plainTerminal(directory));
 }
 
 export async function versionsJson(directory: string, line: string): Promise<SurveyAsJson> {

@@ -7,17 +7,17 @@ import { PortError } from "../../../../provider/ports";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import {
-  type FakeSimulated,
-  fakeSimulated,
+  type FakeEnvironment,
+  fakeEnvironment,
   seizeLease,
-} from "../../provider/lifecycle/support/fake-joints";
+} from "../../provider/lifecycle/support/fake-dependencies";
 
 describe("surveying a live cluster", () => {
-  let sim: FakeSimulated;
+  let sim: FakeEnvironment;
   let observations: number;
 
   beforeEach(async () => {
-    sim = await fakeSimulated();
+    sim = await fakeEnvironment();
     observations = 0;
   });
 

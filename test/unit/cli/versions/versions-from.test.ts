@@ -6,7 +6,7 @@ import { changeFactory } from "../../../../simulator/cluster/factory/releases";
 import { builtInMatrix } from "../../../../provider/releases/matrix";
 import { fixedMatrix } from "../../../support/releases";
 import { rowsOf } from "../../../support/rows-of";
-import { serveSimulated } from "../../simulator/image-factory/serve-world";
+import { serveCluster } from "../../simulator/image-factory/serve-cluster";
 import { advisory, runVersions, versionsJson } from "./run-command";
 
 describe("versions --from", () => {
@@ -123,7 +123,7 @@ Release data of 2099-01-01. Run plan for the full preflight checks.
 
   it("offers the factory's newest good patch, unless it is offline or unreachable", async () => {
     const bundled = await versionsJson(directory, "--from 1.13.4/1.35.2 --offline");
-    const line = await serveSimulated(async ({ sim, host }) => {
+    const line = await serveCluster(async ({ sim, host }) => {
       changeFactory(sim, { published: ["1.13.90", "1.13.91"], broken: ["1.13.91", "1.13.4"] });
       const line = `--from 1.13.4/1.35.2 --factory ${host}`;
       const { patch, notes } = await versionsJson(directory, line);

@@ -10,19 +10,19 @@ import {
 import { readScheduleSettings } from "../../../../components/backup-schedule/schedule-settings";
 import { countedResources } from "../../../../provider/ports/object-counts";
 import { backupArguments } from "../../../../provider/backup/arguments";
-import { allArguments, leastArguments } from "../support/schedule-arguments";
+import { allArguments, minimalArguments } from "../support/schedule-arguments";
 
 const directory = join(projectRoot(), "test/unit/components/backup-schedule");
 
-const objectsOf = (args: typeof leastArguments) =>
+const objectsOf = (args: typeof minimalArguments) =>
   scheduleObjects("nightly", readScheduleSettings("nightly", args));
 
-const configOf = (args: typeof leastArguments) =>
+const configOf = (args: typeof minimalArguments) =>
   parse(objectsOf(args).configMap.data["backup.yaml"]) as Record<"backup" | "timeouts", unknown>;
 
 describe("scheduleObjects", () => {
   for (const [golden, args] of [
-    ["least.golden.json", leastArguments],
+    ["least.golden.json", minimalArguments],
     ["all.golden.json", allArguments],
   ] as const) {
     it(`renders the objects in ${golden}`, () => {
@@ -32,12 +32,12 @@ describe("scheduleObjects", () => {
   }
 
   it("grants list access to the counted kinds only for the read level", () => {
-    const listed = (args: typeof leastArguments) =>
+    const listed = (args: typeof minimalArguments) =>
       objectsOf(args)
         .clusterRole.rules.slice(4)
         .flatMap(({ resources }) => resources);
     assert.deepEqual(listed(allArguments).toSorted(), [...countedResources].sort());
-    assert.deepEqual(listed(leastArguments), []);
+    assert.deepEqual(listed(minimalArguments), []);
   });
 
   it("renders a backup configuration that the resource accepts", () => {
@@ -46,17 +46,17 @@ describe("scheduleObjects", () => {
   });
 
   it("gives the snapshot half of the backup's deadline", () => {
-    const { timeouts } = configOf({ ...leastArguments, deadlineSeconds: 86_400 });
+    const { timeouts } = configOf({ ...minimalArguments, deadlineSeconds: 86_400 });
     assert.deepEqual(timeouts, { backupSeconds: 43_200 });
   });
 });
 
-const podOf = (args: typeof leastArguments) =>
+const podOf = (args: typeof minimalArguments) =>
   backupPod("nightly", readScheduleSettings("nightly", args), "/etc/x/backup.yaml");
 
 describe("backupPod", () => {
   it("mounts the talosconfig at the path that Talos clients use", () => {
-    const { volumes, containers } = podOf(leastArguments);
+    const { volumes, containers } = podOf(minimalArguments);
     const [talos] = volumes;
     assert.deepEqual(talos, {
       name: "talos",
@@ -66,9 +66,9 @@ describe("backupPod", () => {
   });
 
   it("references credentials only if a Secret is set", () => {
-    const names = (args: typeof leastArguments) =>
+    const names = (args: typeof minimalArguments) =>
       podOf(args).containers[0]?.env.map(({ name }) => name);
-    assert.deepEqual(names(leastArguments), ["HOME", "TMPDIR"]);
+    assert.deepEqual(names(minimalArguments), ["HOME", "TMPDIR"]);
     assert.deepEqual(names(allArguments), [
       "HOME",
       "TMPDIR",
@@ -79,12 +79,12 @@ describe("backupPod", () => {
   });
 
   it("limits its working space, and claims a volume if a storage class is set", () => {
-    assert.ok(JSON.stringify(podOf(leastArguments)).includes('"emptyDir":{"sizeLimit":"10Gi"}'));
+    assert.ok(JSON.stringify(podOf(minimalArguments)).includes('"emptyDir":{"sizeLimit":"10Gi"}'));
     assert.ok(JSON.stringify(podOf(allArguments)).includes('"requests":{"storage":"20Gi"}'));
   });
 
   it("tolerates control-plane nodes only if configured", () => {
-    assert.equal("tolerations" in podOf(leastArguments), false);
+    assert.equal("tolerations" in podOf(minimalArguments), false);
     assert.equal("tolerations" in podOf(allArguments), true);
   });
 });

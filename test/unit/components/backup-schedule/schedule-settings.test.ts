@@ -4,11 +4,11 @@ import {
   type EtcdBackupScheduleArgs,
   readScheduleSettings,
 } from "../../../../components/backup-schedule/schedule-settings";
-import { allArguments, leastArguments, recipient } from "../support/schedule-arguments";
+import { allArguments, minimalArguments, recipient } from "../support/schedule-arguments";
 
 describe("readScheduleSettings", () => {
   it("applies defaults", () => {
-    const settings = readScheduleSettings("nightly", leastArguments);
+    const settings = readScheduleSettings("nightly", minimalArguments);
     assert.equal(settings.namespace, "etcd-backup");
     assert.equal(settings.workingSpace, "10Gi");
     assert.deepEqual(settings.backup, {
@@ -57,7 +57,7 @@ describe("readScheduleSettings", () => {
     ["shedule", { shedule: "@daily" }],
   ] as const) {
     it(`reports ${property} for ${JSON.stringify(wrong)}`, () => {
-      assert.deepEqual(propertiesOf({ ...leastArguments, ...wrong }), [property]);
+      assert.deepEqual(propertiesOf({ ...minimalArguments, ...wrong }), [property]);
     });
   }
 
@@ -82,7 +82,7 @@ describe("readScheduleSettings", () => {
   it("does not echo a private key that was passed as a recipient", () => {
     const recipients = ["AGE-SECRET-KEY-1QQQQ"];
     assert.throws(
-      () => readScheduleSettings("nightly", { ...leastArguments, recipients }),
+      () => readScheduleSettings("nightly", { ...minimalArguments, recipients }),
       (error: Error) => !error.message.includes("QQQQ"),
     );
   });

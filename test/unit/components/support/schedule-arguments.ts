@@ -4,7 +4,7 @@ import type { EtcdBackupScheduleArgs } from "../../../../components";
 export const recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
 
 /** Only the required arguments. */
-export const leastArguments: EtcdBackupScheduleArgs = {
+export const minimalArguments: EtcdBackupScheduleArgs = {
   schedule: "0 3 * * *",
   image: "registry.example.org/pulumi-talos-upgrade:1.0.0",
   stores: [{ bucket: "backups" }],

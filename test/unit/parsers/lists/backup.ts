@@ -10,15 +10,15 @@ import { readIdentities } from "../../../../cli/backup/verify-backup";
 import { openCipher } from "../../../../provider/backup/encryption/age";
 import { describeFailure } from "../../../../provider/backup/snapshot/take-snapshot";
 import {
-  baseOfPlace,
+  baseOfLocation,
   isStoredName,
-  manifestEnding,
+  manifestSuffix,
   safeName,
 } from "../../../../provider/backup/file-names";
 import { manifestText, parseManifest } from "../../../../provider/backup/manifest";
 import { readBackups, readManifest } from "../../../../provider/backup/archive/read-backups";
 import { orphansAmong } from "../../../../provider/backup/archive/retain-backups";
-import type { Sealing } from "../../../../provider/backup/ports";
+import type { Cipher } from "../../../../provider/backup/ports";
 import { failureFacts } from "../../../../provider/backup/stores/explain-s3-failure";
 import { readBackupConfig } from "../../../../cli/backup/backup-config";
 import {
@@ -28,7 +28,7 @@ import {
 import { scheduleObjects } from "../../../../components/backup-schedule/schedule-objects";
 import { observeForBackup } from "../../../../provider/observe/observe-for-backup";
 import { buildManifest } from "../../../support/manifest-builder";
-import { allArguments, leastArguments } from "../../components/support/schedule-arguments";
+import { allArguments, minimalArguments } from "../../components/support/schedule-arguments";
 import {
   type Parser,
   readsBytes,
@@ -48,14 +48,14 @@ async function backupOfStore(text: string): Promise<unknown> {
     })();
   const named = parseManifest(text);
   const base = named?.snapshot.name.replace(/\.snapshot$/, "") ?? "a";
-  const names = [`${base}${manifestEnding}`, `${base}.snapshot`];
+  const names = [`${base}${manifestSuffix}`, `${base}.snapshot`];
   const list = () => Promise.resolve(names.map((name) => ({ name, size: 65_568, modified: 0 })));
   const store = { read, list } as never;
   return [await readManifest(store, "a"), await readBackups(store, undefined)];
 }
 
-let opened: Promise<Sealing> | undefined;
-const sealing = (): Promise<Sealing> => (opened ??= openCipher());
+let opened: Promise<Cipher> | undefined;
+const sealing = (): Promise<Cipher> => (opened ??= openCipher());
 
 const access = { endpoint: undefined, region: undefined, pathStyle: false, directory: "/srv" };
 
@@ -91,7 +91,7 @@ const storeParsers: readonly Parser[] = [
       "/srv/demo-4711-20261123T013000Z.snapshot",
       "s3://bucket/a/b.snapshot.age",
     ],
-    (text) => [baseOfPlace(text), safeName(text), isStoredName(text)],
+    (text) => [baseOfLocation(text), safeName(text), isStoredName(text)],
   ),
   readsText(
     "orphansAmong",
@@ -192,7 +192,7 @@ export const scheduleParsers = (): readonly Parser[] => [
   readsText("cronProblem", ["0 3 * * *", "*/30 1-5 1,15 jan-mar mon-fri", "@daily"], (text) =>
     cronProblem(text),
   ),
-  readsValue("readScheduleSettings", [leastArguments, allArguments], (value) =>
+  readsValue("readScheduleSettings", [minimalArguments, allArguments], (value) =>
     scheduleObjects("nightly", readScheduleSettings("nightly", value)),
   ),
   readsYaml("readBackupConfig", [config], (text) =>

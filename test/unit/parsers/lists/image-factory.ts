@@ -2,9 +2,9 @@ import {
   bearerToken,
   imageFactory,
   imageRegistry,
-  registryQuestion,
+  manifestRequest,
 } from "../../../../provider/adapters/image-factory/image-factory";
-import { ask, statusError } from "../../../../provider/adapters/image-factory/http";
+import { sendRequest, statusError } from "../../../../provider/adapters/image-factory/http";
 import { schematicExtensions } from "../../../../provider/adapters/image-factory/check-schematic-changes";
 import { type Parser, readsJson, readsText, readsYaml } from "../parser";
 
@@ -79,7 +79,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
       const refused = { status: 401, text: "", headers: { "www-authenticate": text } };
       return withResponses([refused, { status: 200, text: '{"token":"a"}' }], async () =>
         bearerToken(
-          await ask({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
+          await sendRequest({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
           options,
         ),
       );
@@ -93,7 +93,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
     };
     return withResponses([refused, { status: 200, text }], async () =>
       bearerToken(
-        await ask({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
+        await sendRequest({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
         options,
       ),
     );
@@ -108,7 +108,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
   readsText(
     "registryQuestion",
     ["ghcr.io/siderolabs/installer:v1.13.0", "nginx", "127.0.0.1:5000/a@sha256:" + "ab".repeat(32)],
-    (text) => registryQuestion(text, options)?.url.href,
+    (text) => manifestRequest(text, options)?.url.href,
   ),
   readsText(
     "statusError",

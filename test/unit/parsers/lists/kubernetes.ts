@@ -4,7 +4,7 @@ import { evict, kubernetesApi } from "../../../../provider/adapters/kubernetes/k
 import { HttpFailure } from "../../../../provider/adapters/kubernetes/http-exchange";
 import {
   parseKubeconfig,
-  withFilesBeside,
+  resolveRelativePaths,
 } from "../../../../provider/adapters/kubernetes/kubeconfig";
 import type { KubernetesClient } from "../../../../provider/adapters/kubernetes/kubernetes-client";
 import { kubernetesInspection } from "../../../../provider/adapters/kubernetes/kubernetes-inspection";
@@ -28,7 +28,7 @@ function respondingWith(text: string, more = '{"items":[]}') {
     get: () => parsed((requests += 1) > 3 ? more : text),
     getText: () => Promise.resolve(text),
     write: () => Promise.resolve(text),
-    ask: () => parsed(text),
+    query: () => parsed(text),
   };
   const open = () => Promise.resolve(client);
   const options = {
@@ -50,7 +50,7 @@ function respondingWith(text: string, more = '{"items":[]}') {
 /** An API server that refuses everything with this body. */
 function refusing(code: number, body: string): KubernetesClient {
   const refuse = () => Promise.reject(new HttpFailure(code, body, { "retry-after": body }));
-  return { get: refuse, getText: refuse, write: refuse, ask: refuse };
+  return { get: refuse, getText: refuse, write: refuse, query: refuse };
 }
 
 const list = (...items: object[]) => ({ items, metadata: { continue: "" } });
@@ -150,5 +150,5 @@ const failureParsers: readonly Parser[] = [
     await evict(refusing(409, text), pod).catch(() => undefined),
   ]),
   readsYaml("readKubeconfig", [objects.kubeconfig], parseKubeconfig),
-  readsYaml("withFilesBeside", [objects.kubeconfig], (text) => withFilesBeside(text, "/srv")),
+  readsYaml("withFilesBeside", [objects.kubeconfig], (text) => resolveRelativePaths(text, "/srv")),
 ];

@@ -7,8 +7,8 @@ import {
   readStoredState,
 } from "../../../../provider/lifecycle/engine/outputs";
 import { readMirrors, readPace } from "../../../../provider/adapters/system/environment";
-import { idleRetries } from "../../../../provider/plan/fallbacks";
-import { standingFallbacks } from "../../../../provider/lease/fallbacks";
+import { unusedRetryWarnings } from "../../../../provider/plan/fallbacks";
+import { unresolvedFallbacks } from "../../../../provider/lease/fallbacks";
 import { readEarlierRuns } from "../../../../provider/lease/earlier-runs";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
@@ -47,8 +47,8 @@ function useState(properties: Readonly<Record<string, unknown>>): unknown {
   const request = buildRequest();
   const differs = differsFromState(request, state);
   const { lastUpgrade, talosctl, fallbacks } = state;
-  const standing = standingFallbacks(snapshot, { stored: fallbacks });
-  const idle = idleRetries(snapshot, standing, request);
+  const standing = unresolvedFallbacks(snapshot, { stored: fallbacks });
+  const idle = unusedRetryWarnings(snapshot, standing, request);
   const written = outputsFor(inputs, { snapshot, plan: [], lastUpgrade, talosctl, fallbacks });
   // The state that we write must be readable again.
   return [differs, idle, readStoredState(written)];

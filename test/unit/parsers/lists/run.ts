@@ -1,12 +1,12 @@
 import {
-  hasOvercome,
+  hasRecovered,
   readAttempt,
   readFallback,
-  readMarks,
+  readUpgradeAnnotations,
 } from "../../../../provider/lease/fallbacks";
-import { describeLeftRun, parseRecord } from "../../../../provider/lease/lease-record";
+import { describePreviousRun, parseRecord } from "../../../../provider/lease/lease-record";
 import { inFlightOn, parseHolder, stopRequestedOn } from "../../../../provider/lease/lease";
-import { attemptMark, fallbackMark } from "../../../../provider/model/fallback";
+import { attemptAnnotation, fallbackAnnotation } from "../../../../provider/model/fallback";
 import { takesPods } from "../../../../provider/model/node";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { type Parser, readsJson, readsText } from "../parser";
@@ -38,7 +38,7 @@ const [node] = buildSnapshot().nodes;
 export const runParsers = (): readonly Parser[] => [
   readsJson("parseRecord", [record], (text) => {
     const read = parseRecord(text);
-    return read && [read, describeLeftRun(read)];
+    return read && [read, describePreviousRun(read)];
   }),
   readsText("parseHolder", ["alice@laptop, stack dev, process 12, run 4f2a"], parseHolder),
   readsJson("stopRequestedOn", [{ by: "bob", at: 1_795_428_000_000 }], (text) => {
@@ -54,14 +54,14 @@ export const runParsers = (): readonly Parser[] => [
   readsJson("readAttempt", [attempt], readAttempt),
   readsJson("readFallback", [fallback], (text) => {
     const read = readFallback("w-1", text);
-    return node !== undefined && read !== undefined ? [read, hasOvercome(node, read)] : read;
+    return node !== undefined && read !== undefined ? [read, hasRecovered(node, read)] : read;
   }),
   readsJson("readMarks", [attempt, fallback], (text) => {
     if (node === undefined) return undefined;
     const booted = { ...node, bootId: "another" };
     return [
-      readMarks({ [attemptMark]: text }, booted),
-      readMarks({ [fallbackMark]: text }, booted),
+      readUpgradeAnnotations({ [attemptAnnotation]: text }, booted),
+      readUpgradeAnnotations({ [fallbackAnnotation]: text }, booted),
       takesPods({ unschedulable: true, cordonMark: text }),
     ];
   }),

@@ -251,7 +251,7 @@ const messageParsers: readonly Parser[] = [
     facts: (client) => apiOver(client).etcdAlarms("cp-1"),
   }),
   readsMessage("resource", GetResponseSchema, {
-    fields: messages.resourceAnswer,
+    fields: messages.resourceResponse,
     examples: [
       {
         resource: { metadata: { id: "machine" }, spec: { yamlSpec: specs.status[0] ?? "" } },

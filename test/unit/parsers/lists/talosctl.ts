@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
-import { proveSnapshot } from "../../../../provider/backup/verify/verify-snapshot";
+import { verifySnapshotFile } from "../../../../provider/backup/verify/verify-snapshot";
 import { describeOutcome } from "../../../../provider/run/talosctl-command";
 import { failingHealthCheck } from "../../../../provider/run/steps/check-health";
-import { withoutValues } from "../../../../provider/preflight/read-rejected";
+import { redactValues } from "../../../../provider/preflight/read-rejected";
 import { explainFailure } from "../../../../provider/adapters/talosctl/exec";
 import { redact } from "../../../../provider/errors/redact";
 import { parseClientVersion } from "../../../../provider/adapters/talosctl/talosctl";
-import { tellKubernetesProgress } from "../../../../provider/run/steps/upgrade-kubernetes";
+import { kubernetesProgressReporter } from "../../../../provider/run/steps/upgrade-kubernetes";
 import { buildEtcdDatabase } from "../../../support/bbolt-builder";
 import type { CommandResult, Reporter } from "../../../../provider/ports";
 import { type Parser, readsBytes, readsText } from "../parser";
@@ -61,7 +61,7 @@ const endParsers: readonly Parser[] = [
       '1 error occurred:\n\t* invalid value "a"\nunknown keys found during decoding:\nmachine:\n    kubelets:\n        image: "b"\n',
       'error decoding document "A" "v1alpha1": not registered\n',
     ],
-    withoutValues,
+    redactValues,
   ),
 ];
 
@@ -76,7 +76,9 @@ function outputOf(text: string, follow: (reporter: Reporter) => (line: string) =
 
 export const talosctlParsers = (): readonly Parser[] => [
   ...endParsers,
-  readsText("tellKubernetesProgress", outputs, (text) => outputOf(text, tellKubernetesProgress)),
+  readsText("kubernetesProgressReporter", outputs, (text) =>
+    outputOf(text, kubernetesProgressReporter),
+  ),
   readsText("explainFailure", outputs, (text) => explainFailure({ stdout: text, stderr: text })),
   readsText(
     "redact",
@@ -98,6 +100,6 @@ export const talosctlParsers = (): readonly Parser[] => [
       buildEtcdDatabase(60, { pageSize: 1024, keysPerPage: 8 }),
       buildEtcdDatabase(3, { pageSize: 1024, inline: ["meta"] }),
     ],
-    (bytes) => proveSnapshot(fileOf(bytes), "etcd.db", { level: "read" }),
+    (bytes) => verifySnapshotFile(fileOf(bytes), "etcd.db", { level: "read" }),
   ),
 ];

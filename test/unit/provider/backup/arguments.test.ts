@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { backupArguments, backupKeeping } from "../../../../provider/backup/arguments";
+import { backupArguments, backupStorageOf } from "../../../../provider/backup/arguments";
 import { schemaErrors } from "../../../../provider/inputs/schema-errors";
 import { defaultBackupKeeping } from "../../../../provider/inputs/defaults";
-import { inputContext } from "../inputs/least-inputs";
+import { inputContext } from "../inputs/minimal-inputs";
 
 const recipient = `age1${"q".repeat(58)}`;
 const s3 = { kind: "s3", bucket: "backups" };
@@ -65,11 +65,11 @@ describe("backupArguments", () => {
   });
 });
 
-const keepingOf = (given: unknown) => backupKeeping(backupArguments.parse(given), inputContext);
+const keepingOf = (given: unknown) => backupStorageOf(backupArguments.parse(given), inputContext);
 
 describe("backupStorageOf", () => {
   it("defaults to the backup directory", () => {
-    assert.deepEqual(backupKeeping(undefined, inputContext), defaultBackupKeeping);
+    assert.deepEqual(backupStorageOf(undefined, inputContext), defaultBackupKeeping);
     assert.deepEqual(keepingOf({ proof: "read" }), defaultBackupKeeping);
   });
 

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import {
   once,
   withDigest,
-  tallyOf,
+  digestOf,
   digestOfBytes,
   withFileProgress,
   withProgress,
@@ -32,7 +32,7 @@ describe("withDigest", () => {
         for await (const chunk of content) passed.push(chunk);
         assert.deepEqual(Buffer.concat(passed), bytes);
         assert.deepEqual(digest(), expected);
-        assert.deepEqual(await tallyOf(iterate(chunks)), expected);
+        assert.deepEqual(await digestOf(iterate(chunks)), expected);
         assert.deepEqual(digestOfBytes(bytes), expected);
       }),
     );

@@ -5,7 +5,7 @@ import { systemFiles } from "../../../../provider/adapters/system/files";
 import { buildEtcdDatabase, withChecksum } from "../../../support/bbolt-builder";
 import { keyPair } from "./encryption/scenarios";
 import { useRealS3 } from "./stores/real-bucket";
-import { interruptAtEveryCall, inDirectories, type Row, localStores } from "./end-everywhere";
+import { interruptAtEveryCall, inDirectories, type Row, localStores } from "./interrupt-backup";
 import { killableAtRequest } from "./kill-at-request";
 import { cancellable } from "./kill-points";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { interruptAtEveryCall, inDirectories } from "./end-everywhere";
+import { interruptAtEveryCall, inDirectories } from "./interrupt-backup";
 import { cancellable } from "./kill-points";
 
 // ended-backup.slow.test.ts covers every point, and other stores.

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import {
   ensureBackup,
-  findYoung,
+  findReusableBackup,
   type EnsureBackupOptions,
 } from "../../../../provider/backup/ensure-backup";
 import { type BackupStore, StoreError } from "../../../../provider/backup/ports";
-import { sealedTo } from "../../../../provider/backup/encryption/encrypt";
+import { recipientsFingerprint } from "../../../../provider/backup/encryption/encrypt";
 import type { BackupEncryption } from "../../../../provider/backup/settings";
 import {
   backupSubjectOf,
@@ -16,7 +16,7 @@ import type { Talosctl } from "../../../../provider/ports";
 import { buildEtcdDatabase, withChecksum } from "../../../support/bbolt-builder";
 import { buildCommandResult } from "../../../support/command-result-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
-import { controlPlaneIn, disk, folder, put } from "./stored-backups";
+import { controlPlaneIn, disk, backupDir, put } from "./stored-backups";
 
 const now = Date.UTC(2026, 10, 23, 1, 30);
 const hour = 3_600_000;
@@ -65,9 +65,12 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
   await put(files, "demo-5-old", { ...ofThis, proof: "checksum", takenAt: now - 12 * hour });
   await put(files, "demo-6-young", { ...ofThis, proof: "checksum" });
   if (damage === "altered")
-    await files.writeText(`${folder}/demo-6-young.snapshot`, "etcd of demo-6-yuong", 0o600);
+    await files.writeText(`${backupDir}/demo-6-young.snapshot`, "etcd of demo-6-yuong", 0o600);
   for (const day of ["20", "21"])
-    files.writeBytes(`${folder}/demo.${cluster.uid}-202611${day}T013000Z.bad`, Buffer.from("bad"));
+    files.writeBytes(
+      `${backupDir}/demo.${cluster.uid}-202611${day}T013000Z.bad`,
+      Buffer.from("bad"),
+    );
   const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
     etcdSnapshot: (_node, path) => {
       files.writeBytes(path, withChecksum(buildEtcdDatabase(77)));
@@ -83,7 +86,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
     },
     {
       subject,
-      directory: folder,
+      directory: backupDir,
       clusterName: "demo",
       deadlineMs: 1_000,
       proof: "checksum",
@@ -103,7 +106,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
   );
   const left = [...files.contents.keys()]
     .filter((path) => /\.(snapshot|bad)$/.test(path))
-    .map((path) => path.replace(`.${cluster.uid}`, "").slice(`${folder}/demo-`.length))
+    .map((path) => path.replace(`.${cluster.uid}`, "").slice(`${backupDir}/demo-`.length))
     .sort();
   return { backup, left: left.join(" "), lines: ports.lines.join("\n") };
 }
@@ -157,7 +160,7 @@ describe("ensureBackup", () => {
     it(title, async () => {
       const { backup, ...found } = await ensure(given);
       const isReused = name === recent;
-      assert.equal(backup.path, `${folder}/demo-${name}`);
+      assert.equal(backup.path, `${backupDir}/demo-${name}`);
       assert.equal(backup.reused, isReused ? true : undefined);
       assert.equal(backup.etcdRevision, isReused ? 4_711 : 77);
       assert.match(found.lines, logged);
@@ -177,7 +180,7 @@ function request({ encryption, stores = [], unread = [], ...given }: Settings = 
   return {
     subject: { ...subject, unread },
     talosAuthority: "a".repeat(64),
-    directory: folder,
+    directory: backupDir,
     proof: "read",
     keeping: {
       stores: stores.map((directory) => ({ kind: "folder", directory }) as const),
@@ -194,7 +197,7 @@ describe("findReusableBackup", () => {
     passphrasePath: undefined,
   });
   const encryption = encryptedTo("age1new");
-  const encrypted = { encryption: "age", sealedTo: sealedTo(encryption) } as const;
+  const encrypted = { encryption: "age", sealedTo: recipientsFingerprint(encryption) } as const;
   const unreadable = (role: "controlplane" | "worker") => ({
     unread: [{ name: "silent", role, reason: "connection refused" }],
   });
@@ -226,7 +229,7 @@ describe("findReusableBackup", () => {
     ["unencrypted if encryption is on", {}, { encryption }],
     [
       "encrypted to earlier recipients",
-      { ...encrypted, sealedTo: sealedTo(encryptedTo("age1old")) },
+      { ...encrypted, sealedTo: recipientsFingerprint(encryptedTo("age1old")) },
       { encryption },
     ],
     ["without machine configurations", { configured: [] }],
@@ -245,7 +248,7 @@ describe("findReusableBackup", () => {
       it(`finds ${expected === undefined ? "none" : "one"} ${title}`, async () => {
         const ports = diskWith(() => ({ isRemote }));
         await put(ports.files, "young", { ...ofThis, ...change });
-        assert.equal((await findYoung(ports, request(settings)))?.base, expected);
+        assert.equal((await findReusableBackup(ports, request(settings)))?.base, expected);
       });
     }
   }
@@ -254,18 +257,18 @@ describe("findReusableBackup", () => {
     const ports = disk(now);
     await put(ports.files, "older", { ...ofThis, takenAt: now - 2_000 });
     await put(ports.files, "newer", ofThis);
-    assert.equal((await findYoung(ports, request()))?.base, "newer");
+    assert.equal((await findReusableBackup(ports, request()))?.base, "newer");
     const [node = ""] = controlPlaneIn(subject);
-    await ports.files.remove(`${folder}/newer.${node}.machine-configuration.yaml`);
-    assert.equal((await findYoung(ports, request()))?.base, "older");
+    await ports.files.remove(`${backupDir}/newer.${node}.machine-configuration.yaml`);
+    assert.equal((await findReusableBackup(ports, request()))?.base, "older");
   });
 
   it("requires it in enough stores", async () => {
     const ports = disk(now);
     const settings = request({ stores: ["/one", "/two"] });
     await put(ports.files, "half", { ...ofThis, at: "/one" });
-    assert.equal(await findYoung(ports, settings), undefined);
+    assert.equal(await findReusableBackup(ports, settings), undefined);
     await put(ports.files, "half", { ...ofThis, at: "/two" });
-    assert.equal((await findYoung(ports, settings))?.stores.length, 2);
+    assert.equal((await findReusableBackup(ports, settings))?.stores.length, 2);
   });
 });

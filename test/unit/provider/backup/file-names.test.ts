@@ -3,7 +3,7 @@ import fc from "fast-check";
 import {
   assertStoredName,
   backupName,
-  baseOfPlace,
+  baseOfLocation,
   baseOfSnapshot,
   isBackupFile,
   isStoredName,
@@ -60,7 +60,7 @@ describe("backupName", () => {
 
 describe("baseOfLocation", () => {
   const endings = ["snapshot", "snapshot.age", "bad", "bad.age", "untried", "unproven.age"];
-  table(baseOfPlace, [
+  table(baseOfLocation, [
     ["demo-7-t", [...endings.map((each) => `/srv/demo-7-t.${each}`), "s3://b/p/demo-7-t.snapshot"]],
     [undefined, ["", "/srv/demo.badly", "/srv/.snapshot/x", "a".repeat(500_000)]],
   ]);

@@ -3,7 +3,7 @@ import type { S3Setting } from "../../../../provider/backup/settings";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { openS3Store } from "../../../../provider/backup/stores/s3-store";
 import { s3Limits } from "../../../../provider/backup/stores/open-bucket";
-import { type ProxyFault, startFaultProxy } from "./stores/hostile-proxy";
+import { type ProxyFault, startFaultProxy } from "./stores/fault-proxy";
 import type { S3Server } from "./stores/s3-server";
 import { killable, type Killable } from "./kill-points";
 

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { longestManifest, manifestText, parseManifest } from "../../../../provider/backup/manifest";
+import {
+  maxManifestLength,
+  manifestText,
+  parseManifest,
+} from "../../../../provider/backup/manifest";
 import { buildManifest } from "../../../support/manifest-builder";
 
 describe("parseManifest", () => {
@@ -37,7 +41,7 @@ describe("parseManifest", () => {
       changed({ proof: "hope" }),
       changed({ versions: { talos: "v1.12", kubernetes: "1.35.1" } }),
       changed({ snapshot: undefined }),
-      `${text}${" ".repeat(longestManifest)}`,
+      `${text}${" ".repeat(maxManifestLength)}`,
     ];
     for (const other of others) assert.equal(parseManifest(other), undefined, other.slice(0, 80));
   });

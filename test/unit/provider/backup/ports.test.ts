@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { SealingError, StoreError } from "../../../../provider/backup/ports";
+import { EncryptionError, StoreError } from "../../../../provider/backup/ports";
 
 describe("StoreError", () => {
   it("has its name and keeps its cause", () => {
@@ -12,7 +12,7 @@ describe("StoreError", () => {
 
 describe("EncryptionError", () => {
   it("is identified by its name, even if the module was loaded twice", () => {
-    const error = new SealingError("it is cut off");
+    const error = new EncryptionError("it is cut off");
     assert.equal(String(error), "EncryptionError: it is cut off");
     assert.ok(error instanceof Error);
   });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { nameOf, proofLevels, storesOf } from "../../../../provider/backup/settings";
+import { nameOf, verificationLevels, storesOf } from "../../../../provider/backup/settings";
 
 describe("verificationLevels", () => {
   it("are ordered from weakest to strongest", () => {
-    assert.deepEqual(proofLevels, ["checksum", "read", "restore"]);
+    assert.deepEqual(verificationLevels, ["checksum", "read", "restore"]);
   });
 });
 

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { manifestEnding } from "../../../../provider/backup/file-names";
+import { manifestSuffix } from "../../../../provider/backup/file-names";
 import { type BackupManifest, manifestText } from "../../../../provider/backup/manifest";
 import type { StoredBackup } from "../../../../provider/backup/archive/read-backups";
 import type { BackupSubject } from "../../../../provider/backup/subject";
@@ -10,7 +10,7 @@ import {
 } from "../../../../simulator/in-process/memory-files";
 import { buildManifest } from "../../../support/manifest-builder";
 
-export const folder = "/srv/backups";
+export const backupDir = "/srv/backups";
 
 /** An in-memory disk and ports that use it. */
 export function disk(now: number) {
@@ -36,7 +36,7 @@ export async function put(
   files: MemoryFiles,
   base: string,
   {
-    at = folder,
+    at = backupDir,
     configured = [],
     ...change
   }: Partial<BackupManifest> & {
@@ -61,7 +61,7 @@ export async function put(
   });
   for (const each of [{ name }, ...manifest.machineConfigurations])
     await files.writeText(`${at}/${each.name}`, content, 0o600);
-  await files.writeText(`${at}/${base}${manifestEnding}`, manifestText(manifest), 0o600);
+  await files.writeText(`${at}/${base}${manifestSuffix}`, manifestText(manifest), 0o600);
 }
 
 /** A backup as it is read from a store. */

@@ -8,7 +8,7 @@ import type { Reporter } from "../../../../provider/ports";
 import type { Encrypt } from "../../../../provider/backup/encryption/encrypt";
 
 /** Runs the test in a temporary directory. */
-export async function withFolder(test: (dir: string) => Promise<void>): Promise<void> {
+export async function withTempDirectory(test: (dir: string) => Promise<void>): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "talos-upgrade-backup-"));
   try {
     await test(dir);
@@ -22,7 +22,7 @@ export async function withFile(
   bytes: Uint8Array,
   test: (path: string) => Promise<void>,
 ): Promise<void> {
-  await withFolder(async (dir) => {
+  await withTempDirectory(async (dir) => {
     const path = join(dir, "snapshot");
     writeFileSync(path, bytes);
     await test(path);
@@ -32,14 +32,14 @@ export async function withFile(
 const nothing = (): undefined => undefined;
 
 /** The real file system and clock, and a silent reporter. */
-export const unheard = {
+export const quietPorts = {
   files: systemFiles,
   clock: systemClock,
   reporter: { status: nothing, info: nothing, warn: nothing } satisfies Reporter,
 };
 
 /** Fake encryption that inverts every byte. */
-export const turned: Encrypt = ({ size, chunks }) =>
+export const invertBytes: Encrypt = ({ size, chunks }) =>
   Promise.resolve({ size, chunks: invert(chunks) });
 
 async function* invert(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -9,7 +9,7 @@ import { projectRoot } from "../../../../scripts/project-root";
 
 const problemOf = (expression: string, object: Fields): string | undefined => {
   const compiled = compileExpression(expression);
-  if (compiled.kind === "mistake") return assert.fail(compiled.reason);
+  if (compiled.kind === "invalid") return assert.fail(compiled.reason);
   return compiled.expression.problemWith(object);
 };
 
@@ -165,7 +165,7 @@ describe("health check expressions", () => {
   for (const [expression, reason] of invalidCases) {
     it(`refuse \`${expression}\``, () => {
       const compiled = compileExpression(expression);
-      assert.match(compiled.kind === "mistake" ? compiled.reason : "", reason);
+      assert.match(compiled.kind === "invalid" ? compiled.reason : "", reason);
     });
   }
 

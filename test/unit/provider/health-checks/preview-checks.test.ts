@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { previewPrograms } from "../../../../provider/health-checks/preview-checks";
+import { previewExecutables } from "../../../../provider/health-checks/preview-checks";
 import {
   healthChecks,
   hooksArguments,
-  withoutGaps,
+  withEmptyHookLists,
 } from "../../../../provider/inputs/health-checks";
 import { buildRequest } from "../../../support/request-builder";
 
 it("previewExecutables reports each missing executable once", async () => {
   const request = buildRequest({
-    hooks: withoutGaps(
+    hooks: withEmptyHookLists(
       hooksArguments.parse({
         beforeRun: [{ command: ["kubctl", "a"] }, { webhook: "https://chat.example" }],
         afterRun: [{ command: ["kubctl", "b"] }, { command: ["true"] }],
@@ -17,7 +17,7 @@ it("previewExecutables reports each missing executable once", async () => {
     ),
     healthChecks: healthChecks.parse([{ command: ["./well"] }]),
   });
-  const findings = await previewPrograms(request, {
+  const findings = await previewExecutables(request, {
     problemWithProgram: ([name = ""], directory) =>
       Promise.resolve(name === "true" ? undefined : `no ${name} for ${directory}`),
   });

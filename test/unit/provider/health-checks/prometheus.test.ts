@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { runHealthChecks } from "../../../../provider/health-checks/run-health-checks";
 import { healthChecks } from "../../../../provider/inputs/health-checks";
 import { PortError } from "../../../../provider/ports";
-import type { OutsideRequest, OutsideResponse } from "../../../../provider/ports/external";
-import { requireOwnChecks } from "../../../../provider/run/checks";
+import type { ExternalRequest, ExternalResponse } from "../../../../provider/ports/external";
+import { requireHealthChecks } from "../../../../provider/run/checks";
 import { simulate } from "../../../simulation/simulate";
 import { sim } from "../run/programs";
 
@@ -71,7 +71,7 @@ async function upgradeWithRestart(scenario: Scenario) {
     [...live.nodes.values()].filter(({ running }) => running.talosVersion === "1.13.0").length;
   let restartedAt: number | undefined;
   let heldMs = 0;
-  const send = ({ url }: OutsideRequest): OutsideResponse => {
+  const send = ({ url }: ExternalRequest): ExternalResponse => {
     const now = live.clock.now();
     if (upgraded() > 0) restartedAt ??= now;
     const startedAt = restartedAt === undefined ? -600 * minute : restartedAt + downMs;
@@ -127,12 +127,12 @@ describe("a run that restarts the Prometheus of a check", () => {
 
   it("waits for a Prometheus that is down for as long as another node is being upgraded", async () => {
     const { clock, settle, start } = simulate({ sim, request: { healthChecks: checksOf("up") } });
-    const send = (): OutsideResponse => {
+    const send = (): ExternalResponse => {
       if (clock.now() > 40 * minute) run.record.inFlight.clear();
       return clock.now() > 42 * minute ? json({ data: empty }) : json({}, 503);
     };
     const run = await start({ outside: { send } }).begin();
     run.record.inFlight.add("demo-worker-1");
-    await assert.doesNotReject(settle(requireOwnChecks(run, "before demo-worker-2 went down")));
+    await assert.doesNotReject(settle(requireHealthChecks(run, "before demo-worker-2 went down")));
   });
 });

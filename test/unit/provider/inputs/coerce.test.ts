@@ -4,10 +4,10 @@ import { parse } from "yaml";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { unknownValue } from "../../../../provider/inputs/unknown-values";
 import { rowsOf } from "../../../support/rows-of";
-import { inputContext, leastInputs } from "./least-inputs";
+import { inputContext, minimalInputs } from "./minimal-inputs";
 
 const read = (yaml: string) =>
-  parseRequest({ ...leastInputs, ...(parse(`{ ${yaml} }`) as object) }, inputContext);
+  parseRequest({ ...minimalInputs, ...(parse(`{ ${yaml} }`) as object) }, inputContext);
 
 // The real one may be a temporary directory, which is rejected for backups.
 const homeDirectory = "/home/anna";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import {
-  defaultBackupFolder,
+  defaultBackupDirectory,
   defaultBackupProof,
   defaultDrain,
   defaultOnUnreachable,
@@ -9,11 +9,11 @@ import {
   defaultWorkersParallel,
 } from "../../../../provider/inputs/defaults";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
-import { inputContext, leastInputs } from "./least-inputs";
+import { inputContext, minimalInputs } from "./minimal-inputs";
 
 describe("defaults", () => {
   it("apply to a request with only versions and credentials", () => {
-    const parsed = parseRequest(leastInputs, inputContext);
+    const parsed = parseRequest(minimalInputs, inputContext);
     assert.equal(parsed.kind, "request");
     const { request } = parsed;
     assert.deepEqual(request.timeouts, defaultTimeouts);
@@ -21,7 +21,7 @@ describe("defaults", () => {
     assert.deepEqual(request.workersParallel, defaultWorkersParallel);
     assert.equal(request.upgradeType, defaultUpgradeType);
     assert.equal(request.onUnreachable, defaultOnUnreachable);
-    assert.ok(request.backupDirectory.endsWith(`/${defaultBackupFolder}`));
+    assert.ok(request.backupDirectory.endsWith(`/${defaultBackupDirectory}`));
     assert.equal(request.backupProof, defaultBackupProof);
     assert.deepEqual(request.allow, []);
   });

@@ -1,5 +1,9 @@
 import assert from "node:assert/strict";
-import { positiveSeconds, readParallelism, wholeNumber } from "../../../../provider/inputs/fields";
+import {
+  positiveSeconds,
+  readParallelism,
+  integerInRange,
+} from "../../../../provider/inputs/fields";
 
 describe("positiveSeconds", () => {
   it("accepts numbers and numeric strings", () => {
@@ -17,9 +21,9 @@ describe("positiveSeconds", () => {
 
 describe("integerInRange", () => {
   it("accepts only integers within the bounds", () => {
-    for (const value of [0, 5, "10"]) assert.equal(wholeNumber(value, 0, 10), Number(value));
+    for (const value of [0, 5, "10"]) assert.equal(integerInRange(value, 0, 10), Number(value));
     for (const value of [-1, 11, 2.5, "5 s", "", null, []])
-      assert.equal(wholeNumber(value, 0, 10), undefined, String(value));
+      assert.equal(integerInRange(value, 0, 10), undefined, String(value));
   });
 });
 

@@ -8,7 +8,7 @@ import type { Request } from "../../../../provider/model/request";
 import { buildRequest } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { vanillaSchematicId } from "../../../support/snapshot-builder";
-import { inputContext, leastInputs } from "./least-inputs";
+import { inputContext, minimalInputs } from "./minimal-inputs";
 import { bundledPatch } from "../../../support/releases";
 
 describe("parse request", () => {
@@ -26,7 +26,7 @@ describe("parse request", () => {
 
   describe("parseRequest", () => {
     it("fills in every default", () => {
-      assert.deepEqual(requestOf(leastInputs), buildRequest());
+      assert.deepEqual(requestOf(minimalInputs), buildRequest());
     });
 
     it("reads every argument", () => {
@@ -92,7 +92,7 @@ describe("parse request", () => {
 
     it("ignores engine and computed properties", () => {
       const request = requestOf({
-        ...leastInputs,
+        ...minimalInputs,
         __provider: "pointer",
         __defaults: [],
         plan: ["upgrade Talos"],
@@ -136,7 +136,7 @@ describe("parse request", () => {
     });
 
     it("computes the ID of a schematic that is given as a customization", () => {
-      const request = requestOf({ ...leastInputs, schematic: "customization: {}\n" });
+      const request = requestOf({ ...minimalInputs, schematic: "customization: {}\n" });
       assert.equal(request.schematicId, vanillaSchematicId);
       assert.deepEqual(request.schematic?.extensions, []);
     });
@@ -180,7 +180,7 @@ describe("parse request", () => {
     });
 
     it("ignores a version that the upgrade type does not need", () => {
-      const request = requestOf({ ...leastInputs, upgradeType: "k8s", talosVersion: "old" });
+      const request = requestOf({ ...minimalInputs, upgradeType: "k8s", talosVersion: "old" });
       assert.equal(request.talosVersion, undefined);
       assert.equal(request.kubernetesVersion, "1.35.1");
     });
@@ -203,7 +203,7 @@ describe("parse request", () => {
     `);
     for (const [title = "", given = "", properties] of wrong) {
       it(title, () => {
-        const raw = { ...leastInputs, ...(parse(`{ ${given} }`) as object) };
+        const raw = { ...minimalInputs, ...(parse(`{ ${given} }`) as object) };
         assert.equal(propertiesOf(raw).join(" "), properties);
       });
     }
@@ -253,11 +253,11 @@ describe("parse request", () => {
   describe("unknown inputs", () => {
     it("make the request unknown, for every argument and at any depth", () => {
       for (const name of argumentNames[""] ?? []) {
-        const parsed = parseRequest({ ...leastInputs, [name]: unknownValue }, inputContext);
+        const parsed = parseRequest({ ...minimalInputs, [name]: unknownValue }, inputContext);
         const isConflict = ["talosconfig", "endpoints"].includes(name);
         assert.equal(parsed.kind, isConflict ? "invalid" : "unknown", name);
       }
-      const complete = { ...leastInputs, ...demanding };
+      const complete = { ...minimalInputs, ...demanding };
       assert.equal(parseRequest(complete, inputContext).kind, "request");
       for (const keyPath of pathsIn(demanding)) {
         const path = keyPath.join(".");
@@ -270,7 +270,7 @@ describe("parse request", () => {
     });
 
     it("may be a profile that provides the versions", () => {
-      const { talosconfigPath } = leastInputs;
+      const { talosconfigPath } = minimalInputs;
       const raw = { talosconfigPath, profile: unknownValue, profileSchematic: true };
       assert.equal(parseRequest(raw, inputContext).kind, "unknown");
     });
@@ -289,7 +289,7 @@ describe("parse request", () => {
 
     it("are ignored in engine and computed properties", () => {
       assert.equal(
-        parseRequest({ ...leastInputs, plan: unknownValue }, inputContext).kind,
+        parseRequest({ ...minimalInputs, plan: unknownValue }, inputContext).kind,
         "request",
       );
     });
@@ -332,7 +332,7 @@ describe("parse request", () => {
     it("rejects unbounded nesting and names the argument", () => {
       let deep: unknown = [];
       for (let depth = 0; depth < 20_000; depth += 1) deep = [deep];
-      assert.deepEqual(propertiesOf({ ...leastInputs, schematic: deep, nodes: deep }), [
+      assert.deepEqual(propertiesOf({ ...minimalInputs, schematic: deep, nodes: deep }), [
         "schematic",
         "nodes",
       ]);
@@ -362,7 +362,7 @@ describe("parse request", () => {
     for (const [keyPath = "", given = ""] of misplaced) {
       it(`do not quote a secret given as ${keyPath}`, () => {
         const yaml = given.replaceAll("SECRET", `"${secret}"`);
-        const raw = { ...leastInputs, ...(parse(`{ ${yaml} }`) as object) };
+        const raw = { ...minimalInputs, ...(parse(`{ ${yaml} }`) as object) };
         const parsed = parseRequest(raw, inputContext);
         assert.ok(parsed.kind === "invalid", parsed.kind);
         assert.doesNotMatch(JSON.stringify(parsed.validationErrors), /hunter2/);

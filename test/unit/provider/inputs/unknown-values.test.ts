@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
-  holdsUnknown,
+  containsUnknown,
   isObject,
   knownPart,
   unknownValue,
@@ -9,9 +9,9 @@ import {
 
 describe("unknown values", () => {
   it("are found at any depth", () => {
-    assert.ok(holdsUnknown(unknownValue));
-    assert.ok(holdsUnknown({ a: [{ b: unknownValue }] }));
-    assert.ok(!holdsUnknown({ a: [{ b: "known" }], c: null }));
+    assert.ok(containsUnknown(unknownValue));
+    assert.ok(containsUnknown({ a: [{ b: unknownValue }] }));
+    assert.ok(!containsUnknown({ a: [{ b: "known" }], c: null }));
   });
 
   it("are removed by knownPart", () => {
@@ -29,7 +29,7 @@ describe("unknown values", () => {
     })).value;
     fc.assert(
       fc.property(json, (value) => {
-        assert.ok(!holdsUnknown(knownPart(value)));
+        assert.ok(!containsUnknown(knownPart(value)));
       }),
     );
   });

@@ -7,7 +7,7 @@ import {
   awaitTurn,
   createLeaseWatch,
   type MayBeTaken,
-  waitUntilQuiet,
+  waitUntilStable,
 } from "../../../../provider/lease/await-turn";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
@@ -30,7 +30,7 @@ describe("awaitTurn", () => {
     const waiting = {
       request: request.lease,
       observe: observed,
-      restMs: 10 * minute,
+      stabilizeMs: 10 * minute,
       interruption,
     };
     return stage.settle(awaitTurn(ports, waiting, attempt));
@@ -172,7 +172,7 @@ async function wait(snapshots: readonly ClusterSnapshot[], stopAt = Infinity): P
   const times: number[] = [];
   let now = 0;
   const clock = { now: () => now, sleep: (ms: number) => Promise.resolve(void (now += ms)) };
-  await waitUntilQuiet(
+  await waitUntilStable(
     { clock, reporter },
     {
       observe: () => {

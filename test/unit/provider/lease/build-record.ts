@@ -1,9 +1,9 @@
 import { defaultLease } from "../../../../provider/inputs/defaults";
 import type { LeaseContent, LeaseKey } from "../../../../provider/ports/leases";
-import { recordMark } from "../../../../provider/lease/lease";
+import { recordAnnotation } from "../../../../provider/lease/lease";
 import {
   type LeaseRecord,
-  type MarkedNode,
+  type AnnotatedNode,
   recordText,
 } from "../../../../provider/lease/lease-record";
 
@@ -24,7 +24,7 @@ export function buildRecord(facts: Partial<LeaseRecord> = {}): LeaseRecord {
   };
 }
 
-export function buildMarkedNode(facts: Partial<MarkedNode> = {}): MarkedNode {
+export function buildAnnotatedNode(facts: Partial<AnnotatedNode> = {}): AnnotatedNode {
   return {
     node: "demo-worker-1",
     since: Date.parse("2026-11-23T10:21:00Z"),
@@ -46,6 +46,6 @@ export function freeLease(record: LeaseRecord | string): LeaseKey & LeaseContent
     acquiredAt: undefined,
     renewedAt: undefined,
     transitions: 1,
-    annotations: { [recordMark]: text },
+    annotations: { [recordAnnotation]: text },
   };
 }

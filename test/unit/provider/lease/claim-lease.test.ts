@@ -3,8 +3,12 @@ import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { observe } from "../../../../provider/observe/observe";
 import { PortError } from "../../../../provider/ports";
 import type { LeaseFacts, Leases } from "../../../../provider/ports/leases";
-import { outwaitHolder } from "../../../../provider/lease/claim-lease";
-import { holderIdentity, inFlightMark, withStopRequest } from "../../../../provider/lease/lease";
+import { waitForRelease } from "../../../../provider/lease/claim-lease";
+import {
+  holderIdentity,
+  inFlightAnnotation,
+  withStopRequest,
+} from "../../../../provider/lease/lease";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import type { InProcess } from "../../../../simulator/in-process";
 import { cutLeases, key, leaseStage, type LeaseStage, request } from "./lease-stage";
@@ -117,7 +121,7 @@ describe("claimLease", () => {
 
   it("takes over a dead holder's lease once the cluster is stable, and reports what was in flight", async () => {
     await leaveDead();
-    await stage.write({ annotations: { [inFlightMark]: "demo-worker-1" } });
+    await stage.write({ annotations: { [inFlightAnnotation]: "demo-worker-1" } });
     const second = stage.upgrader("2");
     const waiting = second.claim();
     await stage.pass(minute);
@@ -235,10 +239,10 @@ describe("claimLease", () => {
 describe("outwaitHolder", () => {
   const outwait = (waitMs = 0): Promise<boolean> => {
     const { ports } = stage;
-    return outwaitHolder(ports, {
+    return waitForRelease(ports, {
       request: { ...request.lease, waitMs },
       observe: () => observe(ports, request),
-      restMs: 10 * minute,
+      stabilizeMs: 10 * minute,
       interruption: () => undefined,
     });
   };

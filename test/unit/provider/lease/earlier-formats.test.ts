@@ -17,7 +17,7 @@ import { type LeaseRecord, recordText } from "../../../../provider/lease/lease-r
 import { systemFiles } from "../../../../provider/adapters/system/files";
 import { buildRequest } from "../../../support/request-builder";
 import { memoryJournals } from "../lifecycle/support/memory-journals";
-import { buildMarkedNode, buildRecord } from "./build-record";
+import { buildAnnotatedNode, buildRecord } from "./build-record";
 
 const clusterUid = "uid-1";
 
@@ -50,7 +50,7 @@ describe("readEarlierFormats", () => {
     return { journals, found };
   }
 
-  const nodes = [buildMarkedNode({ attempt: "attempt", fallback: "fallback" })];
+  const nodes = [buildAnnotatedNode({ attempt: "attempt", fallback: "fallback" })];
   const one = journalOf("one", { nodes }, true);
   for (const [name, texts, unfinished] of [
     ["none without a record", {}, []],
@@ -81,7 +81,7 @@ describe("readEarlierFormats", () => {
     const { found } = await read({ file: one });
     assert.deepEqual(
       found.flatMap(({ record }) => record?.nodes ?? []),
-      [buildMarkedNode({ fallback: "fallback" })],
+      [buildAnnotatedNode({ fallback: "fallback" })],
     );
   });
 

@@ -5,14 +5,14 @@ import {
   neededBackups,
   observeAfterRuns,
   readEarlierRuns,
-  toldBackups,
+  knownBackups,
 } from "../../../../provider/lease/earlier-runs";
 import { type LeaseRecord, recordText } from "../../../../provider/lease/lease-record";
 import { memoryFiles } from "../../../../simulator/in-process/memory-files";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { memoryJournals } from "../lifecycle/support/memory-journals";
-import { buildMarkedNode, buildRecord, freeLease } from "./build-record";
+import { buildAnnotatedNode, buildRecord, freeLease } from "./build-record";
 
 const request = buildRequest();
 const snapshot = buildSnapshot();
@@ -36,7 +36,7 @@ describe("readEarlierRuns", () => {
     return { ...earlier, removals: removals.length };
   };
   const nothing = { records: [], nodes: [], unread: [], removals: 0 };
-  const nodes = [buildMarkedNode({ fallback: "fallback" })];
+  const nodes = [buildAnnotatedNode({ fallback: "fallback" })];
   const left = buildRecord({ clusterUid, nodes, unread: ["another could not be read"] });
 
   for (const [name, given, expected] of [
@@ -72,9 +72,9 @@ describe("readEarlierRuns", () => {
     const [lease, journal] = [
       { attempt: "attempt" },
       { attempt: "older", fallback: "fallback" },
-    ].map((annotations) => buildRecord({ clusterUid, nodes: [buildMarkedNode(annotations)] }));
+    ].map((annotations) => buildRecord({ clusterUid, nodes: [buildAnnotatedNode(annotations)] }));
     assert.ok(lease && journal);
-    const both = buildMarkedNode({ attempt: "attempt", fallback: "fallback" });
+    const both = buildAnnotatedNode({ attempt: "attempt", fallback: "fallback" });
     assert.deepEqual((await read({ lease, journal })).nodes, [both]);
   });
 
@@ -126,6 +126,6 @@ describe("neededBackups", () => {
     await assert.rejects(neededBackups({ ...earlier, unread }), {
       message: `an unfinished run may need them: ${unread.join("; ")}`,
     });
-    assert.deepEqual(toldBackups({ records }), ["demo-2", "demo-1", "demo-0"]);
+    assert.deepEqual(knownBackups({ records }), ["demo-2", "demo-1", "demo-0"]);
   });
 });

@@ -1,20 +1,24 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { attemptMark, type Fallback, fallbackMark } from "../../../../provider/model/fallback";
+import {
+  attemptAnnotation,
+  type Fallback,
+  fallbackAnnotation,
+} from "../../../../provider/model/fallback";
 import type { Node } from "../../../../provider/model/node";
 import {
   type FallbackSources,
-  hasOvercome,
+  hasRecovered,
   isOpen,
   readAttempt,
   readFallback,
-  readMarks,
-  standingFallbacks,
+  readUpgradeAnnotations,
+  unresolvedFallbacks,
 } from "../../../../provider/lease/fallbacks";
-import type { MarkedNode } from "../../../../provider/lease/lease-record";
+import type { AnnotatedNode } from "../../../../provider/lease/lease-record";
 import { buildNode, buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import { fallbackOf, imageOf, nextImage, withFallbacks } from "../plan/fallbacks/fallbacks-builder";
-import { buildMarkedNode } from "./build-record";
+import { buildAnnotatedNode } from "./build-record";
 
 const name = "demo-worker-1";
 const foreignId = "cd".repeat(32);
@@ -23,14 +27,14 @@ const gvisor = [{ name: "gvisor", version: "1" }];
 const unreachable = { name, address: "10.5.1.2", role: undefined, reason: "silent" };
 
 describe("unresolvedFallbacks", () => {
-  const namesOf = (...given: Parameters<typeof standingFallbacks>) =>
-    standingFallbacks(...given).map(({ node }) => node);
+  const namesOf = (...given: Parameters<typeof unresolvedFallbacks>) =>
+    unresolvedFallbacks(...given).map(({ node }) => node);
 
   it("combines annotations, state and run records, sorted by node", () => {
     const annotated = withFallbacks(buildSnapshot(), fallbackOf("demo-worker-2"));
     const fallback = JSON.stringify(fallbackOf("demo-control-plane-1"));
-    const recorded = [buildMarkedNode({ node: "demo-control-plane-1", fallback })];
-    const unresolved = standingFallbacks(annotated, { stored: [fallbackOf(name)], recorded });
+    const recorded = [buildAnnotatedNode({ node: "demo-control-plane-1", fallback })];
+    const unresolved = unresolvedFallbacks(annotated, { stored: [fallbackOf(name)], recorded });
     assert.deepEqual(unresolved, [
       { ...fallbackOf("demo-control-plane-1"), isHint: true },
       fallbackOf(name),
@@ -45,11 +49,11 @@ describe("unresolvedFallbacks", () => {
     assert.ok(first && second && third);
     const sources = {
       stored: [second],
-      recorded: [buildMarkedNode({ fallback: JSON.stringify(third) })],
+      recorded: [buildAnnotatedNode({ fallback: JSON.stringify(third) })],
     };
     const annotated = withFallbacks(buildSnapshot(), first);
-    assert.deepEqual(standingFallbacks(annotated, sources), [first]);
-    assert.deepEqual(standingFallbacks(buildSnapshot(), sources), [second]);
+    assert.deepEqual(unresolvedFallbacks(annotated, sources), [first]);
+    assert.deepEqual(unresolvedFallbacks(buildSnapshot(), sources), [second]);
   });
 
   it("drops a fallback once the node runs the image", () => {
@@ -72,7 +76,7 @@ describe("unresolvedFallbacks", () => {
 
   it("drops a fallback when the node leaves the cluster, but not while it is unreachable", () => {
     const gone = { ...buildSnapshot(), nodes: [] };
-    const recorded = [buildMarkedNode({ fallback: JSON.stringify(fallbackOf(name)) })];
+    const recorded = [buildAnnotatedNode({ fallback: JSON.stringify(fallbackOf(name)) })];
     for (const sources of [{ stored: [fallbackOf(name)] }, { recorded }] as FallbackSources[]) {
       assert.deepEqual(namesOf(gone, sources), []);
       assert.deepEqual(namesOf({ ...gone, unreadable: [unreachable] }, sources), [name]);
@@ -90,7 +94,7 @@ describe("a fallback known only from a run record", () => {
   });
   const elsewhere: Partial<Node> = { talosVersion: "1.13.2" };
 
-  type Case = readonly [string, Partial<MarkedNode>, Partial<Node>, string | undefined, boolean];
+  type Case = readonly [string, Partial<AnnotatedNode>, Partial<Node>, string | undefined, boolean];
   const cases: readonly Case[] = [
     ["a fallback whose annotation is gone", fellBack, {}, "boot-7", true],
     ["an attempt that fell back unobserved", tried, {}, "after", true],
@@ -154,8 +158,8 @@ describe("a fallback known only from a run record", () => {
     const effect = foundIn === undefined ? "does not block the node" : "blocks the node";
     it(`${effect}${open ? " and stays in the record" : ""}: ${what}`, () => {
       const seen = withNode(buildSnapshot(), name, { bootId: "after", ...facts });
-      const annotated = buildMarkedNode(annotations);
-      const unresolved = standingFallbacks(seen, { recorded: [annotated] });
+      const annotated = buildAnnotatedNode(annotations);
+      const unresolved = unresolvedFallbacks(seen, { recorded: [annotated] });
       assert.deepEqual(
         unresolved.map(({ bootId, isHint }) => [bootId, isHint]),
         foundIn === undefined ? [] : [[foundIn, true]],
@@ -168,7 +172,7 @@ describe("a fallback known only from a run record", () => {
     const gone = { ...buildSnapshot(), nodes: [] };
     const unread = { ...gone, unreadable: [unreachable] };
     const open = [unread, gone].flatMap((snapshot) =>
-      [fellBack, tried].map((annotations) => isOpen(buildMarkedNode(annotations), snapshot)),
+      [fellBack, tried].map((annotations) => isOpen(buildAnnotatedNode(annotations), snapshot)),
     );
     assert.deepEqual(open, [true, false, false, false]);
   });
@@ -177,8 +181,8 @@ describe("a fallback known only from a run record", () => {
     const annotation = fc.option(fc.oneof(fc.string(), fc.json()), { nil: undefined });
     fc.assert(
       fc.property(annotation, annotation, (attempt, fallback) => {
-        const recorded = [buildMarkedNode({ attempt, fallback })];
-        assert.ok(standingFallbacks(buildSnapshot(), { recorded }).length <= 1);
+        const recorded = [buildAnnotatedNode({ attempt, fallback })];
+        assert.ok(unresolvedFallbacks(buildSnapshot(), { recorded }).length <= 1);
       }),
     );
   });
@@ -208,7 +212,7 @@ describe("hasRecovered", () => {
     ],
   ] as const) {
     it(`is ${String(expected)} for ${what}`, () => {
-      assert.equal(hasOvercome(node, fallback), expected);
+      assert.equal(hasRecovered(node, fallback), expected);
     });
   }
 });
@@ -220,13 +224,13 @@ describe("readUpgradeAnnotations", () => {
   const withExtensions = { ...attempt, extensions: ["gvisor", "iscsi-tools"] };
   const earlier = { kind: "not-back", image: imageOf("1.12.9"), bootId: "" } as const;
   const read = (tried: object, booted: Node) =>
-    readMarks(
-      { [fallbackMark]: JSON.stringify(earlier), [attemptMark]: JSON.stringify(tried) },
+    readUpgradeAnnotations(
+      { [fallbackAnnotation]: JSON.stringify(earlier), [attemptAnnotation]: JSON.stringify(tried) },
       booted,
     );
 
   it("returns nothing for a node without annotations", () => {
-    assert.deepEqual(readMarks({}, node), { fallback: undefined });
+    assert.deepEqual(readUpgradeAnnotations({}, node), { fallback: undefined });
   });
 
   for (const [what, tried, booted] of [

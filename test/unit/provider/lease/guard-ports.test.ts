@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
-import { attemptMark, fallbackMark } from "../../../../provider/model/fallback";
-import { cordonMark } from "../../../../provider/model/node";
+import { attemptAnnotation, fallbackAnnotation } from "../../../../provider/model/fallback";
+import { cordonAnnotation } from "../../../../provider/model/node";
 import { type KubernetesApi, PortError } from "../../../../provider/ports";
 import { guardPorts } from "../../../../provider/lease/guard-ports";
-import type { Holding } from "../../../../provider/lease/hold-lease";
-import type { Marks } from "../../../../provider/lease/lease-record";
+import type { HeldLease } from "../../../../provider/lease/hold-lease";
+import type { AnnotationChanges } from "../../../../provider/lease/lease-record";
 import { annotate } from "../../../../provider/run/node/fallback";
 import { withCordon } from "../../../../provider/run/drain/cordon";
-import { startCluster } from "../../simulator/in-process/start-world";
+import { startCluster } from "../../simulator/in-process/start-cluster";
 
 const node = "demo-worker-1";
 const address = "10.5.0.5";
@@ -19,20 +19,20 @@ const image = "ghcr.io/siderolabs/installer:v1.13.0";
 function guarded(prove: () => Promise<void> = () => Promise.resolve()) {
   const started = startCluster({ workloads: [] });
   const verifications: number[] = [];
-  const holding: Holding = {
+  const holding: HeldLease = {
     inFlight: new Set(),
     unsettled: new Set(),
-    prove: (freshMs) => {
+    verify: (freshMs) => {
       verifications.push(freshMs);
       return prove();
     },
-    keep: () => undefined,
-    tell: () => ({ isNews: () => undefined }),
+    setRecord: () => undefined,
+    publishProgress: () => ({ notifyChanged: () => undefined }),
     release: () => Promise.resolve(),
     leave: () => Promise.resolve(undefined),
   };
-  const recorded: [string, Marks][] = [];
-  const record = (name: string, annotations: Marks): void =>
+  const recorded: [string, AnnotationChanges][] = [];
+  const record = (name: string, annotations: AnnotationChanges): void =>
     void recorded.push([name, annotations]);
   const guard = guardPorts(started.ports, holding, record);
   return { ...started, holding, verifications, recorded, guard };
@@ -103,7 +103,7 @@ describe("guardPorts", () => {
     await assert.rejects(settle(withCordon(guard, node, body)), { code: "LEASE_LOST" });
     const left = (await settle(ports.kubernetes.nodes())).find(({ name }) => name === node);
     assert.equal(left?.unschedulable, true);
-    assert.equal(left.annotations[cordonMark], "false");
+    assert.equal(left.annotations[cordonAnnotation], "false");
     assert.ok(clock.now() < 1_000);
   });
 
@@ -158,16 +158,16 @@ describe("guardPorts", () => {
       [node, { cordon: "false" }],
       [node, { cordon: undefined }],
     ]);
-    await annotate({ "theirs.test/mark": "x", [attemptMark]: "attempt" });
-    await annotate({ [fallbackMark]: "fallback", [attemptMark]: null });
+    await annotate({ "theirs.test/mark": "x", [attemptAnnotation]: "attempt" });
+    await annotate({ [fallbackAnnotation]: "fallback", [attemptAnnotation]: null });
     assert.deepEqual(takeRecorded(), [
       [node, { attempt: "attempt" }],
       [node, { fallback: "fallback" }],
       [node, { attempt: undefined }],
     ]);
     for (const member of sim.etcd.members) member.isStarted = false;
-    await assert.rejects(annotate({ [attemptMark]: "attempt" }), { kind: "unreachable" });
-    await assert.rejects(annotate({ [fallbackMark]: null }), { kind: "unreachable" });
+    await assert.rejects(annotate({ [attemptAnnotation]: "attempt" }), { kind: "unreachable" });
+    await assert.rejects(annotate({ [fallbackAnnotation]: null }), { kind: "unreachable" });
     assert.deepEqual(takeRecorded(), [[node, { attempt: "attempt" }]]);
   });
 

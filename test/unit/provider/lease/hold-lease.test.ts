@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { PortError } from "../../../../provider/ports";
-import { inTurn, releaseLease } from "../../../../provider/lease/hold-lease";
+import { createQueue, releaseLease } from "../../../../provider/lease/hold-lease";
 import {
   hasHolderEnded,
   inFlightOn,
-  recordMark,
+  recordAnnotation,
   withStopRequest,
 } from "../../../../provider/lease/lease";
 import { type CutLeases, cutLeases, leaseStage, type LeaseStage } from "./lease-stage";
@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 
 describe("holdLease", () => {
-  const recordOn = async () => (await stage.read())?.annotations[recordMark];
+  const recordOn = async () => (await stage.read())?.annotations[recordAnnotation];
 
   it("renews every third of the duration, with what is in flight", async () => {
     const { claimed, holding } = await stage.holder("1");
@@ -47,18 +47,18 @@ describe("holdLease", () => {
     assert.deepEqual(await stage.read(), left);
     assert.equal(pauses.length, before);
     assert.deepEqual(events, []);
-    await assert.rejects(stage.settle(holding.prove(0)), { code: "LEASE_LOST" });
+    await assert.rejects(stage.settle(holding.verify(0)), { code: "LEASE_LOST" });
   });
 
   it("writes a new record before the next mutation, even if the lease is fresh", async () => {
     const { holding } = await stage.holder("1", { leases });
-    holding.keep("one");
+    holding.setRecord("one");
     assert.equal(await recordOn(), undefined);
-    await stage.settle(holding.prove(5_000));
+    await stage.settle(holding.verify(5_000));
     assert.equal(await recordOn(), "one");
-    holding.keep("two");
+    holding.setRecord("two");
     leases.isCut = true;
-    await assert.rejects(stage.settle(holding.prove(5_000)), { kind: "unreachable" });
+    await assert.rejects(stage.settle(holding.verify(5_000)), { kind: "unreachable" });
     leases.isCut = false;
     await stage.pass(minute);
     assert.equal(await recordOn(), "two");
@@ -66,9 +66,9 @@ describe("holdLease", () => {
 
   it("retries writing the record while the lease has not expired", async () => {
     const { holding } = await stage.holder("1", { leases });
-    holding.keep("one");
+    holding.setRecord("one");
     leases.isCut = true;
-    const verification = holding.prove(5_000);
+    const verification = holding.verify(5_000);
     await stage.pass(5_000);
     assert.equal(await recordOn(), undefined);
     leases.isCut = false;
@@ -78,12 +78,12 @@ describe("holdLease", () => {
 
   it("leaves the record for the next run, until that run sets its own", async () => {
     const { holding } = await stage.holder("1");
-    holding.keep("left");
+    holding.setRecord("left");
     await stage.settle(holding.release());
     const next = await stage.holder("2");
-    await stage.settle(next.holding.prove(0));
+    await stage.settle(next.holding.verify(0));
     assert.equal(await recordOn(), "left");
-    next.holding.keep("");
+    next.holding.setRecord("");
     await stage.settle(next.holding.release());
     assert.equal(await recordOn(), undefined);
   });
@@ -91,9 +91,9 @@ describe("holdLease", () => {
   it("verifies a fresh lease without a request, and any other by renewing it", async () => {
     const { holding } = await stage.holder("1", { leases });
     const { calls } = leases;
-    await stage.settle(holding.prove(5_000));
+    await stage.settle(holding.verify(5_000));
     assert.equal(leases.calls, calls);
-    await stage.settle(holding.prove(0));
+    await stage.settle(holding.verify(0));
     assert.equal(leases.calls, calls + 1);
   });
 
@@ -110,7 +110,7 @@ describe("holdLease", () => {
       assert.deepEqual(events, [`${lease} ${reason}`]);
       if (change !== undefined) await stage.write({ holder: claimed.holder });
       const left = await stage.read();
-      await assert.rejects(stage.settle(holding.prove(0)), { code: "LEASE_LOST" });
+      await assert.rejects(stage.settle(holding.verify(0)), { code: "LEASE_LOST" });
       await stage.settle(holding.release());
       assert.deepEqual(await stage.read(), left);
       assert.equal(events.length, 1);
@@ -128,7 +128,7 @@ describe("holdLease", () => {
     const stolen = { ...stage.ports.leases, replace: thief };
     const { holding, events } = await stage.holder("1", { leases: stolen });
     ending.release = () => holding.release();
-    await assert.rejects(stage.settle(holding.prove(0)), { code: "LEASE_LOST" });
+    await assert.rejects(stage.settle(holding.verify(0)), { code: "LEASE_LOST" });
     await stage.pass(10 * minute);
     assert.deepEqual(events, []);
     assert.equal((await stage.read())?.holder, "thief");
@@ -142,11 +142,11 @@ describe("holdLease", () => {
       const { holding, events } = await stage.holder("1", { leases });
       leases.refusal = refusal;
       await stage.pass(minute);
-      await stage.settle(holding.prove(0));
+      await stage.settle(holding.verify(0));
       await stage.pass(2 * minute);
-      await assert.rejects(stage.settle(holding.prove(0)), refusal);
+      await assert.rejects(stage.settle(holding.verify(0)), refusal);
       leases.refusal = undefined;
-      await stage.settle(holding.prove(0));
+      await stage.settle(holding.verify(0));
       await stage.settle(holding.release());
       assert.equal((await stage.read())?.holder, "");
       assert.deepEqual(events, []);
@@ -158,7 +158,7 @@ describe("holdLease", () => {
     const values = { difference: "kube-system has another UID" };
     leases.refusal = new UpgradeError("CLUSTER_MISMATCH", { values });
     const lost = { code: "LEASE_LOST", message: /another UID/ };
-    await assert.rejects(stage.settle(holding.prove(0)), lost);
+    await assert.rejects(stage.settle(holding.verify(0)), lost);
     assert.equal(events.length, 1);
   });
 
@@ -168,13 +168,13 @@ describe("holdLease", () => {
     await stage.settle(stage.upgrader("2").claim({ waitMs: 10 * minute }));
     leases.isCut = false;
     const lost = { code: "LEASE_LOST", message: /taken by alice@laptop/ };
-    await assert.rejects(stage.settle(holding.prove(0)), lost);
+    await assert.rejects(stage.settle(holding.verify(0)), lost);
   });
 
   it("continues after a renewal whose response was lost", async () => {
     const { claimed, holding, events } = await stage.holder("1");
     await stage.write({ renewedAt: (claimed.renewedAt ?? 0) + 1_000 });
-    await stage.settle(holding.prove(0));
+    await stage.settle(holding.verify(0));
     assert.deepEqual(events, []);
   });
 
@@ -184,7 +184,7 @@ describe("holdLease", () => {
     await stage.write(withStopRequest(claimed, request));
     await stage.pass(5 * minute);
     assert.deepEqual(events, [request]);
-    await stage.settle(holding.prove(0));
+    await stage.settle(holding.verify(0));
     await stage.settle(holding.release());
     assert.equal((await stage.read())?.holder, "");
   });
@@ -200,7 +200,7 @@ describe("holdLease", () => {
         writes += 1;
         return Promise.reject(new PortError({ kind, message: "not now" }));
       };
-      await stage.settle(holding.prove(0));
+      await stage.settle(holding.verify(0));
       assert.equal(writes, times);
       const message = await stage.settle(holding.leave("SIGTERM"));
       assert.match(message ?? "", /expires 2 min after its last renewal \(not now\)\.$/);
@@ -214,7 +214,7 @@ describe("the lease of a terminating process", () => {
   const open = async () => {
     const holder = await stage.holder("1");
     holder.holding.inFlight.add("demo-worker-1");
-    holder.holding.keep("{}");
+    holder.holding.setRecord("{}");
     return holder;
   };
 
@@ -226,7 +226,7 @@ describe("the lease of a terminating process", () => {
     assert.equal(message, `In flight: demo-worker-1. T${lease.slice(1)} is released.`);
     const left = await stage.read();
     assert.equal(left?.holder, "");
-    assert.deepEqual(left.annotations, { ...annotations, [recordMark]: "{}" });
+    assert.deepEqual(left.annotations, { ...annotations, [recordAnnotation]: "{}" });
   });
 
   it("is annotated as exited if an operation is still in progress", async () => {
@@ -237,14 +237,14 @@ describe("the lease of a terminating process", () => {
     const found = await stage.read();
     assert.ok(found !== undefined && hasHolderEnded(found));
     assert.equal(inFlightOn(found), "demo-worker-1, the boot of w");
-    assert.equal(found.annotations[recordMark], "{}");
+    assert.equal(found.annotations[recordAnnotation], "{}");
   });
 
   it("allows no further mutations or writes", async () => {
     const { holding, events } = await open();
     await stage.settle(holding.leave("SIGTERM"));
     const lost = { code: "LEASE_LOST", message: /SIGTERM/ };
-    await assert.rejects(stage.settle(holding.prove(5_000)), lost);
+    await assert.rejects(stage.settle(holding.verify(5_000)), lost);
     const next = await stage.settle(stage.upgrader("2").claim());
     await stage.pass(10 * minute);
     await stage.settle(holding.release());
@@ -266,7 +266,7 @@ describe("the lease of a terminating process", () => {
 
 describe("createQueue", () => {
   it("starts each task after the previous one has settled", async () => {
-    const next = inTurn();
+    const next = createQueue();
     const started: string[] = [];
     let endFirst = (): void => undefined;
     const first = next(() => new Promise<void>((resolve) => (endFirst = resolve)));
@@ -291,10 +291,10 @@ describe("releaseLease", () => {
     const claimed = await claim();
     const annotations = { "a.test/x": "y" };
     await stage.write({ annotations });
-    await stage.settle(releaseLease(stage.ports, claimed, { [recordMark]: "{}" }));
+    await stage.settle(releaseLease(stage.ports, claimed, { [recordAnnotation]: "{}" }));
     const left = await stage.read();
     assert.deepEqual([left?.holder, left?.renewedAt], ["", undefined]);
-    assert.deepEqual(left?.annotations, { ...annotations, [recordMark]: "{}" });
+    assert.deepEqual(left?.annotations, { ...annotations, [recordAnnotation]: "{}" });
   });
 
   it("leaves another holder's lease alone, and returns immediately if it was deleted", async () => {

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
-  describeLeftRun,
+  describePreviousRun,
   type LeaseRecord,
-  longestRecord,
-  noteMarks,
-  type MarkedNode,
+  maxRecordLength,
+  recordAnnotations,
+  type AnnotatedNode,
   parseRecord,
   recordText,
 } from "../../../../provider/lease/lease-record";
-import { buildMarkedNode, buildRecord } from "./build-record";
+import { buildAnnotatedNode, buildRecord } from "./build-record";
 
 const moment = fc.integer({ min: 0, max: 4_102_444_800_000 });
 const word = fc.string({ minLength: 1, maxLength: 60, unit: "grapheme" });
 const annotation = fc.option(fc.string({ minLength: 1, maxLength: 300 }), { nil: undefined });
 const plain = { noNullPrototype: true };
-const node: fc.Arbitrary<MarkedNode> = fc.record(
+const node: fc.Arbitrary<AnnotatedNode> = fc.record(
   { node: word, since: moment, cordon: annotation, attempt: annotation, fallback: annotation },
   plain,
 );
@@ -40,7 +40,8 @@ const record: fc.Arbitrary<LeaseRecord> = fc.record(
   plain,
 );
 
-const byName = (left: MarkedNode, right: MarkedNode): number => (left.node < right.node ? -1 : 1);
+const byName = (left: AnnotatedNode, right: AnnotatedNode): number =>
+  left.node < right.node ? -1 : 1;
 const sorted = (given: LeaseRecord | undefined) =>
   given === undefined ? undefined : { ...given, nodes: given.nodes.toSorted(byName) };
 
@@ -56,14 +57,14 @@ describe("recordText", () => {
   it("stays within the size limit, dropping nodes that fell back last", () => {
     const long = "x".repeat(8_000);
     const many = Array.from({ length: 500 }, (_, index) =>
-      buildMarkedNode({
+      buildAnnotatedNode({
         node: `n-${index}`,
         attempt: long,
         fallback: index === 499 ? long : undefined,
       }),
     );
     const text = recordText(buildRecord({ nodes: many, backup: "p".repeat(100_000) }));
-    assert.ok(text.length <= longestRecord, String(text.length));
+    assert.ok(text.length <= maxRecordLength, String(text.length));
     const parsed = parseRecord(text);
     assert.equal(parsed?.nodes[0]?.node, "n-499");
     assert.equal(parsed.backup, undefined);
@@ -83,14 +84,14 @@ describe("recordText", () => {
   });
 
   it("drops an oversized annotation, but keeps its node", () => {
-    const nodes = [buildMarkedNode({ attempt: "x".repeat(9_000), cordon: "false" })];
+    const nodes = [buildAnnotatedNode({ attempt: "x".repeat(9_000), cordon: "false" })];
     const [parsed] = parseRecord(recordText(buildRecord({ nodes })))?.nodes ?? [];
     assert.deepEqual([parsed?.attempt, parsed?.cordon], [undefined, "false"]);
   });
 });
 
 describe("parseRecord", () => {
-  const text = recordText(buildRecord({ nodes: [buildMarkedNode({ fallback: "{}" })] }));
+  const text = recordText(buildRecord({ nodes: [buildAnnotatedNode({ fallback: "{}" })] }));
 
   it("rejects a record that is oversized, truncated, of another version or without a cluster", () => {
     assert.ok(parseRecord(text) !== undefined);
@@ -100,7 +101,7 @@ describe("parseRecord", () => {
       undefined,
       "",
       text.slice(0, -3),
-      " ".repeat(longestRecord) + text,
+      " ".repeat(maxRecordLength) + text,
       other({ version: 2 }),
       other({ clusterUid: 5 }),
       other({ startedAt: "yesterday" }),
@@ -161,7 +162,7 @@ describe("parseRecord", () => {
         const parsed = parseRecord(given);
         if (parsed === undefined) return;
         assert.equal(typeof parsed.clusterUid, "string");
-        assert.ok(recordText(parsed).length <= longestRecord);
+        assert.ok(recordText(parsed).length <= maxRecordLength);
         assert.equal(Object.getPrototypeOf({}), Object.prototype);
       }),
       { numRuns: 2_000 },
@@ -172,17 +173,17 @@ describe("parseRecord", () => {
 
 describe("describeLeftRun", () => {
   it("names the holder, the step and the backup", () => {
-    const nodes = [buildMarkedNode({ cordon: "false" })];
+    const nodes = [buildAnnotatedNode({ cordon: "false" })];
     assert.equal(
-      describeLeftRun(buildRecord({ nodes })),
+      describePreviousRun(buildRecord({ nodes })),
       "The previous run did not finish: alice@laptop, stack dev, process 7, started 2026-11-23T10:00:00.000Z. It was at step upgrade-workers since 2026-11-23T10:20:00.000Z. It left annotations on demo-worker-1. Its etcd backup is /srv/backups/demo.snapshot on laptop. This run plans from the current state of the cluster.",
     );
   });
 
   it("omits what is unknown", () => {
-    const kept = describeLeftRun(buildRecord({ backup: "s3://backups/demo.snapshot" }));
+    const kept = describePreviousRun(buildRecord({ backup: "s3://backups/demo.snapshot" }));
     assert.match(kept, / Its etcd backup is s3:\/\/backups\/demo\.snapshot\. This run plans /);
-    const line = describeLeftRun(buildRecord({ step: undefined, backup: undefined }));
+    const line = describePreviousRun(buildRecord({ step: undefined, backup: undefined }));
     assert.doesNotMatch(line, /step|annotations|backup|undefined/);
   });
 
@@ -193,8 +194,8 @@ describe("describeLeftRun", () => {
     });
     fc.assert(
       fc.property(fc.array(text, { maxLength: 14 }), text, (names, backup) => {
-        const nodes = names.map((node) => buildMarkedNode({ node }));
-        const line = describeLeftRun(buildRecord({ nodes, backup }));
+        const nodes = names.map((node) => buildAnnotatedNode({ node }));
+        const line = describePreviousRun(buildRecord({ nodes, backup }));
         assert.doesNotMatch(line, /[\p{Cc}]/u);
         assert.ok(line.length < 4_000);
       }),
@@ -222,15 +223,15 @@ describe("recordAnnotations", () => {
       { attempt: undefined },
     ];
     const annotated = steps.reduce(
-      (record, marks, at) => noteMarks(record, "w-1", { marks, since: at }),
+      (record, marks, at) => recordAnnotations(record, "w-1", { marks, since: at }),
       empty,
     );
     assert.deepEqual(annotationsOf(annotated), [["w-1", 0, undefined, undefined, "fallback"]]);
-    const off = noteMarks(annotated, "w-1", { marks: { fallback: undefined }, since: 9 });
+    const off = recordAnnotations(annotated, "w-1", { marks: { fallback: undefined }, since: 9 });
     assert.deepEqual(off.nodes, []);
   });
 
   it("returns the same record if nothing changes", () => {
-    assert.equal(noteMarks(empty, "w-1", { marks: {}, since: 0 }), empty);
+    assert.equal(recordAnnotations(empty, "w-1", { marks: {}, since: 0 }), empty);
   });
 });

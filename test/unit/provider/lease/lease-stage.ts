@@ -3,11 +3,11 @@ import { PortError } from "../../../../provider/ports";
 import type { LeaseFacts, Leases } from "../../../../provider/ports/leases";
 import type { LeasePorts } from "../../../../provider/lease/await-turn";
 import { type Claim, claimLease } from "../../../../provider/lease/claim-lease";
-import { type Holding, holdLease } from "../../../../provider/lease/hold-lease";
+import { type HeldLease, holdLease } from "../../../../provider/lease/hold-lease";
 import type { Holder, StopRequest } from "../../../../provider/lease/lease";
 import { type InProcess, inProcessPorts } from "../../../../simulator/in-process";
 import { buildRequest } from "../../../support/request-builder";
-import { type StartedSimulated, startCluster } from "../../simulator/in-process/start-world";
+import { type StartedCluster, startCluster } from "../../simulator/in-process/start-cluster";
 
 export const request = buildRequest();
 export const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
@@ -20,7 +20,7 @@ export interface Upgrader {
     change?: Partial<Claim["request"]>,
     interruption?: Claim["interruption"],
   ): Promise<LeaseFacts>;
-  hold(claimed: LeaseFacts): Holding;
+  hold(claimed: LeaseFacts): HeldLease;
   /** The events that its lease listener received. */
   readonly events: (string | StopRequest)[];
 }
@@ -36,10 +36,10 @@ export interface UpgraderOptions {
 /** An upgrader that has the lease. */
 export interface HoldingUpgrader extends Upgrader {
   readonly claimed: LeaseFacts;
-  readonly holding: Holding;
+  readonly holding: HeldLease;
 }
 
-export interface LeaseStage extends StartedSimulated {
+export interface LeaseStage extends StartedCluster {
   upgrader(runId: string, options?: UpgraderOptions): Upgrader;
   /** An upgrader that has claimed the lease and renews it. */
   holder(runId: string, options?: UpgraderOptions): Promise<HoldingUpgrader>;
@@ -96,7 +96,7 @@ export function leaseStage(): LeaseStage {
             holder,
             request: { ...request.lease, ...change },
             observe: () => observe(own, request),
-            restMs: 600_000,
+            stabilizeMs: 600_000,
             interruption,
           }),
         hold: (claimed) =>

@@ -2,24 +2,24 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { LeaseFacts } from "../../../../provider/ports/leases";
 import {
-  endedMark,
+  holderEndedAnnotation,
   hasHolderEnded,
   heldError,
   holderIdentity,
   holderOf,
-  inFlightMark,
+  inFlightAnnotation,
   inFlightOn,
   leaseName,
   parseHolder,
-  progressMark,
+  progressAnnotation,
   progressOn,
   progressText,
   renewedWhen,
   stopRequestedOn,
-  stopRequestMark,
-  recordMark,
+  stopRequestAnnotation,
+  recordAnnotation,
   withHolderEnded,
-  withMarks,
+  withAnnotations,
   withoutHolder,
   withStopRequest,
 } from "../../../../provider/lease/lease";
@@ -68,7 +68,7 @@ describe("a lease", () => {
       fc.property(wild, wild, wild, (identity, note, stop) => {
         const found = {
           holder: identity,
-          annotations: { [inFlightMark]: note, [stopRequestMark]: stop },
+          annotations: { [inFlightAnnotation]: note, [stopRequestAnnotation]: stop },
         };
         const request = stopRequestedOn(found);
         assert.ok(request !== undefined && request.by !== "");
@@ -84,7 +84,10 @@ describe("a lease", () => {
     const ended = withHolderEnded(lease);
     assert.deepEqual([hasHolderEnded(lease), hasHolderEnded(ended)], [false, true]);
     assert.equal(hasHolderEnded({ ...ended, holder: "bob" }), false);
-    assert.equal(hasHolderEnded({ ...ended, holder: "", annotations: { [endedMark]: "" } }), false);
+    assert.equal(
+      hasHolderEnded({ ...ended, holder: "", annotations: { [holderEndedAnnotation]: "" } }),
+      false,
+    );
   });
 
   it("carries a stop request", () => {
@@ -95,27 +98,29 @@ describe("a lease", () => {
   });
 
   it("loses the holder's annotations on release, and keeps the run record and other annotations", () => {
-    const annotations = { [inFlightMark]: "worker-1", [recordMark]: "{}" };
+    const annotations = { [inFlightAnnotation]: "worker-1", [recordAnnotation]: "{}" };
     const annotated = withHolderEnded(
-      withMarks(withStopRequest(lease, { by: "bob", at: 5 }), annotations),
+      withAnnotations(withStopRequest(lease, { by: "bob", at: 5 }), annotations),
     );
     assert.deepEqual([inFlightOn(annotated), stopRequestedOn(annotated)?.by], ["worker-1", "bob"]);
     const free = withoutHolder(annotated);
     assert.deepEqual([free.holder, free.durationMs, free.renewedAt], ["", undefined, undefined]);
-    assert.deepEqual(free.annotations, { "a.test/kept": "yes", [recordMark]: "{}" });
-    assert.deepEqual(withMarks(free, { [recordMark]: "" }).annotations, { "a.test/kept": "yes" });
+    assert.deepEqual(free.annotations, { "a.test/kept": "yes", [recordAnnotation]: "{}" });
+    assert.deepEqual(withAnnotations(free, { [recordAnnotation]: "" }).annotations, {
+      "a.test/kept": "yes",
+    });
   });
 
   it("publishes sanitized progress until it is released", () => {
     const rows = new Map([["w-1", "drains, 5 s:\u001b[2J 2 remaining"]]);
     const text = progressText({ overview: "1/5 done", doing: "token: abcdefghijklmnop12", rows });
-    const held = withMarks(lease, { [progressMark]: text });
+    const held = withAnnotations(lease, { [progressAnnotation]: text });
     assert.deepEqual(progressOn(held), {
       overview: "1/5 done",
       doing: "token: [redacted]",
       rows: new Map([["w-1", "drains, 5 s: [2J 2 remaining"]]),
     });
-    for (const free of [withoutHolder(held), withMarks(lease, { [progressMark]: "7" })])
+    for (const free of [withoutHolder(held), withAnnotations(lease, { [progressAnnotation]: "7" })])
       assert.deepEqual(progressOn(free), { overview: "", doing: "", rows: new Map() });
   });
 

@@ -10,7 +10,12 @@ import {
 } from "../../../../provider/lifecycle/engine/create-lifecycle";
 import { PartialFailure } from "../../../../provider/lifecycle/engine/outputs";
 import { buildSnapshot, clusterUid, withNode } from "../../../support/snapshot-builder";
-import { fakeSimulated, resultOf, unreachable, type FakeSimulated } from "./support/fake-joints";
+import {
+  fakeEnvironment,
+  resultOf,
+  unreachable,
+  type FakeEnvironment,
+} from "./support/fake-dependencies";
 
 type Properties = Readonly<Record<string, unknown>>;
 
@@ -36,11 +41,11 @@ const stops: fc.Arbitrary<Stop> = fc.record({
 
 // What the engine relies on, in any order of calls (pulumi/pulumi sdk/nodejs/cmd/dynamic-provider).
 describe("the contract with the engine", () => {
-  let sim: FakeSimulated;
+  let sim: FakeEnvironment;
   let lifecycle: Lifecycle;
 
   beforeEach(async () => {
-    sim = await fakeSimulated();
+    sim = await fakeEnvironment();
     lifecycle = createLifecycle(sim.dependencies);
   });
 
@@ -172,7 +177,7 @@ describe("the contract with the engine", () => {
     const { inputs } = await lifecycle.check({}, { ...sim.inputs, ...request });
     assert.deepEqual(await lifecycle.diff("id", olds, inputs), { changes: true });
     assert.equal(sim.calls.opened, opened + 1);
-    const another = await fakeSimulated();
+    const another = await fakeEnvironment();
     another.remove();
     const { talosconfig } = another.inputs;
     await lifecycle.diff("id", olds, { ...inputs, talosconfig });

@@ -7,7 +7,7 @@ import {
 } from "../../../../provider/lifecycle/engine/create-lifecycle";
 import { readStoredState } from "../../../../provider/lifecycle/engine/outputs";
 import { projectRoot } from "../../../../scripts/project-root";
-import { fakeSimulated, type FakeSimulated } from "./support/fake-joints";
+import { fakeEnvironment, type FakeEnvironment } from "./support/fake-dependencies";
 
 const directory = join(projectRoot(), "test/unit/provider/lifecycle/golden");
 const shapes = readdirSync(directory).sort();
@@ -15,13 +15,13 @@ const shapes = readdirSync(directory).sort();
 /** The outputs of each earlier version, oldest first. A newer version must read them all. */
 for (const shape of shapes) {
   describe(`the state in ${shape}`, () => {
-    let sim: FakeSimulated;
+    let sim: FakeEnvironment;
     let lifecycle: Lifecycle;
     let olds: Record<string, unknown>;
     let written: Record<string, unknown>;
 
     beforeEach(async () => {
-      sim = await fakeSimulated();
+      sim = await fakeEnvironment();
       lifecycle = createLifecycle(sim.dependencies);
       const text = readFileSync(join(directory, shape), "utf8");
       written = JSON.parse(text) as Record<string, unknown>;

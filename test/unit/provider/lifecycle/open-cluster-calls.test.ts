@@ -9,9 +9,9 @@ import { systemFiles } from "../../../../provider/adapters/system/files";
 import { leaveCluster } from "../../../../simulator/cluster/node/join-and-leave";
 import { startSimulator, type Simulator } from "../../../../simulator/start-simulator";
 import { buildRequest } from "../../../support/request-builder";
-import { patientClock } from "./support/patient-clock";
+import { lenientClock } from "./support/lenient-clock";
 
-const ports = { clock: patientClock, files: systemFiles };
+const ports = { clock: lenientClock, files: systemFiles };
 
 /** Calls at each Talos node, by its name. */
 function callsByName({ sim, calls }: Simulator): Record<string, number> {
@@ -36,7 +36,7 @@ describe("the calls of openCluster", () => {
 
   const withCluster = async (
     work: (cluster: OpenCluster) => Promise<unknown>,
-    clock: Clock = patientClock,
+    clock: Clock = lenientClock,
   ): Promise<void> => {
     const talosconfig = { kind: "path" as const, path: simulator.talosconfigPath };
     const cluster = await openCluster(buildRequest({ talosconfig }), { ...ports, clock });
@@ -49,8 +49,8 @@ describe("the calls of openCluster", () => {
 
   it("are five per worker, seven per control-plane node and six cluster-wide, one of them for alarms", async () => {
     // A frozen clock keeps the prefetched responses fresh on a slow machine.
-    const now = patientClock.now();
-    await withCluster((cluster) => cluster.observe(), { ...patientClock, now: () => now });
+    const now = lenientClock.now();
+    await withCluster((cluster) => cluster.observe(), { ...lenientClock, now: () => now });
     const { total, methods } = simulator.calls();
     const byName = callsByName(simulator);
     const workers = Object.keys(byName).filter((name) => name.includes("worker"));
@@ -77,7 +77,7 @@ describe("the calls of openCluster", () => {
 
   it("repeat the cluster-wide calls if the first observation is late", async () => {
     let later = 0;
-    const clock = { ...patientClock, now: () => patientClock.now() + later };
+    const clock = { ...lenientClock, now: () => lenientClock.now() + later };
     await withCluster(async (cluster) => {
       later = 2_001;
       await cluster.observe();

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { judgeEtcd, judgeLoss, summed } from "../../../../provider/model/etcd-health";
+import {
+  findEtcdProblems,
+  checkMemberLoss,
+  mergeObstacles,
+} from "../../../../provider/model/etcd-health";
 import type { ClusterSnapshot, EtcdMember, EtcdView } from "../../../../provider/model/snapshot";
 import { etcdRefusals } from "../../../../provider/plan/etcd-refusals";
 import { etcdHealth } from "../../../../provider/preflight/rules/etcd";
@@ -121,7 +125,7 @@ async function refusing(snapshot: ClusterSnapshot): Promise<string> {
     preview: etcdHealth(facts).some(({ severity }) => severity === "blocker"),
     members: (await etcdMembers.run(subject)).kind === "failed",
     alarms: (await etcdAlarms.run(subject)).kind === "failed",
-    guard: judgeEtcd(snapshot).length > 0,
+    guard: findEtcdProblems(snapshot).length > 0,
   };
   return Object.entries(refused)
     .flatMap(([who, does]) => (does ? who : []))
@@ -134,7 +138,7 @@ describe("etcd problems", () => {
       const snapshot = snapshotOf(state);
       assert.equal(await refusing(snapshot), refusedBy);
       assert.equal(
-        summed(judgeEtcd(snapshot)).what.replaceAll("demo-control-plane", "cp"),
+        mergeObstacles(findEtcdProblems(snapshot)).what.replaceAll("demo-control-plane", "cp"),
         message,
       );
     });
@@ -153,13 +157,13 @@ describe("etcd problems", () => {
   ] as const;
   for (const [state, remedy] of remedies)
     it(`${state}: has a remedy`, () => {
-      assert.match(summed(judgeEtcd(snapshotOf(state))).remedy, remedy);
+      assert.match(mergeObstacles(findEtcdProblems(snapshotOf(state))).remedy, remedy);
     });
 
   it("names the member that disagrees with the majority", () => {
     const snapshot = withEtcdView(healthy, "demo-control-plane-1", { members: listed.slice(0, 2) });
     assert.deepEqual(
-      judgeEtcd(snapshot).map(({ fact, node }) => [fact, node]),
+      findEtcdProblems(snapshot).map(({ fact, node }) => [fact, node]),
       [["lists-differ", "demo-control-plane-1"]],
     );
   });
@@ -237,15 +241,15 @@ function isPlainlySafe(views: readonly EtcdView[], allowsDowntime: boolean): boo
 
 function isHealthy(views: readonly EtcdView[]): boolean {
   const { nodes } = buildSnapshot({ controlPlaneNodes: views.length });
-  return judgeEtcd({ etcd: views, nodes, unreadable: [] }).length === 0;
+  return findEtcdProblems({ etcd: views, nodes, unreadable: [] }).length === 0;
 }
 
 describe("the loss of a member", () => {
   it("keeps quorum with three or more voters, not counting learners", () => {
     const learning = withMembers(withSecond({ isLearner: true })).etcd;
     const lost = /^etcd has no quorum without it: 2 of 2 voting members must stay/;
-    assert.deepEqual(judgeLoss(healthy.etcd), []);
-    assert.match(judgeLoss(learning)[0]?.what ?? "", lost);
+    assert.deepEqual(checkMemberLoss(healthy.etcd), []);
+    assert.match(checkMemberLoss(learning)[0]?.what ?? "", lost);
   });
 
   it("matches an independent implementation on random views", () => {
@@ -253,7 +257,7 @@ describe("the loss of a member", () => {
     let allowed = 0;
     fc.assert(
       fc.property(cluster, fc.boolean(), (views, allowsDowntime) => {
-        const isSafe = isHealthy(views) && (allowsDowntime || judgeLoss(views).length === 0);
+        const isSafe = isHealthy(views) && (allowsDowntime || checkMemberLoss(views).length === 0);
         assert.equal(isSafe, isPlainlySafe(views, allowsDowntime));
         if (isSafe) allowed += 1;
         else refused += 1;

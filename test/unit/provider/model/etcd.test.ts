@@ -3,7 +3,7 @@ import {
   membersOf,
   nodeOfMember,
   quorumOf,
-  steadinessOf,
+  leadershipFingerprint,
   survivesLoss,
 } from "../../../../provider/model/etcd";
 import type { EtcdMember } from "../../../../provider/model/snapshot";
@@ -52,13 +52,13 @@ describe("quorum", () => {
 describe("leadershipFingerprint", () => {
   it("ignores member order and writes", () => {
     const later = views.map((view) => ({ ...view, raftIndex: 99_999 })).toReversed();
-    assert.equal(steadinessOf(later), steadinessOf(views));
+    assert.equal(leadershipFingerprint(later), leadershipFingerprint(views));
   });
 
   it("changes with the leader or the term, even on one member", () => {
     const moved = views.map((view) => ({ ...view, leaderId: memberId(1) }));
     const elected = views.map((view, index) => (index === 2 ? { ...view, raftTerm: 5 } : view));
-    assert.notEqual(steadinessOf(moved), steadinessOf(views));
-    assert.notEqual(steadinessOf(elected), steadinessOf(views));
+    assert.notEqual(leadershipFingerprint(moved), leadershipFingerprint(views));
+    assert.notEqual(leadershipFingerprint(elected), leadershipFingerprint(views));
   });
 });

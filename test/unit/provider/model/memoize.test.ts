@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { remembered } from "../../../../provider/model/memoize";
+import { memoize } from "../../../../provider/model/memoize";
 
 /** A memoized function that records its calls. */
 function counted(limit: number) {
   const calls: string[] = [];
-  const length = remembered(limit, (text) => {
+  const length = memoize(limit, (text) => {
     calls.push(text);
     if (text === "bad") throw new Error("bad");
     return text === "" ? undefined : text.length;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import {
-  cordonMark,
+  cordonAnnotation,
   isSameMachine,
-  lockMark,
+  lockAnnotation,
   takesPods,
-  talosCordonMark,
+  talosCordonAnnotation,
 } from "../../../../provider/model/node";
 
 describe("isSameMachine", () => {
@@ -25,7 +25,7 @@ describe("isSameMachine", () => {
 describe("the lock annotation", () => {
   // Users set it manually, so it must never change.
   it("is the annotation that the documentation names", () => {
-    assert.equal(lockMark, "talos-upgrade.pulumi.com/locked");
+    assert.equal(lockAnnotation, "talos-upgrade.pulumi.com/locked");
   });
 });
 
@@ -33,9 +33,9 @@ describe("the cordon annotations", () => {
   // Kubernetes: an optional DNS subdomain, a slash, and a name of at most 63 characters.
   it("are valid and distinct keys", () => {
     const key = /^[a-z0-9.-]{1,253}\/[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
-    assert.match(cordonMark, key);
-    assert.match(talosCordonMark, key);
-    assert.notEqual(cordonMark, talosCordonMark);
+    assert.match(cordonAnnotation, key);
+    assert.match(talosCordonAnnotation, key);
+    assert.notEqual(cordonAnnotation, talosCordonAnnotation);
   });
 });
 

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type Document, parse, parseAllDocuments, stringify } from "yaml";
 import {
-  deepest,
+  maxYamlDepth,
   fromYaml,
   isDeeperThan,
   isTooDeep,
-  longestFile,
-  withoutCircles,
+  maxFileLength,
+  rejectCircular,
   yamlDocument,
   yamlDocuments,
   yamlValue,
@@ -90,7 +90,7 @@ describe("yamlDocuments", () => {
 });
 
 const read = (text: string) =>
-  fromYaml(text, longestFile, (yaml) => withoutCircles(parse(yaml) as unknown));
+  fromYaml(text, maxFileLength, (yaml) => rejectCircular(parse(yaml) as unknown));
 
 const problem = (text: string): string => {
   const result = read(text);
@@ -110,7 +110,7 @@ describe("fromYaml", () => {
     );
     assert.equal(problem("a: *nobody"), "is not readable YAML");
     assert.equal(problem("[".repeat(5_000)), "is nested too deeply");
-    assert.equal(problem("#".repeat(longestFile + 1)), "is longer than 250000 characters");
+    assert.equal(problem("#".repeat(maxFileLength + 1)), "is longer than 250000 characters");
   });
 
   it("rejects a circular value", () => {
@@ -137,15 +137,18 @@ describe("isTooDeep", () => {
   // Node 20 aborted when the parser met 12,000 of these.
   it("notices every kind of nesting before the parser does", () => {
     for (const text of ["[", "{a: ", "- ", "? ", '{"a":[']) {
-      assert.equal(isTooDeep(text.repeat(deepest + 1)), true, text);
+      assert.equal(isTooDeep(text.repeat(maxYamlDepth + 1)), true, text);
     }
-    const block = Array.from({ length: deepest + 1 }, (_, depth) => `${" ".repeat(depth)}a:\n`);
+    const block = Array.from(
+      { length: maxYamlDepth + 1 },
+      (_, depth) => `${" ".repeat(depth)}a:\n`,
+    );
     assert.equal(isTooDeep(block.join("")), true);
   });
 
   it("does not confuse length with depth", () => {
     for (const text of ["- a\n", "a: [b]\n", "  - - c\nd:\n", "---\n", "------ \n", "{}"]) {
-      assert.equal(isTooDeep(text.repeat(10 * deepest)), false, text);
+      assert.equal(isTooDeep(text.repeat(10 * maxYamlDepth)), false, text);
     }
   });
 

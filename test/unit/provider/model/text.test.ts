@@ -5,7 +5,7 @@ import {
   groupBy,
   listed,
   nameOf,
-  programIn,
+  executableOf,
   mergeByNode,
 } from "../../../../provider/model/text";
 
@@ -54,7 +54,7 @@ describe("texts of findings", () => {
       ["TOKEN=hunter2 curl https://example.org"],
       ["$(cat hunter2)"],
     ];
-    assert.deepEqual(commands.map(programIn), [
+    assert.deepEqual(commands.map(executableOf), [
       "C:\\tools\\kubectl.exe",
       "/opt/scripts/check.sh",
       "curl",

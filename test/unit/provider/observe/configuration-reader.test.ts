@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import {
   configurationReader,
-  keepConfiguration,
-  seenConfiguration,
+  cacheConfiguration,
+  cachedConfiguration,
 } from "../../../../provider/observe/configuration-reader";
 import { PortError } from "../../../../provider/ports";
 
@@ -224,17 +224,17 @@ extraArgs:
 
     it("returns the last cached configuration without querying the node", async () => {
       const { connection, queried } = connectionReturning("now");
-      keepConfiguration(connection, "10.5.0.2", "first");
-      keepConfiguration(connection, "10.5.0.2", "last");
-      assert.equal(await seenConfiguration(connection, "10.5.0.2"), "last");
+      cacheConfiguration(connection, "10.5.0.2", "first");
+      cacheConfiguration(connection, "10.5.0.2", "last");
+      assert.equal(await cachedConfiguration(connection, "10.5.0.2"), "last");
       assert.deepEqual(queried, []);
     });
 
     it("queries a node that is not cached for this connection", async () => {
       const { connection, queried } = connectionReturning("now");
-      keepConfiguration(connectionReturning("other").connection, "10.5.0.3", "of another cluster");
-      keepConfiguration(connection, "10.5.0.2", "of another node");
-      assert.equal(await seenConfiguration(connection, "10.5.0.3"), "now");
+      cacheConfiguration(connectionReturning("other").connection, "10.5.0.3", "of another cluster");
+      cacheConfiguration(connection, "10.5.0.2", "of another node");
+      assert.equal(await cachedConfiguration(connection, "10.5.0.3"), "now");
       assert.deepEqual(queried, ["10.5.0.3"]);
     });
   });

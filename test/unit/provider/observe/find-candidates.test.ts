@@ -3,7 +3,7 @@ import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import {
   findCandidates,
   type KnownNodes,
-  refuseStrangers,
+  assertKnownNodes,
   strayNodes,
 } from "../../../../provider/observe/find-candidates";
 import type { DiscoveredMember, KubernetesNodeFacts } from "../../../../provider/ports";
@@ -63,7 +63,7 @@ describe("findCandidates", () => {
     for (const named of [["cp-1"], ["cp-1.lab.local"], ["10.5.0.2"]])
       assert.equal(findCandidates({ ...known, named }).length, 1);
     assert.throws(() => {
-      refuseStrangers({ ...known, named: ["cp-2"] });
+      assertKnownNodes({ ...known, named: ["cp-2"] });
     }, UpgradeError);
   });
 

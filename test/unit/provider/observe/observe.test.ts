@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { observe } from "../../../../provider/observe/observe";
-import { askWholeCluster } from "../../../../provider/observe/read-cluster";
+import { startClusterReads } from "../../../../provider/observe/read-cluster";
 import type { DiscoveredMember, TalosApi } from "../../../../provider/ports";
 import { clusterPorts, type ClusterPorts, unreachable } from "../../../support/cluster-ports";
 import { buildComponents, buildSnapshot, withNode } from "../../../support/snapshot-builder";
@@ -223,7 +223,7 @@ describe("observe", () => {
   });
 
   it("reuses the cluster-wide reads that it is given", async () => {
-    const reads = askWholeCluster(ports);
+    const reads = startClusterReads(ports);
     const deaf = () => Promise.reject(unreachable("asked again"));
     const kubernetes = { nodes: deaf, systemPods: deaf, clusterUid: deaf };
     const talos = { ...ports.talos, members: deaf };

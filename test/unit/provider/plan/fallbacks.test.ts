@@ -5,8 +5,12 @@ import type { UpgradeNode } from "../../../../provider/model/plan";
 import type { Request } from "../../../../provider/model/request";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { idleRetries, owedExtensions, owedSchematic } from "../../../../provider/plan/fallbacks";
-import { standingFallbacks } from "../../../../provider/lease/fallbacks";
+import {
+  unusedRetryWarnings,
+  owedExtensions,
+  owedSchematic,
+} from "../../../../provider/plan/fallbacks";
+import { unresolvedFallbacks } from "../../../../provider/lease/fallbacks";
 import { buildRequest } from "../../../support/request-builder";
 import {
   requestedKubernetes,
@@ -188,7 +192,7 @@ describe("fallbacks", () => {
           requestedKubernetes,
           (cluster, talosVersion, kubernetes) => {
             const { snapshot, stored } = cluster;
-            const fallbacks = standingFallbacks(snapshot, { stored });
+            const fallbacks = unresolvedFallbacks(snapshot, { stored });
             const request = buildRequest({
               talosVersion,
               kubernetesVersion: kubernetes,
@@ -225,7 +229,7 @@ describe("fallbacks", () => {
 const snapshot = withFallbacks(buildSnapshot(), fallbackOf("demo-worker-1"));
 
 function idle(...retryFallback: readonly string[]): readonly string[] {
-  return idleRetries(snapshot, standingFallbacks(snapshot), { retryFallback });
+  return unusedRetryWarnings(snapshot, unresolvedFallbacks(snapshot), { retryFallback });
 }
 
 describe("unusedRetryWarnings", () => {

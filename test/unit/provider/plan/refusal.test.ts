@@ -4,7 +4,7 @@ import {
   allowLine,
   hazardMeanings,
   hazardRefusals,
-  inOrder,
+  sortHazards,
   refusalError,
   refuse,
 } from "../../../../provider/plan/refusal";
@@ -44,7 +44,7 @@ describe("hazards", () => {
 
   it("are listed once, always in the same order", () => {
     const named = ["prune-manifests", "downgrade", "prune-manifests"] as const;
-    assert.deepEqual(inOrder(named), ["downgrade", "prune-manifests"]);
+    assert.deepEqual(sortHazards(named), ["downgrade", "prune-manifests"]);
   });
 
   it("form one allow value with the allowed hazards and the nodes to retry", () => {

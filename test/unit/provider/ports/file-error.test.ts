@@ -3,7 +3,7 @@ import {
   codeOf,
   FileError,
   isDiskFull,
-  ownWords,
+  lastErrorLines,
   unusableFile,
   withFileError,
 } from "../../../../provider/ports/file-error";
@@ -61,16 +61,16 @@ main.main()
 
 describe("lastErrorLines", () => {
   it("are the last lines", () => {
-    assert.deepEqual(ownWords("one\n\n two \nthree\n", 2), ["two", "three"]);
-    assert.deepEqual(ownWords("\n", 2), []);
+    assert.deepEqual(lastErrorLines("one\n\n two \nthree\n", 2), ["two", "three"]);
+    assert.deepEqual(lastErrorLines("\n", 2), []);
   });
 
   it("are the reason of a Go panic, not its stack trace", () => {
     const panic = "panic: runtime error: invalid memory address or nil pointer dereference";
     const signal = "[signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0x1]";
-    assert.deepEqual(ownWords(`warning\n${panic}\n${signal}\n\n${trace}`, 1), [panic]);
-    assert.deepEqual(ownWords(`no such member\n\n${trace}`, 1), ["no such member"]);
-    assert.deepEqual(ownWords(trace, 4), []);
+    assert.deepEqual(lastErrorLines(`warning\n${panic}\n${signal}\n\n${trace}`, 1), [panic]);
+    assert.deepEqual(lastErrorLines(`no such member\n\n${trace}`, 1), ["no such member"]);
+    assert.deepEqual(lastErrorLines(trace, 4), []);
   });
 });
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  answerWhileFed,
-  answerWithin,
-  NoAnswer,
-  piecesWithin,
+  withConsumerTimeout,
+  withTimeout,
+  ResponseTimeoutError,
+  withChunkTimeout,
 } from "../../../../provider/ports/waiting";
 
 const never = <T>() => new Promise<T>(() => undefined);
@@ -18,18 +18,18 @@ async function collect<T>(chunks: AsyncIterable<T>): Promise<T[]> {
 
 describe("withTimeout", () => {
   it("passes on results and errors", async () => {
-    assert.equal(await answerWithin(anHour, Promise.resolve(1)), 1);
+    assert.equal(await withTimeout(anHour, Promise.resolve(1)), 1);
     const broken = new Error("it broke");
-    await assert.rejects(answerWithin(anHour, Promise.reject(broken)), broken);
+    await assert.rejects(withTimeout(anHour, Promise.reject(broken)), broken);
   });
 
   it("times out", async () => {
-    await assert.rejects(answerWithin(1, never()), { name: "ResponseTimeoutError" });
+    await assert.rejects(withTimeout(1, never()), { name: "ResponseTimeoutError" });
   });
 
   it("formats the timeout", () => {
     assert.deepEqual(
-      [30_000, 120_000].map((ms) => new NoAnswer(ms).message),
+      [30_000, 120_000].map((ms) => new ResponseTimeoutError(ms).message),
       ["no response after 30 s", "no response after 2 min"],
     );
   });
@@ -43,7 +43,7 @@ describe("withConsumerTimeout", () => {
       await sleep(60);
       yield 2;
     };
-    assert.deepEqual(await answerWhileFed(30, slow(), collect), [1, 2]);
+    assert.deepEqual(await withConsumerTimeout(30, slow(), collect), [1, 2]);
   });
 
   it("ends the stream for a consumer that hangs, so that it can clean up", async () => {
@@ -53,7 +53,7 @@ describe("withConsumerTimeout", () => {
     });
     let taken: unknown;
     const end = new Promise<void>((resolve) => {
-      const result = answerWhileFed(1, numbers(), async (content) => {
+      const result = withConsumerTimeout(1, numbers(), async (content) => {
         try {
           for await (const chunk of content) await hanging.then(() => chunk);
         } catch (error) {
@@ -64,13 +64,13 @@ describe("withConsumerTimeout", () => {
       void assert.rejects(result, { name: "ResponseTimeoutError" }).then(resume);
     });
     await end;
-    assert.ok(taken instanceof NoAnswer);
+    assert.ok(taken instanceof ResponseTimeoutError);
   });
 });
 
 describe("withChunkTimeout", () => {
   it("yields every chunk and closes the source on an early return", async () => {
-    assert.deepEqual(await collect(piecesWithin(anHour, numbers())), [1, 2]);
+    assert.deepEqual(await collect(withChunkTimeout(anHour, numbers())), [1, 2]);
     let isClosed = false;
     const source = async function* () {
       try {
@@ -79,7 +79,7 @@ describe("withChunkTimeout", () => {
         isClosed = true;
       }
     };
-    const chunks = piecesWithin(anHour, source());
+    const chunks = withChunkTimeout(anHour, source());
     await chunks.next();
     await chunks.return(undefined);
     assert.ok(isClosed);
@@ -92,7 +92,7 @@ describe("withChunkTimeout", () => {
         return: never<IteratorResult<number>>,
       }),
     };
-    await assert.rejects(collect(piecesWithin(1, silent)), { name: "ResponseTimeoutError" });
+    await assert.rejects(collect(withChunkTimeout(1, silent)), { name: "ResponseTimeoutError" });
   });
 });
 

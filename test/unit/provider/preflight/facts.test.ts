@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { PortError } from "../../../../provider/ports";
 import {
-  attemptsNotedIn,
+  recordFailedReads,
   drainedNodes,
   kubernetesMoves,
   nodeMoves,
   reachesKubernetesMinor,
   rebootedNodes,
-  type Unread,
+  type FailedRead,
 } from "../../../../provider/preflight/facts";
 import { hasFinished } from "../../../../provider/ports/inspection";
 import { buildFacts } from "../../../support/facts-builder";
@@ -17,32 +17,32 @@ import { buildSnapshot } from "../../../support/snapshot-builder";
 
 describe("recordFailedReads", () => {
   it("returns the result of a successful read", async () => {
-    const unread: Unread[] = [];
-    assert.equal(await attemptsNotedIn(unread)({ what: "the pods", read: () => 3 }), 3);
+    const unread: FailedRead[] = [];
+    assert.equal(await recordFailedReads(unread)({ what: "the pods", read: () => 3 }), 3);
     assert.deepEqual(unread, []);
   });
 
   it("records a port failure", async () => {
-    const unread: Unread[] = [];
+    const unread: FailedRead[] = [];
     const failure = new PortError({ kind: "unsupported", message: "not known here." });
     const read = () => Promise.reject(failure);
-    await attemptsNotedIn(unread)({ what: "the partitions", node: "a", read });
+    await recordFailedReads(unread)({ what: "the partitions", node: "a", read });
     assert.deepEqual(unread, [
       { what: "the partitions", node: "a", kind: "unsupported", reason: "not known here" },
     ]);
   });
 
   it("records only the error code if talosctl cannot be run", async () => {
-    const unread: Unread[] = [];
+    const unread: FailedRead[] = [];
     const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
     const read = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
-    await attemptsNotedIn(unread)({ what: "the machine configuration", read });
+    await recordFailedReads(unread)({ what: "the machine configuration", read });
     assert.equal(unread[0]?.reason, "error TALOSCTL_MISSING");
   });
 
   it("does not hide a bug", async () => {
     const read = () => Promise.reject(new TypeError("bug"));
-    await assert.rejects(attemptsNotedIn([])({ what: "the pods", read }), TypeError);
+    await assert.rejects(recordFailedReads([])({ what: "the pods", read }), TypeError);
   });
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Hazard } from "../../../../provider/model/request";
 import { PortError } from "../../../../provider/ports";
 import type { Facts, ManifestPair } from "../../../../provider/preflight/facts";
-import { rehearse } from "../../../../provider/preflight/preflight";
+import { runPreflight } from "../../../../provider/preflight/preflight";
 import { changedObjects } from "../../../../provider/preflight/rules/changed-objects";
 import { buildFacts } from "../../../support/facts-builder";
 import { healthyCluster, inputOf } from "../../../support/preflight-cluster";
@@ -119,7 +119,7 @@ describe("bootstrap manifests with other versions than the live objects", () => 
           unreadable === "manifests"
             ? { talos: { ...talos, manifests: fail } }
             : { kubernetes: { ...kubernetes, object: fail } };
-        const found = await rehearse({ ...input, ports: { ...input.ports, ...broken } });
+        const found = await runPreflight({ ...input, ports: { ...input.ports, ...broken } });
         return found.filter(({ severity }) => severity === "blocker").map(({ code }) => code);
       };
       assert.deepEqual(await blockers(), ["manifest-unverified"]);

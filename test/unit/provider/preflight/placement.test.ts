@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { placeFinder } from "../../../../provider/preflight/placement";
+import { rescheduleCheck } from "../../../../provider/preflight/placement";
 import { buildFacts } from "../../../support/facts-builder";
 import { buildCapacity, buildPlacedPod } from "../../../support/preflight-cluster";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
@@ -14,24 +14,27 @@ describe("rescheduleCheck", () => {
   );
 
   it("excludes the pod's own node and tainted nodes", () => {
-    assert.equal(placeFinder(buildFacts())(pod), true);
-    assert.equal(placeFinder(buildFacts({ snapshot: buildSnapshot({ workers: 1 }) }))(pod), false);
+    assert.equal(rescheduleCheck(buildFacts())(pod), true);
+    assert.equal(
+      rescheduleCheck(buildFacts({ snapshot: buildSnapshot({ workers: 1 }) }))(pod),
+      false,
+    );
   });
 
   it("excludes a manually cordoned node, but not one that an interrupted run left cordoned", () => {
-    assert.equal(placeFinder(buildFacts({ capacities: cordoned }))(pod), false);
+    assert.equal(rescheduleCheck(buildFacts({ capacities: cordoned }))(pod), false);
     const snapshot = withNode(buildSnapshot(), "demo-worker-2", { cordonMark: "false" });
-    assert.equal(placeFinder(buildFacts({ capacities: cordoned, snapshot }))(pod), true);
+    assert.equal(rescheduleCheck(buildFacts({ capacities: cordoned, snapshot }))(pod), true);
   });
 
   it("includes a node that is not Ready, because it may recover", () => {
     const snapshot = withNode(buildSnapshot(), "demo-worker-2", { kubernetesReady: false });
-    assert.equal(placeFinder(buildFacts({ snapshot }))(pod), true);
+    assert.equal(rescheduleCheck(buildFacts({ snapshot }))(pod), true);
   });
 
   it("assumes that every pod can be rescheduled if capacities could not be read", () => {
     const snapshot = buildSnapshot({ workers: 1 });
-    assert.equal(placeFinder(buildFacts({ snapshot, capacities: undefined }))(pod), true);
+    assert.equal(rescheduleCheck(buildFacts({ snapshot, capacities: undefined }))(pod), true);
   });
 
   const oneWorker = { snapshot: buildSnapshot({ workers: 1 }) };
@@ -67,6 +70,6 @@ describe("rescheduleCheck", () => {
     ],
   ] as const)
     it(`finds ${expected ? "a" : "no"} node for a pod that ${title}`, () => {
-      assert.equal(placeFinder(buildFacts(facts))(buildPlacedPod("web-1", own)), expected);
+      assert.equal(rescheduleCheck(buildFacts(facts))(buildPlacedPod("web-1", own)), expected);
     });
 });

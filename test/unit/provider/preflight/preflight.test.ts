@@ -8,7 +8,7 @@ import { makePlan } from "../../../../provider/plan/make-plan";
 import { PortError } from "../../../../provider/ports";
 import {
   findingsOf,
-  rehearse,
+  runPreflight,
   checkAccess,
   rules,
   sortFindings,
@@ -20,7 +20,7 @@ import {
   type CreateClusterOptions,
 } from "../../../../simulator/cluster/create-cluster";
 import type { Defect } from "../../../../simulator/cluster/defects/defect";
-import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import { buildFacts } from "../../../support/facts-builder";
 import {
   buildPlacedPod,
@@ -100,7 +100,7 @@ describe("runPreflight", () => {
     ["Omni", withConfiguration({ documentKinds: ["SideroLinkConfig"] }), "blocker managed-by-omni"],
     [
       "a machine configuration that is rejected",
-      () => ({ complaint: '"FancyConfig" "v1alpha1": not registered' }),
+      () => ({ validationError: '"FancyConfig" "v1alpha1": not registered' }),
       "blocker configuration-rejected",
     ],
     [
@@ -113,7 +113,7 @@ describe("runPreflight", () => {
   for (const [name, plant, expected] of planted) {
     it(`finds ${name}`, async () => {
       const cluster = healthyCluster();
-      assertFound(await rehearse(inputOf({ ...cluster, ...plant(cluster) })), [expected]);
+      assertFound(await runPreflight(inputOf({ ...cluster, ...plant(cluster) })), [expected]);
     });
   }
 
@@ -131,19 +131,19 @@ describe("runPreflight", () => {
       capacities: cluster.capacities.toReversed(),
       renewals: cluster.renewals.toReversed(),
     };
-    const findings = await rehearse(inputOf(cluster));
+    const findings = await runPreflight(inputOf(cluster));
     assertFound(
       findings,
       planted.map(([, , expected]) => expected),
     );
-    assert.deepEqual(await rehearse(inputOf(turned)), findings);
+    assert.deepEqual(await runPreflight(inputOf(turned)), findings);
   });
 
   it("finds nothing in a healthy cluster, of many nodes or one", async () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
     const single = healthyCluster({ snapshot, pods: [], budgets: [] });
     for (const cluster of [healthyCluster(), single])
-      assert.deepEqual(await rehearse(inputOf(cluster)), []);
+      assert.deepEqual(await runPreflight(inputOf(cluster)), []);
   });
 
   /** A cluster whose pods cannot be listed. */
@@ -155,26 +155,29 @@ describe("runPreflight", () => {
 
   it("makes no calls if nothing is upgraded", async () => {
     const cluster = healthyCluster({ plan: buildPlan(buildSnapshot(), { changes: [] }) });
-    assert.deepEqual(await rehearse(withoutPods(cluster, new Error("unexpected call"))), []);
+    assert.deepEqual(await runPreflight(withoutPods(cluster, new Error("unexpected call"))), []);
   });
 
   it("notes forbidden reads and runs the other checks", async () => {
     const cluster = healthyCluster({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
-    const findings = await rehearse(withoutPods(cluster, forbidden));
+    const findings = await runPreflight(withoutPods(cluster, forbidden));
     assert.deepEqual(summarize(findings), ["blocker role-too-weak", "note not-rehearsed"]);
     assert.equal(findings[1]?.message, "The pods could not be read: list pods: forbidden.");
   });
 
   it("does not hide a bug of an adapter", async () => {
-    await assert.rejects(rehearse(withoutPods(healthyCluster(), new TypeError("bug"))), TypeError);
+    await assert.rejects(
+      runPreflight(withoutPods(healthyCluster(), new TypeError("bug"))),
+      TypeError,
+    );
   });
 
   it("reports no value from a machine configuration", async () => {
     // Output of talosctl 1.13.0 validate for a configuration with an unknown key.
     const complaint =
       "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    bogusKey: sup3rs3cret\n";
-    const findings = await rehearse(inputOf(healthyCluster({ complaint })));
+    const findings = await runPreflight(inputOf(healthyCluster({ validationError: complaint })));
     assert.equal(JSON.stringify(findings).includes("sup3rs3cret"), false);
     assert.ok(findings[0]?.message.includes("bogusKey"));
   });
@@ -239,12 +242,12 @@ async function preflightIn(
   const clock = virtualClock();
   const versions = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
   const sim = createCluster({ clusterName: "demo", ...versions, ...options }, clock);
-  for (const defect of defects) plantDefect(sim, defect);
+  for (const defect of defects) injectDefect(sim, defect);
   const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
   const request = buildRequest();
   const check = async (): Promise<readonly Finding[]> => {
     const snapshot = await observe(ports, request);
-    return rehearse({
+    return runPreflight({
       snapshot,
       plan: makePlan(snapshot, request).plan,
       request,

@@ -65,7 +65,7 @@ describe("readFacts", () => {
     let time = now;
     const clock = { now: () => (time += 10) };
     const { leases } = await readFacts(inputOf(cluster, { ports: { ...portsOf(cluster), clock } }));
-    assert.equal((leases?.answeredAt ?? 0) - (leases?.askedAt ?? 0) >= 10, true);
+    assert.equal((leases?.respondedAt ?? 0) - (leases?.requestedAt ?? 0) >= 10, true);
   });
 
   it("continues if one node's partitions cannot be read", async () => {

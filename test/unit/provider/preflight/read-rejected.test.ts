@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Node } from "../../../../provider/model/node";
 import {
-  attemptsNotedIn,
+  recordFailedReads,
   type PreflightInput,
-  type Unread,
+  type FailedRead,
 } from "../../../../provider/preflight/facts";
 import { healthyCluster, inputOf, portsOf } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
-import { readRejected, withoutValues } from "../../../../provider/preflight/read-rejected";
+import { readRejected, redactValues } from "../../../../provider/preflight/read-rejected";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 
 function inputWith(eachNode: Partial<Node>, workers: number): PreflightInput {
@@ -35,7 +35,7 @@ describe("readRejected", () => {
     };
     const rejected = await readRejected(
       { ...inputWith(shaped("a"), 500), validate },
-      attemptsNotedIn([]),
+      recordFailedReads([]),
     );
     assert.deepEqual(queried, ["metal machine: {}", "metal machine: {}"]);
     assert.deepEqual(
@@ -53,7 +53,7 @@ describe("readRejected", () => {
     let queried = 0;
     const validate = () => Promise.resolve(void (queried += 1));
     const snapshot = { ...input.snapshot, nodes };
-    await readRejected({ ...input, snapshot, validate }, attemptsNotedIn([]));
+    await readRejected({ ...input, snapshot, validate }, recordFailedReads([]));
     assert.equal(queried, nodes.length);
   });
 
@@ -64,7 +64,7 @@ describe("readRejected", () => {
       return Promise.resolve(undefined);
     };
     for (const platform of ["aws", "container", "metal"])
-      await readRejected({ ...inputWith({ platform }, 1), validate }, attemptsNotedIn([]));
+      await readRejected({ ...inputWith({ platform }, 1), validate }, recordFailedReads([]));
     assert.deepEqual([...modes], ["cloud", "container", "metal"]);
   });
 
@@ -75,14 +75,14 @@ describe("readRejected", () => {
     const { validate: _validate, ...input } = inputOf(cluster, {
       ports: { ...ports, talos: { ...ports.talos, machineConfiguration } },
     });
-    assert.deepEqual(await readRejected(input, attemptsNotedIn([])), []);
+    assert.deepEqual(await readRejected(input, recordFailedReads([])), []);
   });
 
   it("records a missing talosctl", async () => {
-    const unread: Unread[] = [];
+    const unread: FailedRead[] = [];
     const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
     const validate = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
-    await readRejected({ ...inputWith({}, 1), validate }, attemptsNotedIn(unread));
+    await readRejected({ ...inputWith({}, 1), validate }, recordFailedReads(unread));
     assert.deepEqual(
       unread.map(({ reason }) => reason),
       ["error TALOSCTL_MISSING", "error TALOSCTL_MISSING"],
@@ -96,7 +96,7 @@ const secret = "sup3rs3cret";
 describe("redactValues", () => {
   it("keeps the names of unknown keys", () => {
     assert.equal(
-      withoutValues(
+      redactValues(
         `error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    bogusKey: ${secret}\n    list:\n        - ${secret}\n        - token: ${secret}\n    text: |\n        ${secret}\n\n        * ${secret}\n`,
       ),
       "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding: machine bogusKey list token text",
@@ -107,14 +107,14 @@ describe("redactValues", () => {
     const complaint =
       "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    a: b\n\n1 error occurred:\n\t* etcd config is only allowed on control plane machines\n";
     assert.match(
-      withoutValues(complaint),
+      redactValues(complaint),
       /decoding: machine a 1 error occurred: etcd config is only allowed on control plane machines$/,
     );
   });
 
   it("redacts quoted strings", () => {
     assert.equal(
-      withoutValues(
+      redactValues(
         `yaml: construct errors:\n  line 212: parse "foo bar://${secret}": first path segment in URL cannot contain colon`,
       ),
       'yaml: construct errors: line 212: parse "…": first path segment in URL cannot contain colon',
@@ -122,32 +122,32 @@ describe("redactValues", () => {
   });
 
   it("redacts an unterminated string in a truncated error", () => {
-    assert.equal(withoutValues('bad value "secret'), 'bad value "…"');
-    assert.equal(withoutValues('bad value "sec\\"ret\\'), 'bad value "…"');
+    assert.equal(redactValues('bad value "secret'), 'bad value "…"');
+    assert.equal(redactValues('bad value "sec\\"ret\\'), 'bad value "…"');
   });
 
   it("processes a long error in linear time", () => {
-    assert.equal(withoutValues(`a${" .".repeat(200_000)}b`).length, 400_002);
-    assert.equal(withoutValues(`"${'\\"'.repeat(200_000)}`), '"…"');
+    assert.equal(redactValues(`a${" .".repeat(200_000)}b`).length, 400_002);
+    assert.equal(redactValues(`"${'\\"'.repeat(200_000)}`), '"…"');
   });
 
   it("keeps the kind of an unknown document", () => {
     assert.equal(
-      withoutValues('"FancyConfig" "v1alpha1": not registered\n'),
+      redactValues('"FancyConfig" "v1alpha1": not registered\n'),
       "FancyConfig v1alpha1: not registered",
     );
   });
 
   it("redacts what looks like a key or a token", () => {
-    assert.equal(withoutValues("bad token abcdef.0123456789abcdef."), "bad token …");
-    assert.equal(withoutValues(`bad key ${"QUJD".repeat(10)}==`), "bad key …");
+    assert.equal(redactValues("bad token abcdef.0123456789abcdef."), "bad token …");
+    assert.equal(redactValues(`bad key ${"QUJD".repeat(10)}==`), "bad key …");
   });
 
   it("never leaks the value of an unknown key", () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[a-z0-9]{8,40}$/), (value) => {
         const complaint = `error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nx:\n    y: ${value}Z\n`;
-        assert.equal(withoutValues(complaint).includes(`${value}Z`), false);
+        assert.equal(redactValues(complaint).includes(`${value}Z`), false);
       }),
     );
   });

@@ -6,7 +6,7 @@ import {
   installsOver,
   isPreRelease,
   kubernetesMinorOf,
-  passingVersion,
+  intermediateVersion,
   talosMinorOf,
 } from "../../../../provider/releases/matrix";
 
@@ -33,8 +33,8 @@ describe("support matrix lookups", () => {
   });
 
   it("never uses a pre-release as an intermediate version", () => {
-    assert.equal(passingVersion({ latest: "1.13.9" }), "1.13.9");
-    assert.equal(passingVersion({ latest: "1.15.0-alpha.0" }), undefined);
+    assert.equal(intermediateVersion({ latest: "1.13.9" }), "1.13.9");
+    assert.equal(intermediateVersion({ latest: "1.15.0-alpha.0" }), undefined);
     assert.deepEqual([isPreRelease("1.14.0-rc.1"), isPreRelease("1.14.0")], [true, false]);
   });
 });

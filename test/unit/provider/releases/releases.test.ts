@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { isInRange } from "../../../../provider/model/version";
 import {
   builtInMatrix,
-  holdsWith,
+  affectsKubernetes,
   isBetween,
   minorNumber,
 } from "../../../../provider/releases/matrix";
@@ -95,7 +95,7 @@ describe("the bundled release data", () => {
   it("forbids Talos 1.13.2 only with Kubernetes before 1.36", () => {
     const release = badReleases.find(({ code }) => code === "scheduler-configuration-refused");
     assert.ok(release && isBetween(release, "1.12.0", "1.13.2"));
-    assert.ok(holdsWith(release, ["1.36.0", "1.35.9"]));
-    assert.ok(!holdsWith(release, ["1.36.0"]));
+    assert.ok(affectsKubernetes(release, ["1.36.0", "1.35.9"]));
+    assert.ok(!affectsKubernetes(release, ["1.36.0"]));
   });
 });

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import type { Beginning } from "../../../../provider/model/timeline";
-import { followRun } from "../../../../provider/report/timeline";
+import type { PhaseStart } from "../../../../provider/model/timeline";
+import { recordTimeline } from "../../../../provider/report/timeline";
 
 describe("recordTimeline", () => {
-  const node = (name: string, does: string | undefined): Beginning => ({ of: "node", name, does });
+  const node = (name: string, does: string | undefined): PhaseStart => ({ of: "node", name, does });
 
-  function setUp(earlier?: Parameters<typeof followRun>[2]) {
+  function setUp(earlier?: Parameters<typeof recordTimeline>[2]) {
     let now = Date.parse("2026-01-01T00:00:00.400Z");
     const passed: string[] = [];
     const pass = (line: string) => void passed.push(line);
     const reporter = { status: pass, info: pass, warn: pass };
-    const timeline = followRun(reporter, { now: () => now }, earlier);
+    const timeline = recordTimeline(reporter, { now: () => now }, earlier);
     const { reporter: recording } = timeline;
     const after = (seconds: number, report: (reporter: typeof recording) => void) => {
       now += seconds * 1000;

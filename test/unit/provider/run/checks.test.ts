@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cordonMark } from "../../../../provider/model/node";
+import { cordonAnnotation } from "../../../../provider/model/node";
 import {
   checkNow,
   expectationOf,
@@ -10,7 +10,7 @@ import type { RunState } from "../../../../provider/run/run-state";
 import { failuresOf } from "../../../../provider/verify/check";
 import { checks, cordonsRestored, nodesReady } from "../../../../provider/verify/checks";
 import { armFault } from "../../../../simulator/cluster/faults";
-import type { OutsideProgram } from "../../../../provider/ports/external";
+import type { ExternalCommand } from "../../../../provider/ports/external";
 import { buildNode, withNode } from "../../../support/snapshot-builder";
 import { simulate, type Simulation } from "../../../simulation/simulate";
 import { check, failed, hook, sim } from "./programs";
@@ -88,7 +88,7 @@ describe("checkNow", () => {
     assert.ok(node);
     run.record.inFlight.add(node.name);
     await simulation.settle(
-      run.ports.kubernetes.annotateNode(node.name, { [cordonMark]: "false" }),
+      run.ports.kubernetes.annotateNode(node.name, { [cordonAnnotation]: "false" }),
     );
     const observe: RunState["observe"] = async () => {
       const seen = await run.observe();
@@ -261,7 +261,7 @@ describe("the user's health checks in a run", () => {
       request: { healthChecks: [check, { ...check, command: ["other"], timeoutMs: 5 * minute }] },
     });
     const began = live.clock.now();
-    const run = ({ command: [name] }: OutsideProgram) => {
+    const run = ({ command: [name] }: ExternalCommand) => {
       const minutes = (live.clock.now() - began) / minute;
       const isFailing = name === "other" ? minutes >= 9 && minutes < 12 : minutes < 9;
       return isFailing ? failed : undefined;
@@ -281,7 +281,7 @@ describe("the user's health checks in a run", () => {
     const healthChecks = [{ ...check, timeoutMs: 0 }];
     const { start } = simulate({ sim, request: { healthChecks } });
     let isInterrupted = false;
-    const run = ({ signal }: OutsideProgram) => {
+    const run = ({ signal }: ExternalCommand) => {
       engine.upgrade.stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
       isInterrupted = signal?.aborted === true;
       return { exitCode: undefined, outcome: "it was ended" };
@@ -307,7 +307,7 @@ describe("the user's health checks in a run", () => {
       });
       const isUpgraded = () =>
         [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
-      const run = ({ command: [name] }: OutsideProgram) =>
+      const run = ({ command: [name] }: ExternalCommand) =>
         name === check.command[0] && isUpgraded() ? failed : undefined;
       assert.equal((await start({ outside: { run } }).run()).kind, kind);
     });

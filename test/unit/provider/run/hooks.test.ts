@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { trackActivity } from "../../../../provider/report/activity";
 import { runHooks } from "../../../../provider/run/hooks";
-import { keepSilence } from "../../../../provider/run/silence";
+import { maintainSilence } from "../../../../provider/run/silence";
 import type { RunState } from "../../../../provider/run/run-state";
 import { systemClock } from "../../../../provider/adapters/system/clock";
-import { outside } from "../../../../provider/adapters/system/external";
+import { systemExternal } from "../../../../provider/adapters/system/external";
 import { type Alertmanager, startAlertmanager } from "./alertmanager";
 import type { Hook, HookMoment, Hooks } from "../../../../provider/model/request";
 import { check, failed, hook, sim } from "./programs";
 import { simulate } from "../../../simulation/simulate";
-import type { OutsideProgram } from "../../../../provider/ports/external";
+import type { ExternalCommand } from "../../../../provider/ports/external";
 import { PortError } from "../../../../provider/ports";
 import type { ServiceProxy } from "../../../../provider/ports/services";
 import { mutations } from "../../../simulation/assertions";
@@ -33,11 +33,11 @@ function startRun({ url }: Pick<Alertmanager, "url">, kubernetes?: ServiceProxy)
     },
   };
   const first = asleep();
-  const end = keepSilence({
+  const end = maintainSilence({
     ports: {
       clock,
       kubernetes,
-      outside: outside({ clock: systemClock, variables: {}, searchPath: [] }),
+      outside: systemExternal({ clock: systemClock, variables: {}, searchPath: [] }),
       reporter: { info: (line: string) => logged.push(line) },
     },
     request: { silences: { alertmanager: `${url}/`, matchers } },
@@ -87,7 +87,7 @@ describe("maintainSilence against a fake Alertmanager", () => {
   });
 
   it("reaches a Service through the API server, and recreates the silence when its pod is back", async () => {
-    const direct = outside({ clock: systemClock, variables: {}, searchPath: [] });
+    const direct = systemExternal({ clock: systemClock, variables: {}, searchPath: [] });
     let isDown = false;
     const callService: ServiceProxy["callService"] = (request) => {
       if (isDown) throw new PortError({ kind: "unreachable", message: "no endpoints" });
@@ -131,7 +131,7 @@ describe("hooks in a run", () => {
   const runWith = async (fails: (moment: HookMoment, node: string) => boolean) => {
     const { sim: live, start } = simulate({ sim, request: { hooks } });
     const calls: string[] = [];
-    const run = ({ command: [line = ""], environment }: OutsideProgram) => {
+    const run = ({ command: [line = ""], environment }: ExternalCommand) => {
       const [name = ""] = line.split(" ");
       const { UPGRADE_NODE: node = "", UPGRADE_OUTCOME: outcome = "" } = environment;
       calls.push([name, node, outcome].filter((part) => part !== "").join(" "));
@@ -263,7 +263,7 @@ describe("a running hook", () => {
     );
     activity.reporter.begins?.({ of: "node", name: "w-1", does: "waits" });
     const seen: (string | undefined)[] = [];
-    const run = ({ onLine }: OutsideProgram) => {
+    const run = ({ onLine }: ExternalCommand) => {
       onLine?.("rebalancing");
       seen.push(activity.current().rows.get("w-1"));
       return Promise.resolve({ exitCode: 0, outcome: "" });

@@ -1,4 +1,4 @@
-import type { BudgetFacts, PodFacts } from "../../../../provider/ports";
+import type { PdbFacts, PodFacts } from "../../../../provider/ports";
 
 /** A pod of a Deployment on `demo-worker-1`. */
 export function buildPodFacts(facts: Partial<PodFacts> = {}): PodFacts {
@@ -21,7 +21,7 @@ export function buildPodFacts(facts: Partial<PodFacts> = {}): PodFacts {
   };
 }
 
-export function buildBudgetFacts(facts: Partial<BudgetFacts> = {}): BudgetFacts {
+export function buildBudgetFacts(facts: Partial<PdbFacts> = {}): PdbFacts {
   return {
     namespace: "default",
     name: "web",

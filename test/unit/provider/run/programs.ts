@@ -1,5 +1,5 @@
 import type { HealthCheck, Hook } from "../../../../provider/model/request";
-import type { ProgramEnd } from "../../../../provider/ports/external";
+import type { ExternalCommandResult } from "../../../../provider/ports/external";
 
 const minute = 60_000;
 
@@ -12,7 +12,10 @@ export const check = {
 } as const satisfies HealthCheck;
 
 export const sim = { workers: 2, workloads: [] };
-export const failed: ProgramEnd = { exitCode: 1, outcome: "it exited with code 1: rebalancing" };
+export const failed: ExternalCommandResult = {
+  exitCode: 1,
+  outcome: "it exited with code 1: rebalancing",
+};
 
 /** A whole command line as the first element, a common user error. Only the executable's name may be printed. */
 export const hook = (name: string): Hook => ({

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { simulate } from "../../../simulation/simulate";
-import { replan, requireSettling, withInFlight } from "../../../../provider/run/replan";
+import { replan, limitPlanGrowth, withInFlight } from "../../../../provider/run/replan";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { makePlan } from "../../../../provider/plan/make-plan";
@@ -97,33 +97,33 @@ function planFor(workers: number) {
 describe("limitPlanGrowth", () => {
   it("does not count a plan that shrinks or stays the same", async () => {
     const run = await simulate({ sim: onlyTalos }).start().begin();
-    requireSettling(run, planFor(3), planFor(2));
-    requireSettling(run, planFor(3), planFor(3));
+    limitPlanGrowth(run, planFor(3), planFor(2));
+    limitPlanGrowth(run, planFor(3), planFor(3));
     assert.equal(run.record.additions, 0);
   });
 
   it("allows as many additions as the cluster has nodes, and at least ten", async () => {
     const run = await simulate({ sim: onlyTalos }).start().begin();
-    for (let round = 0; round < 10; round += 1) requireSettling(run, planFor(2), planFor(3));
+    for (let round = 0; round < 10; round += 1) limitPlanGrowth(run, planFor(2), planFor(3));
     assert.equal(run.record.additions, 10);
     assert.throws(() => {
-      requireSettling(run, planFor(2), planFor(3));
+      limitPlanGrowth(run, planFor(2), planFor(3));
     }, /11 times[^]*demo-worker-3[^]*Code: CLUSTER_KEEPS_CHANGING$/);
     const large = await simulate({ sim: { ...onlyTalos, workers: 12 } })
       .start()
       .begin();
-    for (let round = 0; round < 15; round += 1) requireSettling(large, planFor(2), planFor(3));
+    for (let round = 0; round < 15; round += 1) limitPlanGrowth(large, planFor(2), planFor(3));
     assert.throws(() => {
-      requireSettling(large, planFor(2), planFor(3));
+      limitPlanGrowth(large, planFor(2), planFor(3));
     }, /CLUSTER_KEEPS_CHANGING/);
   });
 
   it("resets the reached Kubernetes version if a node with another kubelet joins", async () => {
     const run = await simulate({ sim: onlyTalos }).start().begin();
     run.record.kubernetesVersion = "1.35.1";
-    requireSettling(run, planFor(2), planFor(3));
+    limitPlanGrowth(run, planFor(2), planFor(3));
     assert.equal(run.record.kubernetesVersion, "1.35.1");
-    requireSettling(run, planFor(2), makePlan(buildSnapshot(), buildRequest()).plan);
+    limitPlanGrowth(run, planFor(2), makePlan(buildSnapshot(), buildRequest()).plan);
     assert.equal(run.record.kubernetesVersion, undefined);
   });
 });

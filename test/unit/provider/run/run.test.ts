@@ -5,7 +5,7 @@ import type { Planned } from "../../../../provider/model/plan";
 import type { Request } from "../../../../provider/model/request";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { PortError } from "../../../../provider/ports";
-import type { OutsideProgram, OutsideRequest } from "../../../../provider/ports/external";
+import type { ExternalCommand, ExternalRequest } from "../../../../provider/ports/external";
 import { runUpgrade } from "../../../../provider/run/run";
 import type { RunResult } from "../../../../provider/run/run-result";
 import type { UpgradeRun } from "../../../../provider/run/run-state";
@@ -498,7 +498,7 @@ describe("a run with optional settings", () => {
     it(title, async () => {
       const simulation = simulateSmall({ hooks });
       const outcomes: unknown[] = [];
-      const run = ({ environment }: OutsideProgram) => {
+      const run = ({ environment }: ExternalCommand) => {
         outcomes.push(environment["UPGRADE_OUTCOME"]);
         return { exitCode: outcomes.length > failures ? 0 : 1, outcome: "it ended" };
       };
@@ -518,8 +518,8 @@ describe("a run with optional settings", () => {
   const silences = { alertmanager: "http://alerts/", matchers };
 
   it("extends its silence during the run, and ends it", async () => {
-    const sent: OutsideRequest[] = [];
-    const send = (request: OutsideRequest) => {
+    const sent: ExternalRequest[] = [];
+    const send = (request: ExternalRequest) => {
       sent.push(request);
       return { status: 200, text: '{"silenceID":"s-1"}' };
     };

@@ -4,7 +4,7 @@ import {
   describeOutcome,
   endWhenStalled,
   isBusy,
-  letEnd,
+  waitForExit,
   startCommand,
   type Unstalled,
 } from "../../../../provider/run/talosctl-command";
@@ -40,7 +40,7 @@ describe("waitForExit", () => {
     const command = startCommand(
       ports.clock.sleep(5_000).then(() => buildCommandResult({ durationMs: 5_000 })),
     );
-    await settle(letEnd(ports.clock, command, 60_000));
+    await settle(waitForExit(ports.clock, command, 60_000));
     assert.equal(command.hasEnded(), true);
     assert.ok(clock.now() <= 6_000);
   });
@@ -49,7 +49,7 @@ describe("waitForExit", () => {
     const { clock, settle, start } = simulate();
     const { ports } = start();
     const command = startCommand(new Promise(() => undefined));
-    await settle(letEnd(ports.clock, command, 60_000));
+    await settle(waitForExit(ports.clock, command, 60_000));
     assert.equal(command.hasEnded(), false);
     assert.equal(clock.now(), 60_000);
   });

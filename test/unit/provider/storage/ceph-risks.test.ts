@@ -19,7 +19,7 @@ async function kindsOf(nodes: readonly (readonly Fields[])[], lastChecked: strin
     Node: nodes.map((conditions) => ({ status: { conditions } })),
   };
   const objects = ({ kind }: ObjectSelection) => Promise.resolve(all[kind]);
-  const risks = await cephRisks({ objects }, { node: "w-1", away: [], now });
+  const risks = await cephRisks({ objects }, { node: "w-1", down: [], now });
   return risks?.map(({ kind }) => kind);
 }
 

@@ -58,7 +58,7 @@ async function risksOf(policy: string, nodeCell: string, volumeCell: string) {
   const objects = ({ apiVersion, kind }: ObjectSelection) =>
     Promise.resolve(all[apiVersion === "v1" ? `v1 ${kind}` : kind]);
   const away = nodes.flatMap(([name = "", state]) => (state === "away" ? [name] : []));
-  return (await longhornRisks({ objects }, { node: "a", away, now: 0 })) ?? [];
+  return (await longhornRisks({ objects }, { node: "a", down: away, now: 0 })) ?? [];
 }
 
 describe("longhornRisks", () => {

@@ -34,7 +34,7 @@ async function risksOf(objects: Objects, away: readonly string[] = []): Promise<
         ),
       ),
   };
-  const risks = await storageRisks(kubernetes, { node: "w-1", away, now });
+  const risks = await storageRisks(kubernetes, { node: "w-1", down: away, now });
   return risks.map(({ kind, reason }) => `${kind}: ${reason}`);
 }
 
@@ -55,7 +55,7 @@ describe("storageRisks", () => {
 
   it("fails without permission to read", async () => {
     const objects = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
-    await assert.rejects(storageRisks({ objects }, { node: "w-1", away: [], now }), PortError);
+    await assert.rejects(storageRisks({ objects }, { node: "w-1", down: [], now }), PortError);
   });
 });
 

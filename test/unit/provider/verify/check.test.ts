@@ -3,7 +3,7 @@ import {
   type Check,
   failedBy,
   failuresOf,
-  nodesAtRest,
+  nodesToCheck,
   passed,
   runChecks,
   skipped,
@@ -26,7 +26,7 @@ describe("check", () => {
     const inFlight = new Set(["demo-worker-1"]);
     const subject = subjectFor(snapshot, { expected: expectationFor(snapshot, { inFlight }) });
     assert.deepEqual(
-      nodesAtRest(subject).map(({ name }) => name),
+      nodesToCheck(subject).map(({ name }) => name),
       ["demo-control-plane-1"],
     );
   });

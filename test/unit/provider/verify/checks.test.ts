@@ -8,7 +8,7 @@ import { buildComponents, buildSnapshot, withNode } from "../../../support/snaps
 import { memberId, vanillaSchematicId as vanilla } from "../../../support/snapshot-builder";
 import { buildService, expectationFor, healthyTalos, reasonOf, subjectFor } from "./fixtures";
 
-const { askEach, checks, etcdAlarms } = everyCheck;
+const { queryNodes, checks, etcdAlarms } = everyCheck;
 
 const worker = "demo-worker-1";
 const controlPlane = "demo-control-plane-1";
@@ -88,9 +88,12 @@ const live: Readonly<Record<string, Partial<CheckSubject>>> = {
 const expectations: Readonly<Record<string, Partial<Expectation>>> = {
   "": {},
   "in flight": { inFlight: new Set([worker, controlPlane]) },
-  "left the old boot": { leftBoots: new Map([[worker, "old"]]) },
-  "left an unknown boot": { leftBoots: new Map([[worker, ""]]) },
-  "left it, in flight": { leftBoots: new Map([[worker, "old"]]), inFlight: new Set([worker]) },
+  "left the old boot": { previousBootIds: new Map([[worker, "old"]]) },
+  "left an unknown boot": { previousBootIds: new Map([[worker, ""]]) },
+  "left it, in flight": {
+    previousBootIds: new Map([[worker, "old"]]),
+    inFlight: new Set([worker]),
+  },
   "Kubernetes 1.34.1": { kubernetesVersion: "1.34.1" },
   "Talos 1.13.0": { talosVersions: new Map([[worker, "1.13.0"]]) },
   "cordoned before": { before: withNode(before, worker, { unschedulable: true }) },
@@ -223,7 +226,7 @@ describe("queryNodes", () => {
 
   it("queries all nodes concurrently and returns each response", async () => {
     let calls = 0;
-    const result = await askEach(nodes, async (address) => {
+    const result = await queryNodes(nodes, async (address) => {
       calls += 1;
       await Promise.resolve();
       assert.equal(calls, nodes.length);
@@ -237,11 +240,11 @@ describe("queryNodes", () => {
   });
 
   it("names a node that does not support the request", async () => {
-    const result = await askEach(nodes, failingAt(1, "unsupported"));
+    const result = await queryNodes(nodes, failingAt(1, "unsupported"));
     assert.deepEqual(result, { kind: "unavailable", node: nodes[1]?.name });
   });
 
   it("throws if a node is unreachable", async () => {
-    await assert.rejects(askEach(nodes, failingAt(2, "unreachable")), PortError);
+    await assert.rejects(queryNodes(nodes, failingAt(2, "unreachable")), PortError);
   });
 });

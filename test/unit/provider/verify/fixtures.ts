@@ -16,7 +16,7 @@ export function expectationFor(
     before,
     talosVersions: new Map(),
     schematics: new Map(),
-    leftBoots: new Map(),
+    previousBootIds: new Map(),
     extensionsMayGo: false,
     kubernetesVersion: undefined,
     inFlight: new Set(),

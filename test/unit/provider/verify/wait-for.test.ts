@@ -5,7 +5,7 @@ import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { PortError } from "../../../../provider/ports";
 import {
   adaptivePause,
-  type Look,
+  type PollResult,
   withRetry,
   type Wait,
   waitFor,
@@ -22,7 +22,7 @@ interface Outcome<T> {
 
 /** Waits in virtual time. Each poll returns the next result, and the last one repeats. */
 async function waitWith<T>(
-  results: readonly [() => Look<T>, ...(() => Look<T>)[]],
+  results: readonly [() => PollResult<T>, ...(() => PollResult<T>)[]],
   wait: Partial<Wait<T>> = {},
   clock = virtualClock(),
 ): Promise<Outcome<T>> {
@@ -43,7 +43,7 @@ async function waitWith<T>(
         what: "the moon",
         deadlineMs: 100_000,
         intervalMs: 10_000,
-        look: () => {
+        poll: () => {
           const response = results[Math.min(polls++, results.length - 1)] ?? results[0];
           return new Promise((resolve) => {
             resolve(response());
@@ -56,8 +56,8 @@ async function waitWith<T>(
   return { result, lines, tookMs: clock.now() };
 }
 
-const yes = (): Look<string> => ({ kind: "passed", value: "up" });
-const no = (): Look<string> => ({ kind: "waiting", reason: "still down" });
+const yes = (): PollResult<string> => ({ kind: "passed", value: "up" });
+const no = (): PollResult<string> => ({ kind: "waiting", reason: "still down" });
 
 describe("waitFor", () => {
   it("redacts a secret before truncating the reason", async () => {
@@ -70,7 +70,7 @@ describe("waitFor", () => {
   });
 
   it("restarts the deadline on each new minimum of missing items", async () => {
-    const missing = (count: number) => (): Look<string> => ({
+    const missing = (count: number) => (): PollResult<string> => ({
       kind: "waiting",
       reason: `${String(count)} are missing`,
       missing: count,
@@ -111,14 +111,14 @@ describe("waitFor", () => {
   it("polls once more after a poll that spanned the deadline", async () => {
     const clock = virtualClock();
     let polls = 0;
-    const look = (): Promise<Look<string>> =>
+    const look = (): Promise<PollResult<string>> =>
       new Promise((resolve) => {
         const response = polls++ === 0 ? no() : yes();
         clock.after(response.kind === "waiting" ? 200_000 : 0, () => {
           resolve(response);
         });
       });
-    const { result, tookMs } = await waitWith([no], { look }, clock);
+    const { result, tookMs } = await waitWith([no], { poll: look }, clock);
     assert.deepEqual([result.kind, polls, tookMs], ["passed", 2, 200_000]);
   });
 
@@ -126,11 +126,11 @@ describe("waitFor", () => {
     for (const overAfterMs of [1_000, 20_000, 90_000]) {
       let polls = 0;
       const clock = virtualClock();
-      const look = (): Promise<Look<string>> => {
+      const look = (): Promise<PollResult<string>> => {
         polls += 1;
         return Promise.resolve(clock.now() >= overAfterMs ? yes() : no());
       };
-      const { tookMs } = await waitWith([yes], { look }, clock);
+      const { tookMs } = await waitWith([yes], { poll: look }, clock);
       assert.ok(tookMs <= overAfterMs * 1.1 + 250, `${overAfterMs}: ${tookMs} ms`);
       assert.ok(polls <= 60, `${polls} looks`);
     }
@@ -145,13 +145,13 @@ describe("waitFor", () => {
         resolve();
       });
     });
-    const look = (): Promise<Look<string>> => Promise.resolve(isOver ? yes() : no());
-    const { tookMs } = await waitWith([yes], { look, wakeUp }, clock);
+    const look = (): Promise<PollResult<string>> => Promise.resolve(isOver ? yes() : no());
+    const { tookMs } = await waitWith([yes], { poll: look, wakeUp }, clock);
     assert.equal(tookMs, 61_234);
   });
 
   it("counts consecutive passes only while the key stays the same", async () => {
-    const at = (value: string) => (): Look<string> => ({ kind: "passed", value });
+    const at = (value: string) => (): PollResult<string> => ({ kind: "passed", value });
     const { result, tookMs } = await waitWith([at("a"), at("b"), at("b")], {
       consecutivePasses: 2,
       passIntervalMs: 3_000,
@@ -243,7 +243,11 @@ describe("withRetry", () => {
     const { settle, start } = simulate();
     let calls = 0;
     const request = () => (++calls < 4 ? Promise.reject(silent) : Promise.resolve("here"));
-    const response = withRetry(start().ports, { node: "w-1", what: "a response", ask: request });
+    const response = withRetry(start().ports, {
+      node: "w-1",
+      what: "a response",
+      request: request,
+    });
     assert.equal(await settle(response), "here");
     assert.equal(calls, 4);
   });
@@ -252,7 +256,7 @@ describe("withRetry", () => {
     const { settle, start, clock } = simulate();
     const request = () => Promise.reject(silent);
     await assert.rejects(
-      settle(withRetry(start().ports, { node: "w-1", what: "a response", ask: request })),
+      settle(withRetry(start().ports, { node: "w-1", what: "a response", request: request })),
       /w-1: waited for a response: connection refused[^]*Code: CLUSTER_CALL_FAILED$/,
     );
     assert.ok(clock.now() >= 120_000 && clock.now() < 130_000, String(clock.now()));
@@ -263,7 +267,7 @@ describe("withRetry", () => {
     const request = () =>
       Promise.reject(new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: "w-1" } }));
     await assert.rejects(
-      settle(withRetry(start().ports, { node: "w-1", what: "a response", ask: request })),
+      settle(withRetry(start().ports, { node: "w-1", what: "a response", request: request })),
       { code: "NODE_LEFT_KUBERNETES" },
     );
     assert.ok(clock.now() < 1_000, String(clock.now()));

@@ -9,13 +9,13 @@ import { runRehearsal } from "../../../../scripts/demo/run-rehearsal";
 import { runStorage } from "../../../../scripts/demo/run-storage";
 import { runWithRealTools } from "../../../../scripts/demo/run-with-real-tools";
 import { projectRoot } from "../../../../scripts/project-root";
-import { removeFolder } from "../../../support/remove-folder";
+import { removeDirectory } from "../../../support/remove-directory";
 
 describe("the demo with real tools", () => {
   const directory = join(projectRoot(), "scratch", `demo-${randomBytes(4).toString("hex")}`);
 
   after(() => {
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   const outputOf = async (run: typeof runStorage, ...commandLine: string[]): Promise<string> => {

@@ -9,7 +9,7 @@ import {
   timestampOf,
   virtualClock,
 } from "../../../../simulator/cluster/clocks";
-import { smallSimulated } from "./fixtures/small-world";
+import { smallCluster } from "./fixtures/small-cluster";
 
 describe("virtualClock", () => {
   it("runs callbacks in time order, and ties in the order they were scheduled", () => {
@@ -177,7 +177,7 @@ describe("timerQueue", () => {
 
 describe("timestampOf", () => {
   it("formats simulated time as RFC 3339 with second precision", () => {
-    const { sim, clock } = smallSimulated({ controlPlanes: 1, workers: 0 });
+    const { sim, clock } = smallCluster({ controlPlanes: 1, workers: 0 });
     assert.equal(timestampOf(sim), "2026-01-01T00:00:00Z");
     clock.advance(90_500);
     assert.equal(timestampOf(sim), "2026-01-01T00:01:30Z");
@@ -240,7 +240,7 @@ describe("settle", () => {
 
 describe("pause", () => {
   it("resolves after the given time and not before", async () => {
-    const { clock } = smallSimulated();
+    const { clock } = smallCluster();
     let isOver = false;
     const waiting = pause(clock, 50).then(() => (isOver = true));
     clock.advance(49);

@@ -4,10 +4,10 @@ import {
   hasLifecycleApi,
   hostProblem,
   imageVersion,
-  judgesKubernetesInConfiguration,
+  validatesKubernetesImages,
   kubernetesProblem,
   preserveSkipsEtcdCheck,
-  takesFlags,
+  etcdAcceptsFlags,
 } from "../../../../simulator/cluster/compatibility";
 
 describe("hostProblem", () => {
@@ -62,7 +62,7 @@ describe("version-dependent features", () => {
   });
 
   it("Kubernetes images in the configuration are validated since 1.11", () => {
-    assert.deepEqual(["1.10.9", "1.11.0"].map(judgesKubernetesInConfiguration), [false, true]);
+    assert.deepEqual(["1.10.9", "1.11.0"].map(validatesKubernetesImages), [false, true]);
   });
 });
 
@@ -79,9 +79,15 @@ describe("etcdVersion", () => {
   it("uses the configured image, which must accept Talos' flags", () => {
     const old = { etcdImage: "registry.k8s.io/etcd:v3.5.21" };
     assert.equal(etcdVersion("1.13.9", old).server, "3.5.21");
-    assert.deepEqual([takesFlags("1.13.9", old), takesFlags("1.14.0", old)], [true, false]);
+    assert.deepEqual(
+      [etcdAcceptsFlags("1.13.9", old), etcdAcceptsFlags("1.14.0", old)],
+      [true, false],
+    );
     const late = { etcdImage: "registry.k8s.io/etcd:v3.7.1" };
-    assert.deepEqual([takesFlags("1.13.9", late), takesFlags("1.14.0", late)], [false, true]);
+    assert.deepEqual(
+      [etcdAcceptsFlags("1.13.9", late), etcdAcceptsFlags("1.14.0", late)],
+      [false, true],
+    );
   });
 });
 

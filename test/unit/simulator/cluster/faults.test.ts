@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { armFault, faultCatalogue, hasNodeFault } from "../../../../simulator/cluster/faults";
 import { seededRandom } from "../../../../simulator/cluster/seeded-random";
-import { smallSimulated } from "./fixtures/small-world";
+import { smallCluster } from "./fixtures/small-cluster";
 
 describe("armFault", () => {
   it("affects only its own node, until it is cleared", () => {
-    const { sim, worker } = smallSimulated();
+    const { sim, worker } = smallCluster();
     const clear = armFault(sim, { kind: "installer-fails", node: worker(1).name });
     assert.equal(hasNodeFault(sim, "installer-fails", worker(1).name), true);
     assert.equal(hasNodeFault(sim, "installer-fails", worker(2).name), false);
@@ -27,7 +27,7 @@ describe("faultCatalogue", () => {
     ])
       for (const entry of faultCatalogue)
         for (let seed = 1; seed <= 5; seed++) {
-          const at = smallSimulated({ ...size, seed });
+          const at = smallCluster({ ...size, seed });
           const fault = entry.draw(seededRandom(seed), at.sim);
           if (fault === undefined) continue;
           assert.equal(fault.kind, entry.kind);
@@ -44,7 +44,7 @@ describe("faultCatalogue", () => {
   });
 
   it("generates every kind except image-missing in a default cluster", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const undrawn = faultCatalogue.filter(({ draw }) =>
       Array.from({ length: 20 }, (_none, seed) => draw(seededRandom(seed), sim)).every(
         (fault) => fault === undefined,

@@ -4,7 +4,7 @@ import {
   memoryObjectStore,
   objectsOfKind,
 } from "../../../../simulator/cluster/object-store";
-import { simulatedError } from "./fixtures/small-world";
+import { simulatedError } from "./fixtures/small-cluster";
 
 function emptyStore() {
   let revision = 0;

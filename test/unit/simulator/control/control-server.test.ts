@@ -5,13 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   changeOutOfBand,
-  keepLifts,
+  trackInjections,
   loseEtcdOf,
   openControlServer,
 } from "../../../../simulator/control/control-server";
 import type { SimulatorState } from "../../../../simulator/control/simulator-state";
 import { startSimulator } from "../../../../simulator/start-simulator";
-import { testSimulated } from "../talos-api/fixtures/test-call";
+import { testCluster } from "../talos-api/fixtures/test-call";
 
 function call(
   url: string,
@@ -90,14 +90,14 @@ describe("openControlServer", () => {
 
 describe("changeOutOfBand", () => {
   it("changes a node's Talos version", () => {
-    const { sim, worker } = testSimulated();
+    const { sim, worker } = testCluster();
     changeOutOfBand(sim, { node: worker.name, talosVersion: "1.12.4" });
     assert.equal(worker.running.talosVersion, "1.12.4");
     assert.match(worker.running.image, /:v1\.12\.4$/);
   });
 
   it("rejects unknown nodes and invalid versions", () => {
-    const { sim, worker } = testSimulated();
+    const { sim, worker } = testCluster();
     const change = (node: string, talosVersion: string) => () =>
       changeOutOfBand(sim, { node, talosVersion });
     assert.throws(change("nobody", "1.12.4"), /nobody does not exist/);
@@ -107,7 +107,7 @@ describe("changeOutOfBand", () => {
 
 describe("loseEtcdOf", () => {
   it("stops the node's member and rejects unknown nodes", () => {
-    const { sim, controlPlane } = testSimulated();
+    const { sim, controlPlane } = testCluster();
     loseEtcdOf(sim, { node: controlPlane.name });
     assert.equal(controlPlane.services.get("etcd")?.state, "Failed");
     assert.throws(() => loseEtcdOf(sim, { node: "nobody" }), /nobody does not exist/);
@@ -117,7 +117,7 @@ describe("loseEtcdOf", () => {
 describe("trackInjections", () => {
   it("clears the injection with the same JSON, once", () => {
     const events: string[] = [];
-    const kept = keepLifts((what) => {
+    const kept = trackInjections((what) => {
       events.push(`begin ${JSON.stringify(what)}`);
       return () => events.push(`end ${JSON.stringify(what)}`);
     });

@@ -5,8 +5,8 @@ import {
   parseDefect,
   parseSimulatorArguments,
 } from "../../../../simulator/control/simulator-arguments";
-import { defectKinds } from "../../../../simulator/cluster/defects/plant-defect";
-import { simulatedError } from "../cluster/fixtures/small-world";
+import { defectKinds } from "../../../../simulator/cluster/defects/inject-defect";
+import { simulatedError } from "../cluster/fixtures/small-cluster";
 
 describe("parseSimulatorArguments", () => {
   it("defaults to three control-plane nodes and two workers", () => {

@@ -8,7 +8,7 @@ import {
 } from "../../../../simulator/control/simulator-state";
 import { operations } from "../../../../simulator/cluster/operations";
 import type { LogEntry } from "../../../../simulator/cluster/types";
-import { testSimulated } from "../talos-api/fixtures/test-call";
+import { testCluster } from "../talos-api/fixtures/test-call";
 
 const entry = (at: number, node: string, action: string): LogEntry => ({
   ...{ at, node, action, detail: "", isMutation: false },
@@ -32,7 +32,7 @@ describe("downtimes", () => {
 
 describe("simulatorState", () => {
   it("reports versions, slots, the log and etcd as JSON", () => {
-    const { sim, clock, worker } = testSimulated();
+    const { sim, clock, worker } = testCluster();
     operations.reboot(sim, worker, "default");
     clock.advance(30_000);
     const source = { sim, factor: 0.04, calendar: (ms: number) => new Date(ms) };
@@ -51,7 +51,7 @@ describe("simulatorState", () => {
   });
 
   it("works without quorum", () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     sim.etcd.leader = undefined;
     const source = { sim, factor: 1, calendar: (ms: number) => new Date(ms) };
     assert.equal(simulatorState(source).etcd.leader, undefined);
@@ -60,7 +60,7 @@ describe("simulatorState", () => {
 
 describe("describeSimulator", () => {
   it("lists every node and example commands, without secrets", () => {
-    const { sim, controlPlane } = testSimulated();
+    const { sim, controlPlane } = testCluster();
     const simulator = {
       sim,
       endpoints: new Map([[controlPlane.name, "127.0.0.1:1234"]]),

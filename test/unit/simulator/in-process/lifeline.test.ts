@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { PortError, PortFailure } from "../../../../provider/ports";
 import {
   createLifeline,
-  inPortWords,
+  withPortErrors,
   reachNode,
   requireKubernetesApi,
 } from "../../../../simulator/in-process/lifeline";
@@ -102,7 +102,7 @@ describe("withPortErrors", () => {
     ];
     for (const [code, kind] of words) {
       const call = (): never =>
-        inPortWords(() => {
+        withPortErrors(() => {
           throw new ClusterError(code, "no");
         });
       assert.throws(call, (error: PortError) => error.kind === kind);
@@ -112,7 +112,7 @@ describe("withPortErrors", () => {
   it("rethrows other errors unchanged", () => {
     assert.throws(
       () =>
-        inPortWords(() => {
+        withPortErrors(() => {
           throw new TypeError("x");
         }),
       TypeError,

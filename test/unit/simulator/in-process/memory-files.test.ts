@@ -9,8 +9,8 @@ import {
 import { armFault } from "../../../../simulator/cluster/faults";
 import { createLifeline } from "../../../../simulator/in-process/lifeline";
 import { snapshotEtcd } from "../../../../simulator/cluster/operations/etcd";
-import { smallSimulated } from "../cluster/fixtures/small-world";
-import { startCluster } from "./start-world";
+import { smallCluster } from "../cluster/fixtures/small-cluster";
+import { startCluster } from "./start-cluster";
 
 describe("memoryFiles", () => {
   it("stores text and bytes by path", async () => {
@@ -108,7 +108,7 @@ describe("backupStoresPort", () => {
 
 describe("restorationsPort", () => {
   it("restores only unmodified snapshots of the cluster, and needs disk space", async () => {
-    const { sim, controlPlane, play } = smallSimulated();
+    const { sim, controlPlane, play } = smallCluster();
     const files = memoryFiles();
     const port = restorationsPort(sim, createLifeline(sim), files);
     const file = snapshotEtcd(sim, controlPlane(1));

@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import {
   cordonStateRestored,
-  keptNodesLeftAlone,
+  lockedNodesNotUpgraded,
   noWriteAfterFallback,
   oneUpgraderAtATime,
   readOnlyRunsChangeNothing,
-  windowsHeeded,
+  maintenanceWindowsRespected,
 } from "../../../../simulator/invariants/conduct";
 import type { InvariantOptions } from "../../../../simulator/invariants/invariant";
 import type { NodeFaultKind } from "../../../../simulator/cluster/fault";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { snapshotEtcd } from "../../../../simulator/cluster/operations/etcd";
 import { reboot } from "../../../../simulator/cluster/operations/power";
-import { actAs, recordFact, recordMutation } from "../../../../simulator/cluster/record";
+import { actAs, recordEvent, recordMutation } from "../../../../simulator/cluster/record";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { install, rebootAndRest, upgrade, worker } from "../cluster/faults/fixture";
-import { cordon, objectOf, type SmallSimulated } from "../cluster/fixtures/small-world";
-import { describeInvariant, judge, lock } from "./fixture";
+import { cordon, objectOf, type SmallCluster } from "../cluster/fixtures/small-cluster";
+import { describeInvariant, violationsOf, lock } from "./fixture";
 
 const key = ["Lease", "kube-system", "pulumi-talos-upgrade"] as const;
 
@@ -33,7 +33,7 @@ function hold(sim: SimulatedCluster, run: string): void {
 }
 
 function act(sim: SimulatedCluster, process?: string): void {
-  recordFact(sim, { node: undefined, action: "acts", detail: "upgrades 10.5.0.2", process });
+  recordEvent(sim, { node: undefined, action: "acts", detail: "upgrades 10.5.0.2", process });
 }
 
 describeInvariant(oneUpgraderAtATime, {
@@ -82,13 +82,18 @@ const fallbacks: readonly NodeFaultKind[] = [
 ];
 
 /** An earlier run without violations. */
-async function runBefore(at: SmallSimulated, options: InvariantOptions = {}): Promise<void> {
-  const found = await judge(at.sim, noWriteAfterFallback, () => upgrade(at, worker), options);
+async function runBefore(at: SmallCluster, options: InvariantOptions = {}): Promise<void> {
+  const found = await violationsOf(
+    at.sim,
+    noWriteAfterFallback,
+    () => upgrade(at, worker),
+    options,
+  );
   assert.deepEqual(found, []);
 }
 
 /** An earlier run in which the worker fell back. */
-async function fallBack(at: SmallSimulated, kind: NodeFaultKind = "boot-fallback"): Promise<void> {
+async function fallBack(at: SmallCluster, kind: NodeFaultKind = "boot-fallback"): Promise<void> {
   const clear = armFault(at.sim, { kind, node: worker });
   await runBefore(at);
   clear();
@@ -100,8 +105,8 @@ describeInvariant(noWriteAfterFallback, {
       `is broken by the same image in a later run after ${kind}`,
       {
         sim: old,
-        before: (at: SmallSimulated) => fallBack(at, kind),
-        act: (at: SmallSimulated) => upgrade(at, worker),
+        before: (at: SmallCluster) => fallBack(at, kind),
+        act: (at: SmallCluster) => upgrade(at, worker),
         found: [/demo-worker-1 is given .*:v1\.13\.0 again/],
       },
     ]),
@@ -151,7 +156,7 @@ describeInvariant(noWriteAfterFallback, {
   "allows a second attempt if another actor installed its own image between runs": {
     sim: young,
     before: async (at) => {
-      await judge(at.sim, noWriteAfterFallback, () => install(at, worker));
+      await violationsOf(at.sim, noWriteAfterFallback, () => install(at, worker));
       await actAs(at.sim, "operator", () => install(at, worker, "1.13.1"));
       actAs(at.sim, "operator", () => rebootAndRest(at, worker));
     },
@@ -194,14 +199,14 @@ const late = [/^the upgrade of demo-worker-1 started outside a maintenance windo
 /** Performs actions on a node, each at the given minute. */
 const acts =
   (...steps: readonly (readonly [number, string])[]) =>
-  ({ sim, clock }: SmallSimulated): void => {
+  ({ sim, clock }: SmallCluster): void => {
     for (const [at, action] of steps) {
       clock.advance(at * minute - clock.now());
       recordMutation(sim, { action, node: worker, detail: "an image" });
     }
   };
 
-describeInvariant(windowsHeeded, {
+describeInvariant(maintenanceWindowsRespected, {
   "allows a node that starts inside the window and finishes after it": {
     act: acts([9, "cordon"], [20, "upgrade"]),
     options,
@@ -216,12 +221,12 @@ describeInvariant(windowsHeeded, {
   "allows other actions at any time": { act: acts([13, "uncordon"]), options },
 });
 
-function record({ sim }: SmallSimulated, action: string): void {
+function record({ sim }: SmallCluster, action: string): void {
   recordMutation(sim, { action, node: worker, detail: "" });
 }
 
 /** An operator uncordons a node that the client cordoned, and the grace period passes. */
-function uncordon({ sim, clock }: SmallSimulated): void {
+function uncordon({ sim, clock }: SmallCluster): void {
   armFault(sim, { kind: "operator-cordons", node: worker })();
   armFault(sim, { kind: "operator-uncordons", node: worker });
   clock.advance(300_000);
@@ -229,7 +234,7 @@ function uncordon({ sim, clock }: SmallSimulated): void {
 
 const kept = [/^upgrade of demo-worker-1, which an operator locked or uncordoned$/];
 
-describeInvariant(keptNodesLeftAlone, {
+describeInvariant(lockedNodesNotUpgraded, {
   "holds if the lock is within the grace period or was removed": {
     act: (at) => {
       const unlock = lock(at, worker);
@@ -263,7 +268,7 @@ describeInvariant(keptNodesLeftAlone, {
   },
 });
 
-function optOut({ sim }: SmallSimulated, value?: string): void {
+function optOut({ sim }: SmallCluster, value?: string): void {
   const node = objectOf(sim, "Node", "demo-worker-1");
   const annotations: Record<string, string> =
     value === undefined ? {} : { "karpenter.sh/do-not-disrupt": value };

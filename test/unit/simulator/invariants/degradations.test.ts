@@ -2,56 +2,56 @@ import assert from "node:assert/strict";
 import {
   allDegradations,
   etcdDegradations,
-  followDegradations,
-  followSickness,
-  degradationsOfParts,
+  trackDegradations,
+  trackNodeHealth,
+  componentDegradations,
 } from "../../../../simulator/invariants/degradations";
 import { armFault } from "../../../../simulator/cluster/faults";
-import { recordFact } from "../../../../simulator/cluster/record";
+import { recordEvent } from "../../../../simulator/cluster/record";
 import type { NodeFaultKind } from "../../../../simulator/cluster/fault";
 import { memberOf } from "../../../../simulator/cluster/etcd/membership";
 import { progressOf } from "../../../../simulator/cluster/etcd/status";
 import { keepUnready } from "../../../simulation/runner/actions";
-import { smallSimulated } from "../cluster/fixtures/small-world";
+import { smallCluster } from "../cluster/fixtures/small-cluster";
 
 describe("cluster degradations", () => {
   it("are empty for a healthy cluster", () => {
-    assert.deepEqual(allDegradations(smallSimulated().sim), []);
+    assert.deepEqual(allDegradations(smallCluster().sim), []);
   });
 
   it("include diagnostics, kube-proxy and CoreDNS", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     at.controlPlane(2).diagnostics.push({ message: "no clock", details: [] });
     const clears = ["kube-proxy-", "coredns-"].map((prefix) => keepUnready(at.sim, prefix));
     at.clock.advance(1_000);
-    const degradations = degradationsOfParts(at.sim);
+    const degradations = componentDegradations(at.sim);
     assert.ok(degradations.includes("demo-control-plane-2 reports no clock"));
     assert.ok(degradations.includes("kube-proxy on demo-worker-1"));
     assert.ok(degradations.includes("coredns"));
     for (const clear of clears) clear();
     at.clock.advance(1_000);
-    assert.deepEqual(degradationsOfParts(at.sim), ["demo-control-plane-2 reports no clock"]);
+    assert.deepEqual(componentDegradations(at.sim), ["demo-control-plane-2 reports no clock"]);
   });
 
   it("include machines and etcd members in allDegradations", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     armFault(at.sim, { kind: "etcd-alarm", node: "demo-control-plane-1" });
     armFault(at.sim, { kind: "kubelet-not-ready", node: "demo-worker-1" });
     at.clock.advance(300_000);
     const degradations = allDegradations(at.sim);
     assert.ok(degradations.includes("demo-control-plane-1 raises NOSPACE"));
     assert.ok(degradations.includes("demo-worker-1 is not healthy"));
-    assert.deepEqual(degradationsOfParts(at.sim), []);
+    assert.deepEqual(componentDegradations(at.sim), []);
   });
 
   it("last from when they were first observed, and initial ones count as permanent", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     at.worker(1).diagnostics.push({ message: "old", details: [] });
-    const degradations = followDegradations(at.sim);
-    at.sim.listeners.add(degradations.hear);
+    const degradations = trackDegradations(at.sim);
+    at.sim.listeners.add(degradations.observe);
     assert.equal(degradations.lasting(3_600_000).length, 1);
     at.worker(2).diagnostics.push({ message: "new", details: [] });
-    recordFact(at.sim, { action: "ready", node: "demo-worker-2", detail: "" });
+    recordEvent(at.sim, { action: "ready", node: "demo-worker-2", detail: "" });
     at.clock.advance(59_000);
     assert.equal(degradations.lasting(60_000).length, 1);
     at.clock.advance(1_000);
@@ -72,7 +72,7 @@ const seen: readonly (readonly [NodeFaultKind, string])[] = [
 describe("etcd degradations", () => {
   for (const [kind, words] of seen) {
     it(`are reported while ${kind} is armed`, () => {
-      const { sim } = smallSimulated();
+      const { sim } = smallCluster();
       assert.deepEqual(etcdDegradations(sim), []);
       const clear = armFault(sim, { kind, node });
       assert.deepEqual(etcdDegradations(sim), [`${node} ${words}`]);
@@ -82,7 +82,7 @@ describe("etcd degradations", () => {
   }
 
   it("include a member that is stuck by one entry, but not one that keeps applying", () => {
-    const { sim } = smallSimulated({ etcdWritesBetweenLooks: 500 });
+    const { sim } = smallCluster({ etcdWritesBetweenPolls: 500 });
     const member = memberOf(sim, node);
     assert.ok(member !== undefined);
     progressOf(sim, member);
@@ -96,18 +96,18 @@ describe("etcd degradations", () => {
 
 describe("trackNodeHealth", () => {
   it("reports how long a node has been unhealthy", () => {
-    const at = smallSimulated();
-    const sickness = followSickness(at.sim);
-    at.sim.listeners.add(sickness.hear);
+    const at = smallCluster();
+    const sickness = trackNodeHealth(at.sim);
+    at.sim.listeners.add(sickness.observe);
     const node = at.worker(1);
-    assert.equal(sickness.sickFor(node), undefined);
+    assert.equal(sickness.unhealthyFor(node), undefined);
     const clear = armFault(at.sim, { kind: "kubelet-not-ready", node: node.name });
     at.rest();
     at.clock.advance(90_000);
-    assert.equal(sickness.sickFor(node), 90_000);
-    assert.equal(followSickness(at.sim).sickFor(node), Number.POSITIVE_INFINITY);
+    assert.equal(sickness.unhealthyFor(node), 90_000);
+    assert.equal(trackNodeHealth(at.sim).unhealthyFor(node), Number.POSITIVE_INFINITY);
     clear();
     at.rest();
-    assert.equal(sickness.sickFor(node), undefined);
+    assert.equal(sickness.unhealthyFor(node), undefined);
   });
 });

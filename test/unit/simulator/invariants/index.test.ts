@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { attachChecker, invariants, watchInvariants } from "../../../../simulator/invariants";
 import type { Invariant } from "../../../../simulator/invariants/invariant";
-import { announce } from "../../../../simulator/cluster/record";
+import { notifyListeners } from "../../../../simulator/cluster/record";
 import { exportsOf } from "../../../support/exports-of";
-import { smallSimulated } from "../cluster/fixtures/small-world";
+import { smallCluster } from "../cluster/fixtures/small-cluster";
 
 describe("the list of invariants", () => {
   it("contains every invariant", async () => {
@@ -15,7 +15,7 @@ describe("the list of invariants", () => {
   });
 
   it("finds no violations in an idle cluster", () => {
-    const { sim, clock } = smallSimulated();
+    const { sim, clock } = smallCluster();
     const checker = watchInvariants(sim);
     clock.advance(3_600_000);
     assert.deepEqual(checker.finish(), []);
@@ -36,21 +36,21 @@ const strict: Invariant = {
 
 describe("attachChecker", () => {
   it("reports each violation once, in its result and in sim.violations", () => {
-    const { sim, clock } = smallSimulated();
+    const { sim, clock } = smallCluster();
     const checker = attachChecker(sim, [strict], {});
     clock.advance(3);
-    announce(sim, { kind: "etcd" });
-    announce(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
     assert.deepEqual(checker.violations(), [{ at: 3, invariant: "strict", detail: "changed, 1" }]);
     assert.deepEqual(sim.violations, checker.violations());
   });
 
   it("runs the final checks once and then stops watching", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const checker = attachChecker(sim, [strict], { workersDown: 2 });
     assert.equal(checker.finish().length, 1);
     assert.equal(checker.finish().length, 1);
-    announce(sim, { kind: "etcd" });
+    notifyListeners(sim, { kind: "etcd" });
     assert.equal(sim.violations.length, 1);
   });
 });

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import {
   disruptiveActions,
   entryOf,
-  followOurDoing,
+  trackDisruptions,
   isLocked,
   isOutOfService,
-  ourActOf,
+  ourMutationOf,
   ourEntryOf,
 } from "../../../../simulator/invariants/invariant";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { actAs } from "../../../../simulator/cluster/record";
-import { smallSimulated } from "../cluster/fixtures/small-world";
+import { smallCluster } from "../cluster/fixtures/small-cluster";
 import { lock } from "./fixture";
 
 describe("invariant helpers", () => {
@@ -23,15 +23,15 @@ describe("invariant helpers", () => {
 
   it("distinguishes client mutations from a machine's own actions", () => {
     const entry = { at: 0, node: "a", action: "cordon", detail: "", isMutation: true };
-    assert.equal(ourActOf({ kind: "log", entry }), entry);
+    assert.equal(ourMutationOf({ kind: "log", entry }), entry);
     const byTalos = { ...entry, isMutation: false };
     assert.equal(ourEntryOf({ kind: "log", entry: byTalos }), byTalos);
     for (const other of [byTalos, { ...entry, by: "operator" }])
-      assert.equal(ourActOf({ kind: "log", entry: other }), undefined);
+      assert.equal(ourMutationOf({ kind: "log", entry: other }), undefined);
   });
 
   it("treats a node as out of service from going down until it is ready", () => {
-    const { sim, clock, rest, worker } = smallSimulated();
+    const { sim, clock, rest, worker } = smallCluster();
     reboot(sim, worker(1), "force");
     clock.advance(1);
     assert.equal(isOutOfService(worker(1)), true);
@@ -44,9 +44,9 @@ describe("invariant helpers", () => {
 
 describe("trackDisruptions", () => {
   it("attributes a node to the client until it is ready or another actor disrupts it", () => {
-    const at = smallSimulated();
-    const doing = followOurDoing(at.sim);
-    at.sim.listeners.add(doing.hear);
+    const at = smallCluster();
+    const doing = trackDisruptions(at.sim);
+    at.sim.listeners.add(doing.observe);
     const { name } = at.worker(1);
     assert.equal(doing.isOurs(name), false);
     reboot(at.sim, at.worker(1), "default");
@@ -63,7 +63,7 @@ const node = "demo-worker-1";
 
 describe("isLocked", () => {
   it("is true only for the locked node, until it is unlocked", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     assert.equal(isLocked(sim, node), false);
     const unlock = lock({ sim }, node);
     assert.equal(isLocked(sim, node), true);
@@ -73,6 +73,6 @@ describe("isLocked", () => {
   });
 
   it("is false for an unknown node", () => {
-    assert.equal(isLocked(smallSimulated().sim, "demo-worker-9"), false);
+    assert.equal(isLocked(smallCluster().sim, "demo-worker-9"), false);
   });
 });

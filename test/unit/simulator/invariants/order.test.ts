@@ -1,29 +1,29 @@
 import assert from "node:assert/strict";
 import {
   canaryFirst,
-  clusterWholeBeforeNextNode,
+  clusterHealthyBeforeNextNode,
   imageBeforeDrain,
   imagesBeforeFirstNode,
   noChangeBeforeBackup,
   noUpgradeWhileAnotherIsUnhealthy,
 } from "../../../../simulator/invariants/order";
 import { armFault } from "../../../../simulator/cluster/faults";
-import { upgradeByHand } from "../../../../simulator/cluster/faults/operator-faults";
+import { upgradeManually } from "../../../../simulator/cluster/faults/operator-faults";
 import { pullImage } from "../../../../simulator/cluster/node/install";
 import { snapshotEtcd } from "../../../../simulator/cluster/operations/etcd";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { upgradeLegacy } from "../../../../simulator/cluster/operations/upgrade";
-import { actAs, recordFact, recordMutation } from "../../../../simulator/cluster/record";
+import { actAs, recordEvent, recordMutation } from "../../../../simulator/cluster/record";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { upgrade } from "../cluster/faults/fixture";
-import { imageOf, type SmallSimulated } from "../cluster/fixtures/small-world";
+import { imageOf, type SmallCluster } from "../cluster/fixtures/small-cluster";
 import { describeInvariant, lock } from "./fixture";
 
 const workers = { talosVersion: "1.12.0", workers: 3 };
 
 /** Upgrades these workers concurrently and waits for the result. */
-function upgradeTogether(at: SmallSimulated, numbers: readonly number[], version = "1.13.0"): void {
-  for (const number of numbers) upgradeByHand(at.sim, at.worker(number), version);
+function upgradeTogether(at: SmallCluster, numbers: readonly number[], version = "1.13.0"): void {
+  for (const number of numbers) upgradeManually(at.sim, at.worker(number), version);
   at.rest();
 }
 
@@ -66,15 +66,15 @@ describeInvariant(canaryFirst, {
   },
 });
 
-function begin({ sim }: SmallSimulated, node: string): void {
+function begin({ sim }: SmallCluster, node: string): void {
   recordMutation(sim, { action: "cordon", node, detail: "by a caller" });
 }
 
-function report({ sim }: SmallSimulated): void {
+function report({ sim }: SmallCluster): void {
   sim.nodes.get("demo-control-plane-2")?.diagnostics.push({ message: "no clock", details: [] });
 }
 
-describeInvariant(clusterWholeBeforeNextNode, {
+describeInvariant(clusterHealthyBeforeNextNode, {
   "holds while no machine reports a problem": {
     act: (at) => begin(at, "demo-worker-1"),
   },
@@ -98,7 +98,7 @@ describeInvariant(clusterWholeBeforeNextNode, {
 });
 
 /** Requests the upgrade without waiting for the result. */
-async function requestUpgrade(at: SmallSimulated, node: SimulatedNode): Promise<void> {
+async function requestUpgrade(at: SmallCluster, node: SimulatedNode): Promise<void> {
   const image = imageOf(at.sim, "1.13.0");
   const options = { preserve: false, stage: false, force: true, powercycle: false };
   await at.play(upgradeLegacy(at.sim, node, { image, ...options }));
@@ -133,7 +133,7 @@ describeInvariant(noUpgradeWhileAnotherIsUnhealthy, {
 
 /** Pulls a node's image, or logs a client action. */
 function acts(...steps: readonly ("fetch" | "cordon" | "uncordon" | "upgrade")[]) {
-  return ({ sim, worker }: SmallSimulated): void => {
+  return ({ sim, worker }: SmallCluster): void => {
     const detail = imageOf(sim, "1.13.0");
     for (const action of steps)
       if (action === "fetch") worker(1).images.system.add(detail);
@@ -154,16 +154,16 @@ describeInvariant(imageBeforeDrain, {
   },
 });
 
-function give({ sim }: SmallSimulated, node: string): void {
+function give({ sim }: SmallCluster, node: string): void {
   recordMutation(sim, { action: "upgrade", node, detail: imageOf(sim, "1.13.0") });
 }
 
-function pull({ sim }: SmallSimulated, node: string): void {
+function pull({ sim }: SmallCluster, node: string): void {
   const detail = `system ${imageOf(sim, "1.13.0")}`;
   recordMutation(sim, { action: "pull-image", node, detail });
 }
 
-function pullAndGive(at: SmallSimulated, nodes: readonly string[]): void {
+function pullAndGive(at: SmallCluster, nodes: readonly string[]): void {
   for (const node of nodes) {
     pull(at, node);
     give(at, node);
@@ -200,9 +200,9 @@ describeInvariant(imagesBeforeFirstNode, {
 });
 
 /** Takes a corrupted snapshot and reboots a worker. */
-function rebootAfterDamage({ sim, rest, controlPlane, worker }: SmallSimulated): void {
+function rebootAfterDamage({ sim, rest, controlPlane, worker }: SmallCluster): void {
   snapshotEtcd(sim, controlPlane(1));
-  recordFact(sim, { node: undefined, action: "etcd-snapshot-damaged", detail: "/srv/a" });
+  recordEvent(sim, { node: undefined, action: "etcd-snapshot-damaged", detail: "/srv/a" });
   reboot(sim, worker(1), "default");
   rest();
 }

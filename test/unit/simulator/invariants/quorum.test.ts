@@ -1,24 +1,24 @@
 import {
   atMostOneControlPlaneNodeDown,
-  etcdWellBeforeDisruption,
+  etcdHealthyBeforeDisruption,
   neverBelowQuorum,
 } from "../../../../simulator/invariants/quorum";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { actAs, recordMutation } from "../../../../simulator/cluster/record";
-import type { SmallSimulated } from "../cluster/fixtures/small-world";
+import type { SmallCluster } from "../cluster/fixtures/small-cluster";
 import { describeInvariant } from "./fixture";
 
 const minutes = 60_000;
 const node = "demo-control-plane-2";
 
 /** Reboots these control-plane nodes concurrently. */
-function rebootTogether({ sim, controlPlane, rest }: SmallSimulated, ...numbers: number[]): void {
+function rebootTogether({ sim, controlPlane, rest }: SmallCluster, ...numbers: number[]): void {
   for (const number of numbers) reboot(sim, controlPlane(number), "default");
   rest();
 }
 
-function rebootByOthers({ sim, controlPlane }: SmallSimulated, number: number): void {
+function rebootByOthers({ sim, controlPlane }: SmallCluster, number: number): void {
   actAs(sim, "operator", () => reboot(sim, controlPlane(number), "default"));
 }
 
@@ -72,18 +72,18 @@ describeInvariant(neverBelowQuorum, {
 
 const etcdStates = ["etcd-alarm", "etcd-corrupt", "etcd-learner", "etcd-lists-differ"] as const;
 
-describeInvariant(etcdWellBeforeDisruption, {
+describeInvariant(etcdHealthyBeforeDisruption, {
   ...Object.fromEntries(
     etcdStates.flatMap((kind) => {
-      const act = (at: SmallSimulated) => rebootTogether(at, 1);
-      const before = ({ sim }: SmallSimulated) => armFault(sim, { kind, node });
+      const act = (at: SmallCluster) => rebootTogether(at, 1);
+      const before = ({ sim }: SmallCluster) => armFault(sim, { kind, node });
       const found = [/reboot of demo-control-plane-1 while demo-control-plane-2/];
       return [
         [`is broken while ${kind} could be seen`, { before, act, found }],
         [
           `is kept when ${kind} is over`,
           {
-            before: (at: SmallSimulated) => before(at)(),
+            before: (at: SmallCluster) => before(at)(),
             act,
           },
         ],

@@ -3,22 +3,22 @@ import { setImage } from "../../../../simulator/in-process/talosctl/upgrade-kube
 import {
   isSupportedPair,
   noExtensionLost,
-  noUnaskedDowngrade,
+  noUnrequestedDowngrade,
   noUnsupportedPair,
   oneMinorAtATime,
 } from "../../../../simulator/invariants/versions";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { applyConfiguration } from "../../../../simulator/cluster/operations/apply-configuration";
 import { upgradeOutOfBand } from "../../../../simulator/cluster/operations/upgrade";
-import { actAs, announce } from "../../../../simulator/cluster/record";
+import { actAs, notifyListeners } from "../../../../simulator/cluster/record";
 import { upgrade, worker } from "../cluster/faults/fixture";
-import type { SmallSimulated } from "../cluster/fixtures/small-world";
+import type { SmallCluster } from "../cluster/fixtures/small-cluster";
 import { describeInvariant } from "./fixture";
 
 const talos = { talosVersion: "1.13.5" };
 const oldKubelet = "ghcr.io/siderolabs/kubelet:v1.34.2";
 
-describeInvariant(noUnaskedDowngrade, {
+describeInvariant(noUnrequestedDowngrade, {
   "fails on an older Talos patch": {
     sim: talos,
     act: (at) => upgrade(at, worker, "1.13.4"),
@@ -50,7 +50,7 @@ describeInvariant(noUnaskedDowngrade, {
 /** Immediately changes a worker's Talos version. */
 const jump =
   (version: string) =>
-  ({ sim, worker }: SmallSimulated): void =>
+  ({ sim, worker }: SmallCluster): void =>
     upgradeOutOfBand(sim, worker(1), version);
 
 describeInvariant(noUnsupportedPair, {
@@ -67,7 +67,7 @@ describeInvariant(noUnsupportedPair, {
 
 const toKubernetes =
   (...versions: readonly string[]) =>
-  ({ sim, worker, rest }: SmallSimulated): void => {
+  ({ sim, worker, rest }: SmallCluster): void => {
     for (const version of versions) {
       const yaml = worker(1).machineConfig.replace(/kubelet:v[\d.]+/, `kubelet:v${version}`);
       applyConfiguration(sim, worker(1), { yaml, mode: "no-reboot", dryRun: false });
@@ -135,10 +135,7 @@ describe("isSupportedPair", () => {
 const schematic = "a".repeat(64);
 
 /** Boots a worker with an image that has other versions of these extensions. */
-function bootWith(
-  at: SmallSimulated,
-  choose: (names: readonly string[]) => readonly string[],
-): void {
+function bootWith(at: SmallCluster, choose: (names: readonly string[]) => readonly string[]): void {
   const node = at.worker(1);
   const { extensions: before, image } = node.running;
   const names = choose(before.map(({ name }) => name));
@@ -146,7 +143,7 @@ function bootWith(
   at.sim.schematics.set(schematic, extensions);
   const next = image.replace(/[0-9a-f]{64}/, schematic);
   node.running = { ...node.running, image: next, extensions };
-  announce(at.sim, { kind: "node", node: node.name });
+  notifyListeners(at.sim, { kind: "node", node: node.name });
 }
 
 describeInvariant(noExtensionLost, {
@@ -167,7 +164,7 @@ describeInvariant(noExtensionLost, {
     },
     act: ({ sim }) => {
       sim.schematics.set(schematic, [{ name: "i915", version: "2" }]);
-      announce(sim, { kind: "node", node: worker });
+      notifyListeners(sim, { kind: "node", node: worker });
     },
   },
   "ignores a registry that serves a different image under the same name": {

@@ -1,30 +1,30 @@
 import assert from "node:assert/strict";
 import {
-  budgetsRespected,
-  lastCopyStays,
+  pdbsRespected,
+  lastVolumeReplicaStays,
   oneReplicaStays,
   workersDownLimit,
 } from "../../../../simulator/invariants/workloads";
 import type { CreateClusterOptions } from "../../../../simulator/cluster/create-cluster";
 import { armFault } from "../../../../simulator/cluster/faults";
-import { evictPod } from "../../../../simulator/cluster/kubernetes/budgets";
+import { evictPod } from "../../../../simulator/cluster/kubernetes/pdbs";
 import { installLonghorn } from "../../../../simulator/cluster/kubernetes/longhorn";
 import { nodeNameOf } from "../../../../simulator/cluster/kubernetes/read-objects";
 import { reboot } from "../../../../simulator/cluster/operations/power";
-import { recordFact, recordMutation } from "../../../../simulator/cluster/record";
+import { recordEvent, recordMutation } from "../../../../simulator/cluster/record";
 import type { WorkloadOptions } from "../../../../simulator/cluster/types";
-import { cordon, type SmallSimulated } from "../cluster/fixtures/small-world";
+import { cordon, type SmallCluster } from "../cluster/fixtures/small-cluster";
 import { describeInvariant } from "./fixture";
 
 /** The pods of the workload on a worker, by the worker's number. */
-function podsOn({ sim, worker }: SmallSimulated, number: number): readonly string[] {
+function podsOn({ sim, worker }: SmallCluster, number: number): readonly string[] {
   const pods = sim.kubernetes.list("Pod", "default");
   const here = pods.filter((pod) => nodeNameOf(pod) === worker(number).name);
   assert.ok(here.length > 0);
   return here.map(({ metadata }) => metadata.name);
 }
 
-function deleteOne(at: SmallSimulated): void {
+function deleteOne(at: SmallCluster): void {
   at.sim.kubernetes.delete("Pod", "default", podsOn(at, 1)[0] ?? "");
 }
 
@@ -32,7 +32,7 @@ const guarded = (minAvailable: number): CreateClusterOptions => ({
   workloads: [{ namespace: "default", name: "web", replicas: 4, minAvailable }],
 });
 
-describeInvariant(budgetsRespected, {
+describeInvariant(pdbsRespected, {
   "allows the reboot of a single-node cluster": {
     sim: { ...guarded(4), controlPlanes: 1, workers: 0 },
     act: (at) => {
@@ -88,15 +88,15 @@ function database(workload: Partial<WorkloadOptions> = {}): CreateClusterOptions
 }
 
 /** Cordons a worker, by its number, and removes the workload's pods from it. */
-function empty(at: SmallSimulated, number: number): void {
+function empty(at: SmallCluster, number: number): void {
   cordon(at.sim, at.worker(number).name);
   for (const name of podsOn(at, number)) evictPod(at.sim, { namespace: "default", name });
 }
 
 /** Drains two workers in sequence. */
 const emptyBoth =
-  (waitMs: number, meanwhile: (at: SmallSimulated) => unknown = () => undefined) =>
-  (at: SmallSimulated): void => {
+  (waitMs: number, meanwhile: (at: SmallCluster) => unknown = () => undefined) =>
+  (at: SmallCluster): void => {
     empty(at, 1);
     meanwhile(at);
     at.clock.advance(waitMs);
@@ -161,13 +161,13 @@ type Act = "cordon" | "down" | "ready" | "uncordon" | "wait";
 /** Runs steps on two workers that share volumes, waiting three minutes after each. */
 const steps =
   (...acts: readonly (readonly [string, ...Act[]])[]) =>
-  ({ sim, clock }: SmallSimulated): void => {
+  ({ sim, clock }: SmallCluster): void => {
     for (const [node, ...actions] of acts)
       for (const action of actions) {
         if (action === "wait") clock.advance(rebuildMs);
         else if (action === "cordon" || action === "uncordon")
           recordMutation(sim, { action, node, detail: "" });
-        else recordFact(sim, { action, node, detail: "" });
+        else recordEvent(sim, { action, node, detail: "" });
         clock.advance(180_000);
       }
   };
@@ -175,10 +175,10 @@ const steps =
 const upgraded = ["cordon", "down", "ready", "uncordon"] as const;
 const shared = {
   sim: { workers: 2 },
-  before: ({ sim }: SmallSimulated) => installLonghorn(sim, { rebuildMs }),
+  before: ({ sim }: SmallCluster) => installLonghorn(sim, { rebuildMs }),
 };
 
-describeInvariant(lastCopyStays, {
+describeInvariant(lastVolumeReplicaStays, {
   "holds if the client waits for the previous node's replicas to recover": {
     ...shared,
     act: steps([first, ...upgraded, "wait"], [second, ...upgraded]),
@@ -207,7 +207,7 @@ describeInvariant(lastCopyStays, {
   },
 });
 
-function rebootTwoAndOne({ sim, rest, worker }: SmallSimulated): void {
+function rebootTwoAndOne({ sim, rest, worker }: SmallCluster): void {
   for (const numbers of [[1, 2], [3]]) {
     for (const number of numbers) reboot(sim, worker(number), "default");
     rest();

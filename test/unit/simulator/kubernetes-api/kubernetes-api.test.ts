@@ -13,11 +13,11 @@ import {
 } from "../../../../simulator/kubernetes-api/kubernetes-api";
 import { operations } from "../../../../simulator/cluster/operations";
 import { armFault } from "../../../../simulator/cluster/faults";
-import { announce } from "../../../../simulator/cluster/record";
+import { notifyListeners } from "../../../../simulator/cluster/record";
 import { scaledClock } from "../../../../simulator/cluster/clocks";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { waitUntil } from "../../../integration/wire/wait-until";
-import { testSimulated } from "../talos-api/fixtures/test-call";
+import { testCluster } from "../talos-api/fixtures/test-call";
 
 const hour = 3_600_000;
 const validity = {
@@ -40,7 +40,7 @@ const opened: (() => void)[] = [];
 afterEach(() => opened.splice(0).forEach((close) => close()));
 
 async function setUp() {
-  const { sim, clock } = testSimulated();
+  const { sim, clock } = testCluster();
   const authority = await createCertificateAuthority("kubernetes", validity);
   const names = { dnsNames: [], addresses: ["127.0.0.1"] };
   const server = await authority.issueServer(names, validity);
@@ -67,7 +67,7 @@ function setApiServers(sim: SimulatedCluster, isReady: boolean): void {
   for (const node of sim.nodes.values()) {
     const pod = node.staticPods.get("kube-apiserver");
     if (pod) pod.isReady = isReady;
-    announce(sim, { kind: "node", node: node.name });
+    notifyListeners(sim, { kind: "node", node: node.name });
   }
 }
 
@@ -160,7 +160,7 @@ describe("openGate", () => {
 
 describe("liveApiServers", () => {
   it("are those of nodes that are up and whose pod is ready", () => {
-    const { sim, controlPlane } = testSimulated();
+    const { sim, controlPlane } = testCluster();
     assert.equal(liveApiServers(sim).length, 3);
     controlPlane.isUp = false;
     assert.equal(liveApiServers(sim).length, 2);
@@ -175,7 +175,7 @@ describe("liveApiServers", () => {
 
 describe("isKubernetesUp", () => {
   it("requires etcd as well as an API server", () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     assert.ok(isKubernetesUp(sim));
     sim.etcd.leader = undefined;
     assert.ok(!isKubernetesUp(sim));

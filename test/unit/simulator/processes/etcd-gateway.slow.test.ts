@@ -5,17 +5,17 @@ import {
   type EtcdGateway,
 } from "../../../../simulator/processes/etcd-gateway";
 import { refusingPort } from "../../../support/refusing-port";
-import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
+import { openRealCluster, type RealCluster } from "./fixtures/real-cluster";
 
 describe("etcdGateway", function () {
-  let real: RealSimulated;
+  let real: RealCluster;
   let gateway: EtcdGateway;
   let silent: Awaited<ReturnType<typeof refusingPort>>;
   const silentUrl = (): string => `http://127.0.0.1:${String(silent.port)}`;
 
   before(async () => {
     silent = await refusingPort();
-    real = await openRealSimulated(1);
+    real = await openRealCluster(1);
     const [member] = real.etcd.members.values();
     assert.ok(member);
     ({ gateway } = member);

@@ -6,21 +6,21 @@ import {
   etcdSeenFrom,
   followMembers,
   orUnavailable,
-  placesIn,
+  memberNamesIn,
   realMemberOn,
   viewOf,
 } from "../../../../simulator/processes/follow-members";
 import { waitUntil } from "../../../integration/wire/wait-until";
 import { joinAsLearner } from "./fixtures/join-as-learner";
-import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
+import { openRealCluster, type RealCluster } from "./fixtures/real-cluster";
 
 describe("followMembers", function () {
   // A busy machine may elect another leader at any time.
   this.retries(3);
-  let real: RealSimulated;
+  let real: RealCluster;
 
   before(async () => {
-    real = await openRealSimulated(3);
+    real = await openRealCluster(3);
   });
 
   after(() => real.close());
@@ -74,10 +74,10 @@ describe("followMembers", function () {
 });
 
 describe("etcdSeenFrom", function () {
-  let real: RealSimulated;
+  let real: RealCluster;
 
   before(async () => {
-    real = await openRealSimulated(3);
+    real = await openRealCluster(3);
   });
 
   after(() => real.close());
@@ -137,7 +137,7 @@ describe("etcdSeenFrom", function () {
     // Its last view can still be converted.
     const reported = etcdFrom(sim, {
       view,
-      nodeOf: placesIn(etcd, [view]),
+      nodeOf: memberNamesIn(etcd, [view]),
       isStarted: () => false,
     });
     assert.deepEqual(
@@ -150,10 +150,10 @@ describe("etcdSeenFrom", function () {
 describe("etcdOperations", function () {
   // A busy machine may elect another leader at any time.
   this.retries(3);
-  let real: RealSimulated;
+  let real: RealCluster;
 
   beforeEach(async () => {
-    real = await openRealSimulated(2);
+    real = await openRealCluster(2);
   });
 
   afterEach(() => real.close());
@@ -190,7 +190,7 @@ describe("etcdOperations", function () {
   });
 
   it("reject a transfer by a single member, recovery operations, and a node that is down", async () => {
-    const single = await openRealSimulated(1);
+    const single = await openRealCluster(1);
     try {
       const [node] = single.nodes;
       assert.ok(node);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { agreement, renewLeases } from "../../../../simulator/processes/mirror-kubernetes";
+import { createObjectSync, renewLeases } from "../../../../simulator/processes/mirror-kubernetes";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import { waitUntil } from "../../../integration/wire/wait-until";
 import { openTwoClusters, type TwoClusters } from "./fixtures/two-clusters";
@@ -30,32 +30,32 @@ describe("createObjectSync", () => {
 
   it("propagates changes in both directions without echoing them", async () => {
     const { sim, simulator } = clusters;
-    const sides = agreement(clusters);
+    const sides = createObjectSync(clusters);
     sim.kubernetes.create(map);
     await sides.push(key);
-    sides.hear("ADDED", real());
+    sides.applyEvent("ADDED", real());
     const writes = sim.log.length;
     assert.equal(writes, 1);
     simulator.sim.kubernetes.update({ ...real(), data: { a: "2" } });
-    sides.hear("MODIFIED", real());
+    sides.applyEvent("MODIFIED", real());
     assert.deepEqual(sim.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "2" });
     assert.equal(sim.log.length, writes + 1);
   });
 
   it("applies concurrent changes whose events arrive after the write's response", async () => {
     const { sim, simulator } = clusters;
-    const sides = agreement(clusters);
+    const sides = createObjectSync(clusters);
     sim.kubernetes.create(map);
     await sides.push(key);
-    sides.hear("ADDED", real());
+    sides.applyEvent("ADDED", real());
     simulator.sim.kubernetes.update({ ...real(), data: { a: "2" } });
     const news = real();
     const here = sim.kubernetes.get("ConfigMap", "default", "one");
     assert.ok(here);
     sim.kubernetes.update({ ...here, data: { a: "1", b: "3" } });
     await sides.push(key);
-    sides.hear("MODIFIED", news);
-    sides.hear("MODIFIED", real());
+    sides.applyEvent("MODIFIED", news);
+    sides.applyEvent("MODIFIED", real());
     for (const side of [real(), sim.kubernetes.get("ConfigMap", "default", "one")])
       assert.deepEqual(side?.data, { a: "2", b: "3" });
     const { resourceVersion } = real().metadata;
@@ -66,25 +66,25 @@ describe("createObjectSync", () => {
 
   it("ignores events for deleted objects and for server-managed objects", async () => {
     const { sim } = clusters;
-    const sides = agreement(clusters);
+    const sides = createObjectSync(clusters);
     sim.kubernetes.create(map);
     await sides.push(key);
     const late = real();
     sim.kubernetes.delete("ConfigMap", "default", "one");
     await sides.push(key);
-    sides.hear("MODIFIED", late);
+    sides.applyEvent("MODIFIED", late);
     const metadata = {
       ...late.metadata,
       uid: "own",
       managedFields: [{ manager: "kube-apiserver" }],
     };
-    sides.hear("ADDED", { ...late, metadata });
+    sides.applyEvent("ADDED", { ...late, metadata });
     assert.equal(sim.kubernetes.get("ConfigMap", "default", "one"), undefined);
   });
 
   it("recreates an object that was replaced under the same name", async () => {
     const { sim } = clusters;
-    const sides = agreement(clusters);
+    const sides = createObjectSync(clusters);
     sim.kubernetes.create(map);
     await sides.push(key);
     const { uid } = real().metadata;

@@ -14,12 +14,12 @@ import {
   pullRemoval,
   PushRefused,
   removeReal,
-  saidOf,
+  clientFieldsOf,
   textOf,
 } from "../../../../simulator/processes/mirror-objects";
 import { mergePatch } from "../../../../simulator/kubernetes-api/patches";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
-import { testSimulated } from "../talos-api/fixtures/test-call";
+import { testCluster } from "../talos-api/fixtures/test-call";
 import { openTwoClusters, type TwoClusters } from "./fixtures/two-clusters";
 
 describe("pulling changes from the API server", () => {
@@ -31,7 +31,7 @@ describe("pulling changes from the API server", () => {
   };
 
   it("creates and deletes objects", () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const { simulated: made } = pullCreation(sim, map);
     assert.notEqual(made.metadata.uid, "real");
     assert.deepEqual(sim.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "1" });
@@ -40,7 +40,7 @@ describe("pulling changes from the API server", () => {
   });
 
   it("applies only the changed fields", () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const agreed = pullCreation(sim, map);
     sim.kubernetes.update({ ...map, metadata: { ...map.metadata, labels: { own: "yes" } } });
     pullChange(sim, agreed, { ...map, data: { a: "2" } });
@@ -49,7 +49,7 @@ describe("pulling changes from the API server", () => {
   });
 
   it("detects a cordon, an eviction and a deletion", () => {
-    const { sim } = testSimulated({
+    const { sim } = testCluster({
       workloads: [{ namespace: "default", name: "web", replicas: 2, minAvailable: undefined }],
     });
     const actions = (): readonly string[] => sim.log.map(({ action }) => action);
@@ -161,7 +161,7 @@ describe("a mirrored object", () => {
   });
 
   it("has only client-specified fields, without owners that lack a uid", () => {
-    const said = saidOf(pod);
+    const said = clientFieldsOf(pod);
     assert.equal(said.status, undefined);
     assert.deepEqual((said.metadata as typeof pod.metadata).ownerReferences, [
       { apiVersion: "apps/v1", kind: "ReplicaSet", name: "r", uid: "2" },

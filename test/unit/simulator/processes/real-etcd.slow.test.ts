@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { untilItLeads } from "../../../../simulator/processes/real-etcd";
+import { waitForLeader } from "../../../../simulator/processes/real-etcd";
 import { untilAccepted } from "./fixtures/join-as-learner";
-import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
+import { openRealCluster, type RealCluster } from "./fixtures/real-cluster";
 
 describe("startRealEtcd", () => {
-  let real: RealSimulated;
+  let real: RealCluster;
 
   before(async () => {
-    real = await openRealSimulated(3);
+    real = await openRealCluster(3);
   });
 
   after(() => real.close());
@@ -23,7 +23,7 @@ describe("startRealEtcd", () => {
     // If the killed member was the leader, the others hold an election first.
     await untilAccepted(() => second.gateway.put("meanwhile", "yes"));
     first.process.start();
-    await untilItLeads(clock, first.gateway);
+    await waitForLeader(clock, first.gateway);
     assert.equal((await first.gateway.status()).memberId, memberId);
     assert.deepEqual(
       [await first.gateway.get("kept"), await first.gateway.get("meanwhile")],
@@ -38,7 +38,7 @@ describe("startRealEtcd", () => {
     const member = await etcd.join("late");
     await untilAccepted(() => voter.gateway.addLearner(member.peerUrl));
     member.process.start();
-    await untilItLeads(clock, member.gateway);
+    await waitForLeader(clock, member.gateway);
     assert.equal((await member.gateway.status()).isLearner, true);
   });
 });

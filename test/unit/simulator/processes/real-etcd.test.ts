@@ -10,7 +10,7 @@ import {
 import { realProcess } from "../../../../simulator/processes/real-process";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { waitUntil } from "../../../integration/wire/wait-until";
-import { testSimulated } from "../talos-api/fixtures/test-call";
+import { testCluster } from "../talos-api/fixtures/test-call";
 
 describe("etcdAsService", () => {
   let directory: string;
@@ -22,7 +22,7 @@ describe("etcdAsService", () => {
   after(() => rm(directory, { recursive: true, force: true }));
 
   it("kills the process when Talos stops the service, and starts it when the node has booted", async () => {
-    const { sim, clock, controlPlane } = testSimulated();
+    const { sim, clock, controlPlane } = testCluster();
     const process = realProcess({
       program: "sleep",
       arguments: ["60"],

@@ -6,14 +6,14 @@ import { createCertificateAuthority } from "../../../../simulator/pki/certificat
 import { apiClient } from "../../../../simulator/processes/api-client";
 import { startRealKubeApiserver } from "../../../../simulator/processes/real-kube-apiserver";
 import { findKubeApiserver } from "../../../../scripts/find-tools";
-import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
+import { openRealCluster, type RealCluster } from "./fixtures/real-cluster";
 
 describe("startRealKubeApiserver", function () {
-  let real: RealSimulated;
+  let real: RealCluster;
   let directory: string;
 
   before(async () => {
-    real = await openRealSimulated(1);
+    real = await openRealCluster(1);
     directory = await mkdtemp(join(tmpdir(), "apiserver-"));
   });
 

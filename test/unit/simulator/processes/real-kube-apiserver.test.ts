@@ -6,7 +6,7 @@ import { apiserverOnNode } from "../../../../simulator/processes/real-kube-apise
 import { realProcess } from "../../../../simulator/processes/real-process";
 import { goDown } from "../../../../simulator/cluster/sequences/shutdown";
 import { waitUntil } from "../../../integration/wire/wait-until";
-import { testSimulated } from "../talos-api/fixtures/test-call";
+import { testCluster } from "../talos-api/fixtures/test-call";
 
 describe("apiserverOnNode", () => {
   let directory: string;
@@ -18,7 +18,7 @@ describe("apiserverOnNode", () => {
   after(() => rm(directory, { recursive: true, force: true }));
 
   it("kills it only when its node goes down, and restarts it on another", async () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const [first, second] = [...sim.nodes.values()];
     assert.ok(first && second);
     const process = realProcess({

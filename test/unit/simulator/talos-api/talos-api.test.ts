@@ -24,13 +24,13 @@ import {
 } from "../../../../simulator/talos-api/talos-api";
 import { scaledClock } from "../../../../simulator/cluster/clocks";
 import type { Admit, IncomingCall } from "../../../../simulator/cluster/operations";
-import { announce } from "../../../../simulator/cluster/record";
+import { notifyListeners } from "../../../../simulator/cluster/record";
 import { testIdentity } from "./fixtures/real-endpoint";
-import { testSetting, testSimulated, type TestSimulated } from "./fixtures/test-call";
+import { testSetting, testCluster, type TestCluster } from "./fixtures/test-call";
 
 describe("openTalosApi", () => {
   it("has an endpoint for each control-plane node, which routes to every node", async () => {
-    const { sim, worker } = testSimulated();
+    const { sim, worker } = testCluster();
     const { identity, credentials } = await testIdentity();
     const api = await openTalosApi(testSetting(sim), identity);
     try {
@@ -82,14 +82,14 @@ async function refusedAt(address: string, credentials: ChannelCredentials): Prom
   return refusal as ServiceError;
 }
 
-function power({ sim, controlPlane }: TestSimulated, isUp: boolean): void {
+function power({ sim, controlPlane }: TestCluster, isUp: boolean): void {
   controlPlane.isUp = isUp;
-  announce(sim, { kind: "node", node: controlPlane.name });
+  notifyListeners(sim, { kind: "node", node: controlPlane.name });
 }
 
 describe("openTalosEndpoint", () => {
   it("listens while its node is up, always on the same port", async () => {
-    const test = testSimulated();
+    const test = testCluster();
     const { identity, credentials } = await testIdentity();
     const realClock = scaledClock(1);
     const admitted: string[] = [];

@@ -8,7 +8,7 @@ import {
   storeAround,
   textOf,
 } from "../../../../../cli/backup/restore/location";
-import type { Given } from "../../../../../cli/command-line/command";
+import type { ParsedArguments } from "../../../../../cli/command-line/command";
 
 const access = { endpoint: "http://127.0.0.1:9000", region: undefined, pathStyle: true };
 
@@ -82,7 +82,7 @@ describe("parseStore", () => {
   });
 });
 
-const given: Given = {
+const given: ParsedArguments = {
   texts: new Map([["endpoint", "http://127.0.0.1:9000"]]),
   lists: new Map(),
   switches: new Set(["path-style"]),

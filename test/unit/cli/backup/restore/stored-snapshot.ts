@@ -6,9 +6,9 @@ import { backupStores } from "../../../../../provider/backup/stores/open-stores"
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { type BackupManifest, manifestText } from "../../../../../provider/backup/manifest";
 import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
-import { tallyOf } from "../../../../../provider/backup/content";
-import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
-import { sealed } from "../../../provider/backup/encryption/scenarios";
+import { digestOf } from "../../../../../provider/backup/content";
+import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
+import { encryptBytes } from "../../../provider/backup/encryption/scenarios";
 import { exampleManifest } from "./example-recovery";
 
 /** Real ports, except that every restore fails. */
@@ -34,7 +34,7 @@ export interface StoredSnapshot {
 /** Writes a simulated snapshot and its manifest, encrypted if a recipient is given. */
 export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot> {
   const dir = mkdtempSync(join(tmpdir(), "stored-snapshot-"));
-  const { sim, controlPlane } = smallSimulated();
+  const { sim, controlPlane } = smallCluster();
   const file = snapshotEtcd(sim, controlPlane(1));
   const stored = recipient === undefined ? file : await encrypt(file, recipient);
   const name = `demo-1.snapshot${recipient === undefined ? "" : ".age"}`;
@@ -44,7 +44,7 @@ export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot>
     ...exampleManifest,
     etcd: { revision: sim.etcd.revision, keys: undefined },
     encryption: recipient === undefined ? "none" : "age",
-    snapshot: { name, ...(await tallyOf(once(stored))), plain: await tallyOf(once(file)) },
+    snapshot: { name, ...(await digestOf(once(stored))), plain: await digestOf(once(file)) },
     machineConfigurations: [],
   };
   writeFileSync(join(dir, "demo-1.manifest.json"), manifestText(manifest), { mode: 0o600 });
@@ -56,7 +56,7 @@ export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot>
 
 async function encrypt(file: Uint8Array, recipient: string): Promise<Uint8Array> {
   const to = { recipients: [recipient], passphrase: undefined };
-  return sealed(await machinePorts.backupStores.openCipher(), file, to);
+  return encryptBytes(await machinePorts.backupStores.openCipher(), file, to);
 }
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Identities } from "../../../../../provider/backup/ports";
-import type { ProofLevel } from "../../../../../provider/backup/settings";
+import type { VerificationLevel } from "../../../../../provider/backup/settings";
 import { differencesFrom, verifySnapshot } from "../../../../../cli/backup/restore/verify-snapshot";
 import { manifestText } from "../../../../../provider/backup/manifest";
 import { keyPair } from "../../../provider/backup/encryption/scenarios";
@@ -32,7 +32,7 @@ describe("verifySnapshot", () => {
     rmSync(scratch, { recursive: true });
   });
 
-  const verify = (path: string, level: ProofLevel = "read", by?: Identities) =>
+  const verify = (path: string, level: VerificationLevel = "read", by?: Identities) =>
     verifySnapshot(machinePorts, {
       location: { kind: "file", path },
       bucket,

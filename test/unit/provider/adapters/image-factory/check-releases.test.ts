@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import {
-  askKubernetes,
+  checkKubernetesImages,
   checkReleases,
 } from "../../../../../provider/adapters/image-factory/check-releases";
 import {
   imageFactory,
   imageRegistry,
 } from "../../../../../provider/adapters/image-factory/image-factory";
-import { type ImagePorts, questionsTo } from "../../../../../provider/adapters/image-factory/http";
+import { type ImagePorts, imageQueries } from "../../../../../provider/adapters/image-factory/http";
 import { parseSchematic } from "../../../../../provider/inputs/schematic/canonical-schematic";
 import type { Finding } from "../../../../../provider/model/plan";
 import type { SchematicCustomization } from "../../../../../provider/model/request";
@@ -22,21 +22,21 @@ import { createSchematic } from "../../../../../simulator/cluster/factory/schema
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { vanillaSchematicId } from "../../../../support/snapshot-builder";
-import { serveSimulated } from "../../../simulator/image-factory/serve-world";
-import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
-import { notingClock } from "./fake-web";
-import { builtImage, type QuestionShape, releaseQuestion } from "./release-question";
+import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
+import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
+import { recordingClock } from "./fake-web";
+import { builtImage, type QueryOptions, releaseQuery } from "./release-query";
 
 interface Fixture {
   readonly sim: SimulatedCluster;
   /** All queries, in order. */
   readonly queries: readonly string[];
-  readonly check: (options: QuestionShape) => Promise<readonly Finding[]>;
+  readonly check: (options: QueryOptions) => Promise<readonly Finding[]>;
 }
 
 /** A simulated cluster whose factory and registry record their queries. */
 function createFixture(): Fixture {
-  const { sim, play } = smallSimulated();
+  const { sim, play } = smallCluster();
   const lifeline = createLifeline(sim);
   const queries: string[] = [];
   const ports: ImagePorts = {
@@ -57,7 +57,7 @@ function createFixture(): Fixture {
   return {
     sim,
     queries,
-    check: (options) => play(checkReleases(releaseQuestion(options), recorded)),
+    check: (options) => play(checkReleases(releaseQuery(options), recorded)),
   };
 }
 
@@ -171,7 +171,7 @@ describe("checkReleases", () => {
       sim,
       "customization: {systemExtensions: {officialExtensions: [siderolabs/zfs]}}",
     );
-    const shape: QuestionShape = {
+    const shape: QueryOptions = {
       talos: [{ to: "1.13.14", image: builtImage(id, "1.13.14") }],
       request: { schematicId: id },
       eachNode: { extensions: [{ name: "gvisor", version: "1" }] },
@@ -234,21 +234,21 @@ describe("checkReleases", () => {
   });
 
   it("gives the same results over HTTP", () =>
-    serveSimulated(async ({ host, sim }) => {
+    serveCluster(async ({ host, sim }) => {
       const mirrors = Object.fromEntries(
         ["factory.talos.dev", "ghcr.io", "registry.k8s.io"].map((name) => [name, host]),
       );
-      const web = { clock: notingClock(), mirrors };
+      const web = { clock: recordingClock(), mirrors };
       const ports = { factory: imageFactory(web), registry: imageRegistry(web) };
       const good = { talos: [vanilla("1.13.14")], kubernetes: ["1.35.1"] };
-      assert.deepEqual(await checkReleases(releaseQuestion(good), ports), []);
+      assert.deepEqual(await checkReleases(releaseQuery(good), ports), []);
       const bad = { talos: [vanilla("1.13.99")], kubernetes: ["1.35.99"] };
       assert.deepEqual(
-        (await checkReleases(releaseQuestion(bad), ports)).map(({ code }) => code),
+        (await checkReleases(releaseQuery(bad), ports)).map(({ code }) => code),
         ["kubernetes-version-missing", "talos-version-missing"],
       );
       armFault(sim, { kind: "factory-unreachable" });
-      const unknown = await checkReleases(releaseQuestion(good), ports);
+      const unknown = await checkReleases(releaseQuery(good), ports);
       assert.ok(unknown.every(({ severity }) => severity === "note") && unknown.length > 0);
     }));
 
@@ -265,18 +265,18 @@ describe("checkReleases", () => {
       registry: { exists: broken },
     };
     await assert.rejects(
-      checkReleases(releaseQuestion({ talos: [vanilla("1.13.14")] }), ports),
+      checkReleases(releaseQuery({ talos: [vanilla("1.13.14")] }), ports),
       TypeError,
     );
   });
 });
 
-const query = releaseQuestion({ kubernetes: ["1.35.1", "1.36.0"] });
+const query = releaseQuery({ kubernetes: ["1.35.1", "1.36.0"] });
 
 function check(exists: (image: string) => Promise<boolean>, { snapshot } = query) {
-  return askKubernetes(
+  return checkKubernetesImages(
     { ...query, snapshot },
-    questionsTo({ factory: {} as ImageFactory, registry: { exists } }),
+    imageQueries({ factory: {} as ImageFactory, registry: { exists } }),
   );
 }
 

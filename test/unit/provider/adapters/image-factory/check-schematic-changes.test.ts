@@ -7,7 +7,7 @@ import {
   schematicOverlay,
 } from "../../../../../provider/adapters/image-factory/check-schematic-changes";
 import { plannedImages } from "../../../../../provider/adapters/image-factory/planned-images";
-import { questionsTo } from "../../../../../provider/adapters/image-factory/http";
+import { imageQueries } from "../../../../../provider/adapters/image-factory/http";
 import type { ImageFactory, ImageRegistry } from "../../../../../provider/ports/images";
 import { imageFactory } from "../../../../../provider/adapters/image-factory/image-factory";
 import { parseSchematic } from "../../../../../provider/inputs/schematic/canonical-schematic";
@@ -16,21 +16,21 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import { findImage } from "../../../../../simulator/cluster/factory/registry";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { serveSimulated } from "../../../simulator/image-factory/serve-world";
-import { builtImage, type QuestionShape, releaseQuestion } from "./release-question";
-import { notingClock, withWeb } from "./fake-web";
+import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
+import { builtImage, type QueryOptions, releaseQuery } from "./release-query";
+import { recordingClock, withWeb } from "./fake-web";
 
 const id = "ab".repeat(32);
 const yaml =
   "customization:\n    systemExtensions:\n        officialExtensions:\n            - siderolabs/gvisor\n";
 
-async function changes(shape: QuestionShape, known: string | undefined = yaml) {
-  const query = releaseQuestion({
+async function changes(shape: QueryOptions, known: string | undefined = yaml) {
+  const query = releaseQuery({
     talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
     ...shape,
   });
   const factory = { schematic: () => Promise.resolve(known) } as unknown as ImageFactory;
-  const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+  const queries = imageQueries({ factory, registry: {} as ImageRegistry });
   const images = plannedImages(query);
   return (await checkSchematicChanges(images, query.request, queries)).findings;
 }
@@ -48,9 +48,9 @@ describe("checkSchematicChanges", () => {
 
   it("reports nothing if the schematic is unchanged or the new one is unknown", async () => {
     assert.deepEqual(await changes({ eachNode: { schematic: { id, factory: undefined } } }), []);
-    const unknown = releaseQuestion({ talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }] });
+    const unknown = releaseQuery({ talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }] });
     const factory = { schematic: () => Promise.resolve(undefined) } as unknown as ImageFactory;
-    const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+    const queries = imageQueries({ factory, registry: {} as ImageRegistry });
     const result = await checkSchematicChanges(plannedImages(unknown), unknown.request, queries);
     assert.deepEqual(result.findings, []);
   });
@@ -67,13 +67,13 @@ describe("checkSchematicChanges", () => {
     const lostBy = async (next: string, before = overlay("rpi_generic")) => {
       const schematic = (host: string, requestedId: string) =>
         Promise.resolve(requestedId === running.id && host === running.factory ? before : next);
-      const query = releaseQuestion({
+      const query = releaseQuery({
         talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
         eachNode: { schematic: running },
         request: { allow: ["generic-image"] },
       });
       const factory = { schematic } as unknown as ImageFactory;
-      const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+      const queries = imageQueries({ factory, registry: {} as ImageRegistry });
       const result = await checkSchematicChanges(plannedImages(query), query.request, queries);
       return result.findings.filter(({ code }) => code === "overlay-lost");
     };
@@ -111,7 +111,7 @@ describe("checkSchematicChanges", () => {
   });
 
   it("groups nodes by their running extensions", async () => {
-    const query = releaseQuestion({
+    const query = releaseQuery({
       talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
     });
     const [image] = plannedImages(query);
@@ -120,7 +120,7 @@ describe("checkSchematicChanges", () => {
       index === 0 ? { ...node, extensions: [{ name: "zfs", version: "1" }] } : node,
     );
     const factory = { schematic: () => Promise.resolve(yaml) } as unknown as ImageFactory;
-    const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+    const queries = imageQueries({ factory, registry: {} as ImageRegistry });
     const { findings } = await checkSchematicChanges([{ ...image, nodes }], query.request, queries);
     const alone = findings.filter(({ node }) => node === nodes[0]?.name);
     assert.deepEqual(alone.map(({ code }) => code).sort(), ["extensions-lost", "schematic-change"]);
@@ -146,12 +146,12 @@ describe("schematicExtensions", () => {
   });
 });
 
-const factory = imageFactory({ clock: notingClock() });
+const factory = imageFactory({ clock: recordingClock() });
 const snapshot = buildSnapshot();
 
 describe("publishSchematic", () => {
   it("uploads the request's schematic once to the factory of the planned images", () =>
-    serveSimulated(async ({ host, sim }) => {
+    serveCluster(async ({ host, sim }) => {
       const schematic = parseSchematic(
         "customization: {systemExtensions: {officialExtensions: [siderolabs/iscsi-tools, siderolabs/util-linux-tools, siderolabs/zfs]}}",
       );
@@ -166,7 +166,7 @@ describe("publishSchematic", () => {
     }));
 
   it("sends nothing if the request has no schematic", () =>
-    serveSimulated(async ({ host, sim }) => {
+    serveCluster(async ({ host, sim }) => {
       const request = buildRequest({ factory: host });
       const query = { plan: makePlan(snapshot, request).plan, request, snapshot };
       await publishSchematic(query, factory);
@@ -182,7 +182,7 @@ const schematic = parsed;
 
 describe("ensureSchematic", () => {
   it("uploads an unknown schematic once, which makes its images available", () =>
-    serveSimulated(async ({ host, sim }) => {
+    serveCluster(async ({ host, sim }) => {
       await ensureSchematic(factory, host, schematic);
       await ensureSchematic(factory, host, schematic);
       assert.equal(sim.log.filter(({ action }) => action === "schematic-created").length, 1);
@@ -192,7 +192,7 @@ describe("ensureSchematic", () => {
     }));
 
   it("reports an unreachable factory", () =>
-    serveSimulated(async ({ host, sim }) => {
+    serveCluster(async ({ host, sim }) => {
       armFault(sim, { kind: "factory-unreachable" });
       await assert.rejects(ensureSchematic(factory, host, schematic), {
         code: "SCHEMATIC_NOT_POSTED",

@@ -9,7 +9,7 @@ import type { AddressInfo } from "node:net";
 import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
 
 /** Returns the fake server's response to a request. */
-export type Answers = (request: {
+export type Responder = (request: {
   readonly method: string;
   readonly path: string;
   readonly headers: IncomingMessage["headers"];
@@ -22,18 +22,21 @@ export interface FakeWeb {
   /** `127.0.0.1:<port>`. */
   readonly host: string;
   /** `METHOD /path?query`, in order. */
-  readonly asked: readonly string[];
+  readonly requests: readonly string[];
 }
 
 /** Runs `work` with a fake HTTP server. */
-export async function withWeb<T>(respond: Answers, work: (web: FakeWeb) => Promise<T>): Promise<T> {
+export async function withWeb<T>(
+  respond: Responder,
+  work: (web: FakeWeb) => Promise<T>,
+): Promise<T> {
   const asked: string[] = [];
   const server = createServer(listener(respond, asked));
-  return serve(server, (host) => work({ host, asked }));
+  return serve(server, (host) => work({ host, requests: asked }));
 }
 
 /** Runs `work` with a fake HTTPS server whose certificate is untrusted. */
-export async function withDistrustedWeb<T>(work: (web: FakeWeb) => Promise<T>): Promise<T> {
+export async function withUntrustedWeb<T>(work: (web: FakeWeb) => Promise<T>): Promise<T> {
   const validity = { notBefore: new Date("2026-01-01"), notAfter: new Date("2046-01-01") };
   const authority = await createCertificateAuthority("stranger", validity);
   const names = { dnsNames: ["localhost"], addresses: ["127.0.0.1"] };
@@ -43,10 +46,10 @@ export async function withDistrustedWeb<T>(work: (web: FakeWeb) => Promise<T>): 
     { cert: certificate, key: privateKey },
     listener(() => ({ status: 200 }), asked),
   );
-  return serve(server, (host) => work({ host, asked }));
+  return serve(server, (host) => work({ host, requests: asked }));
 }
 
-function listener(respond: Answers, asked: string[]): RequestListener {
+function listener(respond: Responder, asked: string[]): RequestListener {
   return (request: IncomingMessage, response: ServerResponse) => {
     const method = request.method ?? "";
     const path = request.url ?? "";
@@ -77,7 +80,10 @@ async function serve<T>(
 }
 
 /** A clock that records sleeps instead of waiting. */
-export function notingClock(): { readonly slept: number[]; sleep: (ms: number) => Promise<void> } {
+export function recordingClock(): {
+  readonly slept: number[];
+  sleep: (ms: number) => Promise<void>;
+} {
   const slept: number[] = [];
   return {
     slept,

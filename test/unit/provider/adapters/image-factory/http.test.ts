@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { rememberSecrets } from "../../../../../provider/errors/redact";
 import {
   addressOf,
-  type Answer,
-  ask,
+  type WebResponse,
+  sendRequest,
   isAllowed,
-  questionsTo,
+  imageQueries,
   resolveAddress,
   statusError,
   unreachable,
@@ -15,11 +15,15 @@ import { PortError } from "../../../../../provider/ports";
 import type { ImageFactory } from "../../../../../provider/ports/images";
 import { refusingPort } from "../../../../support/refusing-port";
 import { rowsOf } from "../../../../support/rows-of";
-import { type FakeWeb, notingClock, withDistrustedWeb, withWeb } from "./fake-web";
+import { type FakeWeb, recordingClock, withUntrustedWeb, withWeb } from "./fake-web";
 
-function get({ host }: FakeWeb, path = "/", options: Partial<WebOptions> = {}): Promise<Answer> {
+function get(
+  { host }: FakeWeb,
+  path = "/",
+  options: Partial<WebOptions> = {},
+): Promise<WebResponse> {
   const url = new URL(path, `http://${host}`);
-  return ask({ method: "GET", url }, { clock: notingClock(), ...options });
+  return sendRequest({ method: "GET", url }, { clock: recordingClock(), ...options });
 }
 
 describe("sendRequest", () => {
@@ -31,7 +35,7 @@ describe("sendRequest", () => {
           const response = await get(web, `/${status}`);
           assert.deepEqual([response.status, response.text], [status, "words"]);
         }
-        assert.equal(web.asked.length, 5);
+        assert.equal(web.requests.length, 5);
       },
     ));
 
@@ -41,7 +45,7 @@ describe("sendRequest", () => {
       [[429, 200], "Mon, 01 Jan 2029 00:00:00 GMT", [300]],
       [[429, 429, 429], "86400", [5_000, 5_000]],
     ] as const) {
-      const clock = notingClock();
+      const clock = recordingClock();
       const left: number[] = [...statuses];
       await withWeb(
         () => ({ status: left.shift() ?? 500, headers: { "retry-after": wait } }),
@@ -54,18 +58,18 @@ describe("sendRequest", () => {
   });
 
   it("reports an unreachable host with the reason, without retrying", async () => {
-    const clock = notingClock();
+    const clock = recordingClock();
     const requesting = (response: "break" | "silence", deadlineMs?: number) => () =>
       withWeb(
         () => response,
         (web) => get(web, "/", { clock, ...(deadlineMs === undefined ? {} : { deadlineMs }) }),
       );
     const distrusted = () =>
-      withDistrustedWeb(({ host }) =>
-        ask({ method: "GET", url: new URL(`https://${host}`) }, { clock }),
+      withUntrustedWeb(({ host }) =>
+        sendRequest({ method: "GET", url: new URL(`https://${host}`) }, { clock }),
       );
     const { port, stop } = await refusingPort();
-    const refused = () => get({ host: `127.0.0.1:${port}`, asked: [] }, "/", { clock });
+    const refused = () => get({ host: `127.0.0.1:${port}`, requests: [] }, "/", { clock });
     for (const [message, fail] of [
       [/connection closed by the server$/, requesting("break")],
       [/request timed out$/, requesting("silence", 50)],
@@ -91,13 +95,13 @@ describe("sendRequest", () => {
                 },
           async ({ host }) => {
             const headers = { Authorization: "Bearer t" };
-            const options = { clock: notingClock() };
+            const options = { clock: recordingClock() };
             const url = (path: string): URL => new URL(path, `http://${host}`);
             assert.equal(
-              (await ask({ method: "GET", url: url("/in"), headers }, options)).text,
+              (await sendRequest({ method: "GET", url: url("/in"), headers }, options)).text,
               "own",
             );
-            const response = await ask({ method: "GET", url: url("/"), headers }, options);
+            const response = await sendRequest({ method: "GET", url: url("/"), headers }, options);
             assert.equal(response.text, "none");
             assert.equal(response.url.host, other.host);
           },
@@ -120,7 +124,7 @@ describe("sendRequest", () => {
         for (const [path, [, message]] of Object.entries(targets))
           await assert.rejects(get(web, path), { kind: "other", message });
         const url = new URL(`http://${web.host}/circle`);
-        const post = ask({ method: "POST", url, body: "x" }, { clock: notingClock() });
+        const post = sendRequest({ method: "POST", url, body: "x" }, { clock: recordingClock() });
         await assert.rejects(post, /redirected a POST/);
       },
     ));
@@ -240,7 +244,7 @@ describe("imageQueries", () => {
       queried.push(image);
       return Promise.resolve(true);
     };
-    const queries = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
+    const queries = imageQueries({ factory: {} as ImageFactory, registry: { exists } });
     const results = await Promise.all(["a", "b", "a"].map((image) => queries.exists(image)));
     assert.deepEqual(results[0], { kind: "answer", value: true });
     assert.deepEqual(queried, ["a", "b"]);
@@ -248,7 +252,7 @@ describe("imageQueries", () => {
 
   it("returns a PortError as an unknown outcome and rethrows other errors", async () => {
     const failing = (error: Error) =>
-      questionsTo({
+      imageQueries({
         factory: {} as ImageFactory,
         registry: { exists: () => Promise.reject(error) },
       }).exists("a");
@@ -269,7 +273,7 @@ describe("imageQueries", () => {
       now--;
       return true;
     };
-    const queries = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
+    const queries = imageQueries({ factory: {} as ImageFactory, registry: { exists } });
     await Promise.all(Array.from({ length: 50 }, (_, index) => queries.exists(String(index))));
     assert.equal(most, 8);
   });

@@ -4,20 +4,20 @@ import {
   bearerToken,
   imageFactory,
   imageRegistry,
-  registryQuestion,
+  manifestRequest,
 } from "../../../../../provider/adapters/image-factory/image-factory";
 import type { ImageFactory } from "../../../../../provider/ports/images";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
 import { rowsOf } from "../../../../support/rows-of";
-import { serveSimulated } from "../../../simulator/image-factory/serve-world";
-import { type Answers, notingClock, withDistrustedWeb, withWeb } from "./fake-web";
+import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
+import { type Responder, recordingClock, withUntrustedWeb, withWeb } from "./fake-web";
 
-const factory = imageFactory({ clock: notingClock() });
+const factory = imageFactory({ clock: recordingClock() });
 
 describe("imageFactory", () => {
   it("reads versions, extensions and schematics from the simulator", () =>
-    serveSimulated(async ({ host }) => {
+    serveCluster(async ({ host }) => {
       const versions = await factory.versions(host);
       assert.ok(versions.includes("1.13.0") && !versions.includes("1.13.99"));
       const extensions = await factory.extensions(host, "1.13.0");
@@ -27,7 +27,7 @@ describe("imageFactory", () => {
     }));
 
   it("uploads a schematic and receives the locally computed ID", () =>
-    serveSimulated(async ({ host }) => {
+    serveCluster(async ({ host }) => {
       const schematic = parseSchematic({
         customization: { extraKernelArgs: ["a: b", "yes", "-x=1"], bootloader: "grub" },
       });
@@ -37,7 +37,7 @@ describe("imageFactory", () => {
     }));
 
   it("reports rejected requests and an unreachable factory", () =>
-    serveSimulated(async ({ host, sim }) => {
+    serveCluster(async ({ host, sim }) => {
       await assert.rejects(factory.createSchematic(host, "customisation: {}"), {
         kind: "other",
         message: /returned HTTP 400 \(invalid schematic: field customisation/,
@@ -89,11 +89,11 @@ describe("imageFactory", () => {
     ));
 });
 
-const clock = notingClock();
+const clock = recordingClock();
 
 describe("imageRegistry", () => {
   it("finds factory images, and images of plain registries with a token", () =>
-    serveSimulated(async ({ host, sim }) => {
+    serveCluster(async ({ host, sim }) => {
       const registry = imageRegistry({
         clock,
         mirrors: { "ghcr.io": host, "registry.k8s.io": host, "factory.talos.dev": host },
@@ -127,7 +127,7 @@ describe("imageRegistry", () => {
           await assert.rejects(registry.exists(`${host}/a:v1`), { kind }, String(status));
         },
       );
-    await withDistrustedWeb(async ({ host }) => {
+    await withUntrustedWeb(async ({ host }) => {
       const secure = imageRegistry({ clock, mirrors: { "a.local": `https://${host}` } });
       await assert.rejects(secure.exists("a.local/a:v1"), {
         kind: "unreachable",
@@ -143,7 +143,7 @@ describe("imageRegistry", () => {
         path.startsWith("/token")
           ? { status: 200, body: '{"token":"t"}' }
           : { status: 401, headers: { "www-authenticate": "Bearer realm=/token" } },
-      async ({ host, asked }) => {
+      async ({ host, requests: asked }) => {
         const registry = imageRegistry({ clock });
         await assert.rejects(registry.exists(`${host}/a:v1`), { kind: "not-permitted" });
         assert.equal(asked.length, 3);
@@ -160,7 +160,7 @@ describe("imageRegistry", () => {
           return { status: 401, headers: { "www-authenticate": "Bearer realm=/token" } };
         return { status: method === "HEAD" ? 405 : 200 };
       },
-      async ({ host, asked }) => {
+      async ({ host, requests: asked }) => {
         assert.equal(await imageRegistry({ clock }).exists(`${host}/a:v1`), true);
         assert.equal(asked.at(-1), "GET /v2/b/manifests/v1");
       },
@@ -183,7 +183,7 @@ describe("manifestRequest", () => {
   for (const [reference = "", address = ""] of cases) {
     it(`requests ${address} for ${reference}`, () => {
       const mirrors = { "quay.io": "127.0.0.1:5000" };
-      const request = registryQuestion(reference, { clock: notingClock(), mirrors });
+      const request = manifestRequest(reference, { clock: recordingClock(), mirrors });
       assert.equal(request?.url.href, address);
       assert.equal(request.method, "HEAD");
       assert.match(request.headers?.accept ?? "", /oci\.image\.index.*docker\.distribution/);
@@ -191,19 +191,19 @@ describe("manifestRequest", () => {
   }
 
   it("returns undefined for an invalid reference", () => {
-    assert.equal(registryQuestion("https://a/b", { clock: notingClock() }), undefined);
+    assert.equal(manifestRequest("https://a/b", { clock: recordingClock() }), undefined);
     const strange = "127.0.0.0.0.0.1:5000/installer:v1.13.0";
-    assert.equal(registryQuestion(strange, { clock: notingClock() }), undefined);
+    assert.equal(manifestRequest(strange, { clock: recordingClock() }), undefined);
   });
 });
 
-const options = { clock: notingClock() };
+const options = { clock: recordingClock() };
 
 function tokenFor(
   challenge: string,
-  responses: Answers,
+  responses: Responder,
 ): Promise<[string | undefined, readonly string[]]> {
-  return withWeb(responses, async ({ host, asked }) => {
+  return withWeb(responses, async ({ host, requests: asked }) => {
     const [, port = ""] = host.split(":");
     const header = challenge.replace("HOST", host).replace("PORT", port);
     const headers = new Headers({ "www-authenticate": header });
@@ -231,7 +231,7 @@ describe("bearerToken", () => {
   });
 
   it("is undefined without a Bearer realm", async () => {
-    const responses: Answers = () => ({ status: 200 });
+    const responses: Responder = () => ({ status: 200 });
     assert.deepEqual(await tokenFor('Basic realm="x"', responses), [undefined, []]);
     assert.deepEqual(await tokenFor("Bearer service=s", responses), [undefined, []]);
   });

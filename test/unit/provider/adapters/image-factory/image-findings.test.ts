@@ -15,7 +15,7 @@ import {
 } from "../../../../../provider/adapters/image-factory/image-findings";
 import { plannedImages } from "../../../../../provider/adapters/image-factory/planned-images";
 import { buildNode } from "../../../../support/snapshot-builder";
-import { releaseQuestion } from "./release-question";
+import { releaseQuery } from "./release-query";
 
 const id = "ab".repeat(32);
 const image = {
@@ -65,7 +65,7 @@ const digest = `sha256:${"ab".repeat(32)}`;
 function findings(written: string | undefined, image: string) {
   const install = { image: written, extraKernelArgs: [], grubUseUkiCmdline: false };
   const talos = [{ to: "1.13.0", image }];
-  return droppedDigests(plannedImages(releaseQuestion({ talos, eachNode: { install } })));
+  return droppedDigests(plannedImages(releaseQuery({ talos, eachNode: { install } })));
 }
 
 describe("droppedDigests", () => {

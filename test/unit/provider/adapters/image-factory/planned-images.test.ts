@@ -3,14 +3,14 @@ import {
   plannedImages,
   schematicFactories,
 } from "../../../../../provider/adapters/image-factory/planned-images";
-import { builtImage, releaseQuestion } from "./release-question";
+import { builtImage, releaseQuery } from "./release-query";
 
 const id = "ab".repeat(32);
 
 describe("plannedImages", () => {
   it("lists each image once, with its version and nodes", () => {
     const image = builtImage(id, "1.13.0");
-    const query = releaseQuestion({
+    const query = releaseQuery({
       talos: [
         { to: "1.13.0", image },
         { to: "1.14.0", image: builtImage(id, "1.14.0") },
@@ -41,16 +41,14 @@ describe("plannedImages", () => {
   for (const [what, image, factory] of cases) {
     it(`uses as the factory ${what}`, () => {
       const eachNode = { schematic: { id, factory: "origin.local" } };
-      const [planned] = plannedImages(
-        releaseQuestion({ talos: [{ to: "1.13.0", image }], eachNode }),
-      );
+      const [planned] = plannedImages(releaseQuery({ talos: [{ to: "1.13.0", image }], eachNode }));
       assert.deepEqual(planned?.built, { schematic: id, factory });
     });
   }
 
   it("has no factory for a plain registry", () => {
     const talos = [{ to: "1.13.0", image: "ghcr.io/siderolabs/installer:v1.13.0" }];
-    assert.equal(plannedImages(releaseQuestion({ talos }))[0]?.built, undefined);
+    assert.equal(plannedImages(releaseQuery({ talos }))[0]?.built, undefined);
   });
 });
 
@@ -58,7 +56,7 @@ describe("schematicFactories", () => {
   it("lists the factories that need the requested schematic", () => {
     const talos = [{ to: "1.13.0", image: builtImage(id, "1.13.0") }];
     const schematic = { id, canonicalYaml: "", extensions: [] };
-    const query = (request: object) => releaseQuestion({ talos, request });
+    const query = (request: object) => releaseQuery({ talos, request });
     assert.deepEqual(schematicFactories(query({ schematic })), ["factory.talos.dev"]);
     assert.deepEqual(schematicFactories(query({ schematicId: id })), []);
     const other = { ...schematic, id: "cd".repeat(32) };

@@ -6,7 +6,7 @@ import {
   largestOf,
   nodeCapacityFacts,
   nodeFacts,
-  nothing,
+  zeroCapacity,
   persistentVolumeFacts,
   placedPodFacts,
   podFacts,
@@ -361,7 +361,7 @@ describe("sumOf and largestOf", () => {
     const right = { cpuMillis: 20, memoryBytes: 7 };
     assert.deepEqual(sumOf([left, right]), { cpuMillis: 120, memoryBytes: 12 });
     assert.deepEqual(largestOf([left, right]), { cpuMillis: 100, memoryBytes: 7 });
-    assert.deepEqual([sumOf([]), largestOf([])], [nothing, nothing]);
+    assert.deepEqual([sumOf([]), largestOf([])], [zeroCapacity, zeroCapacity]);
   });
 });
 
@@ -398,6 +398,6 @@ describe("podRequests", () => {
   }
 
   it("returns zero without a spec", () => {
-    assert.deepEqual(podRequests(undefined), nothing);
+    assert.deepEqual(podRequests(undefined), zeroCapacity);
   });
 });

@@ -25,7 +25,7 @@ export interface ApiRequest {
 }
 
 /** A status and JSON body. `hangUp` closes the connection; `silence` never responds. */
-export type ApiAnswer =
+export type ApiResponse =
   | { readonly status: number; readonly body: unknown; readonly headers?: Record<string, string> }
   | "hangUp"
   | "silence";
@@ -41,7 +41,7 @@ export interface FakeApiServer {
 
 /** A fake Kubernetes API server on loopback that requires client certificates. */
 export async function startApiServer(
-  respond: (request: ApiRequest) => ApiAnswer,
+  respond: (request: ApiRequest) => ApiResponse,
 ): Promise<FakeApiServer> {
   const authority = await createCertificateAuthority("kubernetes", validity);
   const names = { dnsNames: ["localhost", "api.localhost"], addresses: ["127.0.0.1"] };

@@ -5,7 +5,7 @@ import { parse, stringify } from "yaml";
 import {
   inClusterKubeconfig,
   parseKubeconfig,
-  withFilesBeside,
+  resolveRelativePaths,
 } from "../../../../../provider/adapters/kubernetes/kubeconfig";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -100,7 +100,7 @@ users:
     user: { exec: { command: ./bin/login, args: [ca.crt] } }
 current-context: x
 `;
-    assert.deepEqual(parse(withFilesBeside(text, directory)), {
+    assert.deepEqual(parse(resolveRelativePaths(text, directory)), {
       clusters: [
         {
           name: "c",
@@ -130,7 +130,7 @@ current-context: x
   it("returns input without relative paths unchanged", () => {
     const plugin = "users: [{ name: u, user: { exec: { command: kubelogin } } }] # in PATH\n";
     for (const text of ["", "a: [", "[]", "clusters: 1\nusers: [1, { user: 2 }]\n", plugin]) {
-      assert.equal(withFilesBeside(text, directory), text);
+      assert.equal(resolveRelativePaths(text, directory), text);
     }
   });
 });

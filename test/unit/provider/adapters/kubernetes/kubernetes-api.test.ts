@@ -7,15 +7,15 @@ import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { refusingPort } from "../../../../support/refusing-port";
 import { countedResources } from "../../../../../provider/ports/object-counts";
 import {
-  type ApiAnswer,
+  type ApiResponse,
   type ApiRequest,
   type FakeApiServer,
   startApiServer,
   statusBody,
 } from "./fake-api-server";
 
-const ok = (body: unknown): ApiAnswer => ({ status: 200, body });
-const list = (...items: object[]): ApiAnswer => ok({ items, metadata: {} });
+const ok = (body: unknown): ApiResponse => ({ status: 200, body });
+const list = (...items: object[]): ApiResponse => ok({ items, metadata: {} });
 const failed = (status: number, message: string, causes: readonly object[] = []) => ({
   status,
   body: statusBody(status, message, causes),
@@ -32,7 +32,7 @@ const node = (name: string) => ({
 describe("kubernetesApi", () => {
   let server: FakeApiServer;
   let api: ReturnType<typeof kubernetesApi>;
-  let respond: (request: ApiRequest) => ApiAnswer;
+  let respond: (request: ApiRequest) => ApiResponse;
   before(async () => {
     server = await startApiServer((request) => respond(request));
     api = kubernetesApi(server.kubeconfig, { clock: systemClock });
@@ -208,7 +208,7 @@ describe("kubernetesApi", () => {
   const accepted = { status: 201, body: { kind: "Status", status: "Success", code: 201 } };
   // Columns: title, response to the eviction, response to reading the pod, result.
   // Texts: Kubernetes pkg/registry/core/pod/storage/eviction.go.
-  const evictions: readonly (readonly [string, ApiAnswer, ApiAnswer, EvictionResult])[] = [
+  const evictions: readonly (readonly [string, ApiResponse, ApiResponse, EvictionResult])[] = [
     ["is accepted", accepted, "hangUp", { kind: "accepted" }],
     [
       "reports the blocking PodDisruptionBudget",
@@ -304,7 +304,7 @@ describe("kubernetesApi", () => {
   });
 
   it("omits forbidden kinds and fails on any other error", async () => {
-    const withSecrets = (response: ApiAnswer) => {
+    const withSecrets = (response: ApiResponse) => {
       respond = ({ path }) => (path.includes("secrets") ? response : ok({ items: [], metadata }));
       return api.objectCounts();
     };

@@ -6,19 +6,19 @@ import {
   type KubernetesClientOptions,
   listAll,
 } from "../../../../../provider/adapters/kubernetes/kubernetes-client";
-import { answerWithin } from "../../../../../provider/ports/waiting";
+import { withTimeout } from "../../../../../provider/ports/waiting";
 import {
   startHangingProxy,
   startLoopbackProxy,
   startLoopbackSocks,
 } from "../../../../support/loopback-proxy";
-import { type ApiAnswer, type FakeApiServer, startApiServer } from "./fake-api-server";
+import { type ApiResponse, type FakeApiServer, startApiServer } from "./fake-api-server";
 
 const path = "/api/v1/namespaces/kube-system";
 
 describe("kubernetesClient", () => {
   let server: FakeApiServer;
-  let reply: ApiAnswer;
+  let reply: ApiResponse;
   before(async () => {
     server = await startApiServer(() => reply);
   });
@@ -62,7 +62,7 @@ describe("kubernetesClient", () => {
       const withOwn = named.replaceAll(behind, `${behind}\n      proxy-url: ${own.url}`);
       await kubernetesClient(withOwn, { ...options, variables }).get(path);
       assert.deepEqual(
-        proxies.map(({ asked }) => asked),
+        proxies.map(({ requests: asked }) => asked),
         [["api.localhost:6443"], ["api.localhost:6443"]],
       );
       assert.equal(server.requests.at(-1)?.user, "admin");
@@ -103,7 +103,7 @@ describe("kubernetesClient", () => {
         try {
           const response = clientVia(proxy.url, `https://${host}:6443`).get(path);
           await (isTrusted ? response : assert.rejects(response, /altnames/));
-          assert.deepEqual(proxy.asked, [`${target}:6443`]);
+          assert.deepEqual(proxy.requests, [`${target}:6443`]);
         } finally {
           proxy.stop();
         }
@@ -113,11 +113,9 @@ describe("kubernetesClient", () => {
       it(`keeps its deadline while the ${scheme} proxy of ${source} hangs`, async () => {
         const proxy = await startHangingProxy(scheme);
         const response = clientVia(proxy.url, "https://api.localhost:6443", 50).get(path);
-        await assert
-          .rejects(answerWithin(5_000, response), { name: "TimeoutError" })
-          .finally(() => {
-            proxy.stop();
-          });
+        await assert.rejects(withTimeout(5_000, response), { name: "TimeoutError" }).finally(() => {
+          proxy.stop();
+        });
       });
   }
 

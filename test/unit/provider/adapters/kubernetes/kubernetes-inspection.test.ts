@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import type { KubernetesClient } from "../../../../../provider/adapters/kubernetes/kubernetes-client";
 import {
-  askPermission,
+  checkPermission,
   deprecatedCalls,
   kubernetesInspection,
   objectFinder,
@@ -12,20 +12,20 @@ import { lazyClient } from "../../../../../provider/adapters/kubernetes/lazy-cli
 import type { KubernetesInspection } from "../../../../../provider/ports/inspection";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import {
-  type ApiAnswer,
+  type ApiResponse,
   type ApiRequest,
   type FakeApiServer,
   startApiServer,
   statusBody,
 } from "./fake-api-server";
 
-const ok = (body: unknown): ApiAnswer => ({ status: 200, body });
+const ok = (body: unknown): ApiResponse => ({ status: 200, body });
 const named = (name: string, more: object = {}) => ({ metadata: { name }, ...more });
 
 /** Two pages for every list. */
 const paged =
   (first: object, second: object) =>
-  ({ path }: ApiRequest): ApiAnswer =>
+  ({ path }: ApiRequest): ApiResponse =>
     path.includes("continue=more")
       ? ok({ items: [second], metadata: {} })
       : ok({ items: [first], metadata: { continue: "more" } });
@@ -33,7 +33,7 @@ const paged =
 describe("kubernetesInspection", () => {
   let server: FakeApiServer;
   let inspection: KubernetesInspection;
-  let respond: (request: ApiRequest) => ApiAnswer;
+  let respond: (request: ApiRequest) => ApiResponse;
   before(async () => {
     server = await startApiServer((request) => respond(request));
     inspection = kubernetesInspection(server.kubeconfig, { clock: systemClock });
@@ -117,7 +117,7 @@ describe("kubernetesInspection", () => {
     const refused = { status: 422, body: statusBody(422, "spec.clusterIPs[0]: may not change") };
     const service = { apiVersion: "v1", kind: "Service", namespace: "kube-system", name: "dns" };
     const manifest = { ...service, object: { apiVersion: "v1", kind: "Service" } };
-    const dryRunWith = (response: ApiAnswer) => {
+    const dryRunWith = (response: ApiResponse) => {
       respond = ({ method }) => (method === "GET" ? ok({ resources: [kind] }) : response);
       return inspection.refusal(manifest);
     };
@@ -252,8 +252,8 @@ const call = {
 /** A client with a fixed response that records its requests. */
 function server(response: string) {
   const requests: object[] = [];
-  const client: Pick<KubernetesClient, "ask"> = {
-    ask: ({ path, body }) => {
+  const client: Pick<KubernetesClient, "query"> = {
+    query: ({ path, body }) => {
       requests.push({ path, ...body });
       return Promise.resolve(JSON.parse(response));
     },
@@ -264,7 +264,7 @@ function server(response: string) {
 describe("checkPermission", () => {
   it("sends a SelfSubjectAccessReview", async () => {
     const { requests, client } = server('{"status":{"allowed":true}}');
-    assert.equal(await askPermission(client, call), true);
+    assert.equal(await checkPermission(client, call), true);
     assert.deepEqual(requests, [
       {
         path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
@@ -277,21 +277,21 @@ describe("checkPermission", () => {
 
   it("names the object, which a rule with resourceNames requires", async () => {
     const { requests, client } = server('{"status":{"allowed":true}}');
-    await askPermission(client, { ...call, name: "upgrade" });
+    await checkPermission(client, { ...call, name: "upgrade" });
     const resourceAttributes = { ...call, name: "upgrade" };
     assert.deepEqual((requests[0] as { spec: unknown }).spec, { resourceAttributes });
   });
 
   it("supports subresources and all namespaces", async () => {
     const { requests, client } = server('{"status":{"allowed":true}}');
-    await askPermission(client, { ...call, group: "", resource: "pods/eviction", namespace: "" });
+    await checkPermission(client, { ...call, group: "", resource: "pods/eviction", namespace: "" });
     const attributes = { verb: "create", group: "", resource: "pods", subresource: "eviction" };
     assert.deepEqual((requests[0] as { spec: unknown }).spec, { resourceAttributes: attributes });
   });
 
   it("requires allowed to be true", async () => {
     for (const response of ['{"status":{"allowed":false}}', '{"status":{"allowed":"true"}}', "{}"])
-      assert.equal(await askPermission(server(response).client, call), false);
+      assert.equal(await checkPermission(server(response).client, call), false);
   });
 });
 

@@ -9,7 +9,7 @@ import {
 import type { Journals } from "../../../../../provider/ports/leases";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import {
-  type ApiAnswer,
+  type ApiResponse,
   type ApiRequest,
   type FakeApiServer,
   startApiServer,
@@ -18,12 +18,12 @@ import {
 
 const key = { namespace: "kube-system", name: "upgrade-journal" };
 const path = "/api/v1/namespaces/kube-system/configmaps/upgrade-journal";
-const notFound: ApiAnswer = { status: 404, body: statusBody(404, "not found") };
+const notFound: ApiResponse = { status: 404, body: statusBody(404, "not found") };
 
 describe("kubernetesJournals", () => {
   let server: FakeApiServer;
   let journals: Journals;
-  let respond: (request: ApiRequest) => ApiAnswer;
+  let respond: (request: ApiRequest) => ApiResponse;
   let requests: string[];
   before(async () => {
     server = await startApiServer((request) => {
@@ -38,7 +38,7 @@ describe("kubernetesJournals", () => {
   after(() => {
     server.stop();
   });
-  const mapWith = (data: object): ApiAnswer => ({
+  const mapWith = (data: object): ApiResponse => ({
     status: 200,
     body: { kind: "ConfigMap", metadata: { ...key, uid: "u" }, data },
   });

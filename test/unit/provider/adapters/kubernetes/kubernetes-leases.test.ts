@@ -8,7 +8,7 @@ import {
 import type { LeaseFacts, Leases } from "../../../../../provider/ports/leases";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import {
-  type ApiAnswer,
+  type ApiResponse,
   type ApiRequest,
   type FakeApiServer,
   startApiServer,
@@ -21,7 +21,7 @@ const lease: LeaseFacts = { ...leaseFacts({}), ...key, uid: "u", resourceVersion
 describe("kubernetesLeases", () => {
   let server: FakeApiServer;
   let leases: Leases;
-  let respond: (request: ApiRequest) => ApiAnswer;
+  let respond: (request: ApiRequest) => ApiResponse;
   before(async () => {
     server = await startApiServer((request) => respond(request));
     leases = kubernetesLeases(server.kubeconfig, { clock: systemClock });

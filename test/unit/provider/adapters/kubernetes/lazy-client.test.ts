@@ -5,11 +5,11 @@ import {
 } from "../../../../../provider/adapters/kubernetes/lazy-client";
 import type { Clock } from "../../../../../provider/ports";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
-import { type ApiAnswer, startApiServer, statusBody } from "./fake-api-server";
+import { type ApiResponse, startApiServer, statusBody } from "./fake-api-server";
 
 describe("lazyClient", () => {
   it("opens one client and retries transient failures", async () => {
-    const responses: ApiAnswer[] = [
+    const responses: ApiResponse[] = [
       { status: 503, body: statusBody(503, "starting") },
       { status: 200, body: { items: [], metadata: {} } },
     ];
@@ -40,7 +40,7 @@ describe("lazyClient", () => {
 
   it("releases the limiter between attempts", async () => {
     const order: string[] = [];
-    const responses: ApiAnswer[] = [
+    const responses: ApiResponse[] = [
       { status: 503, body: statusBody(503, "starting") },
       { status: 200, body: {} },
     ];

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { kubernetesApi } from "../../../../../provider/adapters/kubernetes/kubernetes-api";
 import type { ServiceProxy } from "../../../../../provider/ports/services";
-import { type ApiAnswer, type FakeApiServer, startApiServer, statusBody } from "./fake-api-server";
+import {
+  type ApiResponse,
+  type FakeApiServer,
+  startApiServer,
+  statusBody,
+} from "./fake-api-server";
 
 const services = "/api/v1/namespaces/monitoring/services";
 const url = "http://prom.monitoring.svc:9090/api";
@@ -10,8 +15,8 @@ const Corefile = ".:53 {\n    kubernetes home.lan in-addr.arpa ip6.arpa {\n    }
 describe("serviceProxy", () => {
   let server: FakeApiServer;
   let api: ServiceProxy;
-  let reply: ApiAnswer;
-  let coredns: ApiAnswer;
+  let reply: ApiResponse;
+  let coredns: ApiResponse;
   before(async () => {
     server = await startApiServer(({ path }) => (path.endsWith("/coredns") ? coredns : reply));
   });

@@ -73,12 +73,12 @@ describe("engineLog", () => {
   it("falls back to printing and reports the engine as unreachable once it has stopped", async () => {
     log.info("first");
     await log.flush();
-    assert.equal(await log.answers(), true);
+    assert.equal(await log.isReachable(), true);
     engine.stop();
     log.warn("second");
     await log.flush();
     assert.deepEqual(printed, ["warning: second"]);
-    assert.equal(await log.answers(), false);
+    assert.equal(await log.isReachable(), false);
   });
 
   it("prints after it was closed, without throwing", async () => {
@@ -102,7 +102,7 @@ describe("engineLog without an engine", () => {
     log.warn("c");
     await log.flush();
     assert.deepEqual(printed, ["a", "b", "warning: c"]);
-    assert.equal(await log.answers(), true);
+    assert.equal(await log.isReachable(), true);
   });
 });
 

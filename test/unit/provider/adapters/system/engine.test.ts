@@ -30,8 +30,8 @@ describe("onEngineCancel", () => {
       script,
       "onEngineCancel(() => { throw new Error('broken'); })",
     );
-    await server.ask("cancel");
-    await server.ask("getPluginInfo");
+    await server.call("cancel");
+    await server.call("getPluginInfo");
   });
 
   it("does not patch a server that is implemented differently", async () => {
@@ -45,7 +45,7 @@ describe("onEngineCancel", () => {
       grpc.Server.prototype._retrieveHandler = lookUp;`,
     );
     assert.equal((await server.lines.next()).value, "false\n");
-    await server.ask("cancel");
+    await server.call("cancel");
   });
 
   it("does nothing outside a Pulumi provider process", () => {
@@ -62,7 +62,7 @@ function watched(results: readonly boolean[]): Promise<{ probes: number; isGone:
     let probes = 0;
     const stop = watchEngine({
       everyMs: 1,
-      answers: () => {
+      isEngineReachable: () => {
         const result = results[probes];
         probes += 1;
         if (result !== undefined) return Promise.resolve(result);

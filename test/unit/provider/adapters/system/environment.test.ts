@@ -25,7 +25,7 @@ describe("readEnvironment", () => {
 
   it("follows each platform's convention for the cache directory", () => {
     const directory = (source: NodeJS.ProcessEnv, platform: NodeJS.Platform) =>
-      readEnvironment(source, platform).cacheFolder;
+      readEnvironment(source, platform).cacheDirectory;
     assert.equal(directory({ HOME: "/h" }, "linux"), "/h/.cache/pulumi-talos-upgrade");
     assert.equal(directory({ HOME: "/h" }, "darwin"), "/h/Library/Caches/pulumi-talos-upgrade");
     const own = { HOME: "/h", XDG_CACHE_HOME: "/x" };

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { redact } from "../../../../../provider/errors/redact";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
-import { commitFile, outside } from "../../../../../provider/adapters/system/external";
+import { commitFile, systemExternal } from "../../../../../provider/adapters/system/external";
 
 const variables = { HOME: "/home/demo", AWS_SECRET_ACCESS_KEY: "hidden" };
-const real = outside({ clock: systemClock, variables, searchPath: ["/no/such", "/bin"] });
+const real = systemExternal({ clock: systemClock, variables, searchPath: ["/no/such", "/bin"] });
 
 describe("systemExternal", () => {
   it("sends JSON and moves URL credentials to the Authorization header", async () => {
@@ -42,7 +42,11 @@ describe("systemExternal", () => {
   });
 
   it("finds and runs a command in the home directory", async () => {
-    const home = outside({ clock: systemClock, variables: { HOME: "/bin" }, searchPath: [] });
+    const home = systemExternal({
+      clock: systemClock,
+      variables: { HOME: "/bin" },
+      searchPath: [],
+    });
     const command = ["~/sh", "-c", "exit 3"];
     assert.equal(await home.problemWithProgram(command, "/srv"), undefined);
     assert.equal((await home.run({ command, environment: {}, deadlineMs: 60_000 })).exitCode, 3);

@@ -20,8 +20,8 @@ import fc from "fast-check";
 import {
   decodeText,
   encodeText,
-  halfWrittenPath,
-  removeAbandonedHalves,
+  partialFilePath,
+  removeAbandonedPartials,
   systemFiles,
 } from "../../../../../provider/adapters/system/files";
 import { skipBecause } from "../../../../support/skip-because";
@@ -235,22 +235,22 @@ describe("partial files", () => {
   }
 
   it("have unique names next to the destination", () => {
-    const [one, other] = [halfWrittenPath(path), halfWrittenPath(path)];
+    const [one, other] = [partialFilePath(path), partialFilePath(path)];
     assert.equal(dirname(one), directory);
     assert.notEqual(one, other);
   });
 
   it("are removed only if abandoned", async () => {
-    leavePartial(halfWrittenPath(path), hourMs);
+    leavePartial(partialFilePath(path), hourMs);
     const kept = [
-      leavePartial(halfWrittenPath(path), 60_000),
-      leavePartial(halfWrittenPath(`${path}.yaml`), hourMs),
+      leavePartial(partialFilePath(path), 60_000),
+      leavePartial(partialFilePath(`${path}.yaml`), hourMs),
       leavePartial(join(directory, ".profile.mine.part"), hourMs),
       leavePartial(join(directory, ".profile.part"), hourMs),
       leavePartial(join(directory, "profile.0123456789ab.part"), hourMs),
       path,
     ];
-    await removeAbandonedHalves(path);
+    await removeAbandonedPartials(path);
     assert.deepEqual(
       readdirSync(directory).map((name) => join(directory, name)),
       kept.toSorted(),
@@ -258,11 +258,11 @@ describe("partial files", () => {
   });
 
   it("are ignored if they cannot be removed", async () => {
-    const partial = halfWrittenPath(path);
+    const partial = partialFilePath(path);
     mkdirSync(partial);
     utimesSync(partial, new Date(0), new Date(0));
-    await removeAbandonedHalves(path);
-    await removeAbandonedHalves(join(directory, "absent", "profile"));
+    await removeAbandonedPartials(path);
+    await removeAbandonedPartials(join(directory, "absent", "profile"));
     assert.equal(readdirSync(directory).length, 2);
   });
 });

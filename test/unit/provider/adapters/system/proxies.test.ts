@@ -10,7 +10,7 @@ import {
   proxyFor,
   unusedProxy,
 } from "../../../../../provider/adapters/system/proxies";
-import { answerWithin } from "../../../../../provider/ports/waiting";
+import { withTimeout } from "../../../../../provider/ports/waiting";
 import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
 import { redact } from "../../../../../provider/errors/redact";
 import {
@@ -77,7 +77,7 @@ describe("proxyAgent", () => {
       const proxy = await start(port);
       assert.equal(await getVia("web.localhost", { HTTPS_PROXY: proxy.url }), "here");
       assert.equal(await getVia("localhost", { HTTPS_PROXY: proxy.url }), "here");
-      assert.deepEqual(proxy.asked, [`web.localhost:${String(port)}`]);
+      assert.deepEqual(proxy.requests, [`web.localhost:${String(port)}`]);
       proxy.stop();
     }
     web.close();
@@ -91,7 +91,7 @@ describe("fetchThrough", () => {
     const response = fetchThrough(new URL("https://web.localhost"), init, {
       HTTPS_PROXY: proxy.url,
     });
-    await assert.rejects(answerWithin(5_000, response), { name: "TimeoutError" }).finally(() => {
+    await assert.rejects(withTimeout(5_000, response), { name: "TimeoutError" }).finally(() => {
       proxy.stop();
     });
   });

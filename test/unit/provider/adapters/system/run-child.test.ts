@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { rememberSecrets } from "../../../../../provider/errors/redact";
 import {
-  type ChildEnd,
+  type ChildResult,
   type ChildOptions,
   runChild,
 } from "../../../../../provider/adapters/system/run-child";
@@ -11,7 +11,7 @@ import {
 function run(
   [path = "", ...given]: readonly string[],
   options: Partial<ChildOptions> = {},
-): Promise<ChildEnd> {
+): Promise<ChildResult> {
   const environment = { PATH: "/bin:/usr/bin" };
   return runChild({ path, arguments: given, environment }, { deadlineMs: 20_000, ...options });
 }

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import {
-  beforeSignalEnd,
-  lastWordsMs,
+  onShutdownSignal,
+  shutdownTimeoutMs,
 } from "../../../../../provider/adapters/system/shutdown-handler";
 
 const moduleFile = join(__dirname, "../../../../../provider/adapters/system/shutdown-handler.js");
@@ -14,7 +14,7 @@ function run(code: string): {
   signal: string | null;
   text: string;
 } {
-  const full = `const { ${beforeSignalEnd.name}: onShutdownSignal } = require(${JSON.stringify(moduleFile)});
+  const full = `const { ${onShutdownSignal.name}: onShutdownSignal } = require(${JSON.stringify(moduleFile)});
     const { writeSync } = require("node:fs");
     setInterval(() => {}, 1000);
     ${code}`;
@@ -50,7 +50,7 @@ describe("onShutdownSignal", () => {
       onShutdownSignal(() => new Promise(() => {}));
       process.kill(process.pid, "SIGINT");`);
     assert.equal(late.signal, "SIGINT");
-    assert.ok(performance.now() - begun >= lastWordsMs);
+    assert.ok(performance.now() - begun >= shutdownTimeoutMs);
     const twice = run(`
       onShutdownSignal(() => {
         setTimeout(() => process.kill(process.pid, "SIGTERM"), 20);
@@ -83,7 +83,7 @@ describe("onShutdownSignal", () => {
 
   it("listens only while actions are registered", () => {
     const before = process.listenerCount("SIGTERM");
-    const [one, two] = [beforeSignalEnd(() => undefined), beforeSignalEnd(() => undefined)];
+    const [one, two] = [onShutdownSignal(() => undefined), onShutdownSignal(() => undefined)];
     assert.equal(process.listenerCount("SIGTERM"), before + 1);
     one();
     two();

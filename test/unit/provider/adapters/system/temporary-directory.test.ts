@@ -14,10 +14,10 @@ import fs, {
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import {
-  makeScratchFolder,
+  makeTemporaryDirectory,
   writeOwnerFile,
   removeAbandoned,
-  withScratchFolder,
+  withTemporaryDirectory,
 } from "../../../../../provider/adapters/system/temporary-directory";
 
 const modeOf = (path: string): number => statSync(path).mode & 0o777;
@@ -29,7 +29,7 @@ const moduleFile = join(
 describe("makeTemporaryDirectory", () => {
   it("restricts the directory and its files to the owner", () => {
     const umask = process.umask(0);
-    const directory = makeScratchFolder();
+    const directory = makeTemporaryDirectory();
     try {
       const file = directory.write("talosconfig", "secret");
       assert.equal(modeOf(directory.path), 0o700);
@@ -44,7 +44,7 @@ describe("makeTemporaryDirectory", () => {
   });
 
   it("never overwrites a file", () => {
-    const directory = makeScratchFolder();
+    const directory = makeTemporaryDirectory();
     try {
       directory.write("a", "1");
       assert.throws(() => directory.write("a", "2"), /cannot write .*: it already exists/);
@@ -54,9 +54,9 @@ describe("makeTemporaryDirectory", () => {
   });
 
   it("keeps a transient file while it is in use, even if another use fails", async () => {
-    const directory = makeScratchFolder();
+    const directory = makeTemporaryDirectory();
     try {
-      const file = directory.lend("talosconfig", "secret");
+      const file = directory.transientFile("talosconfig", "secret");
       const exists = (): boolean => existsSync(file.path);
       let endFirst = (): void => undefined;
       const first = file.use(() => new Promise<void>((resolve) => (endFirst = resolve)));
@@ -77,7 +77,7 @@ describe("makeTemporaryDirectory", () => {
   });
 
   it("names the parent directory if creation fails", () => {
-    assert.throws(() => makeScratchFolder("/does/not/exist"), /\/does\/not\/exist: /);
+    assert.throws(() => makeTemporaryDirectory("/does/not/exist"), /\/does\/not\/exist: /);
   });
 
   it("leaves no directory behind if the owner file cannot be written", () => {
@@ -87,7 +87,7 @@ describe("makeTemporaryDirectory", () => {
       throw Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
     };
     try {
-      assert.throws(() => makeScratchFolder(parent), /cannot create a directory in/);
+      assert.throws(() => makeTemporaryDirectory(parent), /cannot create a directory in/);
       assert.deepEqual(readdirSync(parent), []);
     } finally {
       fs.writeFileSync = writeFileSync;
@@ -97,7 +97,7 @@ describe("makeTemporaryDirectory", () => {
 
   it("leaves no listeners behind", () => {
     const before = process.listenerCount("SIGTERM");
-    const [one, two] = [makeScratchFolder(), makeScratchFolder()];
+    const [one, two] = [makeTemporaryDirectory(), makeTemporaryDirectory()];
     assert.equal(process.listenerCount("SIGTERM"), before + 1);
     one.remove();
     two.remove();
@@ -108,14 +108,14 @@ describe("makeTemporaryDirectory", () => {
 describe("withTemporaryDirectory", () => {
   it("removes the directory after the work, even if it fails", async () => {
     let path = "";
-    await withScratchFolder((directory) => {
+    await withTemporaryDirectory((directory) => {
       path = directory.path;
       assert.ok(existsSync(path));
       return Promise.resolve();
     });
     assert.equal(existsSync(path), false);
     await assert.rejects(
-      withScratchFolder((directory) => {
+      withTemporaryDirectory((directory) => {
         path = directory.path;
         return Promise.reject(new Error("broken"));
       }),
@@ -135,7 +135,7 @@ describe("a temporary directory at process exit", () => {
   });
 
   const program = (ending: string) => `
-    const { ${makeScratchFolder.name}: make } = require(${JSON.stringify(moduleFile)});
+    const { ${makeTemporaryDirectory.name}: make } = require(${JSON.stringify(moduleFile)});
     make(${JSON.stringify(parent)}).write("key", "secret");
     ${ending}`;
   const start = (ending: string): ChildProcess =>
@@ -192,7 +192,7 @@ describe("a temporary directory at process exit", () => {
       writeOwnerFile(${JSON.stringify(left)});`;
     await endOf(spawn(process.execPath, ["-e", script], { stdio: "ignore" }));
     assert.ok(existsSync(join(left, "owner")));
-    const directory = makeScratchFolder(parent);
+    const directory = makeTemporaryDirectory(parent);
     assert.deepEqual(readdirSync(parent), [basename(directory.path)]);
     directory.remove();
   });

@@ -208,7 +208,7 @@ describe("openConnections", () => {
     const HTTPS_PROXY = proxy.url.replace("://", "://me:a%20secret@");
     const connections = await open([hidden], { variables: { HTTPS_PROXY } });
     assert.equal(await connections.onAny(getName), "behind");
-    assert.deepEqual(proxy.asked, ["api.localhost:50000 me:a secret"]);
+    assert.deepEqual(proxy.requests, ["api.localhost:50000 me:a secret"]);
   });
 
   it("prefers the talosconfig's proxy setting, including direct", async () => {
@@ -219,7 +219,7 @@ describe("openConnections", () => {
     assert.equal(await through.onAny(getName), "behind");
     const direct = await open([apid.endpoint], { variables, proxy: "direct" });
     assert.equal(await direct.onAny(getName), "behind");
-    assert.deepEqual([proxy.asked.length, other.asked.length], [1, 0]);
+    assert.deepEqual([proxy.requests.length, other.requests.length], [1, 0]);
   });
 
   it("uses a SOCKS proxy and lets it resolve names", async () => {
@@ -228,7 +228,7 @@ describe("openConnections", () => {
       const connections = await open([hidden], change);
       assert.equal(await connections.onAny(getName), "behind");
     }
-    assert.deepEqual(proxy.asked, ["api.localhost:50000", "api.localhost:50000"]);
+    assert.deepEqual(proxy.requests, ["api.localhost:50000", "api.localhost:50000"]);
   });
 
   it("reports a failing proxy without its password", async () => {

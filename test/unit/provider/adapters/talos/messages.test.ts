@@ -165,7 +165,7 @@ const cases: readonly { name: string; fields: Fields; bytes: Buffer; expected: o
   },
   {
     name: "a resource",
-    fields: messages.resourceAnswer,
+    fields: messages.resourceResponse,
     bytes: encode(GetResponseSchema, {
       resource: {
         metadata: { id: "machine", type: "a", labels: { b: "c" }, finalizers: ["d"] },

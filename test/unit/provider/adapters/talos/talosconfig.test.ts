@@ -8,7 +8,7 @@ import type {
 import {
   addressOf,
   type Endpoint,
-  endpointsBeside,
+  otherEndpoints,
   isAddress,
   parseEndpoint,
   parseTalosconfig,
@@ -176,7 +176,7 @@ function othersOf(
   nodeName: string | undefined,
   names: readonly (string | undefined)[],
 ): Promise<string[]> {
-  return endpointsBeside(node, {
+  return otherEndpoints(node, {
     endpoints,
     nameOf: (endpoint: Endpoint) => Promise.resolve(names[endpoints.indexOf(endpoint)]),
     nameOfNode: () => Promise.resolve(nodeName),

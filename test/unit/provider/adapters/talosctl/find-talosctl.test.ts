@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import {
   findTalosctl,
   readVersionsAhead,
-  type TalosctlPlaces,
+  type TalosctlLocations,
   type TalosctlRequest,
 } from "../../../../../provider/adapters/talosctl/find-talosctl";
 import { rowsOf } from "../../../../support/rows-of";
@@ -32,10 +32,10 @@ describe("findTalosctl", () => {
   const onPath = (name: string, version: string): string =>
     program(join(directory, name, "talosctl"), version);
   const isStarted = (path: string): boolean => existsSync(`${path}.started`);
-  const locations = (): TalosctlPlaces => ({
+  const locations = (): TalosctlLocations => ({
     explicit: undefined,
     searchPath: [join(directory, "bin"), join(directory, "bin2")],
-    cacheFolder: join(directory, "cache"),
+    cacheDirectory: join(directory, "cache"),
     releases: undefined,
     platform: "linux",
     arch: "x64",
@@ -43,7 +43,7 @@ describe("findTalosctl", () => {
   });
   const find = (
     request: Partial<TalosctlRequest> & Pick<TalosctlRequest, "running">,
-    change: Partial<TalosctlPlaces> = {},
+    change: Partial<TalosctlLocations> = {},
   ) => findTalosctl({ target: undefined, ...request }, { ...locations(), ...change });
 
   // Columns: title, available binaries, target version, running versions, selected binary.

@@ -3,7 +3,7 @@ import {
   removeFailedSnapshots,
   removeLeftovers,
 } from "../../../../../provider/backup/archive/clear-unfinished";
-import { disk, folder } from "../stored-backups";
+import { disk, backupDir } from "../stored-backups";
 
 const dayMs = 86_400_000;
 const at = (day: number, ending: string, cluster = "demo.5f0c") =>
@@ -29,13 +29,13 @@ function itRemoves(
     { ageMs = dayMs, needed = () => Promise.resolve<readonly string[]>([]), list = true } = {},
   ) => {
     const ports = disk(ageMs);
-    for (const name of files) ports.files.writeBytes(`${folder}/${name}`, Buffer.from(name));
+    for (const name of files) ports.files.writeBytes(`${backupDir}/${name}`, Buffer.from(name));
     const broken = { list: () => Promise.reject(new Error("the disk is gone")) };
     await clear(
       { ...ports, files: { ...ports.files, ...(list ? {} : broken) } },
-      { directory: folder, clusterName: "demo", clusterUid: "5f0c", needed },
+      { directory: backupDir, clusterName: "demo", clusterUid: "5f0c", needed },
     );
-    const kept = [...ports.files.contents.keys()].map((path) => path.slice(folder.length + 1));
+    const kept = [...ports.files.contents.keys()].map((path) => path.slice(backupDir.length + 1));
     return { kept, lines: ports.lines };
   };
 
@@ -48,7 +48,7 @@ function itRemoves(
       assert.equal(cleared.lines.length, gone.length);
       for (const file of gone)
         assert.ok(
-          cleared.lines.some((line) => line.startsWith(`Removed ${file} from ${folder}: `)),
+          cleared.lines.some((line) => line.startsWith(`Removed ${file} from ${backupDir}: `)),
         );
     });
   }
@@ -59,12 +59,12 @@ function itRemoves(
     const files = [21, 22].map((day) => at(day, ".untried"));
     const { kept, lines } = await run(files, { needed });
     assert.deepEqual(kept, files);
-    assert.deepEqual(lines, [`Cannot remove ${what} from ${folder}: configmaps is forbidden`]);
+    assert.deepEqual(lines, [`Cannot remove ${what} from ${backupDir}: configmaps is forbidden`]);
   });
 
   it("warns if the directory cannot be read", async () => {
     const { lines } = await run([], { list: false });
-    assert.deepEqual(lines, [`Cannot remove ${what} from ${folder}: the disk is gone`]);
+    assert.deepEqual(lines, [`Cannot remove ${what} from ${backupDir}: the disk is gone`]);
   });
 }
 

@@ -7,23 +7,23 @@ import {
   warnOfUnread,
 } from "../../../../../provider/backup/archive/read-backups";
 import { StoreError } from "../../../../../provider/backup/ports";
-import { longestManifest, manifestText } from "../../../../../provider/backup/manifest";
+import { maxManifestLength, manifestText } from "../../../../../provider/backup/manifest";
 import { buildManifest } from "../../../../support/manifest-builder";
-import { disk, folder, put } from "../stored-backups";
+import { disk, backupDir, put } from "../stored-backups";
 
 describe("listStored", () => {
   it("lists the backups of every cluster, newest first, with their locations", async () => {
     const { files, backupStores } = disk(0);
     await put(files, "demo-1", { takenAt: 1_000 });
     await put(files, "other-2", { takenAt: 2_000, cluster: { name: "other", uid: "elsewhere" } });
-    const [listing] = await listStored(backupStores, [{ kind: "folder", directory: folder }]);
+    const [listing] = await listStored(backupStores, [{ kind: "folder", directory: backupDir }]);
     assert.ok(listing?.kind === "listed");
-    assert.equal(listing.place, folder);
+    assert.equal(listing.place, backupDir);
     assert.deepEqual(
       listing.backups.map(({ base, snapshotPlace }) => [base, snapshotPlace]),
       [
-        ["other-2", `${folder}/other-2.snapshot`],
-        ["demo-1", `${folder}/demo-1.snapshot`],
+        ["other-2", `${backupDir}/other-2.snapshot`],
+        ["demo-1", `${backupDir}/demo-1.snapshot`],
       ],
     );
   });
@@ -40,14 +40,14 @@ describe("listStored", () => {
       };
       return { ...store, read };
     };
-    const listings = await listStored({ open }, [{ kind: "folder", directory: folder }]);
+    const listings = await listStored({ open }, [{ kind: "folder", directory: backupDir }]);
     const [listed, failed] = listings;
     assert.ok(listed?.kind === "listed");
     assert.deepEqual(
       listed.backups.map(({ base }) => base),
       ["demo-1"],
     );
-    const place = `${folder}/demo-2.manifest.json`;
+    const place = `${backupDir}/demo-2.manifest.json`;
     assert.deepEqual(failed, { kind: "failed", place, reason: "it is in an archive" });
   });
 
@@ -59,11 +59,11 @@ describe("listStored", () => {
         : backupStores.open(setting);
     const listings = await listStored({ open }, [
       { kind: "folder", directory: "/gone" },
-      { kind: "folder", directory: folder },
+      { kind: "folder", directory: backupDir },
     ]);
     assert.deepEqual(listings, [
       { kind: "failed", place: "/gone", reason: "it is not mounted" },
-      { kind: "listed", place: folder, backups: [] },
+      { kind: "listed", place: backupDir, backups: [] },
     ]);
   });
 });
@@ -76,10 +76,14 @@ describe("readBackups", () => {
     await put(files, "old", { takenAt: 1_000 });
     await put(files, "new", { takenAt: 2_000 });
     await put(files, "other", { cluster: { name: "demo", uid: "another" } });
-    await files.writeText(`${folder}/stranger.snapshot`, "etcd", 0o600);
-    await files.writeText(`${folder}/broken.manifest.json`, "{", 0o600);
-    await files.writeText(`${folder}/huge.manifest.json`, " ".repeat(longestManifest + 1), 0o600);
-    const store = await backupStores.open({ kind: "folder", directory: folder });
+    await files.writeText(`${backupDir}/stranger.snapshot`, "etcd", 0o600);
+    await files.writeText(`${backupDir}/broken.manifest.json`, "{", 0o600);
+    await files.writeText(
+      `${backupDir}/huge.manifest.json`,
+      " ".repeat(maxManifestLength + 1),
+      0o600,
+    );
+    const store = await backupStores.open({ kind: "folder", directory: backupDir });
     const found = await readBackups(store, { uid });
     assert.deepEqual(
       found.map(({ base, manifest }) => [base, manifest.takenAt]),
@@ -88,7 +92,7 @@ describe("readBackups", () => {
         ["old", 1_000],
       ],
     );
-    const names = ["new.snapshot", "new.manifest.json"].map((name) => `${folder}/${name}`);
+    const names = ["new.snapshot", "new.manifest.json"].map((name) => `${backupDir}/${name}`);
     const sizes = await Promise.all(names.map((name) => files.size(name)));
     assert.equal(found[0]?.size, (sizes[0] ?? 0) + (sizes[1] ?? 0));
   });
@@ -97,10 +101,10 @@ describe("readBackups", () => {
     const { files, backupStores } = disk(0);
     await put(files, "complete");
     await put(files, "cut");
-    await files.writeText(`${folder}/cut.snapshot`, "etcd", 0o600);
+    await files.writeText(`${backupDir}/cut.snapshot`, "etcd", 0o600);
     await put(files, "gone");
-    await files.remove(`${folder}/gone.snapshot`);
-    const store = await backupStores.open({ kind: "folder", directory: folder });
+    await files.remove(`${backupDir}/gone.snapshot`);
+    const store = await backupStores.open({ kind: "folder", directory: backupDir });
     const found = await readBackups(store, { uid });
     const complete = found.filter(({ isComplete }) => isComplete).map(({ base }) => base);
     assert.deepEqual([found.length, complete], [3, ["complete"]]);
@@ -111,7 +115,7 @@ describe("readBackups", () => {
     await put(files, "mine");
     const file = { name: "mine.snapshot", size: 1, sha256: "ab".repeat(32) };
     await put(files, "liar", { snapshot: { ...file, plain: file } });
-    const store = await backupStores.open({ kind: "folder", directory: folder });
+    const store = await backupStores.open({ kind: "folder", directory: backupDir });
     const found = await readBackups(store, { uid });
     assert.deepEqual(
       found.map(({ base }) => base),
@@ -137,7 +141,7 @@ describe("readManifest", () => {
     const read = (text: string) => readManifest(storeOf(text), "a.manifest.json");
     assert.deepEqual(await read(manifestText(buildManifest())), buildManifest());
     assert.equal(await read("{}"), undefined);
-    assert.equal(await read(" ".repeat(longestManifest + 1)), undefined);
+    assert.equal(await read(" ".repeat(maxManifestLength + 1)), undefined);
   });
 
   it("rejects on a store error, which manifestIfAny ignores", async () => {

@@ -6,9 +6,9 @@ import {
   retainBackups,
 } from "../../../../../provider/backup/archive/retain-backups";
 import { type BackupStore, StoreError } from "../../../../../provider/backup/ports";
-import type { BackupKeeping, Retention } from "../../../../../provider/backup/settings";
+import type { BackupStorage, Retention } from "../../../../../provider/backup/settings";
 import { buildManifest } from "../../../../support/manifest-builder";
-import { disk, folder, put, stored } from "../stored-backups";
+import { disk, backupDir, put, stored } from "../stored-backups";
 
 const { uid } = buildManifest().cluster;
 const held = (reason: string) => Promise.resolve({ kind: "held", reason } as const);
@@ -16,7 +16,7 @@ const held = (reason: string) => Promise.resolve({ kind: "held", reason } as con
 interface Given {
   /** Default: keep the newest only. */
   readonly newest?: number | undefined;
-  readonly stores?: BackupKeeping["stores"];
+  readonly stores?: BackupStorage["stores"];
   readonly needed?: () => Promise<readonly string[]>;
   readonly accepted?: string;
   /** Adds files to the backups `a`, `b` and `c`, of which `c` is the newest. */
@@ -43,22 +43,22 @@ async function retain({ stores = [], others, store = () => ({}), ...given }: Giv
       clusterUid: uid,
       talosAuthority: "a".repeat(64),
       clusterName: "demo",
-      directory: folder,
+      directory: backupDir,
       keeping: { stores, retention },
       needed: given.needed ?? (() => Promise.resolve([])),
-      accepted: given.accepted ?? `${folder}/c.snapshot`,
+      accepted: given.accepted ?? `${backupDir}/c.snapshot`,
     },
   );
-  const paths = [...ports.files.contents.keys()].map((path) => path.replace(`${folder}/`, ""));
+  const paths = [...ports.files.contents.keys()].map((path) => path.replace(`${backupDir}/`, ""));
   const bases = paths.flatMap((path) => /^(.*)\.snapshot$/.exec(path)?.[1] ?? []).sort();
   for (const base of bases) assert.ok(paths.includes(`${base}.manifest.json`), base);
   return { paths, bases, lines: ports.lines };
 }
 
 const left = (count: number) =>
-  `${String(count)} backup${count === 1 ? "" : "s"} of this cluster in ${folder}: 0.0 MB.`;
+  `${String(count)} backup${count === 1 ? "" : "s"} of this cluster in ${backupDir}: 0.0 MB.`;
 const removed = (count: number) =>
-  `${String(count)} backup${count === 1 ? "" : "s"} removed from ${folder}: 0.0 MB.`;
+  `${String(count)} backup${count === 1 ? "" : "s"} removed from ${backupDir}: 0.0 MB.`;
 
 describe("retainBackups", () => {
   const cases: readonly (Given & {
@@ -99,7 +99,7 @@ describe("retainBackups", () => {
         remove: (name) => (name.startsWith("a.") ? held("it is locked") : remove(name)),
       }),
       kept: ["a", "c"],
-      logged: [`${folder} did not delete a.snapshot: it is locked`, removed(1), left(2)],
+      logged: [`${backupDir} did not delete a.snapshot: it is locked`, removed(1), left(2)],
     },
     {
       name: "keeps what an unfinished run needs",
@@ -110,7 +110,7 @@ describe("retainBackups", () => {
       name: "removes nothing if the needed backups cannot be determined",
       needed: () => Promise.reject(new Error("forbidden")),
       kept: ["a", "b", "c"],
-      logged: [`Cannot remove older backups from ${folder}: forbidden`],
+      logged: [`Cannot remove older backups from ${backupDir}: forbidden`],
     },
     {
       name: "keeps the backup of this run, even if others look newer",
@@ -142,7 +142,7 @@ describe("retainBackups", () => {
       name: "warns about an unreachable store, and continues with the next",
       stores: [
         { kind: "module", module: "gone", options: {} },
-        { kind: "folder", directory: folder },
+        { kind: "folder", directory: backupDir },
       ],
       kept: ["c"],
       logged: [/^Cannot remove older backups from gone: /, removed(2), left(1)],
@@ -163,7 +163,7 @@ describe("retainBackups", () => {
 
   it("touches no other files", async () => {
     const others = (files: ReturnType<typeof disk>["files"]) =>
-      files.writeText(`${folder}/notes.txt`, "mine", 0o600);
+      files.writeText(`${backupDir}/notes.txt`, "mine", 0o600);
     const { paths } = await retain({ others });
     assert.deepEqual(paths.sort(), ["c.manifest.json", "c.snapshot", "notes.txt"]);
   });
@@ -172,10 +172,10 @@ describe("retainBackups", () => {
     const ports = disk(86_400_000);
     for (const revision of [1, 2, 3, 4, 5, 6]) {
       const name = `demo-${String(revision)}-20261123T013000Z.snapshot`;
-      ports.files.writeBytes(`${folder}/${name}`, Buffer.from("e"));
+      ports.files.writeBytes(`${backupDir}/${name}`, Buffer.from("e"));
     }
     await retainBackups(ports, {
-      ...{ clusterUid: uid, clusterName: "demo", directory: folder, accepted: "" },
+      ...{ clusterUid: uid, clusterName: "demo", directory: backupDir, accepted: "" },
       keeping: { stores: [], retention: undefined },
       needed: () => Promise.resolve([]),
     });

@@ -8,7 +8,11 @@ import {
   type PendingBackup,
 } from "../../../../../provider/backup/archive/store-backup";
 import { parseManifest } from "../../../../../provider/backup/manifest";
-import { type BackupStore, SealingError, StoreError } from "../../../../../provider/backup/ports";
+import {
+  type BackupStore,
+  EncryptionError,
+  StoreError,
+} from "../../../../../provider/backup/ports";
 import type { StoreSetting } from "../../../../../provider/backup/settings";
 import { directoryStore } from "../../../../../provider/backup/stores/directory-store";
 import type { Files } from "../../../../../provider/ports";
@@ -16,7 +20,7 @@ import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { exampleManifest } from "../../../cli/backup/restore/example-recovery";
 import { disk } from "../stored-backups";
-import { turned, withFolder } from "../support";
+import { invertBytes, withTempDirectory } from "../support";
 
 const dir = (directory: string): StoreSetting => ({ kind: "folder", directory });
 
@@ -109,7 +113,7 @@ function pendingBackup(
       machineConfigurations: [{ node: "cp-1", ...configuration }],
     },
     facts: { ...exampleManifest, encryption: isEncrypted ? "age" : "none" },
-    encrypt: isEncrypted ? turned : undefined,
+    encrypt: isEncrypted ? invertBytes : undefined,
     plain: digestOfBytes(clear),
     keeping: {
       stores: stores.map((name) => dir(join(directory, name))),
@@ -220,7 +224,7 @@ describe("storeBackup", () => {
   ];
   for (const [title, given, stores, localWrites] of kept) {
     it(`stores the backup ${title}`, async () => {
-      await withFolder(async (directory) => {
+      await withTempDirectory(async (directory) => {
         let written = 0;
         const writeStream: Files["writeStream"] = (...file) => {
           written += 1;
@@ -244,7 +248,7 @@ describe("storeBackup", () => {
   }
 
   it("does not upload unencrypted machine configurations", async () => {
-    await withFolder(async (directory) => {
+    await withTempDirectory(async (directory) => {
       const exposed = portsWith({ remote: (store) => ({ ...store, isRemote: true }) });
       const [place = ""] = await storeBackup(
         exposed,
@@ -257,7 +261,7 @@ describe("storeBackup", () => {
   });
 
   it("keeps the backup if a store is a symbolic link to the backup directory", async () => {
-    await withFolder(async (directory) => {
+    await withTempDirectory(async (directory) => {
       const store = `${directory}-link`;
       symlinkSync(directory, store);
       try {
@@ -290,7 +294,7 @@ describe("storeBackup", () => {
     ];
     for (const [title, given, message, left] of refused) {
       it(`cleans up a store that ${name} files: the backup ${title}`, async () => {
-        await withFolder(async (directory) => {
+        await withTempDirectory(async (directory) => {
           const ports = portsWith({ [name]: defect });
           await assert.rejects(
             storeBackup(ports, pendingBackup(directory, given)),
@@ -310,7 +314,7 @@ describe("storeBackup", () => {
     }
 
     it(`skips a store that ${name} files if another store is enough`, async () => {
-      await withFolder(async (directory) => {
+      await withTempDirectory(async (directory) => {
         const ports = portsWith({ [name]: defect });
         await storeBackup(ports, pendingBackup(directory, { stores: [name, "good"], required: 1 }));
         assert.deepEqual(filesIn(directory), completeIn(["good"]));
@@ -320,7 +324,7 @@ describe("storeBackup", () => {
     });
   }
 
-  const encrypt = () => Promise.reject(new SealingError("it is no key"));
+  const encrypt = () => Promise.reject(new EncryptionError("it is no key"));
   const failures: readonly [string, string, Partial<PendingBackup>, RegExp][] = [
     ["the snapshot changed after verification", "The snapshot", {}, /BACKUP_UNPROVEN$/],
     ["it cannot be encrypted", "the snapshot", { encrypt }, /^EncryptionError: it is no key$/],
@@ -328,7 +332,7 @@ describe("storeBackup", () => {
   for (const [title, content, change, message] of failures) {
     for (const stores of [[], ["store"]]) {
       it(`keeps only the plaintext if ${title}, for ${stores.join() || "no"} store`, async () => {
-        await withFolder(async (directory) => {
+        await withTempDirectory(async (directory) => {
           const backup = pendingBackup(directory, { stores, isEncrypted: true });
           writeFileSync(backup.files.snapshot.path, content);
           const keeping = storeBackup(portsWith(), { ...backup, ...change });
@@ -341,7 +345,7 @@ describe("storeBackup", () => {
   }
 
   it("keeps only the plaintext if the encrypted file reads back differently", async () => {
-    await withFolder(async (directory) => {
+    await withTempDirectory(async (directory) => {
       const stream = (path: string) =>
         path.endsWith(".age") ? once(Buffer.from("something else")) : systemFiles.stream(path);
       const backup = pendingBackup(directory, { stores: [], isEncrypted: true });

@@ -13,11 +13,11 @@ import {
   storeFiles,
 } from "../../../../../provider/backup/archive/store-files";
 import { digestOfBytes } from "../../../../../provider/backup/content";
-import { collect, turned, unheard, withFolder } from "../support";
+import { collect, invertBytes, quietPorts, withTempDirectory } from "../support";
 
 describe("storeFiles", () => {
   it("writes the manifest last, after reading everything else back", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const inner = directoryStore(
         { kind: "folder", directory: join(dir, "store") },
         { files: systemFiles, clock: systemClock },
@@ -38,7 +38,7 @@ describe("storeFiles", () => {
         calls.push("the manifest's text");
         return "{}\n";
       };
-      await storeFiles(unheard, store, {
+      await storeFiles(quietPorts, store, {
         files: [uploadOfText("a.snapshot", "etcd")],
         manifest: { name: "a.manifest.json", text },
       });
@@ -67,12 +67,12 @@ async function passed({ name, content, digest }: UploadFile): Promise<readonly [
 
 describe("a file to upload", () => {
   it("is streamed unchanged, encrypted, or from a string", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const file = { path: join(dir, "working"), name: "a.snapshot", ...digestOfBytes(etcd) };
       writeFileSync(file.path, etcd);
-      assert.deepEqual(await passed(uploadOfFile(unheard, file)), ["a.snapshot", etcd]);
+      assert.deepEqual(await passed(uploadOfFile(quietPorts, file)), ["a.snapshot", etcd]);
       const encrypted = Buffer.from(etcd.map((byte) => byte ^ 255));
-      assert.deepEqual(await passed(await encryptedUploadOf(unheard, file, turned)), [
+      assert.deepEqual(await passed(await encryptedUploadOf(quietPorts, file, invertBytes)), [
         "a.snapshot.age",
         encrypted,
       ]);

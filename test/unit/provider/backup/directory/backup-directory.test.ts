@@ -13,14 +13,14 @@ import assert from "node:assert/strict";
 import {
   assertCanHoldBackups,
   directoryError,
-  inFolder,
+  withDirectoryErrors,
   prepareDirectory,
 } from "../../../../../provider/backup/directory/backup-directory";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { FileError } from "../../../../../provider/ports/file-error";
-import { SealingError } from "../../../../../provider/backup/ports";
-import { withFolder } from "../support";
+import { EncryptionError } from "../../../../../provider/backup/ports";
+import { withTempDirectory } from "../support";
 
 describe("assertCanHoldBackups", () => {
   let dir: string;
@@ -49,7 +49,7 @@ describe("assertCanHoldBackups", () => {
 
 describe("prepareDirectory", () => {
   it("creates an owner-only directory that git ignores", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const directory = join(dir, "deep", "talos-backups");
       await prepareDirectory(systemFiles, directory);
       assert.equal(statSync(directory).mode & 0o777, 0o700);
@@ -59,7 +59,7 @@ describe("prepareDirectory", () => {
   });
 
   it("keeps an existing .gitignore", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       writeFileSync(join(dir, ".gitignore"), "mine\n");
       await prepareDirectory(systemFiles, dir);
       assert.equal(readFileSync(join(dir, ".gitignore"), "utf8"), "mine\n");
@@ -67,7 +67,7 @@ describe("prepareDirectory", () => {
   });
 
   it("reports a file in the directory's path", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const path = join(dir, "file");
       writeFileSync(path, "");
       await assert.rejects(prepareDirectory(systemFiles, join(path, "backups")), (error) => {
@@ -80,7 +80,7 @@ describe("prepareDirectory", () => {
   });
 
   it("detects an existing directory that has become read-only", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       await prepareDirectory(systemFiles, dir);
       const readOnly = {
         ...systemFiles,
@@ -116,15 +116,15 @@ describe("directoryError", () => {
 });
 
 describe("withDirectoryErrors", () => {
-  const failing = (error: Error) => inFolder("/srv", () => Promise.reject(error));
+  const failing = (error: Error) => withDirectoryErrors("/srv", () => Promise.reject(error));
 
   it("returns the result", async () => {
-    assert.equal(await inFolder("/srv", () => Promise.resolve(7)), 7);
+    assert.equal(await withDirectoryErrors("/srv", () => Promise.resolve(7)), 7);
   });
 
   it("distinguishes file errors from encryption errors, and passes UpgradeError through", async () => {
     await assert.rejects(failing(new Error("EIO")), /\/srv: EIO[^]*BACKUP_FOLDER_UNWRITABLE$/);
-    await assert.rejects(failing(new SealingError("no key")), /no key[^]*BACKUP_NOT_SEALED$/);
+    await assert.rejects(failing(new EncryptionError("no key")), /no key[^]*BACKUP_NOT_SEALED$/);
     const ours = new UpgradeError("BACKUP_FAILED");
     await assert.rejects(failing(ours), (error) => error === ours);
   });

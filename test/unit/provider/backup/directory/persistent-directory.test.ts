@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import {
   missingMount,
-  requireLastingBackup,
-  tellLastingBackup,
+  requirePersistentBackup,
+  warnIfBackupEphemeral,
 } from "../../../../../provider/backup/directory/persistent-directory";
 import { parseRequest } from "../../../../../provider/inputs/parse-request";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { rowsOf } from "../../../../support/rows-of";
-import { inputContext, leastInputs } from "../../inputs/least-inputs";
+import { inputContext, minimalInputs } from "../../inputs/minimal-inputs";
 
 /** A pod of the Pulumi Kubernetes Operator with a persistent volume at /backups. */
 const operator = `\
@@ -102,11 +102,13 @@ async function assess(backup: object, name: string) {
       return Promise.resolve({ path: path === "/link" ? "/backups/linked" : path, mode: 0o700 });
     },
   };
-  const parsed = parseRequest({ ...leastInputs, backup }, context);
+  const parsed = parseRequest({ ...minimalInputs, backup }, context);
   assert.equal(parsed.kind, "request", JSON.stringify(parsed));
   const warnings: string[] = [];
-  await tellLastingBackup(parsed.request, machine, { warn: (line) => void warnings.push(line) });
-  const refusal = await requireLastingBackup(parsed.request, machine).then(
+  await warnIfBackupEphemeral(parsed.request, machine, {
+    warn: (line) => void warnings.push(line),
+  });
+  const refusal = await requirePersistentBackup(parsed.request, machine).then(
     () => "",
     (error: unknown) => String(error),
   );

@@ -3,10 +3,10 @@ import {
   backupDirectory,
   validateBackup,
   type InputContext,
-  temporaryFolders,
+  temporaryDirectoriesOf,
 } from "../../../../../provider/backup/directory/validate-directory";
 import { rowsOf } from "../../../../support/rows-of";
-import { inputContext } from "../../inputs/least-inputs";
+import { inputContext } from "../../inputs/minimal-inputs";
 
 describe("backupDirectory", () => {
   it("resolves the default and relative paths against the program's directory", () => {
@@ -105,13 +105,9 @@ describe("validateBackup", () => {
 
 describe("temporaryDirectoriesOf", () => {
   it("lists each known directory once", () => {
-    assert.deepEqual(temporaryFolders({ XDG_RUNTIME_DIR: "/run/user/1000", TMPDIR: "" }, "/tmp"), [
-      "/tmp",
-      "/run/user/1000",
-      "/var/tmp",
-      "/dev/shm",
-      "/run",
-      "/var/run",
-    ]);
+    assert.deepEqual(
+      temporaryDirectoriesOf({ XDG_RUNTIME_DIR: "/run/user/1000", TMPDIR: "" }, "/tmp"),
+      ["/tmp", "/run/user/1000", "/var/tmp", "/dev/shm", "/run", "/var/run"],
+    );
   });
 });

@@ -8,8 +8,8 @@ import type { Installation } from "../../../../../scripts/tool";
 import { findAge } from "../../../../../scripts/find-tools";
 import { isToolMissing } from "../../../../../scripts/tool";
 import { skipBecause } from "../../../../support/skip-because";
-import { collect, inChunks, withFolder } from "../support";
-import { contentOf, failureOf, keyPair, sealed, sizes } from "./scenarios";
+import { collect, inChunks, withTempDirectory } from "../support";
+import { contentOf, failureOf, keyPair, encryptBytes, sizes } from "./scenarios";
 
 // Slow by design: each passphrase operation takes a second or more.
 describe("passphrase encryption", () => {
@@ -17,7 +17,7 @@ describe("passphrase encryption", () => {
     const [{ Decrypter, Encrypter }, cipher] = [await import("age-encryption"), await openCipher()];
     const passphrase = "correct horse battery";
     const content = contentOf(100_000);
-    const file = await sealed(cipher, content, { recipients: [], passphrase });
+    const file = await encryptBytes(cipher, content, { recipients: [], passphrase });
     const decrypter = new Decrypter();
     decrypter.addPassphrase(passphrase);
     assert.ok(content.equals(await decrypter.decrypt(file)));
@@ -36,7 +36,7 @@ describe("passphrase encryption", () => {
     const cipher = await openCipher();
     const [passphrase, content] = ["größer", contentOf(10)];
     for (const misread of [`\ufeff${passphrase}`, "gr\ufffd\ufffder"]) {
-      const file = await sealed(cipher, content, { recipients: [], passphrase: misread });
+      const file = await encryptBytes(cipher, content, { recipients: [], passphrase: misread });
       const by = { identities: "", passphrase };
       assert.ok(content.equals(await collect(cipher.decrypt(inChunks(file), by))));
     }
@@ -45,7 +45,7 @@ describe("passphrase encryption", () => {
   it("reports a wrong or missing passphrase", async () => {
     const cipher = await openCipher();
     const to = { recipients: [], passphrase: "correct horse battery" };
-    const file = await sealed(cipher, contentOf(10), to);
+    const file = await encryptBytes(cipher, contentOf(10), to);
     const errorFor = async (by: Identities) =>
       (await failureOf(cipher.decrypt(inChunks(file), by))).message;
     assert.equal(
@@ -90,12 +90,12 @@ describe("compatibility with the age CLI", function () {
   }
 
   const encrypt = async (content: Uint8Array, to: Recipients) =>
-    sealed(await openCipher(), content, to);
+    encryptBytes(await openCipher(), content, to);
   const decrypt = async (file: Uint8Array, by: Identities) =>
     collect((await openCipher()).decrypt(inChunks(file), by));
 
   it("round-trips with recipients, at every size", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const { identity, recipient } = await keyPair();
       const key = join(dir, "key.txt");
       writeFileSync(key, `${identity}\n`, { mode: 0o600 });
@@ -120,7 +120,7 @@ describe("compatibility with the age CLI", function () {
   });
 
   it("rejects a truncated file, as age does", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const { identity, recipient } = await keyPair();
       const key = join(dir, "key.txt");
       writeFileSync(key, `${identity}\n`, { mode: 0o600 });

@@ -9,9 +9,9 @@ import {
 import {
   type Identities,
   type Recipients,
-  SealingError,
+  EncryptionError,
 } from "../../../../../provider/backup/ports";
-import { contentOf, failureOf, keyPair, sealed, sizes } from "./scenarios";
+import { contentOf, failureOf, keyPair, encryptBytes, sizes } from "./scenarios";
 import { collect, inChunks } from "../support";
 
 describe("openCipher", function () {
@@ -20,7 +20,7 @@ describe("openCipher", function () {
     const pairs = [await keyPair(), await keyPair()];
     const to = { recipients: pairs.map(({ recipient }) => recipient), passphrase: undefined };
     for (const size of sizes) {
-      const file = await sealed(cipher, contentOf(size), to);
+      const file = await encryptBytes(cipher, contentOf(size), to);
       for (const { identity } of pairs) {
         const decrypter = new Decrypter();
         decrypter.addIdentity(identity);
@@ -48,8 +48,8 @@ describe("openCipher", function () {
     const cipher = await openCipher();
     const to = { recipients: [(await keyPair()).recipient], passphrase: undefined };
     const [first, second] = [
-      await sealed(cipher, contentOf(100), to),
-      await sealed(cipher, contentOf(100), to),
+      await encryptBytes(cipher, contentOf(100), to),
+      await encryptBytes(cipher, contentOf(100), to),
     ];
     assert.notDeepEqual(first.subarray(-116), second.subarray(-116));
   });
@@ -57,7 +57,7 @@ describe("openCipher", function () {
   it("returns nothing for a wrong identity, and quotes no key", async () => {
     const cipher = await openCipher();
     const to = { recipients: [(await keyPair()).recipient], passphrase: undefined };
-    const file = await sealed(cipher, contentOf(100), to);
+    const file = await encryptBytes(cipher, contentOf(100), to);
     const invalid = (await keyPair()).identity;
     const by = { identities: invalid, passphrase: undefined };
     const { given, message } = await failureOf(cipher.decrypt(inChunks(file), by));
@@ -75,8 +75,8 @@ describe("openCipher", function () {
     const to = { recipients: ["age1stranger"], passphrase: undefined };
     assert.throws(() => {
       cipher.assertRecipients(to);
-    }, SealingError);
-    await assert.rejects(cipher.encrypt({ size: 6, chunks: content() }, to), SealingError);
+    }, EncryptionError);
+    await assert.rejects(cipher.encrypt({ size: 6, chunks: content() }, to), EncryptionError);
     assert.equal(isRead, false);
   });
 
@@ -84,7 +84,7 @@ describe("openCipher", function () {
     const cipher = await openCipher();
     const { identity, recipient } = await keyPair();
     const to = { recipients: [recipient], passphrase: undefined };
-    const file = await sealed(cipher, contentOf(300_000), to);
+    const file = await encryptBytes(cipher, contentOf(300_000), to);
     let isEnded = false;
     async function* content(): AsyncGenerator<Uint8Array> {
       try {
@@ -111,7 +111,10 @@ describe("an encrypted file", () => {
   async function scenario() {
     const [cipher, { identity, recipient }] = [await openCipher(), await keyPair()];
     const content = contentOf(size);
-    const file = await sealed(cipher, content, { recipients: [recipient], passphrase: undefined });
+    const file = await encryptBytes(cipher, content, {
+      recipients: [recipient],
+      passphrase: undefined,
+    });
     const by = { identities: identity, passphrase: undefined };
     const decrypt = (altered: Uint8Array) =>
       failureOf(cipher.decrypt(inChunks(altered, 10_000), by));
@@ -193,7 +196,7 @@ describe("an identity file", () => {
   const read = async (identities: string) => {
     const cipher = await openCipher();
     const { identity, recipient } = await keyPair();
-    const file = await sealed(cipher, contentOf(10), {
+    const file = await encryptBytes(cipher, contentOf(10), {
       recipients: [recipient],
       passphrase: undefined,
     });
@@ -213,7 +216,7 @@ describe("an identity file", () => {
     for (const invalid of [mistyped, recipient, "AGE-PLUGIN-YUBIKEY-1QQQ", "-----BEGIN"]) {
       await assert.rejects(
         read(`# keys\nIDENTITY\n${invalid}\n`),
-        new SealingError("line 3 of the identity file is not an age identity"),
+        new EncryptionError("line 3 of the identity file is not an age identity"),
       );
     }
   });
@@ -223,8 +226,8 @@ describe("assertRecipients", () => {
   it("rejects the zero point as a key when encrypting", async () => {
     const to = { recipients: [`age1${"q".repeat(52)}5cu47z`], passphrase: undefined };
     await assert.rejects(
-      sealed(await openCipher(), contentOf(1), to),
-      new SealingError("one of the recipients is not a valid key"),
+      encryptBytes(await openCipher(), contentOf(1), to),
+      new EncryptionError("one of the recipients is not a valid key"),
     );
   });
 
@@ -272,7 +275,7 @@ async function validationErrorFor(to: Partial<Recipients>): Promise<string> {
     cipher.assertRecipients({ recipients: [], passphrase: undefined, ...to });
     return "";
   } catch (error) {
-    assert.ok(error instanceof SealingError);
+    assert.ok(error instanceof EncryptionError);
     return error.message;
   }
 }
@@ -319,7 +322,7 @@ describe("a passphrase", function () {
     const refused = async (stanzas: Stanza[], reason: string) => {
       await assert.rejects(
         async () => passphraseIdentity(passphrase).unwrapFileKey(stanzas),
-        new SealingError(reason),
+        new EncryptionError(reason),
       );
     };
     const good = new Stanza(["scrypt", salt, "18"], body);

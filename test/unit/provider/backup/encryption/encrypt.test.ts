@@ -6,13 +6,13 @@ import { backupStores } from "../../../../../provider/backup/stores/open-stores"
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import {
   verifiedContent,
-  sealedTo,
+  recipientsFingerprint,
   encryptFile,
-  sealFor,
+  createEncrypt,
   encryptInPlace,
 } from "../../../../../provider/backup/encryption/encrypt";
 import { once, digestOfBytes } from "../../../../../provider/backup/content";
-import { collect, inChunks, turned, unheard, withFolder } from "../support";
+import { collect, inChunks, invertBytes, quietPorts, withTempDirectory } from "../support";
 
 const ports = {
   files: systemFiles,
@@ -27,22 +27,22 @@ const encryptionFailed = (why: RegExp) => (error: Error & { code?: string }) => 
 
 describe("createEncrypt", () => {
   it("returns undefined if encryption is off", async () => {
-    assert.equal(await sealFor(ports, undefined), undefined);
+    assert.equal(await createEncrypt(ports, undefined), undefined);
   });
 
   it("rejects an invalid recipient", async () => {
     const encryption = { recipients: [`age1${"q".repeat(58)}`], passphrasePath: undefined };
     await assert.rejects(
-      sealFor(ports, encryption),
+      createEncrypt(ports, encryption),
       encryptionFailed(/recipient 1 is not an age recipient/),
     );
   });
 
   it("does not reveal a passphrase given as passphrasePath", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       for (const passphrase of ["correct horse", "correct horse".repeat(30)]) {
         const encryption = { recipients: [], passphrasePath: join(dir, passphrase) };
-        await assert.rejects(sealFor(ports, encryption), (error: Error) => {
+        await assert.rejects(createEncrypt(ports, encryption), (error: Error) => {
           assert.doesNotMatch(`${error.stack ?? ""} ${String(error.cause)}`, /horse/);
           return encryptionFailed(/file of backup\.encryption\.passphrasePath/)(error);
         });
@@ -51,20 +51,20 @@ describe("createEncrypt", () => {
   });
 
   it("reads the passphrase from the file's first line and never reveals it", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const passphrasePath = join(dir, "passphrase");
       const encryption = { recipients: [], passphrasePath };
-      await assert.rejects(sealFor(ports, encryption), encryptionFailed(/does not exist/));
+      await assert.rejects(createEncrypt(ports, encryption), encryptionFailed(/does not exist/));
       writeFileSync(passphrasePath, "\nsecond line\n");
       await assert.rejects(
-        sealFor(ports, encryption),
+        createEncrypt(ports, encryption),
         encryptionFailed(/no passphrase in its first line/),
       );
       writeFileSync(passphrasePath, "correct horse\r\nrest");
-      const encrypt = await sealFor(ports, encryption);
+      const encrypt = await createEncrypt(ports, encryption);
       assert.equal(typeof encrypt, "function");
       const both = { recipients: ["age1wrong"], passphrasePath };
-      await assert.rejects(sealFor(ports, both), (error: Error) => {
+      await assert.rejects(createEncrypt(ports, both), (error: Error) => {
         assert.ok(!error.message.includes("correct horse"));
         return true;
       });
@@ -76,10 +76,14 @@ const etcd = Buffer.from("etcd");
 
 describe("encryptFile", () => {
   it("writes only ciphertext, with mode 0600, and returns its size and checksum", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const path = join(dir, "working");
       const clear = { size: etcd.length, chunks: inChunks(etcd) };
-      const encrypted = await encryptFile(unheard, { path, name: "a.snapshot", clear }, turned);
+      const encrypted = await encryptFile(
+        quietPorts,
+        { path, name: "a.snapshot", clear },
+        invertBytes,
+      );
       assert.deepEqual(readdirSync(dir), ["a.snapshot.age"]);
       assert.equal(statSync(encrypted.path).mode & 0o777, 0o600);
       const bytes = readFileSync(encrypted.path);
@@ -96,21 +100,21 @@ describe("encryptFile", () => {
   });
 
   it("leaves no file if encryption fails", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const broken = async function* () {
         yield await Promise.resolve(etcd);
         throw new Error("it broke");
       };
       const clear = { size: 8, chunks: broken() };
       const file = { path: join(dir, "working"), name: "a.snapshot", clear };
-      await assert.rejects(encryptFile(unheard, file, turned), /it broke/);
+      await assert.rejects(encryptFile(quietPorts, file, invertBytes), /it broke/);
       assert.deepEqual(readdirSync(dir), []);
     });
   });
 });
 
 const to = (recipients: readonly string[], passphrasePath?: string) =>
-  sealedTo({ recipients, passphrasePath });
+  recipientsFingerprint({ recipients, passphrasePath });
 
 describe("recipientsFingerprint", () => {
   it("does not depend on the order of recipients", () => {
@@ -121,22 +125,22 @@ describe("recipientsFingerprint", () => {
 
   it("differs between recipients, and is undefined without encryption", () => {
     const all = [to(["age1a"]), to(["age1b"]), to(["age1a", "age1b"]), to([], "/one")];
-    assert.equal(new Set([...all, sealedTo(undefined)]).size, 5);
-    assert.equal(sealedTo(undefined), undefined);
+    assert.equal(new Set([...all, recipientsFingerprint(undefined)]).size, 5);
+    assert.equal(recipientsFingerprint(undefined), undefined);
   });
 });
 
 describe("verifiedContent", () => {
   it("streams the verified content, and fails at the end if it changed", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const file = { path: join(dir, "demo.unproven"), ...digestOfBytes(etcd) };
       writeFileSync(file.path, etcd);
-      const { size, chunks } = verifiedContent(unheard, file);
+      const { size, chunks } = verifiedContent(quietPorts, file);
       assert.deepEqual([size, await collect(chunks)], [4, etcd]);
       for (const other of ["etcD", "etc", "etcd2", ""]) {
         writeFileSync(file.path, other);
         await assert.rejects(
-          collect(verifiedContent(unheard, file).chunks),
+          collect(verifiedContent(quietPorts, file).chunks),
           /demo\.unproven: it changed after it was verified[^]*Code: BACKUP_UNPROVEN$/,
         );
       }
@@ -146,12 +150,12 @@ describe("verifiedContent", () => {
 
 describe("encryptInPlace", () => {
   it("leaves only the encrypted file, and returns its size and checksum", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const path = join(dir, "working");
       const etcd = Buffer.from("etcd");
       writeFileSync(path, etcd);
       const file = { path, name: "a.snapshot", clear: { size: 4, chunks: once(etcd) } };
-      const encrypted = await encryptInPlace(unheard, file, { encrypt: turned });
+      const encrypted = await encryptInPlace(quietPorts, file, { encrypt: invertBytes });
       const name = "a.snapshot.age";
       const sums = digestOfBytes(etcd.map((byte) => byte ^ 255));
       assert.deepEqual(encrypted, { name, path: join(dir, name), ...sums });

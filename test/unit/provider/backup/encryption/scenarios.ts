@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
-import { type Recipients, type Sealing, SealingError } from "../../../../../provider/backup/ports";
+import {
+  type Recipients,
+  type Cipher,
+  EncryptionError,
+} from "../../../../../provider/backup/ports";
 import { collect, inChunks } from "../support";
 
 /** Encrypts content, and checks that the result has the announced size. */
-export async function sealed(
-  cipher: Sealing,
+export async function encryptBytes(
+  cipher: Cipher,
   content: Uint8Array,
   to: Recipients,
 ): Promise<Buffer> {
@@ -33,7 +37,7 @@ export async function failureOf(
   try {
     for await (const part of content) parts.push(part);
   } catch (error) {
-    assert.ok(error instanceof SealingError, String(error));
+    assert.ok(error instanceof EncryptionError, String(error));
     return { given: Buffer.concat(parts), message: error.message };
   }
   throw new Error("expected an error");

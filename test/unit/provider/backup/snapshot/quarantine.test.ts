@@ -8,17 +8,21 @@ import {
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { Encrypt } from "../../../../../provider/backup/encryption/encrypt";
 import { once } from "../../../../../provider/backup/content";
-import { turned, unheard, withFolder } from "../support";
+import { invertBytes, quietPorts, withTempDirectory } from "../support";
 
 /** Returns the message and the remaining files when a backup fails after its snapshot was taken. */
 async function failing(error: Error, change: { readonly signal?: AbortSignal } = {}) {
   const seen = { message: "", names: [""], folder: "" };
-  await withFolder(async (dir) => {
+  await withTempDirectory(async (dir) => {
     const base = join(dir, "demo");
-    const failed = quarantineOnFailure(unheard, { base, encrypt: turned, ...change }, () => {
-      writeFileSync(`${base}.unproven`, "etcd");
-      return Promise.reject(error);
-    });
+    const failed = quarantineOnFailure(
+      quietPorts,
+      { base, encrypt: invertBytes, ...change },
+      () => {
+        writeFileSync(`${base}.unproven`, "etcd");
+        return Promise.reject(error);
+      },
+    );
     await assert.rejects(failed, (thrown: Error) => {
       seen.message = thrown.message.replaceAll(dir, "");
       return true;
@@ -31,7 +35,7 @@ async function failing(error: Error, change: { readonly signal?: AbortSignal } =
 describe("quarantineOnFailure", () => {
   it("returns the result", async () => {
     const place = { base: "/nowhere/demo", encrypt: undefined };
-    assert.equal(await quarantineOnFailure(unheard, place, () => Promise.resolve(7)), 7);
+    assert.equal(await quarantineOnFailure(quietPorts, place, () => Promise.resolve(7)), 7);
   });
 
   it("keeps the snapshot encrypted, and adds its path to the error", async () => {
@@ -55,14 +59,17 @@ describe("quarantineOnFailure", () => {
 });
 
 /** Quarantines a snapshot as `.bad`, and returns the remaining files and the warnings. */
-async function left(encrypt: Encrypt | undefined, files = unheard.files) {
+async function left(encrypt: Encrypt | undefined, files = quietPorts.files) {
   const seen = { names: [""], content: Buffer.alloc(0), warnings: [""].slice(1) };
-  await withFolder(async (dir) => {
+  await withTempDirectory(async (dir) => {
     const path = join(dir, "demo.unproven");
     writeFileSync(path, "etcd");
-    const reporter = { ...unheard.reporter, warn: (line: string) => void seen.warnings.push(line) };
+    const reporter = {
+      ...quietPorts.reporter,
+      warn: (line: string) => void seen.warnings.push(line),
+    };
     const as = join(dir, "demo.bad");
-    const kept = await quarantine({ ...unheard, files, reporter }, { path, as, encrypt });
+    const kept = await quarantine({ ...quietPorts, files, reporter }, { path, as, encrypt });
     seen.names = readdirSync(dir);
     seen.content = readFileSync(kept);
   });
@@ -73,7 +80,7 @@ describe("quarantine", () => {
   it("renames the snapshot, and encrypts it if configured", async () => {
     const clear = await left(undefined);
     assert.deepEqual([clear.names, clear.content.toString()], [["demo.bad"], "etcd"]);
-    const encrypted = await left(turned);
+    const encrypted = await left(invertBytes);
     assert.deepEqual(encrypted.names, ["demo.bad.age"]);
     assert.equal(encrypted.content.map((byte) => byte ^ 255).toString(), "etcd");
     assert.deepEqual([...clear.warnings, ...encrypted.warnings], []);
@@ -82,8 +89,8 @@ describe("quarantine", () => {
   it("keeps the plaintext with a warning if encryption fails", async () => {
     const broken = await left(() => Promise.reject(new Error("it broke")));
     const stream = (path: string) =>
-      path.endsWith(".age") ? once(Buffer.from("rubbish")) : unheard.files.stream(path);
-    const altered = await left(turned, { ...unheard.files, stream });
+      path.endsWith(".age") ? once(Buffer.from("rubbish")) : quietPorts.files.stream(path);
+    const altered = await left(invertBytes, { ...quietPorts.files, stream });
     for (const { names, content, warnings } of [broken, altered]) {
       assert.deepEqual([names, content.toString()], [["demo.bad"], "etcd"]);
       assert.match(warnings.join(), /demo\.bad is left unencrypted, because encryption failed: /);

@@ -21,7 +21,7 @@ import {
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { keyPair } from "../encryption/scenarios";
-import { withFolder } from "../support";
+import { withTempDirectory } from "../support";
 
 /** How an etcd member responds to a snapshot request. */
 type Member = (path: string) => Partial<CommandResult>;
@@ -136,7 +136,7 @@ const work = `demo.${buildSnapshot().clusterUid}-20261123T013000Z`;
 
 describe("takeBackup", () => {
   it("writes one verified snapshot with its revision in the name", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const directory = join(dir, "talos-backups");
       const { backup, requested, left } = await take(directory, {
         members: { [first]: saves(good) },
@@ -163,7 +163,7 @@ describe("takeBackup", () => {
   });
 
   it("saves the available machine configurations, and warns about missing control-plane ones", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const reason = "no route to host";
       const unread = [
         { name: "demo-control-plane-4", role: "controlplane", reason } as const,
@@ -189,7 +189,7 @@ describe("takeBackup", () => {
   });
 
   it("leaves only the manifest in plaintext if backups are encrypted", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const given = { members: { [first]: saves(good) }, isEncrypted: true };
       const { backup, left } = await take(dir, given);
       assert.equal(backup?.path, join(dir, "demo-77-20261123T013000Z.snapshot.age"));
@@ -202,7 +202,7 @@ describe("takeBackup", () => {
   });
 
   it("compares the snapshot with the cluster's objects before and after it", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const writes = ["default", "web"].map((name) => ({ put: `/registry/namespaces/${name}` }));
       const snapshot = withChecksum(buildEtcdHistory({ writes, memberIds }));
       const order: string[] = [];
@@ -290,7 +290,7 @@ describe("takeBackup", () => {
   ];
   for (const [title, given, logged, change = {}, left] of successes) {
     it(title, async () => {
-      await withFolder(async (dir) => {
+      await withTempDirectory(async (dir) => {
         const members = membersOf(given);
         const outcome = await take(dir, { members, change });
         assert.ok(outcome.backup?.path.endsWith(".snapshot"), outcome.error?.message);
@@ -391,7 +391,7 @@ describe("takeBackup", () => {
   ];
   for (const [title, given, message, ending, more] of failures) {
     it(title, async () => {
-      await withFolder(async (dir) => {
+      await withTempDirectory(async (dir) => {
         const directory = join(dir, "backups");
         const members = membersOf(given);
         const outcome = await take(directory, { members, ...more });
@@ -405,7 +405,7 @@ describe("takeBackup", () => {
   }
 
   it("fails before any request if the directory cannot be created", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       writeFileSync(join(dir, "file"), "");
       const directory = join(dir, "file", "backups");
       const members = { [first]: () => assert.fail("unexpected request") };

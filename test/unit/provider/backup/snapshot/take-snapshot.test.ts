@@ -13,15 +13,15 @@ import { backupSubjectOf } from "../../../../../provider/backup/subject";
 import type { EtcdView } from "../../../../../provider/model/snapshot";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildSnapshot, withEtcdView } from "../../../../support/snapshot-builder";
-import { turned, unheard, withFolder } from "../support";
+import { invertBytes, quietPorts, withTempDirectory } from "../support";
 
 describe("takeSnapshot", () => {
   for (const [encrypt, name] of [
-    [turned, "demo.bad.age"],
+    [invertBytes, "demo.bad.age"],
     [undefined, "demo.bad"],
   ] as const) {
     it(`keeps a file that talosctl rejected as ${name}, and removes the partial file`, async () => {
-      await withFolder(async (directory) => {
+      await withTempDirectory(async (directory) => {
         const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
           etcdSnapshot: (_node, path) => {
             writeFileSync(path, "etcd");
@@ -31,7 +31,7 @@ describe("takeSnapshot", () => {
         };
         const subject = backupSubjectOf(buildSnapshot());
         const taking = takeSnapshot(
-          { ...unheard, talosctl: talosctl as Talosctl },
+          { ...quietPorts, talosctl: talosctl as Talosctl },
           { subject, directory, base: join(directory, "demo"), deadlineMs: 1_000, encrypt },
           chooseMembers(subject),
         );

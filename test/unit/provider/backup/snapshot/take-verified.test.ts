@@ -7,7 +7,7 @@ import { backupSubjectOf } from "../../../../../provider/backup/subject";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { buildEtcdDatabase, withChecksum } from "../../../../support/bbolt-builder";
-import { unheard, withFolder } from "../support";
+import { quietPorts, withTempDirectory } from "../support";
 
 const unexpected = () => Promise.reject(new Error("unexpected call"));
 
@@ -21,7 +21,7 @@ function take(directory: string, saved: Uint8Array) {
   const talos = { machineConfiguration: unexpected };
   const backupStores = { open: unexpected, openCipher: unexpected };
   return takeVerifiedSnapshot(
-    { ...unheard, talosctl: talosctl as Talosctl, talos, backupStores },
+    { ...quietPorts, talosctl: talosctl as Talosctl, talos, backupStores },
     {
       subject: backupSubjectOf(buildSnapshot()),
       directory,
@@ -37,7 +37,7 @@ function take(directory: string, saved: Uint8Array) {
 
 describe("takeVerifiedSnapshot", () => {
   it("leaves a verified working file, or quarantines a corrupt one", async () => {
-    await withFolder(async (directory) => {
+    await withTempDirectory(async (directory) => {
       const good = withChecksum(buildEtcdDatabase(77));
       assert.equal((await take(directory, good)).etcdRevision, 77);
       assert.deepEqual(readdirSync(directory), ["demo.unproven"]);

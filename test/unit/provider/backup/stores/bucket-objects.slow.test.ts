@@ -4,7 +4,7 @@ import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { readObject, writeObject } from "../../../../../provider/backup/stores/bucket-objects";
 import { StoreError } from "../../../../../provider/backup/ports";
 import { contentOf, textOf } from "../support";
-import { tallyOf } from "../../../../../provider/backup/content";
+import { digestOf } from "../../../../../provider/backup/content";
 import {
   type FaultProxy,
   type ProxyFault,
@@ -12,7 +12,7 @@ import {
   s3Error,
   type SeenRequest,
   startFaultProxy,
-} from "./hostile-proxy";
+} from "./fault-proxy";
 import { useRealS3 } from "./real-bucket";
 
 const size = 12_000_000;
@@ -67,7 +67,7 @@ describe("readObject", function () {
       const { proxy, chunks } = await readThrough(() =>
         requests++ < 2 ? { kind, after: 3_000_000 } : undefined,
       );
-      assert.deepEqual(await tallyOf(chunks), await tallyOf(contentOf(size)));
+      assert.deepEqual(await digestOf(chunks), await digestOf(contentOf(size)));
       const [first, second, third] = ranges(proxy);
       assert.equal(first, undefined);
       assert.match(second ?? "", /^bytes=[1-9]\d*-$/);
@@ -79,7 +79,7 @@ describe("readObject", function () {
 
   it("gives up with an explanation if the store makes no progress", async () => {
     const { chunks } = await readThrough(() => ({ kind: "cut", after: 10 }));
-    await assert.rejects(tallyOf(chunks), {
+    await assert.rejects(digestOf(chunks), {
       name: "StoreError",
       message: `s3://${setting.bucket}/clusters/demo/a: the store cannot be reached (ECONNRESET). Check the network between this machine and the store.`,
     });
@@ -101,7 +101,7 @@ describe("readObject", function () {
       assert.equal(first.done, false);
       await store.remove("a");
       await store.write("a", contentOf(size, "b"), {});
-      await assert.rejects(tallyOf(chunks), /PreconditionFailed \(HTTP 412\)/);
+      await assert.rejects(digestOf(chunks), /PreconditionFailed \(HTTP 412\)/);
     } finally {
       setting = shared;
     }
@@ -114,7 +114,7 @@ describe("readObject", function () {
         ? { kind: "cut", after: 3_000_000 }
         : { kind: "answer", status: 200, body: "from the beginning" },
     );
-    await assert.rejects(tallyOf(chunks), /the store does not support range requests\.$/);
+    await assert.rejects(digestOf(chunks), /the store does not support range requests\.$/);
   });
 
   it("stops immediately if aborted while stalled", async () => {
@@ -123,7 +123,7 @@ describe("readObject", function () {
       () => ({ kind: "stuck", after: 100_000 }),
       controller.signal,
     );
-    const reading = tallyOf(chunks);
+    const reading = digestOf(chunks);
     controller.abort(new Error("stopped"));
     await assert.rejects(reading, /^Error: stopped$/);
     assert.deepEqual(pauses, []);
@@ -143,7 +143,7 @@ describe("writeObject", function () {
       `${store.place}/a: a file with this name already exists and was not overwritten.`,
     );
     await assert.rejects(store.write("a", contentOf(20), {}), refusal);
-    assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(10)));
+    assert.deepEqual(await digestOf(store.read("a")), await digestOf(contentOf(10)));
   });
 
   it("rejects a name that another writer takes meanwhile, and leaves no parts", async () => {
@@ -159,7 +159,7 @@ describe("writeObject", function () {
         store.write(name, overtaken(), {}),
         /already exists and was not overwritten/,
       );
-      assert.deepEqual(await tallyOf(store.read(name)), await tallyOf(contentOf(5)));
+      assert.deepEqual(await digestOf(store.read(name)), await digestOf(contentOf(5)));
     }
     assert.deepEqual(await s3.uploadsIn(setting), []);
   });
@@ -212,7 +212,7 @@ describe("writeObject", function () {
       const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
       await store.write("a", contentOf(size), {});
       assert.ok(losses >= 1);
-      assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(size)));
+      assert.deepEqual(await digestOf(store.read("a")), await digestOf(contentOf(size)));
       await proxy.close();
     });
   }
@@ -228,7 +228,7 @@ describe("writeObject", function () {
     const size = 20 * mebibyte;
     await store.write("a", contentOf(size), {});
     assert.equal(completions, 2);
-    assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(size)));
+    assert.deepEqual(await digestOf(store.read("a")), await digestOf(contentOf(size)));
     await proxy.close();
   });
 

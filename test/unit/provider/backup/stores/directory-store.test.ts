@@ -8,7 +8,7 @@ import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { StoreError } from "../../../../../provider/backup/ports";
 import { FileError } from "../../../../../provider/ports/file-error";
 import { contentOf, textOf } from "../support";
-import { tallyOf } from "../../../../../provider/backup/content";
+import { digestOf } from "../../../../../provider/backup/content";
 
 const dayMs = 86_400_000;
 const noon = Date.UTC(2026, 10, 23, 12);
@@ -35,7 +35,10 @@ describe("directoryStore", () => {
     assert.deepEqual(await store.list(), []);
     await store.write("a.snapshot", contentOf(3_000_000), { size: 3_000_000 });
     await store.write("b.json", contentOf(0), {});
-    assert.deepEqual(await tallyOf(store.read("a.snapshot")), await tallyOf(contentOf(3_000_000)));
+    assert.deepEqual(
+      await digestOf(store.read("a.snapshot")),
+      await digestOf(contentOf(3_000_000)),
+    );
     const listed = await store.list();
     assert.deepEqual(
       listed.map(({ name, size }) => ({ name, size })),
@@ -66,7 +69,7 @@ describe("directoryStore", () => {
         `${directory}/a: a file with this name already exists and was not overwritten.`,
       ),
     );
-    assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(10)));
+    assert.deepEqual(await digestOf(store.read("a")), await digestOf(contentOf(10)));
   });
 
   it("rejects names that escape the directory", async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { StoreError } from "../../../../../provider/backup/ports";
 import {
-  ask,
+  sendRequest,
   explainFailure,
   type FailureFacts,
   failureFacts,
@@ -123,10 +123,10 @@ describe("failureFacts", () => {
 
 describe("sendRequest", () => {
   it("returns the response, or explains the failure with its location", async () => {
-    assert.equal(await ask("s3://a", () => Promise.resolve("yes")), "yes");
+    assert.equal(await sendRequest("s3://a", () => Promise.resolve("yes")), "yes");
     const error = Object.assign(new Error("secret words"), { code: "ECONNREFUSED" });
     await assert.rejects(
-      ask("s3://a", () => Promise.reject(error)),
+      sendRequest("s3://a", () => Promise.reject(error)),
       (thrown: unknown) => {
         assert.ok(thrown instanceof RequestError && thrown instanceof StoreError);
         assert.equal(thrown.cause, undefined);
@@ -141,7 +141,7 @@ describe("sendRequest", () => {
 
   it("rejects with the abort reason, and sends nothing once aborted", async () => {
     const controller = new AbortController();
-    const stopped = ask(
+    const stopped = sendRequest(
       "s3://a",
       () => {
         controller.abort(new Error("stopped"));
@@ -155,7 +155,7 @@ describe("sendRequest", () => {
       isSent = true;
       return Promise.resolve();
     };
-    await assert.rejects(ask("s3://a", never, controller.signal), /^Error: stopped$/);
+    await assert.rejects(sendRequest("s3://a", never, controller.signal), /^Error: stopped$/);
     assert.equal(isSent, false);
   });
 });

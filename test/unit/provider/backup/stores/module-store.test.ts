@@ -7,7 +7,7 @@ import { openModuleStore } from "../../../../../provider/backup/stores/module-st
 import { StoreError } from "../../../../../provider/backup/ports";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { contentOf, textOf } from "../support";
-import { tallyOf } from "../../../../../provider/backup/content";
+import { digestOf } from "../../../../../provider/backup/content";
 
 /** A custom store that keeps files in a map, in insertion order. */
 const inMemory = `
@@ -55,7 +55,7 @@ describe("openModuleStore", () => {
     await store.assertWritable();
     await store.write("b", contentOf(600_000), { size: 600_000 });
     await store.write("a", contentOf(10), {});
-    assert.deepEqual(await tallyOf(store.read("b")), await tallyOf(contentOf(600_000)));
+    assert.deepEqual(await digestOf(store.read("b")), await digestOf(contentOf(600_000)));
     assert.deepEqual(await store.list(), [
       { name: "a", size: 10, modified: 5 },
       { name: "b", size: 600_000, modified: 5 },

@@ -8,13 +8,13 @@ import {
   openBucket,
   s3Limits,
 } from "../../../../../provider/backup/stores/open-bucket";
-import { ask } from "../../../../../provider/backup/stores/explain-s3-failure";
+import { sendRequest } from "../../../../../provider/backup/stores/explain-s3-failure";
 import { type BackupStore, StoreError } from "../../../../../provider/backup/ports";
 import { openS3Store } from "../../../../../provider/backup/stores/s3-store";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { contentOf } from "../support";
-import { tallyOf } from "../../../../../provider/backup/content";
-import { type ProxyFault, type SeenRequest, startFaultProxy } from "./hostile-proxy";
+import { digestOf } from "../../../../../provider/backup/content";
+import { type ProxyFault, type SeenRequest, startFaultProxy } from "./fault-proxy";
 import { settingOf } from "./s3-server";
 import { type PlainS3, type Refusal, startPlainS3 } from "./plain-s3";
 
@@ -74,7 +74,10 @@ describe("openBucket", () => {
     const credentials = () => new Promise<never>(() => undefined);
     const { client, sdk } = await openBucket(setting, { limits, credentials });
     const request = () => client.send(new sdk.ListBucketsCommand({}));
-    await assert.rejects(ask("s3://backups", request), /loading the credentials timed out\. Check/);
+    await assert.rejects(
+      sendRequest("s3://backups", request),
+      /loading the credentials timed out\. Check/,
+    );
   });
 
   it("uses HTTPS_PROXY, and names it in errors", async () => {
@@ -93,7 +96,10 @@ describe("openBucket", () => {
     const credentials = { accessKeyId: "key", secretAccessKey: "secret-key" };
     const { client, sdk } = await openBucket(setting, { limits, credentials, variables });
     const request = () => client.send(new sdk.ListBucketsCommand({}));
-    await assert.rejects(ask("s3://b", request), /through the proxy in HTTPS_PROXY\. Correct/);
+    await assert.rejects(
+      sendRequest("s3://b", request),
+      /through the proxy in HTTPS_PROXY\. Correct/,
+    );
     assert.deepEqual(tunnels, ["s3.invalid:443"]);
     client.destroy();
     proxy.close();
@@ -166,7 +172,7 @@ describe("a store that accepts connections but never responds", () => {
   const calls: Readonly<Record<string, (store: BackupStore) => Promise<unknown>>> = {
     assertWritable: (store) => store.assertWritable(),
     write: (store) => store.write("a", contentOf(10), {}),
-    read: (store) => tallyOf(store.read("a")),
+    read: (store) => digestOf(store.read("a")),
     list: (store) => store.list(),
     remove: (store) => store.remove("a"),
   };
@@ -226,11 +232,11 @@ describe("compatibility fallbacks", function () {
         const size = 6_000_000;
         await store.write("in-parts", contentOf(size), { size });
         await store.write("single", contentOf(10), { size: 10 });
-        assert.deepEqual(await tallyOf(store.read("in-parts")), await tallyOf(contentOf(size)));
+        assert.deepEqual(await digestOf(store.read("in-parts")), await digestOf(contentOf(size)));
         assert.equal(server.refused.length, 1);
         assert.deepEqual(server.unproven, [], "Content-MD5 replaces the checksum");
         const reader = await open(server);
-        assert.deepEqual(await tallyOf(reader.read("single")), await tallyOf(contentOf(10)));
+        assert.deepEqual(await digestOf(reader.read("single")), await digestOf(contentOf(10)));
         await Promise.all([store.close(), reader.close()]);
       } finally {
         await server.close();
@@ -248,8 +254,8 @@ describe("compatibility fallbacks", function () {
     const store = await open(server);
     for (const size of [10, 6_000_000]) {
       await store.write(`a-${size.toString()}`, contentOf(size), {});
-      const read = await tallyOf(store.read(`a-${size.toString()}`));
-      assert.deepEqual(read, await tallyOf(contentOf(size)));
+      const read = await digestOf(store.read(`a-${size.toString()}`));
+      assert.deepEqual(read, await digestOf(contentOf(size)));
     }
     assert.ok(server.refused.length > 0);
     await store.close();

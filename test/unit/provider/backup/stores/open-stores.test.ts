@@ -6,7 +6,7 @@ import { backupStores, openStore } from "../../../../../provider/backup/stores/o
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import type { StoreSetting } from "../../../../../provider/backup/settings";
-import { startFaultProxy } from "./hostile-proxy";
+import { startFaultProxy } from "./fault-proxy";
 import { settingOf } from "./s3-server";
 
 describe("backupStores", () => {

@@ -17,8 +17,8 @@ import { systemClock } from "../../../../../provider/adapters/system/clock";
 import type { S3Setting } from "../../../../../provider/backup/settings";
 import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { contentOf, textOf } from "../support";
-import { tallyOf } from "../../../../../provider/backup/content";
-import { type ProxyFault, shortLimits, s3Error, startFaultProxy } from "./hostile-proxy";
+import { digestOf } from "../../../../../provider/backup/content";
+import { type ProxyFault, shortLimits, s3Error, startFaultProxy } from "./fault-proxy";
 import { useRealS3 } from "./real-bucket";
 import type { S3Server } from "./s3-server";
 
@@ -37,8 +37,8 @@ describe("openS3Store", function () {
     await store.write("a.snapshot", contentOf(size), { size });
     await store.write("a.json", contentOf(10), {});
     await store.write("empty", contentOf(0), {});
-    assert.deepEqual(await tallyOf(store.read("a.snapshot")), await tallyOf(contentOf(size)));
-    assert.deepEqual(await tallyOf(store.read("empty")), await tallyOf(contentOf(0)));
+    assert.deepEqual(await digestOf(store.read("a.snapshot")), await digestOf(contentOf(size)));
+    assert.deepEqual(await digestOf(store.read("empty")), await digestOf(contentOf(0)));
     const listed = await store.list();
     assert.deepEqual(
       listed.map(({ name, size }) => [name, size]),

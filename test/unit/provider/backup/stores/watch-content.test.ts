@@ -7,7 +7,7 @@ import {
   watchContent,
 } from "../../../../../provider/backup/stores/watch-content";
 import { contentOf, textOf } from "../support";
-import { tallyOf } from "../../../../../provider/backup/content";
+import { digestOf } from "../../../../../provider/backup/content";
 
 async function* chunksOf(...texts: readonly string[]): AsyncGenerator<Uint8Array> {
   for (const text of texts) yield await Promise.resolve(Buffer.from(text));
@@ -82,9 +82,9 @@ describe("watchContent", () => {
 describe("untilAborted", () => {
   it("passes content through", async () => {
     const { signal } = new AbortController();
-    const expected = await tallyOf(contentOf(600_000));
-    assert.deepEqual(await tallyOf(untilAborted(contentOf(600_000), signal)), expected);
-    assert.deepEqual(await tallyOf(untilAborted(contentOf(600_000), undefined)), expected);
+    const expected = await digestOf(contentOf(600_000));
+    assert.deepEqual(await digestOf(untilAborted(contentOf(600_000), signal)), expected);
+    assert.deepEqual(await digestOf(untilAborted(contentOf(600_000), undefined)), expected);
   });
 
   it("fails with the abort reason, before the first chunk and while stalled", async () => {

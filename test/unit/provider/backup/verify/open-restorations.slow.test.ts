@@ -6,8 +6,8 @@ import { readEnvironment } from "../../../../../provider/adapters/system/environ
 import { openRestorations } from "../../../../../provider/backup/verify/open-restorations";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
-import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
-import { withFolder } from "../support";
+import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
+import { withTempDirectory } from "../support";
 
 async function restorationsWith(variables: Readonly<Record<string, string>>) {
   const found = {
@@ -20,8 +20,8 @@ async function restorationsWith(variables: Readonly<Record<string, string>>) {
 
 describe("openRestorations", function () {
   it("restores with the binaries from the environment, and cleans up afterwards", async () => {
-    await withFolder(async (dir) => {
-      const { sim, controlPlane } = smallSimulated();
+    await withTempDirectory(async (dir) => {
+      const { sim, controlPlane } = smallCluster();
       const backups = join(dir, "backups");
       mkdirSync(backups);
       const path = join(backups, "demo.snapshot");

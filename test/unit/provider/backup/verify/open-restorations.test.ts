@@ -5,7 +5,7 @@ import {
   findEtcdBinaries,
 } from "../../../../../provider/backup/verify/open-restorations";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import { withFolder } from "../support";
+import { withTempDirectory } from "../support";
 import { writeScript } from "./support";
 
 const lines = {
@@ -17,7 +17,7 @@ function searchPathsIn(dir: string, given: Partial<EtcdSearchPaths> = {}): EtcdS
   return {
     explicit: { etcd: undefined, etcdutl: undefined },
     searchPath: [join(dir, "bin")],
-    cacheFolder: join(dir, "cache"),
+    cacheDirectory: join(dir, "cache"),
     platform: "linux",
     arch: "x64",
     ...given,
@@ -48,7 +48,7 @@ async function missingIn(paths: EtcdSearchPaths, version?: string): Promise<stri
 
 describe("findEtcdBinaries", () => {
   it("finds the binaries on PATH", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const expected = onPath(dir, "3.6.8");
       inCache(dir, "etcd", "3.7.1");
       assert.deepEqual(await findEtcdBinaries(searchPathsIn(dir)), expected);
@@ -56,7 +56,7 @@ describe("findEtcdBinaries", () => {
   });
 
   it("skips binaries older than the cluster's minor version, and uses the newest cached ones", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       onPath(dir, "3.5.21");
       inCache(dir, "etcd", "3.6.1");
       inCache(dir, "etcdutl", "3.6.1");
@@ -69,7 +69,7 @@ describe("findEtcdBinaries", () => {
   });
 
   it("does not search elsewhere for an explicit path", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const found = onPath(dir, "3.6.8");
       const explicit = { etcd: join(dir, "absent"), etcdutl: found.etcdutl };
       const message = await missingIn(searchPathsIn(dir, { explicit }));
@@ -78,7 +78,7 @@ describe("findEtcdBinaries", () => {
   });
 
   it("reports what is missing, where it searched, and what it rejected", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       assert.match(
         await missingIn(searchPathsIn(dir)),
         /needs etcd and etcdutl\. .* Found: nothing/,

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { comparedPrefixes } from "../../../../../provider/backup/verify/compare-content";
 import { readContent } from "../../../../../provider/backup/verify/read-content";
-import { proveSnapshot } from "../../../../../provider/backup/verify/verify-snapshot";
-import { type ProofLevel, proofLevels } from "../../../../../provider/backup/settings";
+import { verifySnapshotFile } from "../../../../../provider/backup/verify/verify-snapshot";
+import {
+  type VerificationLevel,
+  verificationLevels,
+} from "../../../../../provider/backup/settings";
 import type { Files } from "../../../../../provider/ports";
 import { type RestoreResult } from "../../../../../provider/backup/ports";
 import { buildEtcdHistory, withChecksum } from "../../../../support/bbolt-builder";
@@ -23,8 +26,8 @@ function fileOf(bytes: Uint8Array): Pick<Files, "size" | "stream" | "readBytes">
   };
 }
 
-async function isVerified(bytes: Uint8Array, level: ProofLevel): Promise<boolean> {
-  return (await proveSnapshot(fileOf(bytes), "it", { level, restore })).kind === "proven";
+async function isVerified(bytes: Uint8Array, level: VerificationLevel): Promise<boolean> {
+  return (await verifySnapshotFile(fileOf(bytes), "it", { level, restore })).kind === "proven";
 }
 
 /** Simulates a successful restore. A corrupt snapshot must be rejected before this point. */
@@ -37,7 +40,7 @@ async function restore(): Promise<RestoreResult> {
 }
 
 describe("a corrupt snapshot", function () {
-  for (const level of proofLevels) {
+  for (const level of verificationLevels) {
     it(`is detected at level ${level} when truncated at any of 100 positions`, async () => {
       assert.equal(await isVerified(snapshot, level), true);
       for (let step = 0; step < 100; step += 1) {

@@ -8,8 +8,8 @@ import { etcdBuckets } from "../../../../../simulator/cluster/etcd/snapshot";
 import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
 import { findEtcd, findEtcdutl } from "../../../../../scripts/find-tools";
 import { brokenLease, withChecksum } from "../../../../support/bbolt-builder";
-import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
-import { withFolder } from "../support";
+import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
+import { withTempDirectory } from "../support";
 import { writeScript } from "./support";
 
 const prefixes = ["/registry/pods/", "/registry/secrets/"];
@@ -38,12 +38,12 @@ async function restore(
 }
 
 describe("restoreSnapshot", function () {
-  const { sim, controlPlane } = smallSimulated();
+  const { sim, controlPlane } = smallCluster();
   const file = snapshotEtcd(sim, controlPlane(1));
   const { revision } = sim.etcd;
 
   it("restores with a real etcdutl and etcd, using only Unix sockets", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const { result, directories } = await restore(dir, file, { revision });
       assert.ok(result.kind === "restored", JSON.stringify(result));
       const { keys, counts, durationMs } = result.content;
@@ -56,7 +56,7 @@ describe("restoreSnapshot", function () {
   });
 
   it("reports why etcdutl rejects a corrupt snapshot", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const damaged = Uint8Array.from(file);
       damaged[9_000] = (damaged[9_000] ?? 0) ^ 1;
       const { result } = await restore(dir, damaged, { revision });
@@ -66,7 +66,7 @@ describe("restoreSnapshot", function () {
   });
 
   it("reports why etcd fails to start", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const etcd = writeScript(join(dir, "etcd"), "echo 'panic: no' >&2; exit 2");
       const { result } = await restore(dir, file, { revision, etcd });
       const reason = "etcd failed to start on the restored data: panic: no";
@@ -82,7 +82,7 @@ describe("restoreSnapshot", function () {
       ["echo 'Error: write db: no space left on device' >&2; exit 1", {}, /no space left/],
     ] as const;
     for (const [script, given, reason] of cases) {
-      await withFolder(async (dir) => {
+      await withTempDirectory(async (dir) => {
         const etcdutl = writeScript(join(dir, "etcdutl"), script);
         const { result } = await restore(dir, file, { revision, etcdutl, ...given });
         assert.ok(result.kind === "untried", JSON.stringify(result));
@@ -92,7 +92,7 @@ describe("restoreSnapshot", function () {
   });
 
   it("detects a database that a real etcd rejects despite valid checksums", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const database = writeDatabase([...etcdBuckets(sim), brokenLease]);
       const { result } = await restore(dir, withChecksum(database), { revision });
       assert.ok(result.kind === "failed");
@@ -101,7 +101,7 @@ describe("restoreSnapshot", function () {
   });
 
   it("reports etcd's error for a missing revision", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const { result } = await restore(dir, file, { revision: revision + 5 });
       assert.ok(result.kind === "failed");
       assert.match(result.reason, /future revision/);

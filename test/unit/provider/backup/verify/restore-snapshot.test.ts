@@ -5,11 +5,11 @@ import {
   requestEtcd,
   countKeys,
   type ProcessTask,
-  runProgram,
+  runProcess,
 } from "../../../../../provider/backup/verify/restore-snapshot";
 import { withSocketServer, writeScript } from "./support";
 import { waitUntil } from "../../../../integration/wire/wait-until";
-import { withFolder } from "../support";
+import { withTempDirectory } from "../support";
 
 interface Range {
   readonly key: string;
@@ -93,7 +93,7 @@ describe("requestEtcd", () => {
 const endless = "echo $$ > pid; while true; do sleep 0.05; done";
 
 function run(dir: string, script: string, given: Partial<ProcessTask> = {}) {
-  return runProgram({
+  return runProcess({
     path: writeScript(join(dir, "program"), script),
     arguments: [],
     directory: dir,
@@ -106,7 +106,7 @@ function run(dir: string, script: string, given: Partial<ProcessTask> = {}) {
 
 describe("runProcess", () => {
   it("runs in the given directory with an empty environment", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const { ended } = run(dir, 'pwd > where; env > variables; echo "$@" > given', {
         arguments: ["a", "b c"],
       });
@@ -118,7 +118,7 @@ describe("runProcess", () => {
   });
 
   it("returns the error line of a failed process", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const failing = run(dir, "echo first >&2; echo 'Error: no hash' >&2; exit 1");
       assert.equal(await failing.ended, "Error: no hash");
       const trace = "for line in $(seq 200); do echo /main.go:$line >&2; done";
@@ -130,7 +130,7 @@ describe("runProcess", () => {
   });
 
   it("reports a process that cannot be started", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const directory = join(dir, "absent");
       assert.match((await run(dir, "true", { directory }).ended) ?? "", /could not be started/);
       const path = join(dir, "no-program");
@@ -139,7 +139,7 @@ describe("runProcess", () => {
   });
 
   it("stops a process and waits for it to exit", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const child = run(dir, endless);
       const pidFile = join(dir, "pid");
       const hasBegun = () => existsSync(pidFile) && readFileSync(pidFile, "utf8").endsWith("\n");
@@ -152,7 +152,7 @@ describe("runProcess", () => {
   });
 
   it("stops a process on timeout and on abort", async () => {
-    await withFolder(async (dir) => {
+    await withTempDirectory(async (dir) => {
       const slow = run(dir, endless, { deadlineMs: 1_000 });
       assert.equal(await slow.ended, "it timed out after 1 s");
       const stop = new AbortController();

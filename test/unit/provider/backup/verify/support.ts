@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { withFolder } from "../support";
+import { withTempDirectory } from "../support";
 
 /** Writes an executable script. */
 export function writeScript(path: string, script: string): string {
@@ -18,7 +18,7 @@ export async function withSocketServer(
   handler: Handler,
   test: (socket: string) => Promise<void>,
 ): Promise<void> {
-  await withFolder(async (dir) => {
+  await withTempDirectory(async (dir) => {
     const socket = join(dir, "localhost:1");
     const server = createServer((request, response) => {
       void readBody(request).then((body) => {

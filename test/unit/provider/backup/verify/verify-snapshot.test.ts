@@ -6,8 +6,8 @@ import {
   comparedPrefixes,
 } from "../../../../../provider/backup/verify/compare-content";
 import {
-  proveSnapshot,
-  type SnapshotProof,
+  verifySnapshotFile,
+  type SnapshotVerification,
   snapshotSums,
 } from "../../../../../provider/backup/verify/verify-snapshot";
 import type { RestoreResult } from "../../../../../provider/backup/ports";
@@ -19,17 +19,17 @@ import {
   revisionKey,
   withChecksum,
 } from "../../../../support/bbolt-builder";
-import { withFile, withFolder } from "../support";
+import { withFile, withTempDirectory } from "../support";
 
 /** Verifies a file with these bytes. */
 async function verify(
   bytes: Uint8Array,
-  options: Parameters<typeof proveSnapshot>[2],
+  options: Parameters<typeof verifySnapshotFile>[2],
   files: Partial<typeof systemFiles> = {},
-): Promise<SnapshotProof> {
-  let proof: SnapshotProof | undefined;
+): Promise<SnapshotVerification> {
+  let proof: SnapshotVerification | undefined;
   await withFile(bytes, async (path) => {
-    proof = await proveSnapshot({ ...systemFiles, ...files }, path, options);
+    proof = await verifySnapshotFile({ ...systemFiles, ...files }, path, options);
   });
   return proof ?? assert.fail();
 }
@@ -84,8 +84,8 @@ describe("verifySnapshotFile", () => {
   }
 
   it("rejects a missing file, and one that grows while it is read", async () => {
-    await withFolder(async (dir) => {
-      const proof = await proveSnapshot(systemFiles, `${dir}/absent`, { level: "read" });
+    await withTempDirectory(async (dir) => {
+      const proof = await verifySnapshotFile(systemFiles, `${dir}/absent`, { level: "read" });
       assert.deepEqual(proof, { kind: "unproven", problem: "the file does not exist" });
     });
     const stream = () => chunksOf([good, good]);
@@ -124,7 +124,12 @@ describe("verifySnapshotFile", () => {
     const counts = { ...nothing, "/registry/namespaces/": 3 };
     return { kind: "restored", content: { keys, counts, durationMs: 1_200 } };
   };
-  const restored: readonly [string, RestoreResult, SnapshotProof["kind"], string | number][] = [
+  const restored: readonly [
+    string,
+    RestoreResult,
+    SnapshotVerification["kind"],
+    string | number,
+  ][] = [
     ["accepts a restored etcd that matches the snapshot", serving(3), "proven", 1_200],
     [
       "is inconclusive if the restore could not run",

@@ -6,7 +6,7 @@ import {
   type GoValue,
   goYaml,
   hasUnwritableCharacters,
-  plainMeaning,
+  resolvePlainScalar,
 } from "../../../../../provider/inputs/schematic/go-yaml";
 
 const text = (value: string): GoValue => ({ kind: "text", text: value });
@@ -151,7 +151,7 @@ describe("resolvePlainScalar", () => {
       ["18446744073709551615", 2n ** 64n - 1n],
     ];
     for (const [text, value] of integers) {
-      assert.deepEqual(plainMeaning(text), { kind: "integer", value }, text);
+      assert.deepEqual(resolvePlainScalar(text), { kind: "integer", value }, text);
     }
     const floats: readonly [string, number][] = [
       ["1.", 1],
@@ -163,23 +163,23 @@ describe("resolvePlainScalar", () => {
       ["-0", -0],
     ];
     for (const [text, value] of floats) {
-      assert.deepEqual(plainMeaning(text), { kind: "float", value }, text);
+      assert.deepEqual(resolvePlainScalar(text), { kind: "float", value }, text);
     }
-    assert.deepEqual(plainMeaning(".nan"), { kind: "float", value: NaN });
+    assert.deepEqual(resolvePlainScalar(".nan"), { kind: "float", value: NaN });
   });
 
   it("resolves booleans, null, timestamps and merge keys", () => {
-    assert.deepEqual(plainMeaning("TRUE"), { kind: "boolean", value: true });
-    assert.deepEqual(plainMeaning("False"), { kind: "boolean", value: false });
-    for (const text of ["", "~", "null"]) assert.equal(plainMeaning(text).kind, "null", text);
-    assert.equal(plainMeaning("<<").kind, "merge");
+    assert.deepEqual(resolvePlainScalar("TRUE"), { kind: "boolean", value: true });
+    assert.deepEqual(resolvePlainScalar("False"), { kind: "boolean", value: false });
+    for (const text of ["", "~", "null"]) assert.equal(resolvePlainScalar(text).kind, "null", text);
+    assert.equal(resolvePlainScalar("<<").kind, "merge");
     for (const text of [
       "2024-2-29",
       "2001-12-14T21:59:43.10-05:00",
       "2001-12-14t21:59:43Z",
       "2001-12-14 21:59:43.10",
     ]) {
-      assert.equal(plainMeaning(text).kind, "timestamp", text);
+      assert.equal(resolvePlainScalar(text).kind, "timestamp", text);
     }
   });
 
@@ -200,7 +200,7 @@ describe("resolvePlainScalar", () => {
       "2001-12-14T10:00:00+99:00",
       "0xFFFFFFFFFFFFFFFFF",
     ]) {
-      assert.equal(plainMeaning(text).kind, "text", text);
+      assert.equal(resolvePlainScalar(text).kind, "text", text);
     }
   });
 });

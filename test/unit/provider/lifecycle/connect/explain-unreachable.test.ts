@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import { explainSilence } from "../../../../../provider/lifecycle/connect/explain-unreachable";
+import { explainUnreachable } from "../../../../../provider/lifecycle/connect/explain-unreachable";
 import { PortError } from "../../../../../provider/ports";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 
@@ -27,10 +27,10 @@ async function explained(
     return Promise.resolve({ leaderId });
   };
   const talos = { members: () => Promise.resolve(members), etcdStatus } as unknown as Parameters<
-    typeof explainSilence
+    typeof explainUnreachable
   >[1]["talos"];
   const clock = { sleep: () => new Promise<void>(() => undefined) };
-  return explainSilence(error, { talos, clock, files }, location);
+  return explainUnreachable(error, { talos, clock, files }, location);
 }
 
 const none = "0000000000000000";

@@ -10,11 +10,11 @@ import {
 } from "../../../../../simulator/cluster/factory/releases";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { fixedMatrix } from "../../../../support/releases";
-import { serveSimulated } from "../../../simulator/image-factory/serve-world";
-import { notingClock } from "../../adapters/image-factory/fake-web";
+import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
+import { recordingClock } from "../../adapters/image-factory/fake-web";
 
 async function query(hosts: readonly string[], pinnedMinors: readonly string[] = []) {
-  const web = { clock: notingClock() };
+  const web = { clock: recordingClock() };
   const ports = { factory: imageFactory(web), registry: imageRegistry(web) };
   const result = await factoryMatrix({ matrix: fixedMatrix, pinnedMinors }, hosts, ports);
   return { ...result, latest: result.matrix.talos.find(({ minor }) => minor === "1.13")?.latest };
@@ -31,7 +31,7 @@ describe("factoryMatrix, over HTTP", () => {
   ];
   for (const [title, state, latest, broken] of cases) {
     it(title, () =>
-      serveSimulated(async ({ sim, host }) => {
+      serveCluster(async ({ sim, host }) => {
         changeFactory(sim, { published: ["1.13.20"], ...state });
         const result = await query([host]);
         assert.deepEqual([result.isLive, result.latest, result.broken], [true, latest, broken]);
@@ -40,8 +40,8 @@ describe("factoryMatrix, over HTTP", () => {
   }
 
   it("takes what all factories have, and keeps a pinned minor", () =>
-    serveSimulated((first) =>
-      serveSimulated(async (second) => {
+    serveCluster((first) =>
+      serveCluster(async (second) => {
         changeFactory(first.sim, { published: ["1.13.21"] });
         changeFactory(second.sim, { published: ["1.13.20"] });
         assert.equal((await query([first.host, second.host])).latest, "1.13.20");
@@ -50,7 +50,7 @@ describe("factoryMatrix, over HTTP", () => {
     ));
 
   it("returns the data and the reason if the factory is unreachable", () =>
-    serveSimulated(async ({ sim, host }) => {
+    serveCluster(async ({ sim, host }) => {
       armFault(sim, { kind: "factory-unreachable" });
       const { matrix, isLive, problem } = await query([host]);
       assert.deepEqual([matrix, isLive, problem?.startsWith(host)], [fixedMatrix, false, true]);

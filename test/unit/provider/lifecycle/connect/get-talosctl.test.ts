@@ -3,14 +3,14 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type {
-  TalosctlPlaces,
+  TalosctlLocations,
   TalosctlRequest,
 } from "../../../../../provider/adapters/talosctl/find-talosctl";
 import { getTalosctl } from "../../../../../provider/lifecycle/connect/get-talosctl";
 import {
-  type Answer,
-  answerCutOff,
-  answerFile,
+  type Handler,
+  serveTruncated,
+  serveFile,
   checksumLine,
   type ReleaseServer,
   startReleaseServer,
@@ -37,11 +37,11 @@ describe("getTalosctl", () => {
     rmSync(directory, { recursive: true });
   });
 
-  const get = (change: Partial<TalosctlPlaces>, wanted = request) => {
+  const get = (change: Partial<TalosctlLocations>, wanted = request) => {
     const locations = {
       explicit: undefined,
       searchPath: [join(directory, "bin")],
-      cacheFolder: join(directory, "cache"),
+      cacheDirectory: join(directory, "cache"),
       releases: undefined,
       platform: "linux",
       arch: "x64",
@@ -51,14 +51,14 @@ describe("getTalosctl", () => {
     return getTalosctl(wanted, locations, (line) => lines.push(line));
   };
 
-  async function serve(answers: Readonly<Record<string, Answer>>): Promise<string> {
+  async function serve(answers: Readonly<Record<string, Handler>>): Promise<string> {
     server = await startReleaseServer(answers);
     return server.address;
   }
 
   const release = (version: string, script = scriptOf(version), file = name) => ({
-    [`/v${version}/sha256sum.txt`]: answerFile(checksumLine(script, file)),
-    [`/v${version}/${file}`]: answerFile(script),
+    [`/v${version}/sha256sum.txt`]: serveFile(checksumLine(script, file)),
+    [`/v${version}/${file}`]: serveFile(script),
   });
 
   const cacheOf = (version: string): string =>
@@ -116,16 +116,16 @@ describe("getTalosctl", () => {
     assert.deepEqual(server?.requests, []);
   });
 
-  const bad: Readonly<Record<string, [Readonly<Record<string, Answer>>, RegExp]>> = {
+  const bad: Readonly<Record<string, [Readonly<Record<string, Handler>>, RegExp]>> = {
     "has the wrong checksum": [
       {
         ...release("1.13.2"),
-        [`/v1.13.2/${name}`]: answerFile("something else"),
+        [`/v1.13.2/${name}`]: serveFile("something else"),
       },
       /Download failed: checksum mismatch for .*: SHA-256 is [0-9a-f]{64}, expected/,
     ],
     "is truncated": [
-      { ...release("1.13.2"), [`/v1.13.2/${name}`]: answerCutOff(scriptOf("1.13.2"), 10) },
+      { ...release("1.13.2"), [`/v1.13.2/${name}`]: serveTruncated(scriptOf("1.13.2"), 10) },
       /Download failed: .* was interrupted/,
     ],
     "does not exist": [{}, /Download failed: .*\/v1\.13\.2\/sha256sum\.txt returned HTTP 404/],

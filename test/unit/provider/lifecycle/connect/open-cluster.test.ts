@@ -14,10 +14,10 @@ import * as talos from "../../../../../provider/adapters/talos/talos-api";
 import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
 import { refusingPort } from "../../../../support/refusing-port";
 import { buildRequest } from "../../../../support/request-builder";
-import { patientClock } from "../support/patient-clock";
+import { lenientClock } from "../support/lenient-clock";
 import { talosconfigText } from "../support/talosconfig-text";
 
-const ports = { clock: patientClock, files: systemFiles };
+const ports = { clock: lenientClock, files: systemFiles };
 const small = { controlPlanes: 1, workers: 0, workloads: [] };
 
 describe("openCluster", () => {
@@ -194,7 +194,7 @@ describe("openCluster with an untrusted certificate at the cluster endpoint", ()
       talosconfig: { kind: "path", path: simulator.talosconfigPath },
       kubeconfig: { kind: "path", path: simulator.kubeconfigPath },
     });
-    const cluster = await openCluster(request, { clock: patientClock, files: systemFiles });
+    const cluster = await openCluster(request, { clock: lenientClock, files: systemFiles });
     await assert.rejects(cluster.observe(), (error: unknown) => {
       assert.ok(error instanceof UpgradeError, String(error));
       assert.match(error.message, /certificate.*Code: ACCESS_REJECTED/s);

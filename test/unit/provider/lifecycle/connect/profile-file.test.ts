@@ -11,9 +11,9 @@ import {
 import { homedir, tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import {
-  completedByProfile,
-  judgeProfileSchematic,
-  placeOf,
+  applyProfile,
+  checkProfileSchematic,
+  resolveFile,
   readProfileVersions,
   writeProfileVersions,
 } from "../../../../../provider/lifecycle/connect/profile-file";
@@ -23,7 +23,7 @@ import { systemFiles } from "../../../../../provider/adapters/system/files";
 
 const text = "# ours\ntalos:\n  version: v1.12.0\n  kubernetes_version: '1.34.1'\n";
 
-const disk = { files: systemFiles, placeOf };
+const disk = { files: systemFiles, placeOf: resolveFile };
 
 describe("the profile file", () => {
   let directory: string;
@@ -41,13 +41,13 @@ describe("the profile file", () => {
 
   it("is not read if the argument is file content or is unknown", async () => {
     for (const given of [{ profile: text }, { profile: unknownValue }])
-      assert.deepEqual(await completedByProfile(given, systemFiles), given);
+      assert.deepEqual(await applyProfile(given, systemFiles), given);
   });
 
   it("is read and written through ~, which stays in the inputs", async () => {
     const path = `~/${relative(homedir(), profile)}`;
     await writeProfileVersions(path, { talosVersion: "1.13.0" }, disk);
-    assert.deepEqual(await completedByProfile({ profile: path }, systemFiles), {
+    assert.deepEqual(await applyProfile({ profile: path }, systemFiles), {
       profile: path,
       talosVersion: "1.13.0",
       kubernetesVersion: "1.34.1",
@@ -63,14 +63,14 @@ describe("the profile file", () => {
 
   it("provides only the versions that the arguments omit", async () => {
     const complete = (given: Readonly<Record<string, unknown>>) =>
-      completedByProfile({ profile, ...given }, systemFiles);
+      applyProfile({ profile, ...given }, systemFiles);
     const both = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
     assert.deepEqual(await complete({}), { profile, ...both });
     const mine = { talosVersion: "1.13.0" };
     assert.deepEqual(await complete(mine), { profile, ...both, ...mine });
     const os = { upgradeType: "os" };
     assert.deepEqual(await complete(os), { profile, ...os, talosVersion: "1.12.0" });
-    assert.deepEqual(await completedByProfile({ nodes: ["a"] }, systemFiles), { nodes: ["a"] });
+    assert.deepEqual(await applyProfile({ nodes: ["a"] }, systemFiles), { nodes: ["a"] });
   });
 
   it("warns that its schematic is ignored if another one applies", async () => {
@@ -79,9 +79,9 @@ describe("the profile file", () => {
     const node = (name: string, id: string) => ({ name, schematic: { id, factory: undefined } });
     const check = async (
       request: Pick<Request, "schematicId" | "installerImage">,
-      ...nodes: Parameters<typeof judgeProfileSchematic>[1]
+      ...nodes: Parameters<typeof checkProfileSchematic>[1]
     ) => {
-      const findings = await judgeProfileSchematic({ profile, ...request }, nodes, systemFiles);
+      const findings = await checkProfileSchematic({ profile, ...request }, nodes, systemFiles);
       return findings.map(({ message }) => message.replace(/^.*ignored/, "ignored")).join();
     };
     const kept = { schematicId: undefined, installerImage: undefined };
@@ -94,7 +94,7 @@ describe("the profile file", () => {
     for (const args of [{ schematicId: other }, { installerImage: "ghcr.io/siderolabs/installer" }])
       assert.match(await check({ ...kept, ...args }, ...nodes), /^ignored, because your arguments/);
     assert.deepEqual(
-      await judgeProfileSchematic({ ...kept, profile: undefined }, nodes, systemFiles),
+      await checkProfileSchematic({ ...kept, profile: undefined }, nodes, systemFiles),
       [],
     );
   });
@@ -103,17 +103,17 @@ describe("the profile file", () => {
     const schematicId = "613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245";
     writeFileSync(profile, `${text}  factory: { schematic_id: ${schematicId} }\n`);
     const given = { profile, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-    assert.deepEqual(await completedByProfile(given, systemFiles), given);
+    assert.deepEqual(await applyProfile(given, systemFiles), given);
     for (const profileSchematic of [true, "true"]) {
       const args = { ...given, profileSchematic };
-      assert.deepEqual(await completedByProfile(args, systemFiles), { ...given, schematicId });
+      assert.deepEqual(await applyProfile(args, systemFiles), { ...given, schematicId });
       // Ambiguous, so it is left for validation to reject.
       const twice = { ...args, schematicId: "0".repeat(64) };
-      assert.deepEqual(await completedByProfile(twice, systemFiles), twice);
+      assert.deepEqual(await applyProfile(twice, systemFiles), twice);
     }
     writeFileSync(profile, text);
     const args = { ...given, profileSchematic: true };
-    await assert.rejects(completedByProfile(args, systemFiles), /names no schematic/);
+    await assert.rejects(applyProfile(args, systemFiles), /names no schematic/);
   });
 
   it("is written through a symbolic link, keeping its mode and other content", async () => {

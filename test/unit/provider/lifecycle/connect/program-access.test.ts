@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { parse } from "yaml";
 import { withAccess } from "../../../../../provider/lifecycle/connect/program-access";
-import type { External, OutsideProgram } from "../../../../../provider/ports/external";
+import type { External, ExternalCommand } from "../../../../../provider/ports/external";
 
 const access = {
   kubeconfig: "of the run",
@@ -27,7 +27,7 @@ describe("withAccess", () => {
     problemWithProgram: () => Promise.resolve(undefined),
     send: () => Promise.reject(new Error("unexpected request")),
   };
-  const run = (environment: OutsideProgram["environment"]) =>
+  const run = (environment: ExternalCommand["environment"]) =>
     withAccess(outside, () => Promise.resolve(access)).run({
       ...{ command: ["kubectl"], environment, deadlineMs: 1 },
     });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import {
   beforeProcessEnd,
   openStopping,
-  stopsOfProcess,
+  processStopSource,
 } from "../../../../../provider/lifecycle/connect/provider-process";
 import type { StopReason } from "../../../../../provider/ports/external";
 import { buildRequest } from "../../../../support/request-builder";
@@ -12,7 +12,7 @@ describe("processStopSource", () => {
   let lose: () => void;
   let exits: number;
   const open = () =>
-    stopsOfProcess({
+    processStopSource({
       onCancel: (listener) => {
         cancel = listener;
         return true;

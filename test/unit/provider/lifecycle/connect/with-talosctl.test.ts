@@ -19,7 +19,7 @@ import { systemFiles } from "../../../../../provider/adapters/system/files";
 import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { namesOfTalosctl } from "../../../../../provider/adapters/talosctl/find-talosctl";
 import {
-  answerFile,
+  serveFile,
   checksumLine,
   startReleaseServer,
 } from "../../../scripts/fixtures/release-server";
@@ -67,7 +67,7 @@ describe("withTalosctl", () => {
           etcd: undefined,
           etcdutl: undefined,
           searchPath: [],
-          cacheFolder: join(directory, "cache"),
+          cacheDirectory: join(directory, "cache"),
           variables: { PATH: process.env.PATH ?? "" },
         }),
       },
@@ -108,8 +108,8 @@ describe("withTalosctl", () => {
       const { released = "0.0.0" } = others;
       const name = namesOfTalosctl(process).released;
       const server = await startReleaseServer({
-        [`/v${released}/sha256sum.txt`]: answerFile(checksumLine(scriptOf(released), name)),
-        [`/v${released}/${name}`]: answerFile(scriptOf(released)),
+        [`/v${released}/sha256sum.txt`]: serveFile(checksumLine(scriptOf(released), name)),
+        [`/v${released}/${name}`]: serveFile(scriptOf(released)),
       });
       const request = buildRequest({
         ...{ talosVersion: "1.14.0", kubernetesVersion },
@@ -118,7 +118,7 @@ describe("withTalosctl", () => {
       const snapshot = buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
       const environment = () => ({
         ...{ talosctl: undefined, etcd: undefined, etcdutl: undefined, searchPath },
-        ...{ talosReleases: server.address, cacheFolder: join(root, "cache"), variables: {} },
+        ...{ talosReleases: server.address, cacheDirectory: join(root, "cache"), variables: {} },
       });
       const ports = { clock: systemClock, files: systemFiles, environment };
       return withTalosctl({ request, snapshot }, (talosctl) => talosctl.version(), ports)
@@ -162,7 +162,7 @@ async function healthWith(texts: readonly (string | Error)[]): Promise<readonly 
     },
     open: (text) => ({
       talosctl,
-      whileLent: (command) => {
+      withTalosconfigFile: (command) => {
         used.push(text);
         return command();
       },

@@ -4,7 +4,7 @@ import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { withLastBackup } from "../../../../../provider/lifecycle/engine/add-last-backup";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { buildManifest } from "../../../../support/manifest-builder";
-import { unreachable } from "../support/fake-joints";
+import { unreachable } from "../support/fake-dependencies";
 
 describe("withLastBackup", () => {
   const minute = 60_000;

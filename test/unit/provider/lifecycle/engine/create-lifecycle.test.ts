@@ -11,15 +11,20 @@ import {
 } from "../../../../../provider/lifecycle/engine/create-lifecycle";
 import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
 import { buildRecord, freeLease } from "../../lease/build-record";
-import { fakeSimulated, type FakeSimulated, seizeLease, unreachable } from "../support/fake-joints";
+import {
+  fakeEnvironment,
+  type FakeEnvironment,
+  seizeLease,
+  unreachable,
+} from "../support/fake-dependencies";
 import { talosconfigText } from "../support/talosconfig-text";
 
 type Values = Readonly<Record<string, unknown>>;
 
-let sim: FakeSimulated;
+let sim: FakeEnvironment;
 let lifecycle: Lifecycle;
 beforeEach(async () => {
-  sim = await fakeSimulated();
+  sim = await fakeEnvironment();
   lifecycle = createLifecycle(sim.dependencies);
 });
 afterEach(() => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import {
   explainConcurrentRun,
-  isUnderWay,
+  isUpgradeInProgress,
 } from "../../../../../provider/lifecycle/engine/explain-concurrent-run";
 import type { Finding, Planned, Refusal } from "../../../../../provider/model/plan";
 import type { LeaseFacts } from "../../../../../provider/ports/leases";
-import { endedMark, inFlightMark } from "../../../../../provider/lease/lease";
+import { holderEndedAnnotation, inFlightAnnotation } from "../../../../../provider/lease/lease";
 import { buildRequest } from "../../../../support/request-builder";
 
 const holder = "bob@desk, stack dev, process 7, run 9";
@@ -19,7 +19,7 @@ const lease: LeaseFacts = {
   acquiredAt: 0,
   renewedAt: 590_000,
   transitions: 0,
-  annotations: { [inFlightMark]: "demo-worker-1" },
+  annotations: { [inFlightAnnotation]: "demo-worker-1" },
 };
 const plan = { changes: [], hops: [], hazards: [], lines: [] };
 const refusalOf = (code: Refusal["code"]): Refusal => ({
@@ -70,7 +70,7 @@ describe("explainConcurrentRun", () => {
       /bob@desk.* for 10 min, renewed 10 s ago; in progress: demo-worker-1\. A node .* expected to be down/,
     );
     assert.match(warning.remedy, /Do not repair or remove anything now/);
-    assert.ok(isUnderWay(findings));
+    assert.ok(isUpgradeInProgress(findings));
   });
 
   it("keeps other refusals and blockers", async () => {
@@ -92,7 +92,7 @@ describe("explainConcurrentRun", () => {
   });
 
   it("says that the next pulumi up waits if the holder has exited or appears dead", async () => {
-    const ended = { ...lease, annotations: { [endedMark]: holder } };
+    const ended = { ...lease, annotations: { [holderEndedAnnotation]: holder } };
     const preview = { ...rest, planned: refused("NODE_UNREADABLE"), findings: [] };
     for (const dead of [ended, { ...lease, renewedAt: 0 }]) {
       const { findings } = await explain(preview, () => Promise.resolve(dead));
@@ -151,7 +151,7 @@ describe("explainConcurrentRun", () => {
       );
       assert.match(findings[0]?.message ?? "", /^An upgrade .* bob@desk.*demo-worker-1\.$/);
       assert.match(findings[0]?.remedy ?? "", /^Until it is done, pulumi up fails/);
-      assert.ok(!isUnderWay(findings));
+      assert.ok(!isUpgradeInProgress(findings));
     }
   });
 });

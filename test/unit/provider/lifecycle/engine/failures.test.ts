@@ -6,11 +6,11 @@ import {
   failuresOfErrors,
   failuresOfRefusals,
   isUnreachable,
-  tellFindings,
+  logFindings,
 } from "../../../../../provider/lifecycle/engine/failures";
 import { PortError } from "../../../../../provider/ports";
 import type { Finding, Severity } from "../../../../../provider/model/plan";
-import { unreachable } from "../support/fake-joints";
+import { unreachable } from "../support/fake-dependencies";
 
 describe("failures", () => {
   // The engine prints the value of any property that a failure names.
@@ -69,7 +69,7 @@ describe("describeFinding", () => {
 describe("logFindings", () => {
   it("logs warnings and notes, but not blockers", () => {
     const lines: string[] = [];
-    tellFindings(
+    logFindings(
       {
         info: (line) => void lines.push(`note ${line}`),
         warn: (line) => void lines.push(`warning ${line}`),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { factsOfCluster } from "../../../../../provider/backup/subject";
-import { tellBackup } from "../../../../../provider/lifecycle/engine/log-preview";
+import { logBackup } from "../../../../../provider/lifecycle/engine/log-preview";
 import {
   createLifecycle,
   type Lifecycle,
@@ -11,9 +11,9 @@ import { backupSubjectOf } from "../../../../../provider/backup/subject";
 import type { Request } from "../../../../../provider/model/request";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { controlPlaneIn, disk, folder, put } from "../../backup/stored-backups";
+import { controlPlaneIn, disk, backupDir, put } from "../../backup/stored-backups";
 import { fallbackOf, withFallbacks } from "../../plan/fallbacks/fallbacks-builder";
-import { fakeSimulated, type FakeSimulated } from "../support/fake-joints";
+import { fakeEnvironment, type FakeEnvironment } from "../support/fake-dependencies";
 
 const now = 10_000_000;
 const snapshot = buildSnapshot();
@@ -30,7 +30,7 @@ async function logged(change: Partial<Request>): Promise<readonly string[]> {
   const before = new Map(ports.files.contents);
   const { backupKeeping } = buildRequest();
   const request = buildRequest({
-    backupDirectory: folder,
+    backupDirectory: backupDir,
     backupKeeping: { ...backupKeeping, maxAgeMs: 60_000 },
     ...change,
   });
@@ -43,7 +43,7 @@ async function logged(change: Partial<Request>): Promise<readonly string[]> {
     overview: () => undefined,
     end: () => Promise.resolve(),
   };
-  await tellBackup(request, { snapshot, planned }, { dependencies, progress });
+  await logBackup(request, { snapshot, planned }, { dependencies, progress });
   assert.deepEqual(new Map(ports.files.contents), before, "a preview writes nothing");
   return ports.lines;
 }
@@ -58,7 +58,7 @@ describe("logBackup", () => {
   it("names the destinations of a new backup, and whether it is encrypted", async () => {
     const { backupKeeping } = buildRequest();
     assert.deepEqual(await logged({ backupKeeping }), [
-      `Before it changes anything, pulumi up backs up etcd to ${folder}, without backup.encryption.`,
+      `Before it changes anything, pulumi up backs up etcd to ${backupDir}, without backup.encryption.`,
     ]);
     const stores = [
       { kind: "folder", directory: "/mnt/nas" },
@@ -87,12 +87,12 @@ describe("logBackup", () => {
 const node = "demo-worker-1";
 
 describe("a fallback that only the state knows", () => {
-  let sim: FakeSimulated;
+  let sim: FakeEnvironment;
   let lifecycle: Lifecycle;
   let olds: Readonly<Record<string, unknown>>;
 
   beforeEach(async () => {
-    sim = await fakeSimulated();
+    sim = await fakeEnvironment();
     lifecycle = createLifecycle(sim.dependencies);
     const { outs } = await lifecycle.create(sim.inputs);
     olds = { ...outs, fallbacks: [fallbackOf(node)] };
@@ -150,7 +150,7 @@ describe("a fallback that only the state knows", () => {
 
 describe("a retry-fallback that has no effect", () => {
   it("is valid, and is logged in every preview and on create", async () => {
-    const sim = await fakeSimulated();
+    const sim = await fakeEnvironment();
     const lifecycle = createLifecycle(sim.dependencies);
     const inputs = { ...sim.inputs, allow: ["retry-fallback:demo-worker-9"] };
     const note = /^info: allow has "retry-fallback:demo-worker-9", but no node has that name/;

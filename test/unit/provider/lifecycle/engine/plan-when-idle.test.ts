@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import {
-  outwaitOthers,
+  waitForOtherRuns,
   planWhenIdle,
 } from "../../../../../provider/lifecycle/engine/plan-when-idle";
 import { PortError } from "../../../../../provider/ports";
@@ -9,17 +9,17 @@ import { createStopping } from "../../../../../provider/run/stopping";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import {
-  fakeSimulated,
-  type FakeSimulated,
+  fakeEnvironment,
+  type FakeEnvironment,
   passingClock,
   seizeLease,
-} from "../support/fake-joints";
+} from "../support/fake-dependencies";
 
 const minute = 60_000;
 
-let sim: FakeSimulated;
+let sim: FakeEnvironment;
 beforeEach(async () => {
-  sim = await fakeSimulated();
+  sim = await fakeEnvironment();
 });
 afterEach(() => {
   sim.remove();
@@ -140,7 +140,7 @@ describe("waitForOtherRuns", () => {
     const progress = sim.dependencies.openProgress(undefined);
     const stopping = createStopping({ clock: leaseClock });
     const dependencies = { clock: sim.dependencies.clock, leaseClock };
-    return outwaitOthers({ request, cluster, progress, stopping }, dependencies, waitMs);
+    return waitForOtherRuns({ request, cluster, progress, stopping }, dependencies, waitMs);
   }
 
   it("waits up to waitMs on the Lease clock", async () => {

@@ -12,7 +12,7 @@ import {
 import type { OpenCluster } from "../../../../../provider/lifecycle/dependencies";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import type { CommandResult, Talosctl } from "../../../../../provider/ports";
-import { outsidePort } from "../../../../../simulator/in-process/external-port";
+import { externalPort } from "../../../../../simulator/in-process/external-port";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
@@ -56,7 +56,7 @@ async function preflight({ cluster = planned(), talosctl, exists = true }: Setup
         extensions: () => Promise.resolve([]),
       },
     },
-    outside: outsidePort({ wait: () => Promise.resolve() }),
+    outside: externalPort({ wait: () => Promise.resolve() }),
     withTalosctl: (_selection, work) => {
       if (talosctl instanceof UpgradeError) return Promise.reject(talosctl);
       const validateConfiguration = () => Promise.resolve(talosctl ?? commandResult(0));

@@ -11,7 +11,7 @@ import {
   type Preview,
   previewCache,
   previewUpgrade,
-  volumesAhead,
+  volumePrefetch,
 } from "../../../../../provider/lifecycle/engine/preview";
 import type { Dependencies } from "../../../../../provider/lifecycle/dependencies";
 import type { Candidate } from "../../../../../provider/observe/find-candidates";
@@ -22,7 +22,7 @@ import type { TalosInspection, VolumeFacts } from "../../../../../provider/ports
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { fakeSimulated, type FakeSimulated } from "../support/fake-joints";
+import { fakeEnvironment, type FakeEnvironment } from "../support/fake-dependencies";
 
 /** A Node of a cluster that runs Talos 1.12.0 and Kubernetes 1.34.1. */
 const seen: KubernetesNodeFacts = {
@@ -51,10 +51,10 @@ const candidate: Candidate = {
 };
 
 describe("previewUpgrade", () => {
-  let sim: FakeSimulated;
+  let sim: FakeEnvironment;
 
   beforeEach(async () => {
-    sim = await fakeSimulated();
+    sim = await fakeEnvironment();
   });
 
   afterEach(() => {
@@ -187,7 +187,7 @@ describe("previewCache", () => {
     const credentials = buildRequest({ talosconfig: { kind: "content", content: "a" } });
     for (const each of [request, other, credentials, request]) await cache.get(each, take);
     assert.equal(taken, 3);
-    cache.forget();
+    cache.clear();
     await cache.get(request, take);
     assert.equal(taken, 4);
   });
@@ -224,7 +224,7 @@ function recordingInspection(
 describe("prefetched volumes", () => {
   it("are requested in advance, and other nodes' on demand", async () => {
     const requested: string[] = [];
-    const ahead = volumesAhead(recordingInspection(requested, () => Promise.resolve([boot])));
+    const ahead = volumePrefetch(recordingInspection(requested, () => Promise.resolve([boot])));
     ahead.begin(["10.5.0.2", "10.5.0.3"]);
     assert.deepEqual(requested, ["10.5.0.2", "10.5.0.3"]);
     assert.deepEqual(await ahead.talos.volumes("10.5.0.3"), [boot]);
@@ -234,14 +234,14 @@ describe("prefetched volumes", () => {
 
   it("leave the other reads as they are", async () => {
     const inspection = recordingInspection([], () => Promise.resolve([boot]));
-    const { talos } = volumesAhead(inspection);
+    const { talos } = volumePrefetch(inspection);
     assert.deepEqual(await talos.manifests(), []);
     assert.deepEqual(talos.access(), inspection.access());
   });
 
   it("fail only when they are used", async () => {
     const gone = new PortError({ kind: "unreachable", message: "gone" });
-    const ahead = volumesAhead(recordingInspection([], () => Promise.reject(gone)));
+    const ahead = volumePrefetch(recordingInspection([], () => Promise.reject(gone)));
     ahead.begin(["10.5.0.2", "10.5.0.3"]);
     // An unhandled rejection would fail this test.
     await setImmediate();
@@ -308,7 +308,7 @@ describe("previewCache: what it keeps", () => {
   });
 
   it("contains no credentials in its keys or previews", async () => {
-    const sim = await fakeSimulated();
+    const sim = await fakeEnvironment();
     const request = buildRequest({ talosconfig: credential, kubeconfig: credential });
     const cache = previewCache(sim.dependencies.clock);
     const kept = mock.method(Map.prototype, "set");

@@ -9,7 +9,7 @@ import type { BackupState, LastUpgrade, UpgradeReport } from "../../../../../pro
 import { newestReport } from "../../../../../provider/report/report";
 import type { RunResult } from "../../../../../provider/run/run-result";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
-import { unheard } from "../../backup/support";
+import { quietPorts } from "../../backup/support";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import {
@@ -54,7 +54,7 @@ describe("recordReport", () => {
     const recorder = await recordReport(
       {
         ...{ request: buildRequest({ backupDirectory: directory }), cluster: "demo", snapshot },
-        ...{ holder: "ana", reporter: unheard.reporter, isResumed: false, stored: undefined },
+        ...{ holder: "ana", reporter: quietPorts.reporter, isResumed: false, stored: undefined },
         ...given,
       },
       {

@@ -12,20 +12,20 @@ import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
 import { buildRecord, freeLease } from "../../lease/build-record";
 import {
-  fakeSimulated,
-  type FakeSimulated,
+  fakeEnvironment,
+  type FakeEnvironment,
   passingClock,
   resultOf,
   seizeLease,
   unreachable,
-} from "../support/fake-joints";
+} from "../support/fake-dependencies";
 
 const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 };
 const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
-let sim: FakeSimulated;
+let sim: FakeEnvironment;
 beforeEach(async () => {
-  sim = await fakeSimulated();
+  sim = await fakeEnvironment();
 });
 afterEach(() => {
   sim.remove();

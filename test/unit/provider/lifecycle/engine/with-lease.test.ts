@@ -6,23 +6,28 @@ import { createLifecycle } from "../../../../../provider/lifecycle/engine/create
 import { upgrade } from "../../../../../provider/lifecycle/engine/upgrade";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { Dependencies, ShutdownHandler } from "../../../../../provider/lifecycle/dependencies";
-import { recordMark, withStopRequest } from "../../../../../provider/lease/lease";
+import { recordAnnotation, withStopRequest } from "../../../../../provider/lease/lease";
 import { parseRecord, recordText } from "../../../../../provider/lease/lease-record";
 import { newRecord, type UpgradeRun } from "../../../../../provider/run/run-state";
 import { createStopping } from "../../../../../provider/run/stopping";
 import { buildRequest } from "../../../../support/request-builder";
-import { startCluster } from "../../../simulator/in-process/start-world";
+import { startCluster } from "../../../simulator/in-process/start-cluster";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { nextImage } from "../../plan/fallbacks/fallbacks-builder";
-import { buildMarkedNode, buildRecord, freeLease } from "../../lease/build-record";
-import { fakeSimulated, type FakeSimulated, resultOf, seizeLease } from "../support/fake-joints";
+import { buildAnnotatedNode, buildRecord, freeLease } from "../../lease/build-record";
+import {
+  fakeEnvironment,
+  type FakeEnvironment,
+  resultOf,
+  seizeLease,
+} from "../support/fake-dependencies";
 
 const mine = "alice@laptop, stack dev, process 1, run 1";
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-let sim: FakeSimulated;
+let sim: FakeEnvironment;
 beforeEach(async () => {
-  sim = await fakeSimulated();
+  sim = await fakeEnvironment();
 });
 afterEach(() => {
   sim.remove();
@@ -156,7 +161,7 @@ const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRev
 
 describe("the record of a run", () => {
   const textOnLease = () =>
-    sim.leases.all.get(`${key.namespace}/${key.name}`)?.annotations[recordMark];
+    sim.leases.all.get(`${key.namespace}/${key.name}`)?.annotations[recordAnnotation];
   const onLease = () => parseRecord(textOnLease());
   const step = (run: UpgradeRun, name: string, path = backup.path): void =>
     run.onStep?.(name, { ...newRecord(), backup: { ...backup, path } });
@@ -264,7 +269,7 @@ describe("the record of a run", () => {
 
   it("blocks a node whose fallback annotation is gone, until retry-fallback names it", async () => {
     const fallback = JSON.stringify({ kind: "old-slot", image: nextImage, bootId: "b" });
-    const nodes = [buildMarkedNode({ node: "demo-worker-1", fallback })];
+    const nodes = [buildAnnotatedNode({ node: "demo-worker-1", fallback })];
     const { clusterUid } = sim.snapshot;
     await sim.leases.create(freeLease(buildRecord({ clusterUid, nodes })));
     const { check } = createLifecycle(sim.dependencies);

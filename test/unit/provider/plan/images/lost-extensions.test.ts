@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { vanillaSchematic } from "../../../../../provider/model/images";
 import {
-  heldExtensions,
+  imageExtensions,
   imageOf,
   imageReader,
-  keepingExtensions,
+  checkExtensions,
   lostExtensions,
   readImage,
 } from "../../../../../provider/plan/images/lost-extensions";
@@ -33,7 +33,7 @@ describe("lost extensions", () => {
     ];
     for (const [image, held] of cases) {
       it(`are ${JSON.stringify(held)} in ${image}`, () => {
-        assert.deepEqual(heldExtensions(node, image, { schematic }), held);
+        assert.deepEqual(imageExtensions(node, image, { schematic }), held);
       });
     }
   });
@@ -43,14 +43,14 @@ describe("lost extensions", () => {
 
     it("is refused with the hazard that overrides the refusal", () => {
       assert.deepEqual(lostExtensions(node, image, { schematic }), ["gvisor"]);
-      const refusal = keepingExtensions(node, image, { schematic, allow: [] });
+      const refusal = checkExtensions(node, image, { schematic, allow: [] });
       assert.ok(typeof refusal !== "string");
       assert.equal(refusal.hazard, "generic-image");
       assert.match(refusal.message, /runs: gvisor\. .* contains: siderolabs\/zfs\./);
     });
 
     it("is used if the hazard is allowed", () => {
-      assert.equal(keepingExtensions(node, image, { schematic, allow: ["generic-image"] }), image);
+      assert.equal(checkExtensions(node, image, { schematic, allow: ["generic-image"] }), image);
     });
   });
 });

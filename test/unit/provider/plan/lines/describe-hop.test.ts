@@ -3,7 +3,7 @@ import type { Hop, UpgradeNode } from "../../../../../provider/model/plan";
 import {
   type Detail,
   describeHop,
-  type HopPlace,
+  type HopPosition,
 } from "../../../../../provider/plan/lines/describe-hop";
 import { defaultDurations } from "../../../../../provider/plan/lines/estimate";
 import { buildRequest } from "../../../../support/request-builder";
@@ -25,7 +25,7 @@ function node(number: number, facts: Partial<UpgradeNode> = {}): UpgradeNode {
 const setting = {
   snapshot: buildSnapshot(),
   request: buildRequest(),
-  pace: { durations: defaultDurations, workersAtOnce: 2 },
+  pace: { durations: defaultDurations, workerConcurrency: 2 },
 };
 
 describe("describeHop", () => {
@@ -45,7 +45,7 @@ describe("describeHop", () => {
       node(6, { from: "1.13.0", legacy: true }),
     ],
   };
-  const position: HopPlace = {
+  const position: HopPosition = {
     hop,
     number: 2,
     of: 3,

@@ -226,7 +226,7 @@ describe("the lines of any plan", () => {
   });
 });
 
-const pace = { durations: defaultDurations, workersAtOnce: 1 };
+const pace = { durations: defaultDurations, workerConcurrency: 1 };
 
 describe("describeSummary", () => {
   const done = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };

@@ -3,7 +3,7 @@ import type { Hop, UpgradeNode } from "../../../../../provider/model/plan";
 import {
   approximately,
   defaultDurations,
-  followPlans,
+  progressFormatter,
   hopDuration,
   nodesDuration,
   type Pace,
@@ -16,7 +16,7 @@ import { buildSnapshot } from "../../../../support/snapshot-builder";
 
 const pace: Pace = {
   durations: { kubernetesMs: 1000, controlPlaneNodeMs: 100, workerMs: 10 },
-  workersAtOnce: 2,
+  workerConcurrency: 2,
 };
 
 function nodes(controlPlane: number, workers: number): UpgradeNode[] {
@@ -74,7 +74,7 @@ const plansOf = (...sizes: readonly number[]) => ({
 
 describe("progressFormatter", () => {
   it("reports progress across all hops and the remaining time", () => {
-    const format = followPlans(({ hops }) => hops.length * 120_000);
+    const format = progressFormatter(({ hops }) => hops.length * 120_000);
     assert.equal(format(plansOf(1, 5)), "0/6 done, ~4 min");
     assert.equal(format(plansOf(5)), "1/6 done, ~2 min");
     assert.equal(format(plansOf(3)), "3/6 done, ~2 min");
@@ -82,13 +82,13 @@ describe("progressFormatter", () => {
   });
 
   it("continues the count of an earlier run", () => {
-    const format = followPlans(() => 60_000, 2);
+    const format = progressFormatter(() => 60_000, 2);
     assert.equal(format(plansOf(3)), "2/5 done, ~1 min");
     assert.equal(format(plansOf(2)), "3/5 done, ~1 min");
   });
 
   it("counts nodes that join during the run", () => {
-    const format = followPlans(() => 60_000);
+    const format = progressFormatter(() => 60_000);
     format(plansOf(2));
     assert.equal(format(plansOf(1)), "1/2 done, ~1 min");
     assert.equal(format(plansOf(3)), "1/4 done, ~1 min");
@@ -100,7 +100,7 @@ const snapshot = buildSnapshot({ workers: 4 });
 describe("paceOf", () => {
   it("uses the requested worker concurrency, but leaves one worker up", () => {
     const atOnce = (workersParallel: Parameters<typeof buildRequest>[0]) =>
-      paceOf({ snapshot, request: buildRequest(workersParallel) }).workersAtOnce;
+      paceOf({ snapshot, request: buildRequest(workersParallel) }).workerConcurrency;
     assert.equal(atOnce({}), 1);
     assert.equal(atOnce({ workersParallel: { kind: "count", count: 2 } }), 2);
     assert.equal(atOnce({ workersParallel: { kind: "count", count: 9 } }), 3);

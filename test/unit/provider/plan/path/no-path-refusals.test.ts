@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { PathNode } from "../../../../../provider/plan/path/search-space";
-import { noWayRefusals } from "../../../../../provider/plan/path/no-path-refusals";
+import { noPathRefusals } from "../../../../../provider/plan/path/no-path-refusals";
 import { rowsOf } from "../../../../support/rows-of";
 import { buildNode, buildNodes, readRequest, settingOf, shorten } from "./path-builder";
 
@@ -28,7 +28,7 @@ describe("noPathRefusals", () => {
   for (const [title = "", runs = "", to = "", allow = "", codes, ending = ""] of rows) {
     it(`${title}: ${runs} → ${to}`, () => {
       const request = readRequest(clusters[runs] ?? runs, to, allow);
-      const { refusals } = noWayRefusals(settingOf(request));
+      const { refusals } = noPathRefusals(settingOf(request));
       assert.equal(refusals.map(({ code, hazard = "" }) => `${code}:${hazard}`).join(" "), codes);
       const [{ message } = { message: "" }] = refusals;
       assert.ok(message.endsWith(ending), message);
@@ -37,6 +37,6 @@ describe("noPathRefusals", () => {
 
   it("includes the path that a hazard would enable", () => {
     const setting = settingOf(readRequest("1.12.5/1.29.3", "1.12.6/1.30.1"));
-    assert.equal(shorten(noWayRefusals(setting).hops), "t1.11.6 k1.30.1 t1.12.6");
+    assert.equal(shorten(noPathRefusals(setting).hops), "t1.11.6 k1.30.1 t1.12.6");
   });
 });

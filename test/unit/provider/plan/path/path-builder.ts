@@ -9,7 +9,7 @@ import {
   type PathRequest,
   stateOf,
 } from "../../../../../provider/plan/path/search-space";
-import type { RequestSetting } from "../../../../../provider/plan/path/request-refusals";
+import type { RequestContext } from "../../../../../provider/plan/path/request-refusals";
 
 /** Defaults to a requested control-plane node with Talos 1.12.0 and Kubernetes 1.34.1. */
 export function buildNode(parts: Partial<PathNode> = {}): PathNode {
@@ -70,7 +70,7 @@ export function summarize(path: Path): string {
 }
 
 /** A request with its search space and start state. */
-export function settingOf(request: PathRequest): RequestSetting {
+export function settingOf(request: PathRequest): RequestContext {
   const space = buildSearchSpace(request, fixedMatrix);
   return { request, matrix: fixedMatrix, space, start: stateOf(request.nodes, space) };
 }

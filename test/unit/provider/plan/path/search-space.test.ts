@@ -6,7 +6,7 @@ import {
   bootsOn,
   buildSearchSpace,
   stateOf,
-  takesConfiguration,
+  acceptsConfiguration,
   violationOf,
   withKubernetes,
   withTalos,
@@ -45,7 +45,7 @@ describe("buildSearchSpace", () => {
     );
     assert.ok(kubernetes && edge && from && fixed && to);
     const goes = (talos: typeof from) =>
-      space.goesEdge(edge, { talos, kubernetes: [kubernetes] }, to);
+      space.takesEdge(edge, { talos, kubernetes: [kubernetes] }, to);
     assert.deepEqual([goes(from), goes(fixed), goes(from)], [true, false, true]);
   });
 });
@@ -151,9 +151,9 @@ describe("Talos' requirements for Kubernetes", () => {
   });
 
   it("accepts any configuration up to 1.10, and since 1.11 only images in its range", () => {
-    assert.equal(takesConfiguration(read(buildNodes("1.10.9", "1.27.1")).group), true);
-    assert.equal(takesConfiguration(read(buildNodes("1.11.0", "1.28.1")).group), false);
-    assert.equal(takesConfiguration(read(buildNodes("1.11.0", "1.29.1")).group), true);
+    assert.equal(acceptsConfiguration(read(buildNodes("1.10.9", "1.27.1")).group), true);
+    assert.equal(acceptsConfiguration(read(buildNodes("1.11.0", "1.28.1")).group), false);
+    assert.equal(acceptsConfiguration(read(buildNodes("1.11.0", "1.29.1")).group), true);
   });
 
   it("is installed or booted out of range only from 1.11 to 1.13", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ownRepositories } from "../../../../../provider/model/images";
+import { customRepositories } from "../../../../../provider/model/images";
 import type { KubernetesImages, Node } from "../../../../../provider/model/node";
 import type { Plan } from "../../../../../provider/model/plan";
 import {
@@ -86,7 +86,7 @@ describe("rule overridden-images", () => {
       [],
     );
     const { nodes } = withImages(() => own).snapshot;
-    assert.deepEqual(ownRepositories(nodes), {
+    assert.deepEqual(customRepositories(nodes), {
       kubelet: "mirror.example.org:5000/k8s/kubelet",
       "kube-apiserver": "mirror.example.org:5000/k8s/apiserver",
     });
@@ -106,7 +106,7 @@ describe("rule overridden-images", () => {
       findings[1]?.message ?? "",
       /mirror\.example\.org:5000\/k8s\/apiserver on demo-control-plane-1; registry\.k8s\.io\/kube-apiserver on demo-control-plane-2, demo-control-plane-3\./,
     );
-    assert.deepEqual(ownRepositories(facts.snapshot.nodes), {});
+    assert.deepEqual(customRepositories(facts.snapshot.nodes), {});
   });
 
   it("reports nothing if only Talos is upgraded", () => {

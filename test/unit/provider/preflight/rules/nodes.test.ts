@@ -6,10 +6,10 @@ import {
   bootingNodes,
   clockSkew,
   closedWindows,
-  humanCordons,
+  manualCordons,
   nodesAhead,
   stagedConfigurations,
-  unreadFacts,
+  failedReads,
 } from "../../../../../provider/preflight/rules/nodes";
 import { buildFacts } from "../../../../support/facts-builder";
 import { now } from "../../../../support/preflight-cluster";
@@ -24,7 +24,9 @@ function found(agoMs: number, othersAgoMs = 3_000, tookMs = 0) {
     node,
     renewedAt: now - (index === 0 ? agoMs : othersAgoMs),
   }));
-  return clockSkew(buildFacts({ leases: { askedAt: now, answeredAt: now + tookMs, renewals } }));
+  return clockSkew(
+    buildFacts({ leases: { requestedAt: now, respondedAt: now + tookMs, renewals } }),
+  );
 }
 
 describe("rule staged-configurations", () => {
@@ -81,7 +83,7 @@ describe("rule clock-skew", () => {
   it("ignores nodes that are not Ready and Leases without a node", () => {
     const snapshot = withNode(buildSnapshot(), names[0] ?? "", { kubernetesReady: false });
     const renewals = [names[0] ?? "", "gone"].map((node) => ({ node, renewedAt: now - 900_000 }));
-    const leases = { askedAt: now, answeredAt: now, renewals };
+    const leases = { requestedAt: now, respondedAt: now, renewals };
     assert.deepEqual(clockSkew(buildFacts({ snapshot, leases })), []);
   });
 });
@@ -111,7 +113,7 @@ describe("rule nodes-ahead", () => {
 describe("rule manual-cordons", () => {
   function found(facts: Partial<Node>) {
     const snapshot = withNode(buildSnapshot(), "demo-worker-1", facts);
-    return humanCordons(buildFacts({ snapshot })).map(({ severity, node }) => [severity, node]);
+    return manualCordons(buildFacts({ snapshot })).map(({ severity, node }) => [severity, node]);
   }
 
   const noted = [["note", "demo-worker-1"]];
@@ -154,7 +156,7 @@ describe("rule failed-reads", () => {
     const failure = { what: "the partitions", kind: "unsupported", reason: "not known" } as const;
     const unread = ["c", "a", "b", "d"].map((node) => ({ ...failure, node }));
     assert.deepEqual(
-      unreadFacts(buildFacts({ unread })).map(({ severity, node, message }) => [
+      failedReads(buildFacts({ unread })).map(({ severity, node, message }) => [
         severity,
         node,
         message,
@@ -169,7 +171,7 @@ describe("rule failed-reads", () => {
       { what: "the pods", node: undefined, kind: "unreachable", reason: "silent" } as const,
     ];
     assert.deepEqual(
-      unreadFacts(buildFacts({ unread })).map(({ node, remedy }) => [node, remedy]),
+      failedReads(buildFacts({ unread })).map(({ node, remedy }) => [node, remedy]),
       [
         [
           "a",

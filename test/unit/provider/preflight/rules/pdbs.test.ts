@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { blockingBudgets, manyBudgets } from "../../../../../provider/preflight/rules/pdbs";
+import { blockingBudgets, overlappingPdbs } from "../../../../../provider/preflight/rules/pdbs";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildPlacedPod } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
@@ -161,7 +161,7 @@ const all = buildBudgetFacts({ name: "all", pods: ["web-1", "api-1"], disruption
 
 describe("rule overlapping-pdbs", () => {
   it("blocks if two PDBs cover one pod, regardless of what they allow", () => {
-    assert.deepEqual(manyBudgets(buildFacts({ budgets: [web, all] })), [
+    assert.deepEqual(overlappingPdbs(buildFacts({ budgets: [web, all] })), [
       {
         code: "drain-has-many-budgets",
         severity: "blocker",
@@ -176,19 +176,19 @@ describe("rule overlapping-pdbs", () => {
   it("reports all pods of a node with the same PDBs in one finding", () => {
     const pods = [buildPlacedPod("web-1"), buildPlacedPod("web-2")];
     const budgets = [web, buildBudgetFacts({ name: "all" })];
-    const findings = manyBudgets(buildFacts({ budgets, pods }));
+    const findings = overlappingPdbs(buildFacts({ budgets, pods }));
     assert.equal(findings.length, 1);
     assert.match(findings[0]?.message ?? "", / cover default\/web-1, default\/web-2\.$/);
   });
 
   it("only warns if force-drain is allowed", () => {
     const request = buildRequest({ allow: ["force-drain"] });
-    const [finding] = manyBudgets(buildFacts({ budgets: [web, all], request }));
+    const [finding] = overlappingPdbs(buildFacts({ budgets: [web, all], request }));
     assert.equal(finding?.severity, "warning");
   });
 
   it("reports nothing if each pod has one PDB, or the other is in another namespace", () => {
     const elsewhere = buildBudgetFacts({ namespace: "other" });
-    assert.deepEqual(manyBudgets(buildFacts({ budgets: [web, elsewhere] })), []);
+    assert.deepEqual(overlappingPdbs(buildFacts({ budgets: [web, elsewhere] })), []);
   });
 });

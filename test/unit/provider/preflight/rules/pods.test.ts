@@ -6,7 +6,7 @@ import {
   lastReplicas,
   localVolumes,
   longGracePeriods,
-  roomElsewhere,
+  insufficientCapacity,
   runningJobs,
 } from "../../../../../provider/preflight/rules/pods";
 import { volumesOnlyOn } from "../../../../../provider/preflight/placement";
@@ -22,7 +22,7 @@ import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { buildBudgetFacts } from "../../run/pods";
 
 function homelessIn(pods: readonly PlacedPodFacts[], snapshot = buildSnapshot()) {
-  return roomElsewhere(buildFacts({ pods, snapshot })).map(({ node }) => node);
+  return insufficientCapacity(buildFacts({ pods, snapshot })).map(({ node }) => node);
 }
 
 function greedy(name: string, cpuMillis: number, facts: Partial<PlacedPodFacts> = {}) {
@@ -42,7 +42,7 @@ describe("rule insufficient-capacity", () => {
   it("sums the pods that are evicted together", () => {
     const two = [greedy("one", 2_000), greedy("two", 2_000)];
     assert.deepEqual(
-      roomElsewhere(buildFacts({ pods: two })).map(({ message }) => message),
+      insufficientCapacity(buildFacts({ pods: two })).map(({ message }) => message),
       ["The other nodes have no capacity for 1 pod while this one is down: default/two."],
     );
   });
@@ -75,7 +75,7 @@ describe("rule insufficient-capacity", () => {
       buildCapacity("demo-worker-2", { unschedulable: true }),
     ];
     const facts = buildFacts({ pods: [greedy("here", 1)], capacities });
-    assert.equal(roomElsewhere(facts).length, 1);
+    assert.equal(insufficientCapacity(facts).length, 1);
   });
 
   it("ignores bare pods and pods with a local volume", () => {
@@ -83,7 +83,10 @@ describe("rule insufficient-capacity", () => {
     const bound = greedy("bound", 9_000, { claims: ["data"] });
     const claim = { namespace: "default", name: "data" };
     const persistentVolumes = [{ name: "pv", claim, nodes: ["demo-worker-1"] }];
-    assert.deepEqual(roomElsewhere(buildFacts({ pods: [bare, bound], persistentVolumes })), []);
+    assert.deepEqual(
+      insufficientCapacity(buildFacts({ pods: [bare, bound], persistentVolumes })),
+      [],
+    );
   });
 
   it("finds each of 500 nodes whose pods fit nowhere", () => {
@@ -95,7 +98,7 @@ describe("rule insufficient-capacity", () => {
       }),
     );
     // 30 times 130m of 3950m: 50m are left on each, so that none of them fits anywhere.
-    assert.equal(roomElsewhere(buildFacts({ pods, snapshot })).length, 500);
+    assert.equal(insufficientCapacity(buildFacts({ pods, snapshot })).length, 500);
   });
 });
 

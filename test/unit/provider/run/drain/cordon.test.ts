@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cordonMark } from "../../../../../provider/model/node";
+import { cordonAnnotation } from "../../../../../provider/model/node";
 import { PortError } from "../../../../../provider/ports";
 import {
   findNode,
@@ -21,7 +21,7 @@ function stateOf(sim: SimulatedCluster): {
   const spec = object?.spec as { unschedulable?: boolean };
   return {
     unschedulable: spec.unschedulable === true,
-    annotation: object?.metadata.annotations?.[cordonMark],
+    annotation: object?.metadata.annotations?.[cordonAnnotation],
   };
 }
 
@@ -35,9 +35,9 @@ function uncordonByHuman(sim: SimulatedCluster): void {
 function setAnnotation(sim: SimulatedCluster, annotation: string | undefined): void {
   const object = sim.kubernetes.get("Node", undefined, node);
   assert.ok(object !== undefined);
-  const { [cordonMark]: _own, ...others } = object.metadata.annotations ?? {};
+  const { [cordonAnnotation]: _own, ...others } = object.metadata.annotations ?? {};
   object.metadata.annotations =
-    annotation === undefined ? others : { ...others, [cordonMark]: annotation };
+    annotation === undefined ? others : { ...others, [cordonAnnotation]: annotation };
   sim.kubernetes.update(object);
 }
 

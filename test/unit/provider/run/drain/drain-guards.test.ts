@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type PodFacts, PortError, type Ports } from "../../../../../provider/ports";
 import {
   requireDrainAllowed,
-  requireNoGuardedPod,
+  requireNoCoveredPod,
 } from "../../../../../provider/run/drain/drain-guards";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { simulate } from "../../../../simulation/simulate";
@@ -46,7 +46,7 @@ describe("requireNoCoveredPod", () => {
   for (const [title, pods, code] of cases) {
     it(`${code === undefined ? "allows" : "stops for"} ${title}`, async () => {
       const { ports, settle } = stageOf({ pods: () => pods, budgets });
-      const confirmed = settle(requireNoGuardedPod(ports, { node, replaced }));
+      const confirmed = settle(requireNoCoveredPod(ports, { node, replaced }));
       await (code === undefined ? confirmed : assert.rejects(confirmed, { code }));
     });
   }
@@ -54,14 +54,14 @@ describe("requireNoCoveredPod", () => {
   it("stops for a node that was uncordoned since its drain", async () => {
     const { ports, settle, sim } = stageOf({ pods: () => [] });
     armFault(sim, { kind: "operator-uncordons", node });
-    const confirmed = settle(requireNoGuardedPod(ports, { node, replaced }));
+    const confirmed = settle(requireNoCoveredPod(ports, { node, replaced }));
     await assert.rejects(confirmed, { code: "DRAIN_OVERRULED" });
   });
 
   it("retries a failed request", async () => {
     const { ports, settle } = stageOf({ pods: () => [] });
     for (const call of ["nodes", "podsOnNode", "budgets"] as const)
-      await settle(requireNoGuardedPod(failingOnce(ports, call), { node, replaced }));
+      await settle(requireNoCoveredPod(failingOnce(ports, call), { node, replaced }));
   });
 });
 

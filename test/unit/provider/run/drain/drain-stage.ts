@@ -1,4 +1,4 @@
-import type { BudgetFacts, EvictionResult, PodFacts, Ports } from "../../../../../provider/ports";
+import type { PdbFacts, EvictionResult, PodFacts, Ports } from "../../../../../provider/ports";
 import type { DrainTask } from "../../../../../provider/run/drain/drain";
 import type { SimulatedCluster, WorkloadOptions } from "../../../../../simulator/cluster/types";
 import { cordonByHuman } from "../../../../simulation/node-objects";
@@ -35,7 +35,7 @@ interface Scenario {
 /** Stubs the API for the first worker. By default it has one pod, whose PDB never allows an eviction. */
 interface Stubs {
   readonly pods?: (scenario: Scenario) => readonly PodFacts[];
-  readonly budgets?: readonly BudgetFacts[];
+  readonly budgets?: readonly PdbFacts[];
   readonly evict?: (scenario: Scenario) => EvictionResult;
 }
 

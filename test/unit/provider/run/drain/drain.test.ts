@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { statusLagMs } from "../../../../../provider/disruption/pdb-outlook";
-import { lockMark } from "../../../../../provider/model/node";
+import { lockAnnotation } from "../../../../../provider/model/node";
 import { PortError } from "../../../../../provider/ports";
 import { withCordon } from "../../../../../provider/run/drain/cordon";
 import { drain, forceDrain } from "../../../../../provider/run/drain/drain";
@@ -28,7 +28,7 @@ async function drainWorker({ start, settle }: Simulation, task = newTask()) {
 function lock(sim: SimulatedCluster, reason: string): void {
   const found = sim.kubernetes.get("Node", undefined, node);
   assert.ok(found !== undefined);
-  found.metadata.annotations = { ...found.metadata.annotations, [lockMark]: reason };
+  found.metadata.annotations = { ...found.metadata.annotations, [lockAnnotation]: reason };
   sim.kubernetes.update(found);
 }
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import type { KubernetesNodeFacts } from "../../../../../provider/ports";
 import {
-  budgetObstacle,
-  hasAnotherPlace,
-  lastingObstacle,
-  manyBudgetsObstacle,
-  overruling,
+  pdbObstacle,
+  hasOtherSchedulableNode,
+  permanentPdbObstacle,
+  multiplePdbsObstacle,
+  overruledError,
   policyObstacle,
 } from "../../../../../provider/run/drain/obstacles";
-import { cordonMark, lockMark } from "../../../../../provider/model/node";
+import { cordonAnnotation, lockAnnotation } from "../../../../../provider/model/node";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
 
 const evict = { timeoutMs: 1, waitMs: 3_600_000, barePods: "evict", localData: "evict" } as const;
@@ -32,24 +32,24 @@ describe("policyObstacle", () => {
 describe("budgetObstacle", () => {
   it("names the blocking PDB, its pods and what it needs", () => {
     const pods = [buildPodFacts(), buildPodFacts({ name: "web-2" })];
-    assert.deepEqual(budgetObstacle(pods, [buildBudgetFacts()]), {
+    assert.deepEqual(pdbObstacle(pods, [buildBudgetFacts()]), {
       budget: "default/web",
       pods: "default/web-1, default/web-2",
       needs: "it needs 2 ready pods and has 2",
       operator: "",
     });
     const ofLonghorn = { controller: { kind: "InstanceManager", name: "im-1" } };
-    const kept = budgetObstacle([buildPodFacts(ofLonghorn)], [buildBudgetFacts()]);
+    const kept = pdbObstacle([buildPodFacts(ofLonghorn)], [buildBudgetFacts()]);
     assert.equal(kept?.operator, "InstanceManager");
   });
 
   it("ignores a PDB that allows the eviction of an unready pod", () => {
     const pods = [buildPodFacts({ ready: false })];
-    assert.notEqual(budgetObstacle(pods, [buildBudgetFacts()]), undefined);
+    assert.notEqual(pdbObstacle(pods, [buildBudgetFacts()]), undefined);
     const lenient = [buildBudgetFacts({ letsUnreadyGo: true })];
-    assert.equal(budgetObstacle(pods, lenient), undefined);
-    assert.equal(lastingObstacle(pods, lenient), undefined);
-    assert.notEqual(budgetObstacle([buildPodFacts()], lenient), undefined);
+    assert.equal(pdbObstacle(pods, lenient), undefined);
+    assert.equal(permanentPdbObstacle(pods, lenient), undefined);
+    assert.notEqual(pdbObstacle([buildPodFacts()], lenient), undefined);
   });
 
   it("ignores a PDB in another namespace, or one that allows a disruption", () => {
@@ -57,14 +57,14 @@ describe("budgetObstacle", () => {
       buildBudgetFacts({ namespace: "other" }),
       buildBudgetFacts({ disruptionsAllowed: 1 }),
     ];
-    assert.equal(budgetObstacle([buildPodFacts()], budgets), undefined);
+    assert.equal(pdbObstacle([buildPodFacts()], budgets), undefined);
   });
 });
 
 describe("manyBudgetsObstacle", () => {
   it("names the pod and all PDBs that cover it, sorted", () => {
     const budgets = [buildBudgetFacts(), buildBudgetFacts({ name: "all" })];
-    assert.deepEqual(manyBudgetsObstacle([buildPodFacts()], budgets), {
+    assert.deepEqual(multiplePdbsObstacle([buildPodFacts()], budgets), {
       pod: "default/web-1",
       budgets: "default/all and default/web",
     });
@@ -72,7 +72,7 @@ describe("manyBudgetsObstacle", () => {
 
   it("is undefined for a pod with one PDB", () => {
     const budgets = [buildBudgetFacts(), buildBudgetFacts({ name: "all", pods: ["web-2"] })];
-    assert.equal(manyBudgetsObstacle([buildPodFacts()], budgets), undefined);
+    assert.equal(multiplePdbsObstacle([buildPodFacts()], budgets), undefined);
   });
 });
 
@@ -81,8 +81,8 @@ describe("permanentPdbObstacle", () => {
 
   it("is a PDB that allows fewer evictions than are needed", () => {
     const one = [buildBudgetFacts({ disruptionsAllowed: 1 })];
-    assert.equal(lastingObstacle(pods, one)?.budget, "default/web");
-    assert.equal(lastingObstacle(pods.slice(0, 1), one), undefined);
+    assert.equal(permanentPdbObstacle(pods, one)?.budget, "default/web");
+    assert.equal(permanentPdbObstacle(pods.slice(0, 1), one), undefined);
   });
 });
 
@@ -103,10 +103,10 @@ describe("hasOtherSchedulableNode", () => {
 
   it("requires another node that is Ready and schedulable", () => {
     const own = facts("a", true, false);
-    assert.equal(hasAnotherPlace([own], "a"), false);
-    assert.equal(hasAnotherPlace([own, facts("b", false, false)], "a"), false);
-    assert.equal(hasAnotherPlace([own, facts("b", true, true)], "a"), false);
-    assert.equal(hasAnotherPlace([own, facts("b", true, false)], "a"), true);
+    assert.equal(hasOtherSchedulableNode([own], "a"), false);
+    assert.equal(hasOtherSchedulableNode([own, facts("b", false, false)], "a"), false);
+    assert.equal(hasOtherSchedulableNode([own, facts("b", true, true)], "a"), false);
+    assert.equal(hasOtherSchedulableNode([own, facts("b", true, false)], "a"), true);
   });
 });
 
@@ -122,10 +122,10 @@ function reasonOf(facts: Partial<KubernetesNodeFacts>): string | undefined {
     bootId: "",
     osImage: "",
     labels: {},
-    annotations: { [cordonMark]: "false" },
+    annotations: { [cordonAnnotation]: "false" },
     ...facts,
   };
-  const error = overruling([node], "w-1");
+  const error = overruledError([node], "w-1");
   assert.ok(error === undefined || error.code === "DRAIN_OVERRULED");
   return error === undefined ? undefined : String(error.values["reason"]);
 }
@@ -133,11 +133,11 @@ function reasonOf(facts: Partial<KubernetesNodeFacts>): string | undefined {
 describe("overruledError", () => {
   it("is undefined while the cordon is in place, whatever the annotation's value", () => {
     assert.equal(reasonOf({}), undefined);
-    assert.equal(reasonOf({ annotations: { [cordonMark]: "true" } }), undefined);
+    assert.equal(reasonOf({ annotations: { [cordonAnnotation]: "true" } }), undefined);
   });
 
   it("ends the drain of a Node that was deleted", () => {
-    assert.equal(overruling([], "w-1")?.code, "NODE_LEFT_KUBERNETES");
+    assert.equal(overruledError([], "w-1")?.code, "NODE_LEFT_KUBERNETES");
   });
 
   it("ends the drain of a node that was uncordoned, replaced or locked", () => {
@@ -146,8 +146,8 @@ describe("overruledError", () => {
       reasonOf({ unschedulable: false, annotations: {} }) ?? "",
       /annotation were removed/,
     );
-    const annotations = { [cordonMark]: "false", [lockMark]: "keep it" };
+    const annotations = { [cordonAnnotation]: "false", [lockAnnotation]: "keep it" };
     assert.match(reasonOf({ annotations }) ?? "", /locked it: keep it/);
-    assert.match(reasonOf({ annotations: { [lockMark]: "" } }) ?? "", /no reason given/);
+    assert.match(reasonOf({ annotations: { [lockAnnotation]: "" } }) ?? "", /no reason given/);
   });
 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import type { BudgetFacts, PodFacts } from "../../../../../provider/ports";
+import type { PdbFacts, PodFacts } from "../../../../../provider/ports";
 import {
   evictablePods,
   isReplacement,
-  noteReplaced,
-  podsToGo,
+  recordEviction,
+  podsToEvict,
   type ReplacedPods,
 } from "../../../../../provider/run/drain/pods";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
@@ -16,7 +16,7 @@ function tolerant(name: string, facts: Partial<PodFacts> = {}): PodFacts {
 /** The state after evicting these pods. */
 function replacedOf(...onNode: readonly PodFacts[]): ReplacedPods {
   const replaced: ReplacedPods = new Map();
-  for (const pod of onNode) noteReplaced(replaced, pod, onNode);
+  for (const pod of onNode) recordEviction(replaced, pod, onNode);
   return replaced;
 }
 
@@ -37,7 +37,7 @@ describe("isReplacement", () => {
 
   it("still recognizes a replacement after a further eviction", () => {
     const again = new Map(replaced);
-    noteReplaced(again, tolerant("web-3"), [tolerant("web-3"), tolerant("web-4")]);
+    recordEviction(again, tolerant("web-3"), [tolerant("web-3"), tolerant("web-4")]);
     assert.equal(isReplacement(tolerant("web-4"), again), true);
   });
 
@@ -50,14 +50,14 @@ describe("isReplacement", () => {
 describe("podsToEvict", () => {
   async function namesToGo(
     pods: readonly PodFacts[],
-    budget: Partial<BudgetFacts>,
+    budget: Partial<PdbFacts>,
   ): Promise<readonly string[]> {
     const kubernetes = {
       podsOnNode: () => Promise.resolve(pods),
       budgets: () => Promise.resolve([buildBudgetFacts({ pods: ["web-2", "web-3"], ...budget })]),
     };
     const replaced = replacedOf(tolerant("web-1"));
-    const found = await podsToGo(kubernetes, { node: "demo-worker-1", replaced });
+    const found = await podsToEvict(kubernetes, { node: "demo-worker-1", replaced });
     return found.map(({ name }) => name);
   }
 

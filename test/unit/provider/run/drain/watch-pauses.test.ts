@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Beginning } from "../../../../../provider/model/timeline";
+import type { PhaseStart } from "../../../../../provider/model/timeline";
 import { watchPauses } from "../../../../../provider/run/drain/watch-pauses";
 import { simulate } from "../../../../simulation/simulate";
 
@@ -11,8 +11,8 @@ describe("watchPauses", () => {
     ];
     const simulation = simulate({ sim: { kubernetesVersion: "1.35.1", workloads } });
     const { ports, upgrade } = simulation.start();
-    const events: (Beginning & { readonly at: number })[] = [];
-    const begins = (beginning: Beginning) => {
+    const events: (PhaseStart & { readonly at: number })[] = [];
+    const begins = (beginning: PhaseStart) => {
       if (beginning.of === "workload") events.push({ ...beginning, at: ports.clock.now() });
     };
     const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
@@ -37,7 +37,7 @@ describe("watchPauses", () => {
     });
     const { ports, upgrade } = simulation.start();
     const paused = new Set<string>();
-    const begins = ({ name, does }: Beginning) => void (does === "pauses" && paused.add(name));
+    const begins = ({ name, does }: PhaseStart) => void (does === "pauses" && paused.add(name));
     const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
     const { runUpgrade } = await import("../../../../../provider/run/run.js");
     assert.equal((await simulation.settle(runUpgrade(run))).kind, "done");

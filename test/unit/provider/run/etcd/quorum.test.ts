@@ -57,7 +57,7 @@ describe("guardQuorum", () => {
   });
 
   it("passes under constant writes if every member keeps up", async () => {
-    const simulation = simulate({ sim: { etcdWritesBetweenLooks: 2_000 } });
+    const simulation = simulate({ sim: { etcdWritesBetweenPolls: 2_000 } });
     const run = await simulation.start().begin();
     await guard(simulation, run);
     assert.ok(simulation.clock.now() < 10_000);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cordonMark } from "../../../../../provider/model/node";
+import { cordonAnnotation } from "../../../../../provider/model/node";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
 import type { CommandResult, Talosctl, UpgradeCommand } from "../../../../../provider/ports";
 import { drain } from "../../../../../provider/run/drain/drain";
@@ -48,7 +48,7 @@ async function bootWith(
   await simulation.settle(
     ports.kubernetes.patchNode(node.name, {
       unschedulable: true,
-      annotations: { [cordonMark]: "false" },
+      annotations: { [cordonAnnotation]: "false" },
     }),
   );
   const { drain: settings, allow } = request;
@@ -101,7 +101,7 @@ describe("bootImage", () => {
     const [name] = run.record.upgraded.keys();
     assert.ok(name !== undefined);
     assert.equal(simulation.sim.nodes.get(name)?.running.talosVersion, "1.13.0");
-    const leftBoot = run.record.leftBoots.get(name);
+    const leftBoot = run.record.previousBootIds.get(name);
     assert.ok(leftBoot !== undefined && leftBoot !== simulation.sim.nodes.get(name)?.bootId);
   });
 

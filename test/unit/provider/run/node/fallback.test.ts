@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import { attemptMark, fallbackMark } from "../../../../../provider/model/fallback";
+import { attemptAnnotation, fallbackAnnotation } from "../../../../../provider/model/fallback";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { readAttempt, readFallback } from "../../../../../provider/lease/fallbacks";
 import { PortError } from "../../../../../provider/ports";
@@ -36,7 +36,7 @@ async function attempt({ sim, settle, start }: Simulation, name: string, error?:
   const address = run.snapshot.nodes.find((each) => each.name === node)?.address ?? "";
   const during: (string | undefined)[] = [];
   const body = (): Promise<void> => {
-    during.push(nodeAnnotations(sim, node)[attemptMark]);
+    during.push(nodeAnnotations(sim, node)[attemptAnnotation]);
     return error === undefined ? Promise.resolve() : Promise.reject(error);
   };
   const promise = settle(
@@ -55,7 +55,7 @@ describe("withAttempt", () => {
     const { during, bootId, annotations } = await attempt(simulate(), node);
     const { extensions, schematic } = expected;
     assert.deepEqual(readAttempt(during[0]), { image, bootId, extensions, schematic });
-    assert.equal(annotations[attemptMark], during[0]);
+    assert.equal(annotations[attemptAnnotation], during[0]);
   });
 
   for (const code of [
@@ -74,7 +74,7 @@ describe("withAttempt", () => {
       const error = new UpgradeError(code);
       const { failure, annotations } = await attempt(simulate(), node, error);
       assert.equal(failure, error);
-      assert.equal(annotations[attemptMark], undefined);
+      assert.equal(annotations[attemptAnnotation], undefined);
     });
   }
 
@@ -82,15 +82,15 @@ describe("withAttempt", () => {
     const error = new Error("the line is dead");
     const { failure, annotations } = await attempt(simulate(), node, error);
     assert.equal(failure, error);
-    assert.notEqual(annotations[attemptMark], undefined);
+    assert.notEqual(annotations[attemptAnnotation], undefined);
   });
 
   it("replaces the attempt with a fallback", async () => {
     const values = { node, image, kind: "old-slot", bootId: "b", runs: "1.12.0", to: "1.13.0" };
     const error = new UpgradeError("NODE_FELL_BACK", { values });
     const { annotations } = await attempt(simulate(), node, error);
-    assert.equal(annotations[attemptMark], undefined);
-    const { kind, from } = readFallback(node, annotations[fallbackMark]) ?? {};
+    assert.equal(annotations[attemptAnnotation], undefined);
+    const { kind, from } = readFallback(node, annotations[fallbackAnnotation]) ?? {};
     assert.deepEqual([kind, from], ["old-slot", "1.12.0"]);
   });
 
@@ -172,7 +172,7 @@ describe("clearFallback", () => {
   it("removes the upgrade annotations and keeps all others", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
-    const initial = { [attemptMark]: "{}", [fallbackMark]: "{}", other: "1" };
+    const initial = { [attemptAnnotation]: "{}", [fallbackAnnotation]: "{}", other: "1" };
     await settle(run.ports.kubernetes.annotateNode(node, initial));
     assert.equal(await settle(clearFallback(run, node)), undefined);
     const annotations = nodeAnnotations(sim, node);
@@ -211,12 +211,12 @@ describe("recordingFallback", () => {
   it("stores the fallback on the Node and in the record, and rethrows", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
-    await settle(run.ports.kubernetes.annotateNode(node, { [attemptMark]: "{}" }));
+    await settle(run.ports.kubernetes.annotateNode(node, { [attemptAnnotation]: "{}" }));
     run.record.cleared.add(node);
     await assert.rejects(settle(recordingFallback(run, () => Promise.reject(error))), error);
     const annotations = nodeAnnotations(sim, node);
-    assert.deepEqual(readFallback(node, annotations[fallbackMark]), fallback);
-    assert.equal(annotations[attemptMark], undefined);
+    assert.deepEqual(readFallback(node, annotations[fallbackAnnotation]), fallback);
+    assert.equal(annotations[attemptAnnotation], undefined);
     assert.deepEqual([...run.record.fallbacks.values()], [fallback]);
     assert.equal(run.record.cleared.size, 0);
   });
@@ -227,7 +227,7 @@ describe("recordingFallback", () => {
     const other = new UpgradeError("NODE_NOT_UPGRADED", { values: { node } });
     await assert.rejects(settle(recordingFallback(run, () => Promise.reject(other))), other);
     assert.equal(await settle(recordingFallback(run, () => Promise.resolve(7))), 7);
-    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
+    assert.equal(nodeAnnotations(sim, node)[fallbackAnnotation], undefined);
     assert.equal(run.record.fallbacks.size, 0);
   });
 });

@@ -3,9 +3,9 @@ import type { UpgradeNode } from "../../../../../provider/model/plan";
 import {
   expectedSystem,
   followNode,
-  judgeBoot,
+  checkBoot,
   ownBootId,
-  strangerAt,
+  otherNodeAt,
 } from "../../../../../provider/run/node/follow-node";
 import { pendingNodes } from "../../../../../provider/run/progress";
 import { armFault } from "../../../../../simulator/cluster/faults";
@@ -75,7 +75,7 @@ async function check(scenario: Scenario): Promise<string> {
   const schematic = named("schematic", scenario.schematic ?? vanillaSchematicId);
   const facts = { talosVersion: scenario.runs ?? "1.13.0", platform: "metal", mode: "metal" };
   const status = { stage: scenario.stage ?? "running", ready: false, unmetConditions: [] };
-  const result = await judgeBoot(
+  const result = await checkBoot(
     {
       machineStatus: () => Promise.resolve(status),
       version: () => Promise.resolve(facts),
@@ -182,9 +182,9 @@ const unnamed = {
 
 describe("otherNodeAt", () => {
   it("returns the name of a different node, and undefined if no name can be read", async () => {
-    assert.equal(await strangerAt(responding("w-1"), target), undefined);
-    assert.equal(await strangerAt(responding("w-2"), target), "w-2");
-    assert.equal(await strangerAt(unnamed, target), undefined);
+    assert.equal(await otherNodeAt(responding("w-1"), target), undefined);
+    assert.equal(await otherNodeAt(responding("w-2"), target), "w-2");
+    assert.equal(await otherNodeAt(unnamed, target), undefined);
   });
 });
 

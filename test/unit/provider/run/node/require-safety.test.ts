@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
-import { requireSafety, requireWhole } from "../../../../../provider/run/node/require-safety";
+import { requireSafety, verifyNodeUpgrade } from "../../../../../provider/run/node/require-safety";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { simulate } from "../../../../simulation/simulate";
 
@@ -67,16 +67,16 @@ describe("verifyNodeUpgrade", () => {
       before = observations();
       node.ready = true;
     });
-    await simulation.settle(requireWhole(run, request));
+    await simulation.settle(verifyNodeUpgrade(run, request));
     assert.equal(before, 0);
     assert.ok(observations() >= 2 && observations() <= 3, `${observations()} observations`);
   });
 
   it("waits for kubelet to report from the new boot", async () => {
     const { simulation, run, node, request, observations } = await begin();
-    run.record.leftBoots.set(request.node, node.bootId);
+    run.record.previousBootIds.set(request.node, node.bootId);
     await assert.rejects(
-      simulation.settle(requireWhole(run, request)),
+      simulation.settle(verifyNodeUpgrade(run, request)),
       /kubelet on demo-worker-1 has not reported since its reboot[^]*Code: CHECKS_FAILED$/,
     );
     assert.equal(observations(), 0);
@@ -85,7 +85,10 @@ describe("verifyNodeUpgrade", () => {
   it("fails for an unreachable node without observing the cluster", async () => {
     const { simulation, run, node, request, observations } = await begin();
     node.isUp = false;
-    await assert.rejects(simulation.settle(requireWhole(run, request)), /Code: CHECKS_FAILED$/);
+    await assert.rejects(
+      simulation.settle(verifyNodeUpgrade(run, request)),
+      /Code: CHECKS_FAILED$/,
+    );
     assert.equal(observations(), 0);
   });
 
@@ -94,7 +97,7 @@ describe("verifyNodeUpgrade", () => {
     const booting = { stage: "booting", ready: true, unmetConditions: [] } as const;
     const talos = { ...run.ports.talos, machineStatus: () => Promise.resolve(booting) };
     await assert.rejects(
-      simulation.settle(requireWhole({ ...run, ports: { ...run.ports, talos } }, request)),
+      simulation.settle(verifyNodeUpgrade({ ...run, ports: { ...run.ports, talos } }, request)),
       /demo-worker-1 is booting[^]*Code: CHECKS_FAILED$/,
     );
     assert.equal(observations(), 0);
@@ -104,7 +107,9 @@ describe("verifyNodeUpgrade", () => {
     const { simulation, run, request, observations } = await begin();
     const kubernetes = { ...run.ports.kubernetes, nodes: () => Promise.resolve([]) };
     await assert.rejects(
-      simulation.settle(requireWhole({ ...run, ports: { ...run.ports, kubernetes } }, request)),
+      simulation.settle(
+        verifyNodeUpgrade({ ...run, ports: { ...run.ports, kubernetes } }, request),
+      ),
       /demo-worker-1 has left the cluster[^]*Code: CHECKS_FAILED$/,
     );
     assert.equal(observations(), 0);
@@ -116,7 +121,9 @@ describe("verifyNodeUpgrade", () => {
       (await run.ports.kubernetes.nodes()).map((node) => ({ ...node, ready: false }));
     const kubernetes = { ...run.ports.kubernetes, nodes };
     await assert.rejects(
-      simulation.settle(requireWhole({ ...run, ports: { ...run.ports, kubernetes } }, request)),
+      simulation.settle(
+        verifyNodeUpgrade({ ...run, ports: { ...run.ports, kubernetes } }, request),
+      ),
       /demo-worker-1 is not Ready[^]*Code: CHECKS_FAILED$/,
     );
     assert.equal(observations(), 0);

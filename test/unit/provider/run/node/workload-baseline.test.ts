@@ -9,7 +9,7 @@ import {
   requireRecovery,
 } from "../../../../../provider/run/node/workload-baseline";
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
-import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 import { simulate } from "../../../../simulation/simulate";
 
 const small = { controlPlanes: 3, workers: 2, kubernetesVersion: "1.35.1" } as const;
@@ -32,7 +32,7 @@ describe("a node whose pods or resources do not recover", () => {
     it(`blocks the next node, also in the following run: ${title}`, async () => {
       const simulation = simulate({ sim: small });
       const { sim } = simulation;
-      plantDefect(sim, defect);
+      injectDefect(sim, defect);
       const upgraded = () => sim.log.filter(({ action }) => action === "upgrade").length;
       const first = await simulation.start().run();
       assert.match(first.kind === "failed" ? first.error.message : "done", expected);
@@ -49,7 +49,7 @@ describe("a node whose pods or resources do not recover", () => {
       sim: small,
       request: { brokenPods: { matchLabels: { app: "network-plugin" } } },
     });
-    plantDefect(simulation.sim, { kind: "plugin-crashes", talosVersion: "1.13.0" });
+    injectDefect(simulation.sim, { kind: "plugin-crashes", talosVersion: "1.13.0" });
     const result = await simulation.start().run();
     assert.equal(result.kind, "done", result.kind === "failed" ? result.error.message : "");
   });
@@ -66,7 +66,7 @@ describe("recordBaseline", () => {
     const withFallback = { ...run, snapshot: { ...run.snapshot, nodes } };
     const gpus = async (of: typeof run, isRetry = false) => {
       await settle(recordBaseline(of, [node], { isRetry }));
-      return run.record.belongings.get(node)?.resources["nvidia.com/gpu"];
+      return run.record.workloadBaselines.get(node)?.resources["nvidia.com/gpu"];
     };
     assert.deepEqual(
       [await gpus(run), await gpus(withFallback), await gpus(withFallback, true)],

@@ -4,10 +4,10 @@ import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import {
   backUpEtcd,
   checkTalosctl,
-  goOnUnproven,
+  continueUnverified,
   recordVersions,
 } from "../../../../../provider/run/steps/prepare";
-import type { BackupKeeping } from "../../../../../provider/backup/settings";
+import type { BackupStorage } from "../../../../../provider/backup/settings";
 import { simulate } from "../../../../simulation/simulate";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { perform } from "./perform";
@@ -60,7 +60,7 @@ describe("step record-versions", () => {
   });
 });
 
-const localOnly: BackupKeeping = {
+const localOnly: BackupStorage = {
   stores: [],
   required: 1,
   encryption: undefined,
@@ -176,7 +176,7 @@ describe("continueUnverified", () => {
     const engine = simulation.start();
     const run = await engine.begin();
     await run.ports.files.writeText(path, "cut off", 0o600);
-    assert.deepEqual(await goOnUnproven(run, error), {
+    assert.deepEqual(await continueUnverified(run, error), {
       path,
       size: 7,
       sha256: createHash("sha256").update("cut off").digest("hex"),
@@ -198,9 +198,9 @@ describe("continueUnverified", () => {
 
   it("rethrows if the file is missing or empty", async () => {
     const run = await simulate().start().begin();
-    await assert.rejects(goOnUnproven(run, error), error);
+    await assert.rejects(continueUnverified(run, error), error);
     await run.ports.files.writeText(path, "", 0o600);
-    await assert.rejects(goOnUnproven(run, error), error);
+    await assert.rejects(continueUnverified(run, error), error);
     assert.deepEqual(run.record.notes, []);
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { cordonMark } from "../../../../../provider/model/node";
+import { cordonAnnotation } from "../../../../../provider/model/node";
 import { clearFallbacks, restoreCordons } from "../../../../../provider/run/steps/restore";
-import { fallbackMark } from "../../../../../provider/model/fallback";
+import { fallbackAnnotation } from "../../../../../provider/model/fallback";
 import { PortError } from "../../../../../provider/ports";
 import { cordonedNodes, nodeAnnotations } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
@@ -10,7 +10,10 @@ import { backup, perform } from "./perform";
 async function leaveCordon({ settle, start }: Simulation, node: string): Promise<void> {
   const { kubernetes } = start().ports;
   await settle(
-    kubernetes.patchNode(node, { unschedulable: true, annotations: { [cordonMark]: "false" } }),
+    kubernetes.patchNode(node, {
+      unschedulable: true,
+      annotations: { [cordonAnnotation]: "false" },
+    }),
   );
 }
 
@@ -54,13 +57,13 @@ describe("step lift-fallbacks", () => {
   it("clears a fallback named in retryFallback with no upgrade pending, after the backup", async () => {
     const simulation = simulate({ sim: runs, request: { retryFallback: [node] } });
     const { sim, settle, start } = simulation;
-    await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
+    await settle(start().ports.kubernetes.annotateNode(node, { [fallbackAnnotation]: "{}" }));
     const run = await start().begin();
     assert.equal(clearFallbacks.isDue(run), true);
     await assert.rejects(perform(simulation, run, clearFallbacks), /BACKUP_MISSING/);
     run.record.backup = backup;
     await perform(simulation, run, clearFallbacks);
-    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
+    assert.equal(nodeAnnotations(sim, node)[fallbackAnnotation], undefined);
     assert.deepEqual(run.record.notes, [
       `removed the annotations of an earlier upgrade from ${node}`,
     ]);
@@ -68,7 +71,7 @@ describe("step lift-fallbacks", () => {
 
   it("is not due for a fallback that nothing clears", async () => {
     const { settle, start } = simulate({ sim: runs });
-    await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
+    await settle(start().ports.kubernetes.annotateNode(node, { [fallbackAnnotation]: "{}" }));
     assert.equal(clearFallbacks.isDue(await start().begin()), false);
   });
 
@@ -77,7 +80,7 @@ describe("step lift-fallbacks", () => {
     const { kubernetes } = simulation.start().ports;
     await simulation.settle(
       kubernetes.annotateNode(node, {
-        [fallbackMark]: JSON.stringify({ kind: "old-slot", image: "a/b:v1.13.0" }),
+        [fallbackAnnotation]: JSON.stringify({ kind: "old-slot", image: "a/b:v1.13.0" }),
       }),
     );
     const run = await simulation.start().begin();

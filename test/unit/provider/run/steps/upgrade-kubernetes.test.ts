@@ -3,12 +3,12 @@ import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { PortError, type Talosctl } from "../../../../../provider/ports";
 import type { RunState } from "../../../../../provider/run/run-state";
 import {
-  tellKubernetesProgress,
+  kubernetesProgressReporter,
   upgradeKubernetes,
   waitForKubernetes,
 } from "../../../../../provider/run/steps/upgrade-kubernetes";
 import {
-  plantConfiguration,
+  injectConfiguration,
   withField,
 } from "../../../../../simulator/cluster/defects/configuration-defects";
 import { armFault } from "../../../../../simulator/cluster/faults";
@@ -97,7 +97,7 @@ describe("step upgrade-kubernetes", () => {
     const { sim } = simulation;
     const image = (yaml: string) =>
       withField(yaml, ["machine", "kubelet", "image"], "harbor.lan/k8s/kubelet:v1.34.1");
-    plantConfiguration(sim, [...sim.nodes.values()], image);
+    injectConfiguration(sim, [...sim.nodes.values()], image);
     const commands: unknown[] = [];
     await performWith(simulation, () => (command) => {
       commands.push(command);
@@ -333,7 +333,7 @@ describe("kubernetesProgressReporter", () => {
     const details: string[] = [];
     const status = (line: string): void => void statuses.push(line);
     const detail = (line: string): void => void details.push(line);
-    const onLine = tellKubernetesProgress({ status, info: status, warn: status, detail });
+    const onLine = kubernetesProgressReporter({ status, info: status, warn: status, detail });
     // The output of pkg/cluster/kubernetes/upgrade.go and talos_managed.go (v1.9 to v1.14).
     [
       "automatically detected the lowest Kubernetes version 1.34.1",

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { lockMark } from "../../../../../provider/model/node";
+import { lockAnnotation } from "../../../../../provider/model/node";
 import type { Request } from "../../../../../provider/model/request";
 import type { RunState } from "../../../../../provider/run/run-state";
 import { rollWorkers, startLane } from "../../../../../provider/run/workers/roll-workers";
@@ -281,7 +281,7 @@ describe("rollWorkers, while the cluster changes", () => {
     const simulation = simulateWorkers({ workers: 3, parallel: 1 });
     const { sim } = simulation;
     whenDown(sim, worker(2), () => {
-      annotate(sim, worker(3), { [lockMark]: "disk is being replaced" });
+      annotate(sim, worker(3), { [lockAnnotation]: "disk is being replaced" });
     });
     const { reasons } = await roll(simulation);
     assert.deepEqual(reasons, []);

@@ -4,13 +4,13 @@ import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { makePlan } from "../../../../../provider/plan/make-plan";
 import { pendingNodes } from "../../../../../provider/run/progress";
 import {
-  askForTurn,
-  budgetObstacleBeside,
+  checkTurn,
+  parallelPdbObstacle,
   nextWorker,
   type Turns,
   workerLimit,
 } from "../../../../../provider/run/workers/worker-turns";
-import { type BudgetFacts, type PodFacts, PortError } from "../../../../../provider/ports";
+import { type PdbFacts, type PodFacts, PortError } from "../../../../../provider/ports";
 import { installLonghorn } from "../../../../../simulator/cluster/kubernetes/longhorn";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
@@ -191,7 +191,7 @@ const [first, second] = ["demo-worker-1", "demo-worker-2"] as const;
 
 async function check(simulation: Simulation, running: readonly string[]) {
   const run = await simulation.start().begin();
-  return simulation.settle(askForTurn(run, first, running));
+  return simulation.settle(checkTurn(run, first, running));
 }
 
 describe("checkTurn", () => {
@@ -229,7 +229,7 @@ describe("checkTurn", () => {
       Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
     const ports = { ...run.ports, kubernetes: { ...run.ports.kubernetes, objects } };
     const checkWith = (running: readonly string[]) =>
-      simulation.settle(askForTurn({ ...run, ports }, first, running));
+      simulation.settle(checkTurn({ ...run, ports }, first, running));
     const turn = await checkWith([second]);
     assert.ok(turn.kind === "wait" && /volumes cannot be read \(forbidden\)/.test(turn.reason));
     assert.equal((await checkWith([])).kind, "go");
@@ -254,13 +254,13 @@ describe("checkTurn", () => {
 describe("parallelPdbObstacle", () => {
   function check(
     pods: readonly PodFacts[],
-    budgets: readonly BudgetFacts[],
+    budgets: readonly PdbFacts[],
   ): Promise<string | undefined> {
     const kubernetes = {
       podsOnNode: (node: string) => Promise.resolve(pods.filter((pod) => pod.node === node)),
       budgets: () => Promise.resolve(budgets),
     };
-    return budgetObstacleBeside(kubernetes, "w-1", ["w-2"]);
+    return parallelPdbObstacle(kubernetes, "w-1", ["w-2"]);
   }
 
   const here = buildPodFacts({ node: "w-1" });

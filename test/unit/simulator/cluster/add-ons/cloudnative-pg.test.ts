@@ -7,17 +7,17 @@ import {
 import { installLonghorn } from "../../../../../simulator/cluster/add-ons/longhorn";
 import { volumesOf } from "../../../../../simulator/cluster/add-ons/longhorn-volumes";
 import { harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
-import { objectOf, type SmallSimulated, smallSimulated } from "../fixtures/small-world";
+import { objectOf, type SmallCluster, smallCluster } from "../fixtures/small-cluster";
 import { drain, pdbsIn, restart } from "./operator-fixture";
 
-function cluster(workers: number, options: CloudNativePgOptions = {}): SmallSimulated {
-  const small = smallSimulated({ controlPlanes: 1, workers, workloads: [] });
+function cluster(workers: number, options: CloudNativePgOptions = {}): SmallCluster {
+  const small = smallCluster({ controlPlanes: 1, workers, workloads: [] });
   if (options.storage === "longhorn") installLonghorn(small.sim, { volumes: 0 });
   installCloudNativePg(small.sim, options);
   return small;
 }
 
-const statusOf = ({ sim }: SmallSimulated) =>
+const statusOf = ({ sim }: SmallCluster) =>
   objectOf(sim, "Cluster", "postgres", "database").status as Record<string, unknown>;
 
 describe("simulated CloudNativePG", () => {

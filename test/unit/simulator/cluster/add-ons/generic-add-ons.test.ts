@@ -11,7 +11,7 @@ import { installKubePrometheusStack } from "../../../../../simulator/cluster/add
 import { installLocalPath } from "../../../../../simulator/cluster/add-ons/local-path";
 import { installPostgresOperator } from "../../../../../simulator/cluster/add-ons/postgres-operator";
 import { installRollout } from "../../../../../simulator/cluster/add-ons/rollout";
-import { beginning } from "../../../../../simulator/cluster/clocks";
+import { simulationEpoch } from "../../../../../simulator/cluster/clocks";
 import {
   type Condition,
   isPodReady,
@@ -19,7 +19,7 @@ import {
   phaseOf,
 } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
-import { cordon, objectOf, smallSimulated } from "../fixtures/small-world";
+import { cordon, objectOf, smallCluster } from "../fixtures/small-cluster";
 import { drain, pass, restart } from "./operator-fixture";
 
 function readyIn(sim: SimulatedCluster, namespace: string): number {
@@ -28,7 +28,7 @@ function readyIn(sim: SimulatedCluster, namespace: string): number {
 
 describe("simulated add-ons", () => {
   it("keep a pod Pending, under one uid, while the node of its local volume is cordoned", () => {
-    const small = smallSimulated();
+    const small = smallCluster();
     installLocalPath(small.sim);
     drain(small, small.worker(1));
     const pending = objectOf(small.sim, "Pod", "notes-0", "notes");
@@ -39,7 +39,7 @@ describe("simulated add-ons", () => {
   });
 
   it("come back after a single node reboots without a drain, and leave failed pods behind", () => {
-    const small = smallSimulated({ controlPlanes: 1, workers: 0 });
+    const small = smallCluster({ controlPlanes: 1, workers: 0 });
     installKubePrometheusStack(small.sim);
     assert.equal(readyIn(small.sim, "monitoring"), 6);
     restart(small, small.controlPlane(1));
@@ -49,7 +49,7 @@ describe("simulated add-ons", () => {
   });
 
   it("start a moved pod only after its CSI volume was detached", () => {
-    const small = smallSimulated();
+    const small = smallCluster();
     installCsiDriver(small.sim, { replicas: 1, detachSeconds: 100 });
     const attachedTo = () => small.sim.kubernetes.list("VolumeAttachment").map(nodeNameOf);
     drain(small, small.worker(1));
@@ -64,7 +64,7 @@ describe("simulated add-ons", () => {
     [true, [3, 1]],
   ] as const)
     it(`end a ${isStuck ? "stuck" : "slow"} rollout with ReplicaSets of ${replicas.join(" and ")}`, () => {
-      const { sim, rest } = smallSimulated();
+      const { sim, rest } = smallCluster();
       installRollout(sim, { isStuck });
       rest();
       const sets = sim.kubernetes.list("ReplicaSet", "shop");
@@ -75,7 +75,7 @@ describe("simulated add-ons", () => {
     });
 
   it("start the Job of a CronJob with the first change after it is due", () => {
-    const small = smallSimulated();
+    const small = smallCluster();
     const phases = () => small.sim.kubernetes.list("Pod", "batch").map(phaseOf);
     installCronJobs(small.sim, { count: 1 });
     pass(small, 400);
@@ -88,7 +88,7 @@ describe("simulated add-ons", () => {
   for (const kind of ["gitlab", "arc"] as const)
     for (const hasPdb of [false, true])
       it(`${hasPdb ? "protect" : "lose"} a running ${kind} job in a drain`, () => {
-        const small = smallSimulated();
+        const small = smallCluster();
         const { interrupted } = installCiRunners(small.sim, { kind, hasPdb });
         assert.deepEqual(drain(small, small.worker(1), 300), []);
         assert.equal(interrupted.length, hasPdb ? 0 : 1);
@@ -96,7 +96,7 @@ describe("simulated add-ons", () => {
 
   for (const movesLeader of [true, false])
     it(`${movesLeader ? "move" : "keep"} the Postgres leader of a cordoned node`, () => {
-      const small = smallSimulated();
+      const small = smallCluster();
       installPostgresOperator(small.sim, { movesLeader });
       assert.deepEqual(
         drain(small, small.worker(1)),
@@ -114,7 +114,7 @@ describe("simulated add-ons", () => {
   ] as const;
   for (const [install, actor, annotation] of autoscalers)
     it(`let ${actor} remove a drained worker that has not opted out, and add one for unschedulable pods`, () => {
-      const small = smallSimulated({ workers: 4 });
+      const small = smallCluster({ workers: 4 });
       const { sim } = small;
       install(sim);
       const kept = objectOf(sim, "Node", "demo-worker-1");
@@ -140,9 +140,9 @@ describe("simulated add-ons", () => {
 
 describe("the conditions of a simulated Node", () => {
   it("begin with a stale NetworkUnavailable, while Ready follows the clock", () => {
-    const small = smallSimulated();
+    const small = smallCluster();
     pass(small, 3_700);
-    const calendar = (at: number) => new Date(beginning + at);
+    const calendar = (at: number) => new Date(simulationEpoch + at);
     const node = readableObjects({ sim: small.sim, calendar }).get(
       "Node",
       undefined,

@@ -11,16 +11,16 @@ import {
 } from "../../../../../simulator/cluster/add-ons/longhorn-volumes";
 import { harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
 import { rowsOf } from "../../../../support/rows-of";
-import { cordon, type SmallSimulated, smallSimulated } from "../fixtures/small-world";
+import { cordon, type SmallCluster, smallCluster } from "../fixtures/small-cluster";
 import { drain, pdbsIn, restart } from "./operator-fixture";
 
-function cluster(workers: number, options: LonghornOptions): SmallSimulated {
-  const small = smallSimulated({ controlPlanes: 1, workers, workloads: [] });
+function cluster(workers: number, options: LonghornOptions): SmallCluster {
+  const small = smallCluster({ controlPlanes: 1, workers, workloads: [] });
   installLonghorn(small.sim, options);
   return small;
 }
 
-const states = ({ sim }: SmallSimulated) =>
+const states = ({ sim }: SmallCluster) =>
   volumesOf(sim).map(({ status }) => `${status.state} ${status.robustness}`);
 
 describe("simulated Longhorn", () => {

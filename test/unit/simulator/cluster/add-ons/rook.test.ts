@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { installRook, type RookOptions } from "../../../../../simulator/cluster/add-ons/rook";
 import { harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
-import { cordon, objectOf, type SmallSimulated, smallSimulated } from "../fixtures/small-world";
+import { cordon, objectOf, type SmallCluster, smallCluster } from "../fixtures/small-cluster";
 import { drain, pass, pdbsIn, restart } from "./operator-fixture";
 
-function cluster(options: RookOptions = {}): SmallSimulated {
-  const small = smallSimulated({ controlPlanes: 1, workers: 3, workloads: [] });
+function cluster(options: RookOptions = {}): SmallCluster {
+  const small = smallCluster({ controlPlanes: 1, workers: 3, workloads: [] });
   installRook(small.sim, { recoveryMs: 600_000, ...options });
   return small;
 }
 
-function statusOf({ sim }: SmallSimulated) {
+function statusOf({ sim }: SmallCluster) {
   const { status } = objectOf(sim, "CephCluster", "rook-ceph", "rook-ceph");
   return (status as { ceph: { health: string; lastChecked: string; details?: object } }).ceph;
 }
 
-const osdPdbs = (small: SmallSimulated) =>
+const osdPdbs = (small: SmallCluster) =>
   pdbsIn(small, "rook-ceph").filter((pdb) => /osd/.test(pdb));
 
 describe("simulated Rook", () => {

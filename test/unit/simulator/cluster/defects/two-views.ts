@@ -19,7 +19,7 @@ import {
   type CreateClusterOptions,
 } from "../../../../../simulator/cluster/create-cluster";
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
-import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { virtualClock, settle } from "../../../../../simulator/cluster/clocks";
 
@@ -68,7 +68,7 @@ export async function openTwoViews(options: CreateClusterOptions = {}): Promise<
       return first;
     },
     plant: (defect) => {
-      const clears = [inMemory, simulator.sim].map((sim) => plantDefect(sim, { ...defect }));
+      const clears = [inMemory, simulator.sim].map((sim) => injectDefect(sim, { ...defect }));
       return () => {
         for (const clear of clears) clear();
       };

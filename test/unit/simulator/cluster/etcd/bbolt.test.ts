@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { readDatabase, writeDatabase } from "../../../../../simulator/cluster/etcd/bbolt";
 import { ClusterError } from "../../../../../simulator/cluster/cluster-error";
-import { simulatedError } from "../fixtures/small-world";
+import { simulatedError } from "../fixtures/small-cluster";
 
 describe("readDatabase", () => {
   const entries = Array.from({ length: 200 }, (_, index) => ({

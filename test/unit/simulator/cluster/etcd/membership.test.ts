@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import {
   commitWrite,
-  firstEtcd,
+  initialEtcd,
   hasQuorum,
   loseMember,
   memberOf,
@@ -13,7 +13,7 @@ import {
 } from "../../../../../simulator/cluster/etcd/membership";
 import { seededRandom } from "../../../../../simulator/cluster/seeded-random";
 import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
-import { smallSimulated } from "../fixtures/small-world";
+import { smallCluster } from "../fixtures/small-cluster";
 
 function leaderOf(sim: SimulatedCluster): SimulatedNode {
   const leader = sim.etcd.members.find(({ id }) => id === sim.etcd.leader);
@@ -24,7 +24,7 @@ function leaderOf(sim: SimulatedCluster): SimulatedNode {
 
 describe("etcd membership", () => {
   it("transfers leadership immediately, in a new term, when the leader stops gracefully", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const { term } = sim.etcd;
     const former = leaderOf(sim);
     stopMember(sim, former);
@@ -33,7 +33,7 @@ describe("etcd membership", () => {
   });
 
   it("keeps the leader when a follower stops", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const leader = leaderOf(sim);
     const follower = [...sim.nodes.values()].find(
       (node) => node.role === "controlplane" && node !== leader,
@@ -43,7 +43,7 @@ describe("etcd membership", () => {
   });
 
   it("elects a leader after the election timeout when the leader disappears", () => {
-    const { sim, clock } = smallSimulated();
+    const { sim, clock } = smallCluster();
     const former = leaderOf(sim);
     loseMember(sim, former);
     assert.equal(leaderOf(sim), former);
@@ -52,7 +52,7 @@ describe("etcd membership", () => {
   });
 
   it("has no leader without quorum, and elects one when quorum returns", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     stopMember(sim, controlPlane(1));
     stopMember(sim, controlPlane(2));
     assert.equal(sim.etcd.leader, undefined);
@@ -61,7 +61,7 @@ describe("etcd membership", () => {
   });
 
   it("writes only to started members, and a returning member catches up", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const member = memberOf(sim, controlPlane(3).name);
     stopMember(sim, controlPlane(3));
     const behind = member?.raftIndex ?? 0;
@@ -73,7 +73,7 @@ describe("etcd membership", () => {
   });
 
   it("moves the leader to another started voter, if there is one", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const leader = memberOf(sim, leaderOf(sim).name);
     assert.ok(leader);
     const next = moveLeader(sim, leader);
@@ -87,8 +87,8 @@ describe("etcd membership", () => {
 
 describe("initialEtcd", () => {
   it("has a started, in-sync voter on each control-plane node, and a leader", () => {
-    const { controlPlane } = smallSimulated();
-    const etcd = firstEtcd([controlPlane(1), controlPlane(2), controlPlane(3)], seededRandom(5));
+    const { controlPlane } = smallCluster();
+    const etcd = initialEtcd([controlPlane(1), controlPlane(2), controlPlane(3)], seededRandom(5));
     assert.equal(new Set(etcd.members.map(({ id }) => id)).size, 3);
     assert.equal(new Set(etcd.members.map(({ raftIndex }) => raftIndex)).size, 1);
     assert.ok(etcd.members.every(({ isStarted, isLearner }) => isStarted && !isLearner));
@@ -96,8 +96,8 @@ describe("initialEtcd", () => {
   });
 
   it("generates IDs that exceed a JavaScript number, as etcd does", () => {
-    const { controlPlane } = smallSimulated();
-    const etcd = firstEtcd([controlPlane(1)], seededRandom(5));
+    const { controlPlane } = smallCluster();
+    const etcd = initialEtcd([controlPlane(1)], seededRandom(5));
     assert.ok((etcd.members[0]?.id ?? 0n) > BigInt(Number.MAX_SAFE_INTEGER));
   });
 });
@@ -112,7 +112,7 @@ describe("quorum", () => {
   ] as const;
   for (const [voters, quorum] of cases)
     it(`of ${String(voters)} voters is ${String(quorum)}`, () => {
-      const { sim } = smallSimulated({ controlPlanes: voters });
+      const { sim } = smallCluster({ controlPlanes: voters });
       assert.equal(quorumOf(sim.etcd), quorum);
       const stopped = sim.etcd.members.slice(quorum);
       for (const member of stopped) member.isStarted = false;
@@ -122,14 +122,14 @@ describe("quorum", () => {
     });
 
   it("does not count learners", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const [member] = sim.etcd.members;
     if (member !== undefined) member.isLearner = true;
     assert.equal(votersOf(sim.etcd).length, 2);
   });
 
   it("finds a control-plane node's member, and none for a worker", () => {
-    const { sim, controlPlane, worker } = smallSimulated();
+    const { sim, controlPlane, worker } = smallCluster();
     assert.equal(memberOf(sim, controlPlane(2).name)?.name, controlPlane(2).name);
     assert.equal(memberOf(sim, worker(1).name), undefined);
   });

@@ -12,7 +12,7 @@ import {
   restoreSnapshot,
 } from "../../../../../simulator/cluster/etcd/snapshot";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
-import { smallSimulated, simulatedError } from "../fixtures/small-world";
+import { smallCluster, simulatedError } from "../fixtures/small-cluster";
 
 describe("keyValue", () => {
   it("writes the fields of mvccpb.KeyValue (etcd v3.6.0 api/mvccpb/kv.proto)", () => {
@@ -61,7 +61,7 @@ function contentOf(sim: SimulatedCluster) {
 
 describe("etcdBuckets", () => {
   it("contain the Kubernetes objects, the members and the current revision", async () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const { revision, counts, memberIds } = await contentOf(sim);
     assert.equal(revision, sim.etcd.revision);
     assert.deepEqual(memberIds, sim.etcd.members.map(({ id }) => id.toString(16)).sort());
@@ -77,7 +77,7 @@ describe("etcdBuckets", () => {
   });
 
   it("contain the current revision even if the last write left no object", async () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     commitWrite(sim.etcd);
     assert.equal((await contentOf(sim)).revision, sim.etcd.revision);
     const pod = sim.kubernetes.list("Pod")[0];
@@ -89,7 +89,7 @@ describe("etcdBuckets", () => {
   });
 
   it("store each object as the API server serves it", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const values = etcdBuckets(sim)
       .find(({ name }) => name === "key")
       ?.entries.map(({ value }) => readKeyValue(value));
@@ -154,7 +154,7 @@ function pod(name: string, resourceVersion: string): { key: string; value: strin
 
 describe("restoreSnapshot", () => {
   it("keeps the last write of every key and drops deleted keys", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const file = snapshotOf([
       pod("one", "1"),
       pod("two", "2"),
@@ -176,7 +176,7 @@ describe("restoreSnapshot", () => {
   });
 
   it("rejects a snapshot of a real cluster", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const file = snapshotOf([{ key: "/registry/pods/default/one", value: "k8s\0binary" }]);
     const { members } = sim.etcd;
     const before = [...members];

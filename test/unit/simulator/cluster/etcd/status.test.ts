@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
 import {
-  learnerRefusal,
+  learnerError,
   localMember,
   ownErrors,
-  refuseAsLearner,
+  rejectIfLearner,
   statusErrors,
   validateForUpgrade,
 } from "../../../../../simulator/cluster/etcd/status";
 import type { SimulatedEtcdMember } from "../../../../../simulator/cluster/types";
-import { testSimulated } from "../../talos-api/fixtures/test-call";
-import { smallSimulated, simulatedError } from "../fixtures/small-world";
+import { testCluster } from "../../talos-api/fixtures/test-call";
+import { smallCluster, simulatedError } from "../fixtures/small-cluster";
 
 describe("localMember", () => {
   it("is the started member of the node", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     assert.equal(localMember(sim, controlPlane(2), "etcd status").node, controlPlane(2).name);
   });
 
   it("fails on workers with Talos' message", () => {
-    const { sim, worker } = smallSimulated();
+    const { sim, worker } = smallCluster();
     assert.throws(
       () => localMember(sim, worker(1), "etcd snapshot"),
       simulatedError("unimplemented", /etcd snapshot is only available on control plane nodes/),
@@ -27,7 +27,7 @@ describe("localMember", () => {
   });
 
   it("is unavailable while the member is stopped", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     stopMember(sim, controlPlane(2));
     assert.throws(
       () => localMember(sim, controlPlane(2), "etcd status"),
@@ -38,29 +38,29 @@ describe("localMember", () => {
 
 describe("rejectIfLearner", () => {
   const member = (isLearner: boolean) => {
-    const [first] = testSimulated().sim.etcd.members;
+    const [first] = testCluster().sim.etcd.members;
     assert.ok(first !== undefined);
     return { ...first, isLearner };
   };
 
   it("throws etcd's error, with Talos' prefix if there is one", () => {
-    assert.throws(() => refuseAsLearner(member(true)), {
+    assert.throws(() => rejectIfLearner(member(true)), {
       code: "unknown",
-      message: learnerRefusal,
+      message: learnerError,
     });
-    assert.throws(() => refuseAsLearner(member(true), "failed to list etcd alarms"), {
-      message: `failed to list etcd alarms: ${learnerRefusal}`,
+    assert.throws(() => rejectIfLearner(member(true), "failed to list etcd alarms"), {
+      message: `failed to list etcd alarms: ${learnerError}`,
     });
   });
 
   it("allows a voter", () => {
-    refuseAsLearner(member(false));
+    rejectIfLearner(member(false));
   });
 });
 
 describe("statusErrors", () => {
   it("include every member's alarms in etcd's format, and a missing leader", () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const [first, second] = sim.etcd.members;
     assert.ok(first && second);
     assert.deepEqual(statusErrors(sim, first), []);
@@ -79,11 +79,11 @@ describe("statusErrors", () => {
 describe("validateForUpgrade", () => {
   for (const controlPlanes of [1, 3, 5])
     it(`lets ${String(controlPlanes)} healthy members pass`, () => {
-      assert.equal(validateForUpgrade(smallSimulated({ controlPlanes }).sim.etcd), undefined);
+      assert.equal(validateForUpgrade(smallCluster({ controlPlanes }).sim.etcd), undefined);
     });
 
   it("rejects exactly two members", () => {
-    const { sim } = smallSimulated({ controlPlanes: 2 });
+    const { sim } = smallCluster({ controlPlanes: 2 });
     assert.match(validateForUpgrade(sim.etcd) ?? "", /count\(2\) is insufficient/);
   });
 
@@ -102,7 +102,7 @@ describe("validateForUpgrade", () => {
   };
   for (const [name, [change, message]] of Object.entries(refusals))
     it(`rejects ${name}`, () => {
-      const { etcd } = smallSimulated().sim;
+      const { etcd } = smallCluster().sim;
       const member = etcd.members.find(({ id }) => id !== etcd.leader);
       assert.ok(member);
       Object.assign(member, { id: 0xabn });
@@ -111,7 +111,7 @@ describe("validateForUpgrade", () => {
     });
 
   it("times out without quorum", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     for (const number of [2, 3]) stopMember(sim, controlPlane(number));
     assert.match(validateForUpgrade(sim.etcd) ?? "", /deadline exceeded/);
   });

@@ -9,13 +9,13 @@ import {
 } from "../../../../../simulator/cluster/factory/registry";
 import { talosReleases } from "../../../../../simulator/cluster/factory/releases";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import { imageOf, smallSimulated } from "../fixtures/small-world";
+import { imageOf, smallCluster } from "../fixtures/small-cluster";
 
 describe("isPublished", () => {
   const repository = `metal-installer/${emptySchematic}`;
 
   it("looks in the named registry, or in any if none is named", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const published = (registry: string | undefined, name: string, tag: string): boolean =>
       isPublished(sim, { registry, repository: name, tag });
     assert.equal(published("factory.talos.dev", repository, "v1.13.0"), true);
@@ -28,7 +28,7 @@ describe("isPublished", () => {
   });
 
   it("hides a missing image under every host of the factory", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const clear = armFault(sim, {
       kind: "image-missing",
       reference: `factory.talos.dev/${repository}:v1.13.0`,
@@ -55,7 +55,7 @@ describe("isFactoryRepository", () => {
 });
 
 describe("findImage", () => {
-  const { sim } = smallSimulated();
+  const { sim } = smallCluster();
   const schematic = sim.options.schematic?.id ?? "";
 
   it("finds an installer with the extensions of its schematic", () => {
@@ -131,7 +131,7 @@ describe("pinned", () => {
 
 describe("talosReleases", () => {
   it("are the releases whose images exist", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const releases = talosReleases();
     assert.equal(new Set(releases).size, releases.length);
     for (const version of releases)

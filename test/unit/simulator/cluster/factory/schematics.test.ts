@@ -10,18 +10,18 @@ import {
   factoryHosts,
   officialExtensions,
   officialName,
-  presentName,
+  currentExtensionName,
   schematicText,
   storedSchematics,
 } from "../../../../../simulator/cluster/factory/schematics";
 import { pullImage } from "../../../../../simulator/cluster/node/install";
 import { reboot } from "../../../../../simulator/cluster/operations/power";
 import { upgradeLifecycle } from "../../../../../simulator/cluster/operations/upgrade";
-import { smallSimulated, simulatedError } from "../fixtures/small-world";
+import { smallCluster, simulatedError } from "../fixtures/small-cluster";
 
 describe("officialExtensions", () => {
   it("depend on the Talos minor and are sorted by name", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const names = (version: string): string[] =>
       officialExtensions(sim, version).map(({ name }) => name);
     assert.ok(names("1.12.0").includes("siderolabs/xdma-driver"));
@@ -33,7 +33,7 @@ describe("officialExtensions", () => {
   it("include the initial extensions, but not those of posted schematics", () => {
     const extensions = [{ name: "own-driver", version: "1" }];
     const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions };
-    const { sim } = smallSimulated({ schematic });
+    const { sim } = smallCluster({ schematic });
     createSchematic(sim, "customization: {systemExtensions: {officialExtensions: [me/no]}}");
     const found = officialExtensions(sim, "1.13.0");
     assert.ok(found.some(({ name }) => name === "siderolabs/own-driver"));
@@ -43,7 +43,7 @@ describe("officialExtensions", () => {
 
 describe("builtExtensions", () => {
   it("have the names that a node reports, in schematic order, with aliases resolved", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     assert.deepEqual(builtExtensions(sim, ["siderolabs/zfs", "siderolabs/i915-ucode"], "1.13.0"), [
       { name: "zfs", version: "2.3.3" },
       { name: "i915", version: "20250917" },
@@ -51,7 +51,7 @@ describe("builtExtensions", () => {
   });
 
   it("are undefined if one is missing", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const wanted = ["siderolabs/zfs", "siderolabs/xdma-driver"];
     assert.equal(builtExtensions(sim, wanted, "1.12.0")?.length, 2);
     assert.equal(builtExtensions(sim, wanted, "1.13.0"), undefined);
@@ -60,9 +60,9 @@ describe("builtExtensions", () => {
 
 describe("currentExtensionName", () => {
   it("returns the name after a rename, without its owner", () => {
-    assert.equal(presentName("i915-ucode"), "i915");
-    assert.equal(presentName("siderolabs/amdgpu-firmware"), "amdgpu");
-    assert.equal(presentName("me/zfs"), "me/zfs");
+    assert.equal(currentExtensionName("i915-ucode"), "i915");
+    assert.equal(currentExtensionName("siderolabs/amdgpu-firmware"), "amdgpu");
+    assert.equal(currentExtensionName("me/zfs"), "me/zfs");
   });
 });
 
@@ -77,7 +77,7 @@ const withZfs = "customization: {systemExtensions: {officialExtensions: [siderol
 
 describe("schematics of the simulated factory", () => {
   it("include the initial ones, whose text hashes to their ID", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     for (const id of [emptySchematic, sim.options.schematic?.id ?? ""]) {
       const text = schematicText(sim, id) ?? "";
       assert.equal(createHash("sha256").update(text).digest("hex"), id);
@@ -86,7 +86,7 @@ describe("schematics of the simulated factory", () => {
   });
 
   it("are registered when posted, without changing the cluster", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const { id, yaml } = createSchematic(sim, withZfs);
     assert.equal(schematicText(sim, id), yaml);
     assert.deepEqual(createSchematic(sim, yaml), { id, yaml });
@@ -97,7 +97,7 @@ describe("schematics of the simulated factory", () => {
   });
 
   it("run on a node after an upgrade to their image", async () => {
-    const { sim, worker, play, rest } = smallSimulated({ talosVersion: "1.13.0" });
+    const { sim, worker, play, rest } = smallCluster({ talosVersion: "1.13.0" });
     const { id } = createSchematic(sim, withZfs);
     const node = worker(1);
     const request = {
@@ -178,7 +178,7 @@ describe("canonicalSchematic", () => {
 describe("the simulated factory", () => {
   it("serves the public host, its own host and temporarily added hosts", () => {
     const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions: [] };
-    const { sim } = smallSimulated({ schematic });
+    const { sim } = smallCluster({ schematic });
     assert.deepEqual([...factoryHosts(sim)], ["factory.talos.dev", "factory.local"]);
     const forget = addFactoryHost(sim, "127.0.0.1:1");
     assert.ok(factoryHosts(sim).has("127.0.0.1:1"));
@@ -187,7 +187,7 @@ describe("the simulated factory", () => {
   });
 
   it("is separate for each cluster", () => {
-    const [first, second] = [smallSimulated().sim, smallSimulated().sim];
+    const [first, second] = [smallCluster().sim, smallCluster().sim];
     storedSchematics(first).set("x", { yaml: "", extensions: [] });
     assert.equal(storedSchematics(first).size, 1);
     assert.equal(storedSchematics(second).size, 0);

@@ -7,13 +7,13 @@ import {
   drawNode,
   drawWorker,
   nodeFault,
-  noteFired,
-  noteFiredOnce,
+  countFired,
+  countFiredOnce,
   oneOf,
-  strikes,
+  triggerFaultOn,
 } from "../../../../../simulator/cluster/faults/armed";
 import { seededRandom } from "../../../../../simulator/cluster/seeded-random";
-import { smallSimulated } from "../fixtures/small-world";
+import { smallCluster } from "../fixtures/small-cluster";
 import { faulty, worker } from "./fixture";
 
 describe("armed faults", () => {
@@ -30,10 +30,10 @@ describe("armed faults", () => {
 
   it("count as fired when they take effect, not when they are armed", () => {
     const { sim, fired } = faulty({ kind: "pull-fails", node: worker });
-    strikes(sim, "pull-fails", "demo-worker-2");
+    triggerFaultOn(sim, "pull-fails", "demo-worker-2");
     assert.equal(fired(), 0);
-    strikes(sim, "pull-fails", worker);
-    strikes(sim, "pull-fails", worker);
+    triggerFaultOn(sim, "pull-fails", worker);
+    triggerFaultOn(sim, "pull-fails", worker);
     assert.equal(fired(), 2);
   });
 
@@ -41,17 +41,17 @@ describe("armed faults", () => {
     const { sim, fired } = faulty({ kind: "pull-fails", node: worker });
     const fault = armedAnywhere(sim, "pull-fails");
     assert.ok(fault);
-    noteFiredOnce(sim, fault);
-    noteFiredOnce(sim, fault);
+    countFiredOnce(sim, fault);
+    countFiredOnce(sim, fault);
     assert.equal(fired(), 1);
-    noteFired(sim, fault);
+    countFired(sim, fault);
     assert.equal(fired(), 2);
   });
 });
 
 describe("drawNode", () => {
   it("picks from all nodes, or from those of a role", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     const random = seededRandom(1);
     const draw = (role?: "worker") =>
       new Set(Array.from({ length: 100 }, () => drawNode(random, sim, role)));
@@ -60,23 +60,23 @@ describe("drawNode", () => {
   });
 
   it("returns undefined if there is no such node", () => {
-    const { sim } = smallSimulated({ controlPlanes: 1, workers: 0 });
+    const { sim } = smallCluster({ controlPlanes: 1, workers: 0 });
     assert.equal(drawNode(seededRandom(1), sim, "worker"), undefined);
     assert.equal(drawMember(seededRandom(1), sim), undefined);
     assert.equal(oneOf<string>(seededRandom(1), []), undefined);
   });
 
   it("picks a member only if there are several", () => {
-    assert.match(drawMember(seededRandom(1), smallSimulated().sim) ?? "", /control-plane/);
+    assert.match(drawMember(seededRandom(1), smallCluster().sim) ?? "", /control-plane/);
   });
 });
 
 describe("nodeFault", () => {
   it("generates a fault of its kind on a node of its role", () => {
     const entry = nodeFault("pull-fails", "A pull fails", { draw: drawWorker });
-    const drawn = entry.draw(seededRandom(1), smallSimulated().sim);
+    const drawn = entry.draw(seededRandom(1), smallCluster().sim);
     assert.equal(drawn?.kind, "pull-fails");
     assert.match(drawn.node, /worker/);
-    assert.equal(entry.draw(seededRandom(1), smallSimulated({ workers: 0 }).sim), undefined);
+    assert.equal(entry.draw(seededRandom(1), smallCluster({ workers: 0 }).sim), undefined);
   });
 });

@@ -3,12 +3,12 @@ import { commitWrite, hasQuorum, memberOf } from "../../../../../simulator/clust
 import { armFault } from "../../../../../simulator/cluster/faults";
 import {
   armAlarm,
-  listToldBy,
-  moveLeaderAtWorst,
-  noteEtcdSeen,
+  memberListReportedBy,
+  triggerLeaderMove,
+  countObservedEtcdFaults,
 } from "../../../../../simulator/cluster/faults/etcd-faults";
-import { startCluster } from "../../in-process/start-world";
-import { smallSimulated } from "../fixtures/small-world";
+import { startCluster } from "../../in-process/start-cluster";
+import { smallCluster } from "../fixtures/small-cluster";
 import { controlPlane, faulty, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
 
 describe("etcd-alarm and etcd-corrupt", () => {
@@ -20,14 +20,14 @@ describe("etcd-alarm and etcd-corrupt", () => {
       const at = faulty({ kind, node: controlPlane });
       assert.deepEqual(memberOf(at.sim, controlPlane)?.alarms, [alarm]);
       assert.equal(at.fired(), 0);
-      noteEtcdSeen(at.sim);
+      countObservedEtcdFaults(at.sim);
       assert.equal(at.fired(), 1);
       at.clear();
       assert.deepEqual(memberOf(at.sim, controlPlane)?.alarms, []);
     });
 
   it("clears only the alarm that it raised", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const member = memberOf(at.sim, controlPlane);
     assert.ok(member);
     const first = armAlarm(at.sim, controlPlane, "NOSPACE");
@@ -38,7 +38,7 @@ describe("etcd-alarm and etcd-corrupt", () => {
   });
 
   it("does nothing on a worker", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     armAlarm(at.sim, worker, "NOSPACE");
     assert.ok(at.sim.etcd.members.every(({ alarms }) => alarms.length === 0));
   });
@@ -53,7 +53,7 @@ describe("etcd-lagging", () => {
     commitWrite(at.sim.etcd);
     assert.equal(member.raftIndex - member.raftAppliedIndex, 501);
     assert.equal(at.fired(), 0);
-    noteEtcdSeen(at.sim);
+    countObservedEtcdFaults(at.sim);
     assert.equal(at.fired(), 1);
     at.clear();
     assert.equal(member.raftIndex, member.raftAppliedIndex);
@@ -75,7 +75,7 @@ describe("etcd-leader-moves", () => {
       const at = faulty({ kind: "etcd-leader-moves", node });
       const { leader } = at.sim.etcd;
       const member = memberOf(at.sim, node);
-      moveLeaderAtWorst(at.sim, nodeOf(at.sim, node));
+      triggerLeaderMove(at.sim, nodeOf(at.sim, node));
       assert.equal(at.sim.etcd.leader, member?.id);
       assert.equal(at.fired(), leader === member?.id ? 0 : 1);
       await upgrade(at, node);
@@ -86,7 +86,7 @@ describe("etcd-leader-moves", () => {
   it("is triggered by the upgrade", async () => {
     const at = faulty(
       { kind: "etcd-leader-moves", node: controlPlane },
-      smallSimulated({ seed: 3, talosVersion: "1.12.0" }),
+      smallCluster({ seed: 3, talosVersion: "1.12.0" }),
     );
     const wasLeader = at.sim.etcd.leader === memberOf(at.sim, controlPlane)?.id;
     await upgrade(at, controlPlane);
@@ -96,14 +96,14 @@ describe("etcd-leader-moves", () => {
 
 describe("etcd-learner", () => {
   it("demotes the member and moves leadership until it is cleared", () => {
-    const before = smallSimulated();
+    const before = smallCluster();
     const leader = before.sim.etcd.members.find(({ id }) => id === before.sim.etcd.leader);
     assert.ok(leader);
     const at = faulty({ kind: "etcd-learner", node: leader.node }, before);
     assert.equal(leader.isLearner, true);
     assert.notEqual(at.sim.etcd.leader, leader.id);
     assert.equal(hasQuorum(at.sim.etcd), true);
-    noteEtcdSeen(at.sim);
+    countObservedEtcdFaults(at.sim);
     assert.equal(at.fired(), 1);
     at.clear();
     assert.equal(leader.isLearner, false);
@@ -112,7 +112,7 @@ describe("etcd-learner", () => {
   it("does nothing to the only voter", () => {
     const at = faulty(
       { kind: "etcd-learner", node: "demo-control-plane-1" },
-      smallSimulated({ controlPlanes: 1 }),
+      smallCluster({ controlPlanes: 1 }),
     );
     assert.deepEqual(
       at.sim.etcd.members.map(({ isLearner }) => isLearner),
@@ -125,12 +125,15 @@ describe("etcd-lists-differ", () => {
   it("hides a member from the list of one node only", () => {
     const at = faulty({ kind: "etcd-lists-differ", node: controlPlane });
     const { members } = at.sim.etcd;
-    assert.equal(listToldBy(at.sim, nodeOf(at.sim, "demo-control-plane-1"), members).length, 3);
+    assert.equal(
+      memberListReportedBy(at.sim, nodeOf(at.sim, "demo-control-plane-1"), members).length,
+      3,
+    );
     assert.equal(at.fired(), 0);
-    assert.equal(listToldBy(at.sim, nodeOf(at.sim, controlPlane), members).length, 2);
+    assert.equal(memberListReportedBy(at.sim, nodeOf(at.sim, controlPlane), members).length, 2);
     assert.equal(at.fired(), 1);
     at.clear();
-    assert.equal(listToldBy(at.sim, nodeOf(at.sim, controlPlane), members).length, 3);
+    assert.equal(memberListReportedBy(at.sim, nodeOf(at.sim, controlPlane), members).length, 3);
   });
 });
 
@@ -139,7 +142,7 @@ describe("countObservedEtcdFaults", () => {
     const { sim, ports, settle } = startCluster();
     const fault = { kind: "etcd-alarm", node: "demo-control-plane-1" } as const;
     armFault(sim, fault)();
-    noteEtcdSeen(sim);
+    countObservedEtcdFaults(sim);
     assert.equal(sim.fired.get("etcd-alarm"), undefined);
     const clear = armFault(sim, fault);
     await settle(ports.talos.etcdAlarms(controlPlane));
@@ -147,7 +150,7 @@ describe("countObservedEtcdFaults", () => {
     assert.equal(sim.fired.get("etcd-alarm"), 1);
     clear();
     armFault(sim, fault);
-    noteEtcdSeen(sim);
+    countObservedEtcdFaults(sim);
     assert.equal(sim.fired.get("etcd-alarm"), 2);
   });
 });

@@ -7,9 +7,9 @@ import {
 } from "../../../../../simulator/cluster/operations/upgrade";
 import { reboot } from "../../../../../simulator/cluster/operations/power";
 import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
-import { imageOf, smallSimulated, type SmallSimulated } from "../fixtures/small-world";
+import { imageOf, smallCluster, type SmallCluster } from "../fixtures/small-cluster";
 
-export interface FaultySimulated extends SmallSimulated {
+export interface FaultyCluster extends SmallCluster {
   readonly clear: () => void;
   /** How often the fault has fired. */
   readonly fired: () => number;
@@ -18,8 +18,8 @@ export interface FaultySimulated extends SmallSimulated {
 /** A small cluster with one armed fault. */
 export function faulty(
   fault: Fault,
-  at: SmallSimulated = smallSimulated({ talosVersion: "1.12.0" }),
-): FaultySimulated {
+  at: SmallCluster = smallCluster({ talosVersion: "1.12.0" }),
+): FaultyCluster {
   const clear = armFault(at.sim, fault);
   return { ...at, clear, fired: () => at.sim.fired.get(fault.kind) ?? 0 };
 }
@@ -35,7 +35,7 @@ export function nodeOf(sim: SimulatedCluster, name: string): SimulatedNode {
 
 /** Upgrades through the legacy API and waits for the result. */
 export async function upgrade(
-  at: SmallSimulated,
+  at: SmallCluster,
   name: string,
   version = "1.13.0",
 ): Promise<SimulatedNode> {
@@ -48,11 +48,7 @@ export async function upgrade(
 }
 
 /** Pulls and installs through the lifecycle API, as talosctl 1.13 and later do before the reboot. */
-export async function install(
-  at: SmallSimulated,
-  name: string,
-  version = "1.13.9",
-): Promise<number> {
+export async function install(at: SmallCluster, name: string, version = "1.13.9"): Promise<number> {
   const node = nodeOf(at.sim, name);
   const request = { namespace: "system", image: imageOf(at.sim, version) } as const;
   await at.play(pullImage(at.sim, node, request, () => undefined));
@@ -60,7 +56,7 @@ export async function install(
   return exitCode;
 }
 
-export function rebootAndRest(at: SmallSimulated, name: string): SimulatedNode {
+export function rebootAndRest(at: SmallCluster, name: string): SimulatedNode {
   const node = nodeOf(at.sim, name);
   reboot(at.sim, node, "default");
   at.rest();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { defaultSimulatedOptions } from "../../../../../simulator/cluster/create-cluster";
+import { defaultClusterOptions } from "../../../../../simulator/cluster/create-cluster";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import {
@@ -7,29 +7,29 @@ import {
   isFactoryUnreachable,
   isImageMissing,
   pullTimeout,
-  strangeCertificateOf,
+  maintenanceTlsError,
 } from "../../../../../simulator/cluster/faults/install-faults";
 import { pullImage } from "../../../../../simulator/cluster/node/install";
 import type { SimulatedNode } from "../../../../../simulator/cluster/types";
 import {
   imageOf,
-  type SmallSimulated,
-  smallSimulated,
+  type SmallCluster,
+  smallCluster,
   simulatedError,
-} from "../fixtures/small-world";
+} from "../fixtures/small-cluster";
 import { controlPlane, faulty, install, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
 
 /** The state of a node under a fault, and again after the fault is cleared. */
 interface Case {
   readonly fault: Fault;
-  readonly act?: (at: SmallSimulated, name: string) => SimulatedNode | Promise<SimulatedNode>;
+  readonly act?: (at: SmallCluster, name: string) => SimulatedNode | Promise<SimulatedNode>;
   readonly see: (node: SimulatedNode) => unknown;
   readonly during: unknown;
   readonly after: unknown;
 }
 
 const versionOf = ({ running, ready }: SimulatedNode) => [running.talosVersion, ready];
-const { schematic } = defaultSimulatedOptions;
+const { schematic } = defaultClusterOptions;
 
 const cases: readonly Case[] = [
   {
@@ -104,7 +104,7 @@ describe("faults of an upgrade and a boot", () => {
   it("installer-fails-late leaves the new slot as the boot target on the lifecycle path", async () => {
     const at = faulty(
       { kind: "installer-fails-late", node: worker },
-      smallSimulated({ talosVersion: "1.13.0" }),
+      smallCluster({ talosVersion: "1.13.0" }),
     );
     assert.equal(await install(at, worker), 1);
     assert.equal(rebootAndRest(at, worker).running.talosVersion, "1.13.9");
@@ -121,17 +121,17 @@ describe("faults that hold a machine down", () => {
       assert.equal(at.fired(), 0);
       const node = rebootAndRest(at, worker);
       assert.deepEqual([node.isUp, node.stage], [false, stage]);
-      assert.match(strangeCertificateOf(node) ?? "", certificate ?? /^$/);
+      assert.match(maintenanceTlsError(node) ?? "", certificate ?? /^$/);
       assert.equal(at.fired(), 1);
       at.clear();
       at.rest();
       assert.deepEqual([node.isUp, node.stage, node.ready], [true, "running", true]);
-      assert.equal(strangeCertificateOf(node), undefined);
+      assert.equal(maintenanceTlsError(node), undefined);
     });
 });
 
 describe("faults of images", () => {
-  const pull = (at: SmallSimulated, name: string) => {
+  const pull = (at: SmallCluster, name: string) => {
     const request = { namespace: "system", image: imageOf(at.sim, "1.12.1") } as const;
     return pullImage(at.sim, nodeOf(at.sim, name), request, () => undefined);
   };

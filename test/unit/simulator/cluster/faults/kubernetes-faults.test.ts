@@ -1,26 +1,26 @@
 import assert from "node:assert/strict";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import {
-  demandApiServer,
-  demandCapacity,
-  demandNoConflict,
+  requireApiServer,
+  requireCapacity,
+  requireNoConflict,
   isStuck,
-  keepFinalizer,
+  addStuckFinalizer,
   kubernetesDelay,
-  refusalOfEviction,
+  evictionRejection,
   startedKubeletImage,
 } from "../../../../../simulator/cluster/faults/kubernetes-faults";
-import { evictPod } from "../../../../../simulator/cluster/kubernetes/budgets";
+import { evictPod } from "../../../../../simulator/cluster/kubernetes/pdbs";
 import { ClusterError } from "../../../../../simulator/cluster/cluster-error";
-import { startCluster } from "../../in-process/start-world";
-import { objectOf, podsOn, smallSimulated, simulatedError } from "../fixtures/small-world";
+import { startCluster } from "../../in-process/start-cluster";
+import { objectOf, podsOn, smallCluster, simulatedError } from "../fixtures/small-cluster";
 import { controlPlane, faulty, nodeOf, rebootAndRest, worker } from "./fixture";
 
 describe("eviction-refused", () => {
   it("rejects an eviction that the PDB allows, until it is cleared", () => {
     const at = faulty(
       { kind: "eviction-refused", node: worker },
-      smallSimulated({
+      smallCluster({
         workloads: [{ namespace: "default", name: "web", replicas: 2, minAvailable: undefined }],
       }),
     );
@@ -31,7 +31,7 @@ describe("eviction-refused", () => {
     const evict = () => evictPod(at.sim, { namespace: "default", name: pod.metadata.name });
     assert.throws(evict, simulatedError("too-many-requests"));
     assert.equal(at.fired(), 1);
-    assert.equal(refusalOfEviction(at.sim, "demo-worker-2"), undefined);
+    assert.equal(evictionRejection(at.sim, "demo-worker-2"), undefined);
     at.clear();
     evict();
     at.rest();
@@ -80,7 +80,7 @@ describe("kubernetes-api-away", () => {
     const clear = armFault(sim, { kind: "kubernetes-api-away" });
     await assert.rejects(settle(ports.kubernetes.nodes()), /does not answer/);
     assert.ok((sim.fired.get("kubernetes-api-away") ?? 0) > 0);
-    assert.throws(() => demandApiServer(sim), ClusterError);
+    assert.throws(() => requireApiServer(sim), ClusterError);
     clear();
     assert.equal((await settle(ports.kubernetes.nodes())).length, 5);
   });
@@ -117,7 +117,7 @@ describe("kubernetes-api-overloaded", () => {
     const { sim, fired } = faulty({ kind: "kubernetes-api-overloaded", oneOf: 3 });
     for (let call = 0; call < 300; call++)
       try {
-        demandCapacity(sim);
+        requireCapacity(sim);
       } catch {
         // Counted by the fault.
       }
@@ -152,7 +152,7 @@ describe("patch-conflicts", () => {
     assert.equal(sim.fired.get("patch-conflicts"), 1);
     clear();
     await patch(worker);
-    demandNoConflict(sim, worker);
+    requireNoConflict(sim, worker);
     assert.equal(sim.fired.get("patch-conflicts"), 1);
   });
 });
@@ -161,7 +161,7 @@ describe("pod-stuck-terminating", () => {
   it("keeps a deleted pod until it is cleared", () => {
     const at = faulty(
       { kind: "pod-stuck-terminating", node: worker },
-      smallSimulated({
+      smallCluster({
         workloads: [{ namespace: "default", name: "web", replicas: 2, minAvailable: undefined }],
       }),
     );
@@ -186,7 +186,7 @@ describe("pod-stuck-terminating", () => {
   it("adds no finalizer on other nodes", () => {
     const at = faulty({ kind: "pod-stuck-terminating", node: worker });
     const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "a" } };
-    keepFinalizer(at.sim, pod, "demo-worker-2");
+    addStuckFinalizer(at.sim, pod, "demo-worker-2");
     assert.equal(isStuck(pod), false);
   });
 });

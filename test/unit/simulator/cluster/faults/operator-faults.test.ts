@@ -3,15 +3,15 @@ import {
   nextPatch,
   operator,
   setCordon,
-  upgradeByHand,
+  upgradeManually,
 } from "../../../../../simulator/cluster/faults/operator-faults";
 import { isCordoned } from "../../../../../simulator/cluster/kubernetes/read-objects";
-import { objectOf, smallSimulated } from "../fixtures/small-world";
+import { objectOf, smallCluster } from "../fixtures/small-cluster";
 import { controlPlane, faulty, nodeOf, worker } from "./fixture";
 
 describe("setCordon", () => {
   it("changes the cordon as the operator, only if it differs", () => {
-    const { sim } = smallSimulated();
+    const { sim } = smallCluster();
     assert.equal(setCordon(sim, worker, false), false);
     assert.equal(setCordon(sim, worker, true), true);
     assert.equal(setCordon(sim, worker, true), false);
@@ -49,7 +49,7 @@ describe("operator-cordons and operator-uncordons", () => {
     ["uncordon", false],
   ] as const)
     it(`permanently ${action}s as the operator, and fires only if that changes the Node`, () => {
-      const before = smallSimulated();
+      const before = smallCluster();
       setCordon(before.sim, worker, !isCordoning);
       const fault = { kind: `operator-${action}s`, node: worker } as const;
       const at = faulty(fault, before);
@@ -82,7 +82,7 @@ describe("operator-removes-worker", () => {
 
 describe("operator-replaces-worker", () => {
   it("replaces the machine under the same name", () => {
-    const before = smallSimulated();
+    const before = smallCluster();
     const { uuid, address } = nodeOf(before.sim, worker);
     const at = faulty({ kind: "operator-replaces-worker", node: worker }, before);
     at.rest();
@@ -124,7 +124,7 @@ describe("second-upgrader", () => {
   });
 
   it("ignores a node that is down", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     nodeOf(at.sim, worker).isUp = false;
     assert.equal(faulty({ kind: "second-upgrader", node: worker, act: "reboot" }, at).fired(), 0);
   });
@@ -132,10 +132,10 @@ describe("second-upgrader", () => {
 
 describe("upgradeManually", () => {
   it("keeps the node's schematic for the next patch", () => {
-    const at = smallSimulated({ talosVersion: "1.12.0" });
+    const at = smallCluster({ talosVersion: "1.12.0" });
     const node = nodeOf(at.sim, worker);
     const { schematicId } = node.running;
-    upgradeByHand(at.sim, node, nextPatch(at.sim, node));
+    upgradeManually(at.sim, node, nextPatch(at.sim, node));
     at.rest();
     assert.deepEqual(
       [node.running.talosVersion, node.running.schematicId],
@@ -144,13 +144,13 @@ describe("upgradeManually", () => {
   });
 
   it("stays on the newest patch", () => {
-    const at = smallSimulated({ talosVersion: "1.12.12" });
+    const at = smallCluster({ talosVersion: "1.12.12" });
     assert.equal(nextPatch(at.sim, nodeOf(at.sim, worker)), "1.12.12");
   });
 
   it("logs a rejection by Talos instead of throwing", () => {
-    const at = smallSimulated({ talosVersion: "1.12.0" });
-    upgradeByHand(at.sim, nodeOf(at.sim, worker), "1.99.0");
+    const at = smallCluster({ talosVersion: "1.12.0" });
+    upgradeManually(at.sim, nodeOf(at.sim, worker), "1.99.0");
     at.rest();
     assert.deepEqual(
       at.sim.log.map(({ action }) => action),

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { reachNode } from "../../../../../simulator/in-process/lifeline";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import {
-  answererFor,
+  respondingNode,
   apidDelayOf,
   isUsableEndpoint,
-  noteFormerAddress,
+  countFormerAddressRequest,
 } from "../../../../../simulator/cluster/faults/talos-api-faults";
-import { startCluster } from "../../in-process/start-world";
-import { objectOf, smallSimulated, simulatedError } from "../fixtures/small-world";
+import { startCluster } from "../../in-process/start-cluster";
+import { objectOf, smallCluster, simulatedError } from "../fixtures/small-cluster";
 import { controlPlane, faulty, install, nodeOf, upgrade, worker } from "./fixture";
 
 describe("upgrade-mutex-held", () => {
@@ -32,7 +32,7 @@ describe("apid-answers-for-another", () => {
     const clear = armFault(sim, fault);
     assert.equal(await settle(ports.talos.nodename(worker)), controlPlane);
     assert.equal(sim.fired.get("apid-answers-for-another"), 1);
-    assert.equal(answererFor(sim, nodeOf(sim, controlPlane)).name, controlPlane);
+    assert.equal(respondingNode(sim, nodeOf(sim, controlPlane)).name, controlPlane);
     clear();
     assert.equal(await settle(ports.talos.nodename(worker)), worker);
   });
@@ -70,7 +70,7 @@ describe("apid-stream-dies", () => {
   it("breaks the client's stream while the installer continues", async () => {
     const at = faulty(
       { kind: "apid-stream-dies", node: worker },
-      smallSimulated({ talosVersion: "1.13.0" }),
+      smallCluster({ talosVersion: "1.13.0" }),
     );
     await assert.rejects(install(at, worker), simulatedError("unavailable", /EOF/));
     assert.equal(at.fired(), 1);
@@ -100,7 +100,7 @@ describe("endpoint-dead", () => {
   });
 
   it("makes a cluster with a single endpoint unreachable", () => {
-    const at = smallSimulated({ controlPlanes: 1 });
+    const at = smallCluster({ controlPlanes: 1 });
     faulty({ kind: "endpoint-dead", node: "demo-control-plane-1" }, at);
     assert.throws(() => reachNode(at.sim, worker), /no endpoint answers/);
   });
@@ -108,7 +108,7 @@ describe("endpoint-dead", () => {
 
 describe("endpoint-moves", () => {
   it("changes the address everywhere, and counts requests to the old one", () => {
-    const before = smallSimulated();
+    const before = smallCluster();
     const former = nodeOf(before.sim, worker).address;
     const at = faulty({ kind: "endpoint-moves", node: worker, address: "10.5.200.7" }, before);
     at.rest();
@@ -117,7 +117,7 @@ describe("endpoint-moves", () => {
     assert.equal(at.fired(), 0);
     assert.throws(() => reachNode(at.sim, former), /no route/);
     assert.equal(at.fired(), 1);
-    noteFormerAddress(at.sim, "10.9.9.9");
+    countFormerAddressRequest(at.sim, "10.9.9.9");
     assert.equal(at.fired(), 1);
     at.clear();
     assert.equal(reachNode(at.sim, former).name, worker);

@@ -9,7 +9,7 @@ import {
   isDiskFull,
   talosctlFault,
 } from "../../../../../simulator/cluster/faults/upgrader-faults";
-import { startCluster, upgradeWorker } from "../../in-process/start-world";
+import { startCluster, upgradeWorker } from "../../in-process/start-cluster";
 import { faulty } from "./fixture";
 
 describe("disk-full", () => {

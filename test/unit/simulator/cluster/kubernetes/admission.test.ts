@@ -4,11 +4,11 @@ import {
   installAdmissionWebhook,
   webhookRule,
 } from "../../../../../simulator/cluster/add-ons/admission-webhook";
-import { evictPod } from "../../../../../simulator/cluster/kubernetes/budgets";
+import { evictPod } from "../../../../../simulator/cluster/kubernetes/pdbs";
 import { terminatePod } from "../../../../../simulator/cluster/kubernetes/pods";
 import { isActive, isPodReady } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
-import { cordon, smallSimulated, simulatedError } from "../fixtures/small-world";
+import { cordon, smallCluster, simulatedError } from "../fixtures/small-cluster";
 
 function firstPod(sim: SimulatedCluster, namespace: string) {
   const [pod] = sim.kubernetes.list("Pod", namespace);
@@ -18,7 +18,7 @@ function firstPod(sim: SimulatedCluster, namespace: string) {
 
 /** A cluster whose only webhook pod is being deleted. */
 function withoutWebhookPod(options: AdmissionWebhookOptions) {
-  const small = smallSimulated();
+  const small = smallCluster();
   installAdmissionWebhook(small.sim, options);
   const namespace = options.kind === "capsule" ? "capsule-system" : "kyverno";
   terminatePod(small.sim, firstPod(small.sim, namespace));

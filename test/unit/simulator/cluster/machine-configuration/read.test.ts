@@ -4,15 +4,15 @@ import {
   appliesImmediately,
   configurationOf,
   configurationProblems,
-  noteConfiguration,
+  cacheConfiguration,
   parseConfiguration,
   readConfiguration,
 } from "../../../../../simulator/cluster/machine-configuration/read";
-import { smallSimulated, simulatedError } from "../fixtures/small-world";
+import { smallCluster, simulatedError } from "../fixtures/small-cluster";
 
 describe("readConfiguration", () => {
   it("reads the fields that the simulator uses", () => {
-    const { controlPlane } = smallSimulated({
+    const { controlPlane } = smallCluster({
       extraKernelArgs: ["quiet"],
       kubernetesVersion: "1.34.1",
     });
@@ -49,7 +49,7 @@ describe("readConfiguration", () => {
 
   it("uses a cached configuration until it is evicted", () => {
     const yaml = "version: v1alpha1\nmachine: {type: worker}\n";
-    noteConfiguration(yaml, { machine: { type: "noted" }, cluster: {} });
+    cacheConfiguration(yaml, { machine: { type: "noted" }, cluster: {} });
     assert.equal(readConfiguration(yaml).type, "noted");
     assert.equal(parseConfiguration(yaml).type, "worker");
     for (let comment = 0; comment < 64; comment += 1)
@@ -60,7 +60,7 @@ describe("readConfiguration", () => {
 
 describe("configurationOf", () => {
   it("returns the same for a new node as parsing its configuration", () => {
-    const { controlPlane, worker } = smallSimulated({ extraKernelArgs: ["quiet"] });
+    const { controlPlane, worker } = smallCluster({ extraKernelArgs: ["quiet"] });
     for (const node of [controlPlane(1), worker(1)])
       assert.deepEqual(configurationOf(node), parseConfiguration(node.machineConfig));
   });
@@ -104,7 +104,7 @@ describe("configurationProblems", () => {
   };
   for (const [name, [options, change, expected]] of Object.entries(cases))
     it(name, () => {
-      const node = smallSimulated(options).controlPlane(1);
+      const node = smallCluster(options).controlPlane(1);
       const found = configurationProblems(node, readConfiguration(change(node.machineConfig)));
       assert.match(found.join("\n"), expected);
     });
@@ -112,7 +112,7 @@ describe("configurationProblems", () => {
 
 describe("appliesImmediately", () => {
   it("is true for an image change and false for a token change", () => {
-    const { controlPlane } = smallSimulated({ kubernetesVersion: "1.31.1" });
+    const { controlPlane } = smallCluster({ kubernetesVersion: "1.31.1" });
     const node = controlPlane(1);
     const changed = (change: (yaml: string) => string) =>
       appliesImmediately(node, readConfiguration(change(node.machineConfig)));

@@ -9,17 +9,17 @@ import {
   type PullProgress,
   runInstaller,
 } from "../../../../../simulator/cluster/node/install";
-import { answer } from "../../../../../simulator/cluster/play";
+import { runRequest } from "../../../../../simulator/cluster/procedure";
 import { goDown } from "../../../../../simulator/cluster/sequences/shutdown";
 import {
   imageOf,
-  type SmallSimulated,
-  smallSimulated,
+  type SmallCluster,
+  smallCluster,
   simulatedError,
-} from "../fixtures/small-world";
+} from "../fixtures/small-cluster";
 
 async function install(
-  at: SmallSimulated,
+  at: SmallCluster,
   image: string,
 ): Promise<{ exitCode: number; lines: string[] }> {
   const { sim, worker, play } = at;
@@ -27,18 +27,18 @@ async function install(
   const procedure = runInstaller(sim, worker(1), { image, path: "lifecycle" }, (line) =>
     lines.push(line),
   );
-  return { exitCode: await play(answer(sim, worker(1), procedure)), lines };
+  return { exitCode: await play(runRequest(sim, worker(1), procedure)), lines };
 }
 
 function kernelArguments(options: CreateClusterOptions, path: "legacy" | "lifecycle"): unknown {
-  const { sim, worker } = smallSimulated({ extraKernelArgs: ["quiet"], ...options });
+  const { sim, worker } = smallCluster({ extraKernelArgs: ["quiet"], ...options });
   const prepared = prepareInstall(sim, worker(1), { image: imageOf(sim, "1.13.0"), path });
   return prepared.kind === "ready" ? prepared.system.extraKernelArgs : prepared.line;
 }
 
 describe("the installer", () => {
   it("writes the other slot, which the next boot uses", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const { exitCode, lines } = await install(at, imageOf(at.sim, "1.13.0"));
     const node = at.worker(1);
     assert.equal(exitCode, 0);
@@ -51,7 +51,7 @@ describe("the installer", () => {
   });
 
   it("rejects a host that is too old before it writes anything", async () => {
-    const at = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
+    const at = smallCluster({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
     const { exitCode, lines } = await install(at, imageOf(at.sim, "1.13.0"));
     assert.equal(exitCode, 1);
     assert.match(lines.join("\n"), /pre-flight checks failed: host version 1\.10\.0 is too old/);
@@ -59,21 +59,21 @@ describe("the installer", () => {
   });
 
   it("of 1.14 indicates the kind of error in its exit code", async () => {
-    const at = smallSimulated({ talosVersion: "1.11.0" });
+    const at = smallCluster({ talosVersion: "1.11.0" });
     assert.equal((await install(at, imageOf(at.sim, "1.14.0"))).exitCode, 4);
   });
 
   it("checks Kubernetes versions only up to 1.10", async () => {
-    const old = smallSimulated({ talosVersion: "1.9.5", kubernetesVersion: "1.27.0" });
+    const old = smallCluster({ talosVersion: "1.9.5", kubernetesVersion: "1.27.0" });
     const { exitCode, lines } = await install(old, imageOf(old.sim, "1.10.0"));
     assert.equal(exitCode, 1);
     assert.match(lines.join("\n"), /component kubelet version issue: .*1\.27\.0 is too old/);
-    const young = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.28.0" });
+    const young = smallCluster({ talosVersion: "1.10.0", kubernetesVersion: "1.28.0" });
     assert.equal((await install(young, imageOf(young.sim, "1.11.0"))).exitCode, 0);
   });
 
   it("fails or does nothing under the installer faults", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const image = imageOf(at.sim, "1.13.0");
     const clear = armFault(at.sim, { kind: "installer-fails", node: at.worker(1).name });
     assert.equal((await install(at, image)).exitCode, 1);
@@ -84,7 +84,7 @@ describe("the installer", () => {
   });
 
   it("installs exactly the extensions of the image", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     await install(at, `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`);
     assert.deepEqual(at.worker(1).bootTarget.extensions, []);
   });
@@ -99,7 +99,7 @@ describe("the installer", () => {
 
   it("leaves them to the schematic with systemd-boot and with grubUseUKICmdline", () => {
     assert.deepEqual(kernelArguments(old, "legacy"), []);
-    const { sim, worker } = smallSimulated({ bootloader: "grub" });
+    const { sim, worker } = smallCluster({ bootloader: "grub" });
     worker(1).machineConfig = worker(1).machineConfig.replace(
       "grubUseUKICmdline: true",
       "grubUseUKICmdline: true\n        extraKernelArgs: [quiet]",
@@ -114,7 +114,7 @@ describe("pullImage", () => {
   const ignore = () => undefined;
 
   it("takes time, reports progress, and stores the image in its namespace", async () => {
-    const { sim, clock, play, worker } = smallSimulated({ talosVersion: "1.13.0" });
+    const { sim, clock, play, worker } = smallCluster({ talosVersion: "1.13.0" });
     const progress: PullProgress[] = [];
     const request = { namespace: "system", image: imageOf(sim, "1.13.1") } as const;
     const { name } = await play(pullImage(sim, worker(1), request, (one) => progress.push(one)));
@@ -127,7 +127,7 @@ describe("pullImage", () => {
   });
 
   it("completes immediately if the image is present", async () => {
-    const { sim, clock, play, worker } = smallSimulated();
+    const { sim, clock, play, worker } = smallCluster();
     const request = { namespace: "cri", image: "registry.k8s.io/kube-apiserver:v1.35.1" } as const;
     await play(pullImage(sim, worker(1), request, ignore));
     const before = clock.now();
@@ -137,7 +137,7 @@ describe("pullImage", () => {
   });
 
   it("fails quickly for an image that does not exist", async () => {
-    const { sim, clock, play, worker } = smallSimulated();
+    const { sim, clock, play, worker } = smallCluster();
     const request = { namespace: "system", image: imageOf(sim, "1.13.99") } as const;
     const pulled = play(pullImage(sim, worker(1), request, ignore));
     await assert.rejects(pulled, simulatedError("not-found", /1\.13\.99/));
@@ -146,14 +146,14 @@ describe("pullImage", () => {
   });
 
   it("supports the namespace inmem since 1.13", async () => {
-    const { sim, play, worker } = smallSimulated();
+    const { sim, play, worker } = smallCluster();
     const request = { namespace: "inmem", image: imageOf(sim, "1.13.0") } as const;
     const pulled = play(pullImage(sim, worker(1), request, ignore));
     await assert.rejects(pulled, simulatedError("invalid-argument"));
   });
 
   it("fails when the node goes down", async () => {
-    const { sim, play, worker } = smallSimulated();
+    const { sim, play, worker } = smallCluster();
     const request = { namespace: "system", image: imageOf(sim, "1.13.0") } as const;
     const pulled = pullImage(sim, worker(1), request, ignore);
     goDown(sim, worker(1), "test");

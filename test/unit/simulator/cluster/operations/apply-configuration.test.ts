@@ -8,19 +8,19 @@ import type { SimulatedNode } from "../../../../../simulator/cluster/types";
 import {
   collectEvents,
   objectOf,
-  smallSimulated,
-  type SmallSimulated,
+  smallCluster,
+  type SmallCluster,
   simulatedError,
-} from "../fixtures/small-world";
+} from "../fixtures/small-cluster";
 
 const from = { kubernetesVersion: "1.34.1" };
 
-function apply(at: SmallSimulated, node: SimulatedNode, request: Partial<ApplyRequest> = {}) {
+function apply(at: SmallCluster, node: SimulatedNode, request: Partial<ApplyRequest> = {}) {
   const yaml = node.machineConfig.replaceAll(":v1.34.1", ":v1.35.1");
   return applyConfiguration(at.sim, node, { yaml, mode: "no-reboot", dryRun: false, ...request });
 }
 
-function kubeletVersion(at: SmallSimulated, node: SimulatedNode): string {
+function kubeletVersion(at: SmallCluster, node: SimulatedNode): string {
   const { nodeInfo } = objectOf(at.sim, "Node", node.name).status as {
     nodeInfo: { kubeletVersion: string };
   };
@@ -29,7 +29,7 @@ function kubeletVersion(at: SmallSimulated, node: SimulatedNode): string {
 
 describe("applyConfiguration", () => {
   it("restarts kubelet and static pods asynchronously, and leaves kube-proxy to its manifest", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     const node = at.controlPlane(1);
     apply(at, node);
     assert.equal(node.componentVersions["kube-apiserver"], 2);
@@ -45,7 +45,7 @@ describe("applyConfiguration", () => {
   });
 
   it("shows the new kubelet version on the Node before the service is healthy", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     const node = at.worker(1);
     const seen: string[] = [];
     at.sim.listeners.add((change) => {
@@ -61,7 +61,7 @@ describe("applyConfiguration", () => {
   });
 
   it("rejects a Kubernetes version that the running Talos does not support, since 1.11", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     const yaml = at.worker(1).machineConfig.replaceAll(":v1.34.1", ":v1.36.0");
     assert.throws(
       () => apply(at, at.worker(1), { yaml }),
@@ -71,7 +71,7 @@ describe("applyConfiguration", () => {
   });
 
   it("changes nothing in a dry run", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     const before = at.worker(1).machineConfig;
     assert.match(apply(at, at.worker(1), { dryRun: true }).modeDetails, /skipped in dry-run/);
     assert.equal(at.worker(1).machineConfig, before);
@@ -79,7 +79,7 @@ describe("applyConfiguration", () => {
   });
 
   it("does not log an unchanged configuration as a mutation", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     const yaml = `# again\n${at.worker(1).machineConfig}`;
     apply(at, at.worker(1), { yaml });
     assert.deepEqual(
@@ -90,7 +90,7 @@ describe("applyConfiguration", () => {
 
   const retyped = (node: SimulatedNode) => node.machineConfig.replace(/token: \S+/, "token: other");
   it("reboots if needed in mode auto, and rejects the change in mode no-reboot", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     const node = at.worker(1);
     assert.throws(
       () => apply(at, node, { yaml: retyped(node) }),
@@ -104,7 +104,7 @@ describe("applyConfiguration", () => {
   });
 
   it("stages for the next boot", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     apply(at, at.worker(1), { mode: "staged" });
     at.rest();
     assert.equal(kubeletVersion(at, at.worker(1)), "v1.34.1");
@@ -112,7 +112,7 @@ describe("applyConfiguration", () => {
   });
 
   it("reverts mode try after a minute", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     apply(at, at.worker(1), { mode: "try" });
     at.clock.advance(30_000);
     assert.equal(kubeletVersion(at, at.worker(1)), "v1.35.1");
@@ -121,7 +121,7 @@ describe("applyConfiguration", () => {
   });
 
   it("lets the last of two changes win", () => {
-    const at = smallSimulated(from);
+    const at = smallCluster(from);
     const node = at.controlPlane(1);
     apply(at, node);
     at.clock.advance(6_000);
@@ -140,7 +140,7 @@ describe("applyConfiguration", () => {
 // v1.12.0 internal/app/machined/pkg/system/services: only kubelet may be started and restarted.
 describe("changeService", () => {
   it("restarts kubelet", () => {
-    const { sim, rest, worker } = smallSimulated();
+    const { sim, rest, worker } = smallCluster();
     const answer = changeService(sim, worker(1), { id: "kubelet", action: "restart" });
     assert.deepEqual(answer, { response: 'Service "kubelet" restarted' });
     assert.equal(worker(1).services.get("kubelet")?.state, "Finished");
@@ -150,7 +150,7 @@ describe("changeService", () => {
   });
 
   it("rejects operations that Talos does not allow", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const refused = [
       ["kubelet", "stop", /doesn't support stop operation via API/],
       ["etcd", "restart", /doesn't support restart operation via API/],
@@ -165,7 +165,7 @@ describe("changeService", () => {
   });
 
   it("does not restart a running kubelet on start", () => {
-    const { sim, clock, worker } = smallSimulated();
+    const { sim, clock, worker } = smallCluster();
     changeService(sim, worker(1), { id: "kubelet", action: "start" });
     assert.equal(clock.advanceToNext(), false);
     assert.equal(worker(1).services.get("kubelet")?.healthy, true);

@@ -13,13 +13,13 @@ import { readDatabase } from "../../../../../simulator/cluster/etcd/bbolt";
 import { internalsOf, etcdDataOf } from "../../../../../simulator/cluster/internals";
 import type { SimulatedNode } from "../../../../../simulator/cluster/types";
 import { controlPlanesOf, emptyEveryEtcd, recoverFrom, wipeEphemeral } from "../fixtures/recovery";
-import { smallSimulated, simulatedError } from "../fixtures/small-world";
+import { smallCluster, simulatedError } from "../fixtures/small-cluster";
 
 const request = { recoverEtcd: true, recoverSkipHashCheck: false };
 
 /** A cluster whose etcd data was lost and wiped, with one write after the snapshot. */
 function afterDisaster() {
-  const at = smallSimulated();
+  const at = smallCluster();
   const file = snapshotEtcd(at.sim, at.controlPlane(1));
   const { revision } = at.sim.etcd;
   const nodes = at.sim.kubernetes.list("Node").map(({ metadata }) => metadata.uid);
@@ -100,7 +100,7 @@ describe("bootstrapEtcd", () => {
   });
 
   it("is rejected if etcd has data, on workers, and without recovery", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const bootstrap = (node: SimulatedNode, recoverEtcd: boolean) => () =>
       bootstrapEtcd(at.sim, node, { ...request, recoverEtcd });
     assert.throws(bootstrap(at.controlPlane(1), true), simulatedError("already-exists"));
@@ -112,7 +112,7 @@ describe("bootstrapEtcd", () => {
 
 describe("forfeitLeadership", () => {
   it("moves leadership away from the leader, and does nothing on other members", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const nodes = [1, 2, 3].map(controlPlane);
     const leads = ({ name }: { name: string }) => memberOf(sim, name)?.id === sim.etcd.leader;
     const leader = nodes.find(leads);
@@ -125,7 +125,7 @@ describe("forfeitLeadership", () => {
   });
 
   it("fails for a single member and on workers", () => {
-    const { sim, controlPlane, worker } = smallSimulated({ controlPlanes: 1 });
+    const { sim, controlPlane, worker } = smallCluster({ controlPlanes: 1 });
     assert.throws(
       () => forfeitLeadership(sim, controlPlane(1)),
       simulatedError("unknown", /only one member/),
@@ -136,7 +136,7 @@ describe("forfeitLeadership", () => {
 
 describe("loseEtcd", () => {
   it("stops a member permanently, even across reboots", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const node = at.controlPlane(2);
     loseEtcd(at.sim, node);
     assert.equal(node.services.get("etcd")?.state, "Failed");
@@ -148,7 +148,7 @@ describe("loseEtcd", () => {
   });
 
   it("makes Kubernetes unavailable once quorum is lost", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     for (const node of controlPlanesOf(at.sim)) loseEtcd(at.sim, node);
     at.rest();
     assert.equal(hasQuorum(at.sim.etcd), false);
@@ -156,7 +156,7 @@ describe("loseEtcd", () => {
   });
 
   it("does nothing on a worker", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     loseEtcd(at.sim, at.worker(1));
     assert.equal(at.sim.log.length, 0);
   });
@@ -164,7 +164,7 @@ describe("loseEtcd", () => {
 
 describe("snapshotEtcd", () => {
   it("is a database followed by its SHA-256", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const snapshot = snapshotEtcd(sim, controlPlane(1));
     assert.equal(snapshot.length % 512, 32);
     const database = snapshot.subarray(0, -32);
@@ -175,7 +175,7 @@ describe("snapshotEtcd", () => {
   });
 
   it("reflects writes, and is logged as a backup rather than a mutation", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const first = snapshotEtcd(sim, controlPlane(1));
     sim.kubernetes.delete("Deployment", "default", "web");
     assert.notDeepEqual(snapshotEtcd(sim, controlPlane(2)), first);
@@ -187,7 +187,7 @@ describe("snapshotEtcd", () => {
   });
 
   it("is a local read: it needs its member, not quorum", () => {
-    const { sim, controlPlane, worker } = smallSimulated();
+    const { sim, controlPlane, worker } = smallCluster();
     stopMember(sim, controlPlane(1));
     stopMember(sim, controlPlane(2));
     assert.ok(snapshotEtcd(sim, controlPlane(3)).length > 0);
@@ -198,7 +198,7 @@ describe("snapshotEtcd", () => {
 
 describe("uploadSnapshot", () => {
   it("stores the last file on its node without validating it", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     uploadSnapshot(sim, controlPlane(1), Buffer.from("one"));
     uploadSnapshot(sim, controlPlane(1), Buffer.from("two"));
     const kept = internalsOf(sim).uploadedSnapshots;
@@ -206,7 +206,7 @@ describe("uploadSnapshot", () => {
   });
 
   it("is rejected on workers", () => {
-    const { sim, worker } = smallSimulated();
+    const { sim, worker } = smallCluster();
     assert.throws(
       () => uploadSnapshot(sim, worker(1), Buffer.alloc(0)),
       simulatedError("unimplemented", /etcd recover is only available on control plane nodes/),

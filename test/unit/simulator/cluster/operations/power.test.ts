@@ -9,13 +9,13 @@ import {
   collectEvents,
   imageOf,
   podsOn,
-  smallSimulated,
+  smallCluster,
   simulatedError,
-} from "../fixtures/small-world";
+} from "../fixtures/small-cluster";
 
 describe("reboot", () => {
   it("takes the node down and up with a new boot ID", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const node = at.controlPlane(2);
     const { bootId } = node;
     reboot(at.sim, node, "default");
@@ -33,7 +33,7 @@ describe("reboot", () => {
   });
 
   it("takes the configured durations", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const { stopServices, boot } = at.sim.options.durations;
     reboot(at.sim, at.worker(1), "default");
     at.clock.advance(stopServices - 1);
@@ -51,7 +51,7 @@ describe("reboot", () => {
   });
 
   it("does not drain the node", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const names = () => podsOn(at.sim, at.worker(1)).map(({ metadata }) => metadata.uid);
     const before = names();
     reboot(at.sim, at.worker(1), "default");
@@ -60,7 +60,7 @@ describe("reboot", () => {
   });
 
   it("skips the graceful shutdown in mode force, since 1.12", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const events = collectEvents(at.sim, at.worker(1));
     reboot(at.sim, at.worker(1), "force");
     at.clock.advance(1);
@@ -69,7 +69,7 @@ describe("reboot", () => {
       events.some((event) => event.kind === "task" && event.task === "stopAllServices"),
       false,
     );
-    const old = smallSimulated({ talosVersion: "1.11.0" });
+    const old = smallCluster({ talosVersion: "1.11.0" });
     assert.throws(
       () => reboot(old.sim, old.worker(1), "force"),
       simulatedError("invalid-argument"),
@@ -77,7 +77,7 @@ describe("reboot", () => {
   });
 
   it("does not start during another sequence, and reports that only in an event", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const events = collectEvents(at.sim, at.worker(1));
     reboot(at.sim, at.worker(1), "default");
     const second = reboot(at.sim, at.worker(1), "default");
@@ -91,7 +91,7 @@ describe("reboot", () => {
   });
 
   it("fails on a node that is down", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     reboot(at.sim, at.worker(1), "force");
     at.clock.advance(1);
     assert.throws(() => reboot(at.sim, at.worker(1), "default"), simulatedError("unavailable"));
@@ -100,7 +100,7 @@ describe("reboot", () => {
 
 describe("resetNode", () => {
   it("wipes EPHEMERAL and boots with the same configuration", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const node = at.controlPlane(1);
     const { machineConfig, bootId } = node;
     const member = at.sim.etcd.members.find((one) => one.node === node.name);
@@ -121,13 +121,13 @@ describe("resetNode", () => {
       [true, ["EPHEMERAL", "ETCD"], "empty"],
       [false, ["EPHEMERAL", "ETCD"], "empty"],
     ] as const) {
-      const at = smallSimulated({ controlPlanes: 1, talosVersion: "1.14.0", hasEtcdVolume });
+      const at = smallCluster({ controlPlanes: 1, talosVersion: "1.14.0", hasEtcdVolume });
       const node = at.controlPlane(1);
       resetNode(at.sim, node, { graceful: false, reboot: true, systemPartitions });
       at.rest();
       assert.equal(etcdDataOf(at.sim, node), left);
     }
-    const older = smallSimulated({ talosVersion: "1.13.9" });
+    const older = smallCluster({ talosVersion: "1.13.9" });
     const request = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL", "ETCD"] };
     assert.throws(
       () => resetNode(older.sim, older.controlPlane(1), request),
@@ -136,7 +136,7 @@ describe("resetNode", () => {
   });
 
   it("emits Talos' phases, and leaves etcd if graceful", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const events = collectEvents(at.sim, at.controlPlane(1));
     wipeEphemeral(at.sim, at.controlPlane(1), true);
     at.rest();
@@ -152,7 +152,7 @@ describe("resetNode", () => {
   });
 
   it("leaves etcd in Preparing if there is no cluster to join", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     emptyEveryEtcd(at);
     for (const number of [1, 2, 3]) {
       const node = at.controlPlane(number);
@@ -163,7 +163,7 @@ describe("resetNode", () => {
   });
 
   it("cannot leave etcd without quorum, and reboots unchanged", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     emptyEveryEtcd(at);
     const node = at.controlPlane(1);
     const events = collectEvents(at.sim, node);
@@ -175,7 +175,7 @@ describe("resetNode", () => {
   });
 
   it("rejects a reset that would leave the machine off or unconfigured", () => {
-    const { sim, controlPlane } = smallSimulated();
+    const { sim, controlPlane } = smallCluster();
     const request = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL"] };
     for (const wrong of [
       { reboot: false },
@@ -191,7 +191,7 @@ describe("resetNode", () => {
 
 describe("findNode", () => {
   it("finds a node by name or address, and returns undefined for unknown ones", () => {
-    const { sim, worker } = smallSimulated();
+    const { sim, worker } = smallCluster();
     assert.equal(findNode(sim, "demo-worker-1"), worker(1));
     assert.equal(findNode(sim, worker(1).address), worker(1));
     assert.equal(findNode(sim, "10.5.0.99"), undefined);
@@ -200,7 +200,7 @@ describe("findNode", () => {
 
 describe("rollback", () => {
   it("boots the other slot if there is one", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const node = at.worker(1);
     assert.throws(() => rollback(at.sim, node), simulatedError("unknown"));
     const request = { preserve: false, stage: false, force: false, powercycle: false };
@@ -214,7 +214,7 @@ describe("rollback", () => {
   });
 
   it("takes over from a running sequence, so the node goes down once", () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const node = at.worker(1);
     node.fallback = { ...node.running, talosVersion: "1.11.0" };
     reboot(at.sim, node, "default");

@@ -21,13 +21,13 @@ import {
   collectEvents,
   imageOf,
   objectOf,
-  type SmallSimulated,
-  smallSimulated,
+  type SmallCluster,
+  smallCluster,
   simulatedError,
-} from "../fixtures/small-world";
+} from "../fixtures/small-cluster";
 
 function upgrade(
-  at: SmallSimulated,
+  at: SmallCluster,
   node: SimulatedNode,
   options: Partial<LegacyUpgradeRequest> = {},
 ): Promise<{ actorId: string }> {
@@ -43,7 +43,7 @@ function upgrade(
 
 describe("upgradeLegacy", () => {
   it("upgrades the node to the image, keeps its extensions, and commits", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const node = at.controlPlane(1);
     const { bootId } = node;
     await at.play(upgrade(at, node));
@@ -57,7 +57,7 @@ describe("upgradeLegacy", () => {
   });
 
   it("emits the events that talosctl tracks, with no ready RUNNING before the reboot", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const node = at.controlPlane(1);
     const events = collectEvents(at.sim, node);
     const { actorId } = await at.play(upgrade(at, node));
@@ -85,7 +85,7 @@ describe("upgradeLegacy", () => {
   });
 
   it("validates the image before anything else", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     for (const image of [imageOf(at.sim, "1.13.99"), "registry.k8s.io/pause:3.10"])
       await assert.rejects(
         at.play(upgrade(at, at.worker(1), { image })),
@@ -98,7 +98,7 @@ describe("upgradeLegacy", () => {
   });
 
   it("rejects a control-plane node, but not a worker, while another member is down", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     stopMember(at.sim, at.controlPlane(2));
     await assert.rejects(
       at.play(upgrade(at, at.controlPlane(1))),
@@ -110,7 +110,7 @@ describe("upgradeLegacy", () => {
   });
 
   it("counts the etcd fault that causes a rejection as observed", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     armFault(at.sim, { kind: "etcd-learner", node: at.controlPlane(2).name });
     await assert.rejects(
       at.play(upgrade(at, at.controlPlane(1))),
@@ -120,7 +120,7 @@ describe("upgradeLegacy", () => {
   });
 
   it("rejects a second control-plane node only while the mutex is held", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const outcomes = Promise.allSettled([
       upgrade(at, at.controlPlane(1)),
       upgrade(at, at.controlPlane(2)),
@@ -141,7 +141,7 @@ describe("upgradeLegacy", () => {
   ];
   for (const [talosVersion, skips] of preserve)
     it(`preserve ${skips ? "skips" : "does not skip"} the etcd check on ${talosVersion}`, async () => {
-      const at = smallSimulated({ talosVersion });
+      const at = smallCluster({ talosVersion });
       stopMember(at.sim, at.controlPlane(2));
       const accepted = at.play(upgrade(at, at.controlPlane(1), { preserve: true }));
       if (skips) await accepted;
@@ -149,7 +149,7 @@ describe("upgradeLegacy", () => {
     });
 
   it("still drains and reboots if the installer's preflight check fails", async () => {
-    const at = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
+    const at = smallCluster({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
     const node = at.worker(1);
     const events = collectEvents(at.sim, node);
     const { bootId } = node;
@@ -181,7 +181,7 @@ describe("upgradeLegacy", () => {
   ];
   for (const [name, { sim, fault, request }, version] of outcomes)
     it(`${name}, and reports ready`, async () => {
-      const at = smallSimulated(sim);
+      const at = smallCluster(sim);
       const node = at.worker(1);
       const { bootId } = node;
       if (fault !== undefined) armFault(at.sim, { kind: fault, node: node.name });
@@ -197,7 +197,7 @@ describe("upgradeLegacy", () => {
     });
 
   it("loses the extensions with another schematic, which the checker reports", async () => {
-    const at = smallSimulated();
+    const at = smallCluster();
     const checker = watchInvariants(at.sim);
     const image = `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`;
     await at.play(upgrade(at, at.worker(1), { image }));
@@ -207,13 +207,13 @@ describe("upgradeLegacy", () => {
   });
 
   it("satisfies every invariant when nodes are upgraded one at a time, in any order", async () => {
-    const names = [...smallSimulated().sim.nodes.keys()];
+    const names = [...smallCluster().sim.nodes.keys()];
     await fc.assert(
       fc.asyncProperty(
         fc.shuffledSubarray(names, { minLength: names.length }),
         fc.nat(),
         async (order, seed) => {
-          const at = smallSimulated({ seed });
+          const at = smallCluster({ seed });
           // No image is pulled beforehand here.
           const watched = invariants.filter(({ name }) => name !== "images-before-first-node");
           const checker = attachChecker(at.sim, watched, {});
@@ -237,7 +237,7 @@ describe("upgradeLegacy", () => {
         fc.shuffledSubarray([1, 2, 3], { minLength: 2, maxLength: 2 }),
         fc.nat(70_000),
         async ([first = 1, second = 2], between) => {
-          const at = smallSimulated();
+          const at = smallCluster();
           const checker = watchInvariants(at.sim);
           snapshotEtcd(at.sim, at.controlPlane(1));
           await at.play(upgrade(at, at.controlPlane(first)));
@@ -255,7 +255,7 @@ describe("upgradeLegacy", () => {
 
 const young = { talosVersion: "1.13.0" };
 
-async function pulled({ sim, play }: SmallSimulated, version: string, node: SimulatedNode) {
+async function pulled({ sim, play }: SmallCluster, version: string, node: SimulatedNode) {
   const request = { namespace: "system", image: imageOf(sim, version) } as const;
   await play(pullImage(sim, node, request, () => undefined));
   return request;
@@ -265,7 +265,7 @@ async function pulled({ sim, play }: SmallSimulated, version: string, node: Simu
 describe("upgradeLifecycle", () => {
   /** A worker that has pulled an image, and its installation. */
   async function setUp({ sim = young as CreateClusterOptions, version = "1.13.2" } = {}) {
-    const at = smallSimulated(sim);
+    const at = smallCluster(sim);
     const node = at.worker(1);
     const request = await pulled(at, version, node);
     const lines: string[] = [];
@@ -286,7 +286,7 @@ describe("upgradeLifecycle", () => {
   });
 
   it("does not check etcd", async () => {
-    const at = smallSimulated(young);
+    const at = smallCluster(young);
     for (const number of [1, 2]) stopMember(at.sim, at.controlPlane(number));
     const node = at.controlPlane(3);
     const request = await pulled(at, "1.13.2", node);
@@ -333,7 +333,7 @@ describe("upgradeLifecycle", () => {
 
 describe("upgradeOutOfBand", () => {
   it("immediately changes one node's version and boot ID", () => {
-    const { sim, worker } = smallSimulated();
+    const { sim, worker } = smallCluster();
     const { bootId } = worker(1);
     upgradeOutOfBand(sim, worker(1), "1.12.5");
     assert.equal(worker(1).running.talosVersion, "1.12.5");

@@ -4,11 +4,11 @@ import {
   runCommand,
   type RunningCommand,
 } from "../../../../../simulator/in-process/talosctl/command";
-import type { StartedSimulated } from "../start-world";
+import type { StartedCluster } from "../start-cluster";
 
 /** Runs a function as a talosctl command against the cluster. */
 export function runIn(
-  { sim, settle }: StartedSimulated,
+  { sim, settle }: StartedCluster,
   body: (command: RunningCommand) => Promise<void>,
   options: Partial<CommandOptions> = {},
 ): Promise<CommandResult> {

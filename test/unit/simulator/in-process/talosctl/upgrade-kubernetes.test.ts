@@ -7,9 +7,9 @@ import {
 import { imageVersion } from "../../../../../simulator/cluster/compatibility";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { setImage } from "../../../../../simulator/in-process/talosctl/upgrade-kubernetes";
-import { type StartedSimulated, startCluster } from "../start-world";
+import { type StartedCluster, startCluster } from "../start-cluster";
 
-function upgrade({ ports, settle }: StartedSimulated, to: string): Promise<CommandResult> {
+function upgrade({ ports, settle }: StartedCluster, to: string): Promise<CommandResult> {
   const command = { node: "10.5.0.2", to, prune: false };
   return settle(ports.talosctl.upgradeKubernetes(command, { deadlineMs: 3_600_000 }));
 }

@@ -3,10 +3,10 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import type { NodeFaultKind } from "../../../../../simulator/cluster/fault";
 import { trackReboot } from "../../../../../simulator/in-process/talosctl/upgrade";
 import { reboot } from "../../../../../simulator/cluster/operations/power";
-import { type StartedSimulated, startCluster, upgradeWorker } from "../start-world";
+import { type StartedCluster, startCluster, upgradeWorker } from "../start-cluster";
 import { runIn } from "./start-command";
 
-function actionsOf({ sim }: StartedSimulated): readonly string[] {
+function actionsOf({ sim }: StartedCluster): readonly string[] {
   return sim.log.filter(({ isMutation }) => isMutation).map(({ action }) => action);
 }
 
@@ -66,7 +66,7 @@ describe("simulated talosctl upgrade", () => {
   });
 });
 
-function rebootWorker(started: StartedSimulated, limitMs = 1_800_000) {
+function rebootWorker(started: StartedCluster, limitMs = 1_800_000) {
   const node = started.sim.nodes.get("demo-worker-1");
   assert.ok(node !== undefined);
   const { bootId } = node;

@@ -2,22 +2,22 @@ import assert from "node:assert/strict";
 import { ApiError } from "../../../../../simulator/kubernetes-api/api-error";
 import {
   patchObject,
-  type PatchAsked,
+  type PatchOptions,
 } from "../../../../../simulator/kubernetes-api/verbs/patch-object";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import { testSimulated } from "../../talos-api/fixtures/test-call";
+import { testCluster } from "../../talos-api/fixtures/test-call";
 import { named } from "../fixtures/requests";
 
 const request = named("ConfigMap", "a", "default");
 
 function setUp(data?: Record<string, string>) {
-  const store = testSimulated().sim.kubernetes;
+  const store = testCluster().sim.kubernetes;
   if (data) {
     const metadata = { name: "a", namespace: "default" };
     store.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
   }
   const applied = new Map<string, unknown>();
-  const patch = (type: string, value: unknown, further: Partial<PatchAsked> = {}) =>
+  const patch = (type: string, value: unknown, further: Partial<PatchOptions> = {}) =>
     patchObject({ store, applied }, request, {
       body: { mediaType: `application/${type}`, value },
       isDryRun: false,

@@ -6,7 +6,7 @@ import {
   type WatchLine,
   watchObjects,
 } from "../../../../../simulator/kubernetes-api/verbs/read-objects";
-import { testSimulated } from "../../talos-api/fixtures/test-call";
+import { testCluster } from "../../talos-api/fixtures/test-call";
 import { named } from "../fixtures/requests";
 
 interface List {
@@ -21,7 +21,7 @@ interface List {
 
 describe("listObjects", () => {
   const list = (namespace: string | undefined, query: Record<string, string>) => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const request = { ...named("Pod", "", namespace), name: undefined };
     const found = listObjects(sim.kubernetes, request, new URLSearchParams(query)) as List;
     return { found, sim };
@@ -65,7 +65,7 @@ describe("watchObjects", () => {
   });
 
   function watching(query: Record<string, string>) {
-    const store = testSimulated().sim.kubernetes;
+    const store = testCluster().sim.kubernetes;
     const history = recordEvents(store);
     const lines: WatchLine[] = [];
     const request = { ...named("ConfigMap", "", "default"), name: undefined };
@@ -141,7 +141,7 @@ describe("recordEvents", () => {
   });
 
   it("returns the changes after a revision, with the previous objects", () => {
-    const store = testSimulated().sim.kubernetes;
+    const store = testCluster().sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
     store.update(config("a", "2"));
@@ -153,7 +153,7 @@ describe("recordEvents", () => {
   });
 
   it("discards its history when the database is restored", () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const store = sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
@@ -172,7 +172,7 @@ describe("recordEvents", () => {
   });
 
   it("has the previous state of objects that predate it", () => {
-    const store = testSimulated().sim.kubernetes;
+    const store = testCluster().sim.kubernetes;
     store.create(config("a", "1"));
     const history = recordEvents(store);
     const seen: PastEvent[] = [];
@@ -188,7 +188,7 @@ describe("recordEvents", () => {
   });
 
   it("discards its history on forget", () => {
-    const store = testSimulated().sim.kubernetes;
+    const store = testCluster().sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
     history.forget();
@@ -198,7 +198,7 @@ describe("recordEvents", () => {
   });
 
   it("has no history from before it started", () => {
-    const store = testSimulated().sim.kubernetes;
+    const store = testCluster().sim.kubernetes;
     const history = recordEvents(store);
     assert.equal(history.since(store.resourceVersion - 1), undefined);
     assert.deepEqual(history.since(store.resourceVersion), []);

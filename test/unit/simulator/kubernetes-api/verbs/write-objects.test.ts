@@ -11,7 +11,7 @@ import {
 } from "../../../../../simulator/kubernetes-api/verbs/write-objects";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
 import { ClusterError } from "../../../../../simulator/cluster/cluster-error";
-import { testSimulated } from "../../talos-api/fixtures/test-call";
+import { testCluster } from "../../talos-api/fixtures/test-call";
 import { named } from "../fixtures/requests";
 
 const request = named("ConfigMap", "a", "default");
@@ -22,7 +22,7 @@ const hasCode = (code: number) => (error: unknown) =>
 
 describe("createObject", () => {
   it("stores an object once", () => {
-    const { kubernetes } = testSimulated().sim;
+    const { kubernetes } = testCluster().sim;
     const created = createObject(kubernetes, collection, { body, isDryRun: false });
     assert.ok(created.metadata.uid);
     const again = () => createObject(kubernetes, collection, { body, isDryRun: false });
@@ -30,13 +30,13 @@ describe("createObject", () => {
   });
 
   it("stores nothing in a dry run", () => {
-    const { kubernetes } = testSimulated().sim;
+    const { kubernetes } = testCluster().sim;
     createObject(kubernetes, collection, { body, isDryRun: true });
     assert.equal(kubernetes.get("ConfigMap", "default", "a"), undefined);
   });
 
   it("supports generateName, and requires a name otherwise", () => {
-    const { kubernetes } = testSimulated().sim;
+    const { kubernetes } = testCluster().sim;
     const unnamed = { metadata: { generateName: "a-" } };
     const { metadata } = createObject(kubernetes, collection, { body: unnamed, isDryRun: false });
     assert.match(metadata.name, /^a-[0-9a-z]{5}$/);
@@ -47,7 +47,7 @@ describe("createObject", () => {
 
 describe("updateObject", () => {
   it("rejects a stale resource version", () => {
-    const { kubernetes } = testSimulated().sim;
+    const { kubernetes } = testCluster().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { metadata, data: { x: "2" } };
     updateObject(kubernetes, request, { body: next, isDryRun: false });
@@ -58,7 +58,7 @@ describe("updateObject", () => {
   });
 
   it("treats a uid as a precondition, even for a deleted object", () => {
-    const { kubernetes } = testSimulated().sim;
+    const { kubernetes } = testCluster().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const put = (uid: string) => () =>
       updateObject(kubernetes, request, { body: { metadata: { uid } }, isDryRun: false });
@@ -70,7 +70,7 @@ describe("updateObject", () => {
   });
 
   it("returns the result of a dry run without storing it", () => {
-    const { kubernetes } = testSimulated().sim;
+    const { kubernetes } = testCluster().sim;
     createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { data: { x: "2" } };
     const dry = updateObject(kubernetes, request, { body: next, isDryRun: true });
@@ -81,7 +81,7 @@ describe("updateObject", () => {
 
 describe("deleteObject", () => {
   it("enforces preconditions", () => {
-    const { kubernetes } = testSimulated().sim;
+    const { kubernetes } = testCluster().sim;
     createObject(kubernetes, collection, { body, isDryRun: false });
     const other = { preconditions: { uid: "other" } };
     const wrong = () => deleteObject(kubernetes, request, { body: other, isDryRun: false });

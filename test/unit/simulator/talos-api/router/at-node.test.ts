@@ -10,10 +10,10 @@ import {
 import { StatusError } from "../../../../../simulator/talos-api/router/node-call";
 import { rowsOf } from "../../../../support/rows-of";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import { announce } from "../../../../../simulator/cluster/record";
-import { testSetting, type TestSimulated, testSimulated } from "../fixtures/test-call";
+import { notifyListeners } from "../../../../../simulator/cluster/record";
+import { testSetting, type TestCluster, testCluster } from "../fixtures/test-call";
 
-const question = ({ sim, controlPlane }: TestSimulated, given: object = {}) => ({
+const question = ({ sim, controlPlane }: TestCluster, given: object = {}) => ({
   path: "/machine.MachineService/Version",
   endpoint: { node: controlPlane, setting: testSetting(sim) },
   caller: { roles: ["os:reader"], onGone: () => () => undefined },
@@ -28,14 +28,14 @@ const forever = (): Promise<never> => new Promise(() => undefined);
 
 describe("atNode", () => {
   it("runs on the target, or on the endpoint's node without one", async () => {
-    const test = testSimulated();
+    const test = testCluster();
     const nameOf = (given: object) => atNode(question(test, given), ({ node }) => node.name);
     assert.equal(await nameOf({}), test.controlPlane.name);
     assert.equal(await nameOf({ target: test.worker.address }), test.worker.name);
   });
 
   it("rejects insufficient roles once the node is reached", async () => {
-    const test = testSimulated();
+    const test = testCluster();
     const upgrade = { path: "/machine.MachineService/Upgrade" };
     const denied = hasCode(status.PERMISSION_DENIED);
     await assert.rejects(atNode(question(test, upgrade), forever), denied);
@@ -44,20 +44,20 @@ describe("atNode", () => {
   });
 
   it("fails and aborts the method when the node goes down", async () => {
-    const test = testSimulated();
+    const test = testCluster();
     let signal: AbortSignal | undefined;
     const running = atNode(question(test, { target: test.worker.name }), (call) => {
       signal = call.signal;
       return forever();
     });
     test.worker.isUp = false;
-    announce(test.sim, { kind: "node", node: test.worker.name });
+    notifyListeners(test.sim, { kind: "node", node: test.worker.name });
     await assert.rejects(running, hasCode(status.UNAVAILABLE));
     assert.ok(signal?.aborted);
   });
 
   it("fails when the client disconnects", async () => {
-    const test = testSimulated();
+    const test = testCluster();
     const gone = new EventEmitter();
     const onGone = (listener: () => void) => {
       gone.once("gone", listener);
@@ -69,7 +69,7 @@ describe("atNode", () => {
   });
 
   it("responds late or from another node under a fault, which misroutes only reads", async () => {
-    const test = testSimulated();
+    const test = testCluster();
     const { sim, worker, controlPlane } = test;
     const callAt = (path: string) =>
       atNode(
@@ -98,7 +98,7 @@ describe("atNode", () => {
   });
 
   it("leaves no listener behind", async () => {
-    const test = testSimulated();
+    const test = testCluster();
     const before = test.sim.listeners.size;
     await atNode(question(test), () => undefined);
     assert.equal(test.sim.listeners.size, before);
@@ -107,7 +107,7 @@ describe("atNode", () => {
 
 describe("reachNode", () => {
   it("finds a node by name and by address", () => {
-    const { sim, worker } = testSimulated();
+    const { sim, worker } = testCluster();
     assert.equal(reachNode(sim, worker.name), worker);
     assert.equal(reachNode(sim, worker.address), worker);
   });
@@ -123,7 +123,7 @@ describe("reachNode", () => {
   `);
   for (const [title = "", target = "", stage, code = "", message = ""] of refusals)
     it(`rejects ${title}`, () => {
-      const { sim, worker } = testSimulated();
+      const { sim, worker } = testCluster();
       if (stage !== "") Object.assign(worker, { isUp: false, stage });
       assert.throws(
         () => reachNode(sim, target),

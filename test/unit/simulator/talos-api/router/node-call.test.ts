@@ -14,11 +14,11 @@ import {
   toStatusError,
 } from "../../../../../simulator/talos-api/router/node-call";
 import { ClusterError } from "../../../../../simulator/cluster/cluster-error";
-import { testSimulated } from "../fixtures/test-call";
+import { testCluster } from "../fixtures/test-call";
 
 describe("runsSince", () => {
   it("counts a pre-release as its release", () => {
-    const { controlPlane } = testSimulated({ talosVersion: "1.13.0-beta.1" });
+    const { controlPlane } = testCluster({ talosVersion: "1.13.0-beta.1" });
     assert.ok(runsSince(controlPlane, "1.13.0"));
     assert.ok(runsSince(controlPlane, "1.12.0"));
     assert.ok(!runsSince(controlPlane, "1.14.0"));
@@ -27,7 +27,7 @@ describe("runsSince", () => {
 
 describe("refuseBefore", () => {
   it("fails like a server without the service", () => {
-    const { controlPlane } = testSimulated({ talosVersion: "1.12.4" });
+    const { controlPlane } = testCluster({ talosVersion: "1.12.4" });
     assert.throws(
       () => refuseBefore(controlPlane, "1.13.0", "machine.ImageService"),
       /unknown service machine.ImageService/,

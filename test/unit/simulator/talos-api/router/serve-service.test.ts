@@ -16,7 +16,7 @@ import {
   unaryFromMany,
   unaryFromOne,
 } from "../../../../../simulator/talos-api/router/serve-service";
-import { testSetting, testSimulated, type TestSimulated } from "../fixtures/test-call";
+import { testSetting, testCluster, type TestCluster } from "../fixtures/test-call";
 
 // v1.12.0 and v1.13.0 internal/app/apid/pkg/director/director.go.
 describe("routeOf", () => {
@@ -68,7 +68,7 @@ describe("routeOf", () => {
 });
 
 describe("streaming calls", () => {
-  const routed = ({ sim, controlPlane }: TestSimulated) => ({
+  const routed = ({ sim, controlPlane }: TestCluster) => ({
     path: "/machine.MachineService/Read",
     method: read as StreamMethod<unknown, object>,
     decode: (bytes: Buffer) => fromBinary(DataSchema, bytes),
@@ -79,7 +79,7 @@ describe("streaming calls", () => {
 
   describe("streamFromOne", () => {
     it("passes frames through unchanged", async () => {
-      const test = testSimulated();
+      const test = testCluster();
       const frames: Data[] = [];
       const send = (frame: object): void => void frames.push(frame as Data);
       await streamFromOne(routed(test), { caller, request, target: { kind: "endpoint" }, send });
@@ -90,7 +90,7 @@ describe("streaming calls", () => {
 
   describe("streamFromMany", () => {
     it("labels frames with their target and completes despite a failure", async () => {
-      const test = testSimulated();
+      const test = testCluster();
       const frames: Data[] = [];
       const send = (frame: object): void => void frames.push(frame as Data);
       const targets = [test.worker.name, "nobody"];
@@ -103,7 +103,7 @@ describe("streaming calls", () => {
 });
 
 describe("unary calls", () => {
-  const routed = ({ sim, controlPlane }: TestSimulated) => ({
+  const routed = ({ sim, controlPlane }: TestCluster) => ({
     path: "/machine.MachineService/Version",
     method: version,
     decode: (bytes: Buffer) => fromBinary(VersionResponseSchema, bytes),
@@ -113,7 +113,7 @@ describe("unary calls", () => {
 
   describe("unaryFromOne", () => {
     it("adds no metadata", async () => {
-      const test = testSimulated();
+      const test = testCluster();
       const target = { kind: "one", target: test.worker.name } as const;
       const answer = await unaryFromOne(routed(test), { caller, request: {}, target });
       assert.equal((answer as VersionResponse).messages[0]?.metadata, undefined);
@@ -122,7 +122,7 @@ describe("unary calls", () => {
 
   describe("unaryFromMany", () => {
     it("labels each response with its target as given, and a failure with its error", async () => {
-      const test = testSimulated();
+      const test = testCluster();
       const targets = [test.controlPlane.name, test.worker.address, "10.9.9.9"];
       const answer = await unaryFromMany(routed(test), { caller, request: {}, targets });
       const messages = (answer as VersionResponse).messages;

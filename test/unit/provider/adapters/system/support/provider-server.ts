@@ -15,7 +15,7 @@ export interface ProviderServer {
   /** What the process prints to stderr, line by line. */
   readonly lines: AsyncIterator<string>;
   /** Calls it as the engine does. */
-  ask(method: "cancel" | "getPluginInfo"): Promise<void>;
+  call(method: "cancel" | "getPluginInfo"): Promise<void>;
   stop(): void;
 }
 
@@ -37,7 +37,7 @@ export async function startProviderServer(script: string, code: string): Promise
   );
   return {
     lines: stderr.setEncoding("utf8")[Symbol.asyncIterator]() as AsyncIterator<string>,
-    ask: (method) =>
+    call: (method) =>
       new Promise((resolve, reject) => {
         client[method](new Empty(), (error: Error | null) => {
           if (error === null) resolve();
@@ -60,10 +60,10 @@ export async function assertSeesCancel(script: string): Promise<void> {
   );
   try {
     assert.equal((await server.lines.next()).value, "true\n");
-    await server.ask("getPluginInfo");
-    await server.ask("cancel");
+    await server.call("getPluginInfo");
+    await server.call("cancel");
     assert.equal((await server.lines.next()).value, "cancelled\n");
-    await server.ask("cancel");
+    await server.call("cancel");
     assert.equal((await server.lines.next()).value, "cancelled\n");
   } finally {
     server.stop();

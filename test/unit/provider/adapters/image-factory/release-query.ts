@@ -1,11 +1,11 @@
-import type { ReleaseQuestion } from "../../../../../provider/adapters/image-factory/planned-images";
+import type { ReleaseQuery } from "../../../../../provider/adapters/image-factory/planned-images";
 import type { Node } from "../../../../../provider/model/node";
 import type { Hop } from "../../../../../provider/model/plan";
 import type { Request } from "../../../../../provider/model/request";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 
-export interface QuestionShape {
+export interface QueryOptions {
   /** The version and image of each Talos hop, used for every node. */
   readonly talos?: readonly { readonly to: string; readonly image: string }[];
   readonly kubernetes?: readonly string[];
@@ -14,7 +14,7 @@ export interface QuestionShape {
 }
 
 /** A plan for the cluster of `buildSnapshot`, 3 control-plane nodes and 2 workers. */
-export function releaseQuestion(shape: QuestionShape): ReleaseQuestion {
+export function releaseQuery(shape: QueryOptions): ReleaseQuery {
   const snapshot = buildSnapshot({ eachNode: shape.eachNode ?? {} });
   const rest = { reason: "it is requested", hazards: [] };
   const talos = (shape.talos ?? []).map(({ to, image }): Hop => ({

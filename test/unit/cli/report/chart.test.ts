@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { drawRow, pictureOf, timeSpent } from "../../../../cli/report/picture";
+import { drawRow, chartOf, timeSpent } from "../../../../cli/report/chart";
 import { buildReport } from "./build-report";
 
 const minute = 60_000;
 
 describe("pictureOf", () => {
   it("omits the gap between runs, and ends a killed run at its last event", () => {
-    const { length, seams, rows } = pictureOf(buildReport());
-    assert.deepEqual([length, seams], [20 * minute, [10 * minute]]);
+    const { length, resumedAt, rows } = chartOf(buildReport());
+    assert.deepEqual([length, resumedAt], [20 * minute, [10 * minute]]);
     assert.deepEqual(
       rows.map(({ name }) => name),
       ["", "cp-1", "w-1", "w-2", "shop/checkout"],

@@ -1,4 +1,4 @@
-import { listToldBy, noteEtcdSeen } from "../faults/etcd-faults";
+import { memberListReportedBy, countObservedEtcdFaults } from "../faults/etcd-faults";
 import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../types";
 import { ClusterError } from "../cluster-error";
 import type { Defect, DefectOf, DeprecatedApi } from "./defect";
@@ -48,8 +48,8 @@ export function membersSeenFrom(
   sim: SimulatedCluster,
   node: SimulatedNode,
 ): readonly SimulatedEtcdMember[] {
-  noteEtcdSeen(sim);
-  const members = listToldBy(sim, node, sim.etcd.members);
+  countObservedEtcdFaults(sim);
+  const members = memberListReportedBy(sim, node, sim.etcd.members);
   if (defectOn(sim, "differing-member-list", node.name) === undefined) return members;
   const unknown = members.findLast((member) => member.node !== node.name);
   return members.filter((member) => member !== unknown);
@@ -96,7 +96,7 @@ export function isDenied(sim: SimulatedCluster, { verb, resource }: KubernetesCa
 }
 
 /** @throws ClusterError `permission-denied` if the kubeconfig user lacks this permission. */
-export function demandPermission(sim: SimulatedCluster, call: KubernetesCall): void {
+export function requirePermission(sim: SimulatedCluster, call: KubernetesCall): void {
   if (!isDenied(sim, call)) return;
   const { verb, resource } = call;
   throw new ClusterError("permission-denied", `User "admin" cannot ${verb} resource "${resource}"`);

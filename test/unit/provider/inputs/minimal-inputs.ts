@@ -8,7 +8,7 @@ export const inputContext: InputContext = {
 };
 
 /** The minimal inputs for the upgrade type `both`. */
-export const leastInputs = {
+export const minimalInputs = {
   talosVersion: "1.13.0",
   kubernetesVersion: "1.35.1",
   talosconfigPath: "talosconfig",

@@ -6,7 +6,7 @@ import { ClusterError } from "./cluster-error";
 export type Procedure<T = void> = Generator<number, T, undefined>;
 
 /** Runs a procedure to completion as the current actor, regardless of the state of any node. */
-export function play<T>(
+export function runProcedure<T>(
   sim: SimulatedCluster,
   procedure: Procedure<T>,
   onEnd?: (result: T) => void,
@@ -19,20 +19,20 @@ export function play<T>(
   const actor = actorOf(sim);
   sim.clock.after(next.value, () => {
     actAs(sim, actor, () => {
-      play(sim, procedure, onEnd);
+      runProcedure(sim, procedure, onEnd);
     });
   });
 }
 
 /** Runs a procedure until the node goes down or reboots, or `isCurrent` returns false. */
-export function playOn(
+export function runOnNode(
   sim: SimulatedCluster,
   node: SimulatedNode,
   procedure: Procedure,
   isCurrent: () => boolean = () => true,
 ): void {
   const { bootId } = node;
-  play(
+  runProcedure(
     sim,
     during(procedure, () => node.isUp && node.bootId === bootId && isCurrent()),
   );
@@ -49,7 +49,7 @@ function* during(procedure: Procedure, isCurrent: () => boolean): Procedure {
  * Runs a procedure that a client waits for. Rejects with ClusterError `unavailable` if the node goes down, or with
  * the error that the procedure throws.
  */
-export function answer<T>(
+export function runRequest<T>(
   sim: SimulatedCluster,
   node: SimulatedNode,
   procedure: Procedure<T>,
@@ -62,13 +62,13 @@ export function answer<T>(
         reject(error instanceof Error ? error : new Error(String(error)));
       }
     };
-    play(sim, withResult());
+    runProcedure(sim, withResult());
   });
 }
 
 function* unlessDown<T>(node: SimulatedNode, procedure: Procedure<T>): Procedure<T> {
   const { bootId } = node;
-  demandUp(node);
+  requireUp(node);
   let next = procedure.next();
   while (next.done !== true) {
     yield next.value;
@@ -89,6 +89,6 @@ function unavailable(node: SimulatedNode): ClusterError {
 }
 
 /** @throws ClusterError `unavailable` if the node is down. */
-export function demandUp(node: SimulatedNode): void {
+export function requireUp(node: SimulatedNode): void {
   if (!node.isUp) throw unavailable(node);
 }

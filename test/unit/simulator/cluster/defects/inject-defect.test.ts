@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import type { PortError } from "../../../../../provider/ports";
 import type { PlacedPodFacts } from "../../../../../provider/ports/inspection";
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
-import { defectKinds, plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
+import { defectKinds, injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 import { inventoryKey } from "../../../../../simulator/cluster/kubernetes/bootstrap-manifests";
-import { smallSimulated, simulatedError } from "../fixtures/small-world";
+import { smallCluster, simulatedError } from "../fixtures/small-cluster";
 import { openTwoViews, type TwoViews, type View } from "./two-views";
 
 const node = "demo-worker-1";
@@ -377,8 +377,8 @@ describe("injectDefect", () => {
   });
 
   it("rejects unknown nodes and members", () => {
-    const { sim } = smallSimulated();
-    const plant = (defect: Defect) => () => plantDefect(sim, defect);
+    const { sim } = smallCluster();
+    const plant = (defect: Defect) => () => injectDefect(sim, defect);
     assert.throws(plant({ kind: "bare-pod", node: "stranger" }), simulatedError("not-found"));
     assert.throws(
       plant({ kind: "clock-skew", node: "stranger", skewMs: 1 }),
@@ -392,9 +392,9 @@ describe("injectDefect", () => {
   });
 
   it("logs nothing, and clears a defect only once", () => {
-    const { sim, rest } = smallSimulated();
+    const { sim, rest } = smallCluster();
     for (const [defect] of sightings) {
-      const clear = plantDefect(sim, { ...defect });
+      const clear = injectDefect(sim, { ...defect });
       assert.equal(sim.defects.size, 1);
       clear();
       clear();

@@ -1,11 +1,11 @@
-import { lockMark } from "../../../provider/model/node";
+import { lockAnnotation } from "../../../provider/model/node";
 import type { Request } from "../../../provider/model/request";
 import { disableComponent } from "../../../simulator/cluster/add-ons/disabled-components";
 import type { VirtualClock } from "../../../simulator/cluster/clocks";
 import { createCluster, defaultDurations } from "../../../simulator/cluster/create-cluster";
 import { platforms } from "../../../simulator/cluster/factory/registry";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import { changeAtOnce } from "../../../simulator/cluster/reconcile";
+import { changeAndConverge } from "../../../simulator/cluster/reconcile";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import type {
   AddedReleases,
@@ -51,7 +51,7 @@ export function buildSimulated(
   const leader = copy.nodes.find(({ leadsEtcd }) => leadsEtcd)?.name;
   sim.etcd.leader = sim.etcd.members.find(({ node }) => node === leader)?.id ?? sim.etcd.leader;
   if (copy.version > 1 && !copy.workloads.some(isCoreDns)) disableComponent(sim, "coredns");
-  changeAtOnce(sim, () => {
+  changeAndConverge(sim, () => {
     for (const node of copy.nodes) patchNode(sim, node);
     installWorkloads(sim, copy.workloads);
     installPdbs(sim, copy);
@@ -75,7 +75,8 @@ function patchNode(sim: SimulatedCluster, node: CopiedNode): void {
   if (object === undefined) return;
   const { metadata } = object;
   metadata.labels = { ...metadata.labels, ...node.labels };
-  if (node.isLocked === true) metadata.annotations = { ...metadata.annotations, [lockMark]: "" };
+  if (node.isLocked === true)
+    metadata.annotations = { ...metadata.annotations, [lockAnnotation]: "" };
   const taints =
     node.isTainted === true ? [{ key: taintKeys[node.role], effect: "NoSchedule" }] : [];
   const spec = {

@@ -15,7 +15,7 @@ import { buildEtcdDatabase, withChecksum } from "../../../support/bbolt-builder"
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { keyPair } from "./encryption/scenarios";
 import { killable, type Killable } from "./kill-points";
-import { unheard, withFolder } from "./support";
+import { quietPorts, withTempDirectory } from "./support";
 
 const dayMs = 86_400_000;
 const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
@@ -51,7 +51,7 @@ function backupInputs(
     },
   };
   const ports: BackupPorts = {
-    ...unheard,
+    ...quietPorts,
     clock: { ...systemClock, now: () => at, timeOfDay: () => at },
     talosctl: talosctl as Talosctl,
     talos: { machineConfiguration: (node) => Promise.resolve(`machine of ${node}\n`) },
@@ -167,7 +167,7 @@ export async function interruptAtEveryCall({
   const runAt = (at: number) => ({ at, opened: opened(at) });
   for (let killAt = 0; ; killAt += stride) {
     let survivedAt: readonly string[] | undefined;
-    await withFolder(async (root) => {
+    await withTempDirectory(async (root) => {
       const directory = join(root, "work");
       const keeping = await storageIn(root, killAt);
       const before = backupInputs(directory, keeping, runAt(now - 2 * dayMs));
@@ -191,7 +191,7 @@ export async function interruptAtEveryCall({
       const later = now + 2 * dayMs;
       const second = backupInputs(directory, keeping, runAt(later));
       const lines: string[] = [];
-      const reporter = { ...unheard.reporter, info: (line: string) => void lines.push(line) };
+      const reporter = { ...quietPorts.reporter, info: (line: string) => void lines.push(line) };
       const backup = await ensureBackup({ ...second.ports, reporter }, second.options);
       assert.equal(backup.etcdRevision, 77);
       const again = { at: `${at}, and again`, mayBePlaintext: () => false };

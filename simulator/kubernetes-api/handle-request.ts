@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { SimulatedClock } from "../cluster/clocks";
-import { demandPermission } from "../cluster/defects/seen-defects";
-import { demandCapacity } from "../cluster/faults/kubernetes-faults";
+import { requirePermission } from "../cluster/defects/passive-defects";
+import { requireCapacity } from "../cluster/faults/kubernetes-faults";
 import { isJsonObject } from "../cluster/json";
-import { demandAdmission } from "../cluster/kubernetes/admission";
-import { checkEviction } from "../cluster/kubernetes/budgets";
+import { requireAdmission } from "../cluster/kubernetes/admission";
+import { checkEviction } from "../cluster/kubernetes/pdbs";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { Operations } from "../cluster/operations";
 import type { SimulatedCluster } from "../cluster/types";
@@ -39,13 +39,13 @@ interface ChangeSetting extends Omit<KubernetesApiSetting, "realClock"> {
   readonly applied: AppliedBefore;
 }
 
-export interface AnswerSetting extends ChangeSetting, KubernetesApiSetting {
+export interface HandlerSetting extends ChangeSetting, KubernetesApiSetting {
   readonly history: EventHistory;
 }
 
 /** Handles one authenticated request. Errors become Status objects. */
-export async function answerRequest(
-  setting: AnswerSetting,
+export async function handleHttpRequest(
+  setting: HandlerSetting,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -54,11 +54,11 @@ export async function answerRequest(
   try {
     const target = parseObjectPath(url.pathname, servedResources(setting.sim));
     if (target !== undefined && isWatch(method, url, target)) {
-      demandCapacity(setting.sim);
+      requireCapacity(setting.sim);
       streamWatch(setting, { ...target, query: url.searchParams }, response);
       return;
     }
-    const { code, body } = answer(setting, { method, url, body: await readBody(request) });
+    const { code, body } = handleRequest(setting, { method, url, body: await readBody(request) });
     sendJson(response, code, body);
   } catch (error) {
     const apiError = toApiError(error);
@@ -74,7 +74,7 @@ function isWatch(method: string, url: URL, target: ObjectRequest): boolean {
 }
 
 function streamWatch(
-  setting: AnswerSetting,
+  setting: HandlerSetting,
   target: ObjectRequest & { query: URLSearchParams },
   response: ServerResponse,
 ): void {
@@ -102,7 +102,7 @@ function streamWatch(
 
 /** An expired resource version is reported in the stream, which then ends (observed with kube-apiserver 1.35.0). */
 function startWatch(
-  { sim, history }: AnswerSetting,
+  { sim, history }: HandlerSetting,
   target: ObjectRequest & { query: URLSearchParams },
   send: (line: object) => void,
 ): (() => void) | undefined {
@@ -129,13 +129,13 @@ interface ApiResponse {
 }
 
 /** Handles any request except a watch. @throws ApiError or ClusterError. */
-export function answer(setting: ChangeSetting, request: ApiRequest): ApiResponse {
+export function handleRequest(setting: ChangeSetting, request: ApiRequest): ApiResponse {
   const { method, url } = request;
-  demandCapacity(setting.sim);
+  requireCapacity(setting.sim);
   const resources = servedResources(setting.sim);
   const target = parseObjectPath(url.pathname, resources);
   if (target !== undefined) {
-    demandPermission(setting.sim, callOf(method, target));
+    requirePermission(setting.sim, callOf(method, target));
     return handleObject(setting, { ...request, target });
   }
   if (method === "POST" && url.pathname === accessReviewPath) {
@@ -156,7 +156,7 @@ function handleObject(
   const store = setting.sim.kubernetes;
   // A dry run never reaches the store, but it does call webhooks.
   const updated = (object: KubernetesObject): ApiResponse => {
-    if (isDryRun) demandAdmission(setting.sim, { operation: "UPDATE", object });
+    if (isDryRun) requireAdmission(setting.sim, { operation: "UPDATE", object });
     return { code: 200, body: object };
   };
   switch (method) {
@@ -193,7 +193,7 @@ function handleCollection(
   if (method === "POST") {
     const request = { body: body.value, isDryRun };
     const object = createObject(setting.sim.kubernetes, target, request);
-    if (isDryRun) demandAdmission(setting.sim, { operation: "CREATE", object });
+    if (isDryRun) requireAdmission(setting.sim, { operation: "CREATE", object });
     return { code: 201, body: object };
   }
   throw methodNotAllowed();

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { assertCanHoldBackups } from "../../../../../provider/backup/directory/backup-directory";
 import type { Dependencies } from "../../../../../provider/lifecycle/dependencies";
-import { placeOf } from "../../../../../provider/lifecycle/connect/profile-file";
+import { resolveFile } from "../../../../../provider/lifecycle/connect/profile-file";
 import { openStopping } from "../../../../../provider/lifecycle/connect/provider-process";
 import type { Finding } from "../../../../../provider/model/plan";
 import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
@@ -20,7 +20,7 @@ import { memoryLeases, type MemoryLeases } from "./memory-leases";
 import { talosconfigText } from "./talosconfig-text";
 
 /** Fake dependencies for the lifecycle. The fields control what it sees and record what it does. */
-export interface FakeSimulated {
+export interface FakeEnvironment {
   readonly dependencies: Dependencies;
   readonly folder: string;
   /** Valid inputs that request the snapshot's own versions. */
@@ -53,7 +53,7 @@ const unusedPort = (): never =>
     },
   ) as never;
 
-export async function fakeSimulated(): Promise<FakeSimulated> {
+export async function fakeEnvironment(): Promise<FakeEnvironment> {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), "lifecycle-test-")));
   const logs: string[] = [];
   const calls = { opened: 0, closed: 0, ran: 0, talosctl: 0 };
@@ -103,7 +103,7 @@ export async function fakeSimulated(): Promise<FakeSimulated> {
     backupStores: unusedPort(),
     outside: unusedPort(),
     toolVersion: "0.0.0",
-    placeOf,
+    placeOf: resolveFile,
     missingMount: () => Promise.resolve(undefined),
     publishSchematic: ({ request }) => {
       sim.published.push(request.schematic?.id ?? "none");
@@ -115,7 +115,7 @@ export async function fakeSimulated(): Promise<FakeSimulated> {
       return sim.run(run);
     },
   };
-  const sim: FakeSimulated = {
+  const sim: FakeEnvironment = {
     dependencies,
     folder: directory,
     inputs: {
@@ -145,7 +145,7 @@ export async function fakeSimulated(): Promise<FakeSimulated> {
 
 /** Another run acquires the Lease. */
 export function seizeLease(
-  { leases, now }: FakeSimulated,
+  { leases, now }: FakeEnvironment,
   facts: Partial<LeaseContent> = {},
 ): Promise<LeaseFacts> {
   return leases.create({
@@ -158,7 +158,7 @@ export function seizeLease(
 
 /** A clock that advances on each sleep and then calls `meanwhile` with the elapsed time. */
 export function passingClock(
-  sim: FakeSimulated,
+  sim: FakeEnvironment,
   meanwhile: (passedMs: number) => Promise<unknown> = () => Promise.resolve(),
 ): Clock {
   const begun = sim.now;
@@ -179,7 +179,7 @@ export function unreachable(): UpgradeError {
 
 /** The result of a successful run that ends with the given cluster. */
 export async function resultOf(
-  sim: FakeSimulated,
+  sim: FakeEnvironment,
   run: UpgradeRun,
   after: ClusterSnapshot,
 ): Promise<RunResult & { kind: "done" }> {

@@ -2,11 +2,11 @@ import type { Stretch, Track } from "../../provider/model/timeline";
 import type { UpgradeReport } from "../../provider/model/state";
 
 /** An upgrade as rows of bars. Times are milliseconds since its start, excluding the gaps between runs. */
-export interface Picture {
+export interface Chart {
   readonly length: number;
   readonly rows: readonly Row[];
   /** The times at which a later run resumed. */
-  readonly seams: readonly number[];
+  readonly resumedAt: readonly number[];
 }
 
 export interface Row extends Pick<Track, "of" | "name"> {
@@ -19,7 +19,7 @@ export interface Bar extends Pick<Stretch, "does" | "why"> {
 }
 
 /** Rows: the cluster, all nodes in upgrade order (unchanged ones last), then the workloads that were unavailable. */
-export function pictureOf(report: Pick<UpgradeReport, "runs" | "tracks" | "nodes">): Picture {
+export function chartOf(report: Pick<UpgradeReport, "runs" | "tracks" | "nodes">): Chart {
   const spans = spansOf(report);
   const drawn = (at: number): number => {
     const span = spans[lastAtOrBefore(spans, at)];
@@ -45,7 +45,7 @@ export function pictureOf(report: Pick<UpgradeReport, "runs" | "tracks" | "nodes
         .toSorted((left, right) => (beginningOf(left) < beginningOf(right) ? -1 : 1)),
       ...paused.map(({ name }) => rowOf("workload", name)),
     ],
-    seams: spans.slice(1).map(({ offset }) => offset),
+    resumedAt: spans.slice(1).map(({ offset }) => offset),
   };
 }
 
@@ -98,7 +98,7 @@ export function timeSpent({ bars }: Row, does?: string): number {
 }
 
 /** The character that represents each phase. */
-export const letters: Readonly<Record<string, string>> = {
+export const phaseSymbols: Readonly<Record<string, string>> = {
   waits: "·",
   drains: "░",
   installs: "▒",
@@ -113,7 +113,7 @@ export function drawRow({ bars }: Row, length: number, columns: number): string 
   for (const { does, from, until } of bars) {
     const first = Math.min(Math.floor((from / length) * columns), columns - 1);
     const last = Math.max(first + 1, Math.round((until / length) * columns));
-    drawn.fill(letters[does] ?? "─", first, last);
+    drawn.fill(phaseSymbols[does] ?? "─", first, last);
   }
   return drawn.join("").trimEnd();
 }

@@ -10,9 +10,9 @@ import {
 } from "../../../../simulator/cluster/create-cluster";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { virtualClock, type VirtualClock, settle } from "../../../../simulator/cluster/clocks";
-import { imageOf } from "../cluster/fixtures/small-world";
+import { imageOf } from "../cluster/fixtures/small-cluster";
 
-export interface StartedSimulated {
+export interface StartedCluster {
   readonly sim: SimulatedCluster;
   readonly clock: VirtualClock;
   readonly ports: InProcess;
@@ -23,7 +23,7 @@ export interface StartedSimulated {
 export function startCluster(
   options: CreateClusterOptions = {},
   more: Partial<InProcessOptions> = {},
-): StartedSimulated {
+): StartedCluster {
   const clock = virtualClock();
   const sim = createCluster(options, clock);
   const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0", ...more });
@@ -32,7 +32,7 @@ export function startCluster(
 
 /** `talosctl upgrade` of the first worker. */
 export function upgradeWorker(
-  { sim, ports, settle }: StartedSimulated,
+  { sim, ports, settle }: StartedCluster,
   version = "1.13.9",
   further: Partial<Parameters<Talosctl["upgrade"]>[0]> = {},
 ): Promise<CommandResult> {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { askTalos, type Answer } from "../../e2e/accept/commands";
+import { runTalosctl, type CommandResult } from "../../e2e/accept/commands";
 import { projectRoot } from "../../../scripts/project-root";
 import { rowsOf } from "../../support/rows-of";
 
 /** A real or simulated cluster, and what talosctl needs to query it. */
-export interface AskedCluster {
+export interface QueriedCluster {
   readonly talosctl: string;
   /** Talosconfigs with the role os:admin and os:reader. */
   readonly admin: string;
@@ -81,10 +81,10 @@ const queries = rowsOf(`
 `);
 
 /** The lines of each response, by query. Values that differ between clusters are masked. */
-export type Answers = Readonly<Record<string, readonly string[]>>;
+export type Responses = Readonly<Record<string, readonly string[]>>;
 
 /** Runs all queries, a few at a time. */
-export async function askAll(cluster: AskedCluster): Promise<Answers> {
+export async function queryAll(cluster: QueriedCluster): Promise<Responses> {
   const responses: Record<string, readonly string[]> = {};
   const left = queries.filter(([, node = ""]) => cluster.nodes[node] !== undefined);
   const names = left.map(nameOf);
@@ -100,16 +100,19 @@ function nameOf([who = "", node = "", command = ""]: readonly string[]): string 
   return `${who}, ${node}: ${command}`;
 }
 
-async function runQuery(cluster: AskedCluster, [who, node = "", command = ""]: readonly string[]) {
+async function runQuery(
+  cluster: QueriedCluster,
+  [who, node = "", command = ""]: readonly string[],
+) {
   const { talosctl, nodes } = cluster;
   const talosconfig = who === "reader" ? cluster.reader : cluster.admin;
   const words = command.split(" ");
   const form = words[0] === "get" ? ["--output", "json"] : [];
   const args = ["--nodes", nodes[node] ?? "", ...words, ...form];
-  return describe(await askTalos({ talosctl, talosconfig }, args, { seconds: 60 }));
+  return describe(await runTalosctl({ talosctl, talosconfig }, args, { seconds: 60 }));
 }
 
-function describe({ isGood, text, complaint }: Answer): readonly string[] {
+function describe({ isGood, text, errorText: complaint }: CommandResult): readonly string[] {
   const documents = text.split(/^(?=\{$)/m).filter((document) => document.startsWith("{\n"));
   const printed = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
   const lines = [...printed, ...(isGood ? [] : ["exit code 1"]), ...complaint.split("\n")]
@@ -172,13 +175,13 @@ function mask(line: string): string {
 const file = join(projectRoot(), "test/integration/contract/talos-1.13.0.json");
 
 /** The responses of real nodes with Talos 1.13.0. */
-export function readRecordedAnswers(): Answers {
-  return JSON.parse(readFileSync(file, "utf8")) as Answers;
+export function readRecordedResponses(): Responses {
+  return JSON.parse(readFileSync(file, "utf8")) as Responses;
 }
 
 /** Asserts that the responses match the recording, or records them with RECORD=1. */
-export function requireRecorded(responses: Answers): void {
-  const recorded = readRecordedAnswers();
+export function requireRecorded(responses: Responses): void {
+  const recorded = readRecordedResponses();
   if (process.env["RECORD"] === "1") {
     const all = { ...recorded, ...responses };
     const known = queries.map(nameOf).filter((query) => query in all);

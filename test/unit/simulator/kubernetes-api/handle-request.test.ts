@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, request as httpRequest, type IncomingMessage } from "node:http";
 import { accessReviewPath } from "../../../../simulator/kubernetes-api/discovery";
-import { answerRequest } from "../../../../simulator/kubernetes-api/answer-request";
+import { handleHttpRequest } from "../../../../simulator/kubernetes-api/handle-request";
 import { recordEvents } from "../../../../simulator/kubernetes-api/verbs/read-objects";
 import { operations } from "../../../../simulator/cluster/operations";
-import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
+import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
-import { testSimulated } from "../talos-api/fixtures/test-call";
+import { testCluster } from "../talos-api/fixtures/test-call";
 
 interface RequestInput {
   readonly method?: string;
@@ -27,7 +27,7 @@ async function serve(sim: SimulatedCluster) {
     applied: new Map(),
   };
   const server = createServer(
-    (request, response) => void answerRequest(setting, request, response),
+    (request, response) => void handleHttpRequest(setting, request, response),
   );
   server.listen(0, "127.0.0.1");
   opened.push(
@@ -59,9 +59,9 @@ const configMaps = "/api/v1/namespaces/default/configmaps";
 
 describe("handleHttpRequest", () => {
   it("handles access reviews, and rejects denied requests", async () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const { send } = await serve(sim);
-    plantDefect(sim, { kind: "missing-permission", verb: "get", resource: "leases" });
+    injectDefect(sim, { kind: "missing-permission", verb: "get", resource: "leases" });
     const lease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/ours";
     assert.equal((await send(lease)).code, 403);
     const input = { resourceAttributes: { verb: "get", resource: "leases" } };
@@ -71,7 +71,7 @@ describe("handleHttpRequest", () => {
   });
 
   it("serves kubelet leases and metrics", async () => {
-    const { sim, worker } = testSimulated();
+    const { sim, worker } = testCluster();
     const { send, open } = await serve(sim);
     const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
     const list = (await send(leases)).body.items as readonly object[];
@@ -85,7 +85,7 @@ describe("handleHttpRequest", () => {
   });
 
   it("creates, reads, updates and deletes", async () => {
-    const { send } = await serve(testSimulated().sim);
+    const { send } = await serve(testCluster().sim);
     const body = { metadata: { name: "a" }, data: { x: "1" } };
     assert.equal((await send(configMaps, { method: "POST", body })).code, 201);
     assert.equal((await send(configMaps, { method: "POST", body })).body.reason, "AlreadyExists");
@@ -101,7 +101,7 @@ describe("handleHttpRequest", () => {
   });
 
   it("evicts pods within their PDB", async () => {
-    const { sim } = testSimulated();
+    const { sim } = testCluster();
     const { send } = await serve(sim);
     const pods = sim.kubernetes.list("Pod", "default").map(({ metadata }) => metadata.name);
     const evict = (name: string | undefined, dryRun: readonly string[]) =>
@@ -118,7 +118,7 @@ describe("handleHttpRequest", () => {
   });
 
   it("streams a watch until its timeout", async () => {
-    const { sim, clock } = testSimulated();
+    const { sim, clock } = testCluster();
     const { send, open } = await serve(sim);
     const response = await open(`${configMaps}?watch=true&timeoutSeconds=30`);
     const body = { metadata: { name: "a" } };
@@ -130,13 +130,13 @@ describe("handleHttpRequest", () => {
   });
 
   it("rejects a streaming list before it begins", async () => {
-    const { send } = await serve(testSimulated().sim);
+    const { send } = await serve(testCluster().sim);
     const query = "watch=true&sendInitialEvents=true";
     assert.equal((await send(`${configMaps}?${query}`)).code, 422);
   });
 
   it("serves discovery, and a Status for unknown paths", async () => {
-    const { send } = await serve(testSimulated().sim);
+    const { send } = await serve(testCluster().sim);
     assert.equal((await send("/apis")).body.kind, "APIGroupList");
     const stranger = await send("/apis/example.com/v1/things");
     assert.deepEqual([stranger.code, stranger.body.kind], [404, "Status"]);

@@ -1,11 +1,11 @@
-import { refusalOfEviction } from "../faults/kubernetes-faults";
+import { evictionRejection } from "../faults/kubernetes-faults";
 import { internalsOf } from "../internals";
 import { isJsonObject } from "../json";
 import type { KubernetesObject } from "../object-store";
 import { recordMutation } from "../record";
 import type { SimulatedCluster } from "../types";
 import { ClusterError } from "../cluster-error";
-import { demandAdmission } from "./admission";
+import { requireAdmission } from "./admission";
 import { replicasOf, scaledValue, unlessSettled } from "./deployments";
 import { terminatePod } from "./pods";
 import {
@@ -19,11 +19,11 @@ import {
   phaseOf,
   withCondition,
 } from "./read-objects";
-import { demandQuorum } from "./recording-store";
+import { requireQuorum } from "./recording-store";
 import { type LabelSelector, matchesSelector } from "./selectors";
 
 /** Keeps the status of every PodDisruptionBudget current (Kubernetes: pkg/controller/disruption/disruption.go). */
-export function reconcileBudgets(sim: SimulatedCluster): void {
+export function reconcilePdbs(sim: SimulatedCluster): void {
   const { store, changes } = internalsOf(sim);
   const definitions = store.peekAll("CustomResourceDefinition");
   for (const pdb of store.peekAll("PodDisruptionBudget")) {
@@ -35,7 +35,7 @@ export function reconcileBudgets(sim: SimulatedCluster): void {
 }
 
 function writeStatus(sim: SimulatedCluster, pdb: KubernetesObject): void {
-  const { syncFailure, ...numbers } = budgetNumbers(sim, pdb);
+  const { syncFailure, ...numbers } = computePdbStatus(sim, pdb);
   const before = (pdb.status ?? {}) as { conditions?: Condition[] };
   const allowed = numbers.disruptionsAllowed > 0;
   const isSynced = syncFailure === undefined;
@@ -57,7 +57,7 @@ function writeStatus(sim: SimulatedCluster, pdb: KubernetesObject): void {
  * The first PDB that blocks the pod's eviction. A running pod that is not Ready can be evicted if the PDB has enough
  * healthy pods, or if its policy is AlwaysAllow (Kubernetes: pkg/registry/core/pod/storage/eviction.go).
  */
-export function budgetThatForbids(
+export function blockingPdb(
   sim: SimulatedCluster,
   pod: KubernetesObject,
 ): KubernetesObject | undefined {
@@ -67,7 +67,7 @@ export function budgetThatForbids(
     .store.peekAll("PodDisruptionBudget", pod.metadata.namespace)
     .filter((pdb) => covers(pdb, pod))
     .filter((pdb) => isReady || !allowsUnhealthyEviction(sim, pdb))
-    .find((pdb) => budgetNumbers(sim, pdb).disruptionsAllowed === 0);
+    .find((pdb) => computePdbStatus(sim, pdb).disruptionsAllowed === 0);
 }
 
 /** PDBs do not apply to pending, finished or terminating pods (Kubernetes: eviction.go, canIgnorePDB). */
@@ -90,7 +90,7 @@ function covers(pdb: KubernetesObject, pod: KubernetesObject): boolean {
 function allowsUnhealthyEviction(sim: SimulatedCluster, pdb: KubernetesObject): boolean {
   const { unhealthyPodEvictionPolicy } = (pdb.spec ?? {}) as PdbSpec;
   if (unhealthyPodEvictionPolicy === "AlwaysAllow") return true;
-  const { currentHealthy, desiredHealthy } = budgetNumbers(sim, pdb);
+  const { currentHealthy, desiredHealthy } = computePdbStatus(sim, pdb);
   return desiredHealthy > 0 && currentHealthy >= desiredHealthy;
 }
 
@@ -104,7 +104,7 @@ interface PdbStatus {
   readonly syncFailure?: string;
 }
 
-export function budgetNumbers(sim: SimulatedCluster, pdb: KubernetesObject): PdbStatus {
+export function computePdbStatus(sim: SimulatedCluster, pdb: KubernetesObject): PdbStatus {
   const { minAvailable, maxUnavailable } = (pdb.spec ?? {}) as PdbSpec;
   const pods = internalsOf(sim)
     .store.peekAll("Pod", pdb.metadata.namespace)
@@ -202,16 +202,16 @@ export function checkEviction(
   sim: SimulatedCluster,
   { namespace, name, uid }: Eviction,
 ): KubernetesObject {
-  demandQuorum(sim);
+  requireQuorum(sim);
   // Object selectors are matched against the Eviction, which has none of the pod's labels.
   const object = { apiVersion: "v1", kind: "Pod", metadata: { namespace, name } };
-  demandAdmission(sim, { operation: "CREATE", object, subresource: "eviction" });
+  requireAdmission(sim, { operation: "CREATE", object, subresource: "eviction" });
   const pod = internalsOf(sim).store.peek("Pod", namespace, name);
   if (pod === undefined) throw new ClusterError("not-found", `pods "${name}" not found`);
-  const refused = refusalOfEviction(sim, nodeNameOf(pod));
+  const refused = evictionRejection(sim, nodeNameOf(pod));
   if (refused !== undefined) throw new ClusterError("too-many-requests", refused);
   if (hasMultiplePdbs(sim, pod)) throw new ClusterError("internal", multiplePdbsMessage);
-  const pdb = budgetThatForbids(sim, pod);
+  const pdb = blockingPdb(sim, pod);
   if (pdb !== undefined) throw pdbViolation(sim, pdb);
   if (uid !== undefined && uid !== pod.metadata.uid) throw uidConflict(uid, pod);
   return pod;
@@ -224,7 +224,7 @@ function hasMultiplePdbs(sim: SimulatedCluster, pod: KubernetesObject): boolean 
 }
 
 function pdbViolation(sim: SimulatedCluster, pdb: KubernetesObject): ClusterError {
-  const { desiredHealthy, currentHealthy } = budgetNumbers(sim, pdb);
+  const { desiredHealthy, currentHealthy } = computePdbStatus(sim, pdb);
   return new ClusterError(
     "too-many-requests",
     "Cannot evict pod as it would violate the pod's disruption budget. " +
