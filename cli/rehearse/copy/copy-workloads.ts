@@ -43,7 +43,7 @@ interface SortedGroup extends Group {
   /** Ready or expected to be. */
   readonly replicas: readonly PlacedPodFacts[];
   readonly failing: readonly PlacedPodFacts[];
-  /** The surge of a rollout. */
+  /** Surge pods of a rollout that are not ready. */
   readonly surplus: readonly PlacedPodFacts[];
 }
 
@@ -122,7 +122,9 @@ function sortPods(group: Group, live: LiveWorkloads): SortedGroup {
   const others = active.filter((pod) => !failing.includes(pod));
   if (rollout === undefined) return { ...group, replicas: others, failing, surplus: [] };
   const replicas = others.toSorted((a, b) => Number(b.ready) - Number(a.ready));
-  const surplus = replicas.splice(rollout.replicas);
+  // A paused rollout keeps its surge. Ready pods count for a PDB, so without them a drain could seem blocked.
+  const readyCount = others.filter(({ ready }) => ready).length;
+  const surplus = replicas.splice(Math.max(rollout.replicas, readyCount));
   return { ...group, replicas, failing, surplus };
 }
 
@@ -218,8 +220,7 @@ function coveredPods(groups: readonly SortedGroup[], { pdbsOf }: Index): Map<Pdb
   };
   for (const { replicas, failing, surplus } of groups) {
     for (const pod of replicas) add(pod, pod.ready ? 0 : 1);
-    for (const pod of failing) add(pod, 0);
-    for (const pod of surplus) add(pod, pod.ready ? -1 : 0);
+    for (const pod of [...failing, ...surplus]) add(pod, 0);
   }
   return covered;
 }
