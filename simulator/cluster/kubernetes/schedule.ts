@@ -18,7 +18,7 @@ import {
 } from "./read-objects";
 import { type LabelSelector, matchesNode, matchesSelector, type NodeSelector } from "./selectors";
 
-export { type LabelSelector, matchesSelector };
+export { matchesSelector };
 
 /** Simulates the scheduler: binds each pending pod, or records in its status why it is unschedulable. */
 export function reconcileScheduling(sim: SimulatedCluster): void {
@@ -237,18 +237,6 @@ export function allocatableOf(node: KubernetesObject): Resources {
   return resourcesOf([status?.allocatable]);
 }
 
-/** The total requests of each node's pods, by node name. Terminating pods count until they are removed. */
-export function requestedByNode(sim: SimulatedCluster): ReadonlyMap<string, Resources> {
-  const requested = new Map<string, Resources>();
-  for (const pod of internalsOf(sim).store.peekAll("Pod")) {
-    const node = nodeNameOf(pod);
-    if (node === undefined || isFinished(pod)) continue;
-    const own = requestsOf(pod.spec as PodTemplate["spec"]);
-    requested.set(node, sum(requested.get(node) ?? nothing, own));
-  }
-  return requested;
-}
-
 export function hasCapacity(
   allocatable: Resources,
   taken: Resources | undefined,
@@ -274,17 +262,6 @@ export function quantityOf(text: string | undefined): number {
 
 interface VolumeSpec {
   readonly nodeAffinity?: { readonly required?: NodeSelector };
-}
-
-/** The nodes that a PersistentVolume is restricted to, or undefined if it is unrestricted. */
-export function nodesOfVolume(volume: KubernetesObject): readonly string[] | undefined {
-  const terms = (volume.spec as VolumeSpec | undefined)?.nodeAffinity?.required?.nodeSelectorTerms;
-  if (terms === undefined) return undefined;
-  const values = terms
-    .flatMap(({ matchExpressions }) => matchExpressions ?? [])
-    .filter(({ key }) => key === "kubernetes.io/hostname")
-    .flatMap((requirement) => requirement.values ?? []);
-  return [...new Set(values)].sort();
 }
 
 /** Whether every volume of these claims can be reached from a node. */
