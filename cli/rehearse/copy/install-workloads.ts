@@ -46,7 +46,7 @@ export function replicasOf({ replicas, pods = [] }: CopiedWorkload): readonly Co
   return Array.from({ length: replicas }, (_, ordinal) => pods[ordinal] ?? {});
 }
 
-/** Creates the workloads with each pod on the node that it has in the live cluster. Call it within `changeAtOnce`. */
+/** Creates the workloads with each pod on the node that it has in the live cluster. Call it within `changeAndConverge`. */
 export function installWorkloads(
   sim: SimulatedCluster,
   workloads: readonly CopiedWorkload[],

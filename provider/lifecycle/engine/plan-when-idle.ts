@@ -38,7 +38,7 @@ type PlanningDependencies = Pick<
  * Observes and plans. If the plan is refused for a reason that another run may be causing, waits for that run (or
  * fails, depending on the Lease settings) and observes again.
  *
- * @throws UpgradeError from the observation or `outwaitHolder`, and CLUSTER_CHANGED.
+ * @throws UpgradeError from the observation or `waitForRelease`, and CLUSTER_CHANGED.
  */
 export async function planWhenIdle(
   planning: Planning,
@@ -121,7 +121,7 @@ export interface WaitingRun {
 /**
  * Waits until no other run is changing the cluster, at most `waitMs` for a live one. Returns whether there was one.
  *
- * @throws what `outwaitHolder` throws.
+ * @throws what `waitForRelease` throws.
  */
 export function waitForOtherRuns(
   { request, cluster, progress: reporter, stopping }: WaitingRun,

@@ -22,7 +22,7 @@ const maxAttempts = 5;
  * Installs the image on a drained node and reboots it. Returns the change with the address at which the node came back.
  * If another upgrade is in progress, waits until the other nodes are healthy and retries.
  *
- * @throws UpgradeError from `installAndReboot`, `requireSafety` and `requireNoGuardedPod`; NODE_BUSY,
+ * @throws UpgradeError from `installAndReboot`, `requireSafety` and `requireNoCoveredPod`; NODE_BUSY,
  * QUORUM_AT_RISK.
  */
 export async function bootImage(

@@ -33,7 +33,7 @@ function releaseOf(content: string, published = sums): Readonly<Record<string, H
   return { [sumsPath]: serveFile(published), [filePath]: serveFile(content) };
 }
 
-describe("downloadWay", () => {
+describe("downloadSource", () => {
   let directory: string;
   let server: ReleaseServer | undefined;
 
@@ -219,7 +219,7 @@ const hammerBuild: GoBuild = {
   linkerFlags: "-X main.version=2.0.0",
 };
 
-describe("goBuildWay", () => {
+describe("goBuildSource", () => {
   let directory: string;
 
   beforeEach(() => {

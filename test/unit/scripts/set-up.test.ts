@@ -88,7 +88,10 @@ describe("set-up", () => {
   it("lists the purposes for a wrong one, and the required version for an old Node.js", async () => {
     const wrong = await setUp("dmeo");
     assert.equal(wrong.exitCode, 1);
-    assert.match(wrong.stderr, /<build\|prepare\|demo\|test\|all\|matrix\|bench\|simulate>/);
+    assert.match(
+      wrong.stderr,
+      /<build\|prepare\|demo\|test\|integration\|all\|matrix\|bench\|simulate>/,
+    );
     const old = writeText(
       join(root, "old.cjs"),
       'Object.defineProperty(process, "versions", { value: { ...process.versions, node: "20.18.3" } });',

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { probeExternal } from "../../../../cli/rehearse/probe-external";
 import { buildRequest } from "../../../support/request-builder";
 
-describe("tryOutside", () => {
+describe("probeExternal", () => {
   it("reaches an Alertmanager in the cluster through the API server", async () => {
     const silences = { alertmanager: "http://alerts.monitoring.svc:9093", matchers: [] };
     const kubernetes = {

@@ -4,7 +4,7 @@ import { buildReport } from "./build-report";
 
 const minute = 60_000;
 
-describe("pictureOf", () => {
+describe("chartOf", () => {
   it("omits the gap between runs, and ends a killed run at its last event", () => {
     const { length, resumedAt, rows } = chartOf(buildReport());
     assert.deepEqual([length, resumedAt], [20 * minute, [10 * minute]]);

@@ -85,7 +85,7 @@ export const backupParsers = ({ sealed }: Samples): readonly Parser[] => [
 const storeParsers: readonly Parser[] = [
   readsJson("parseManifest", [JSON.parse(manifestText(buildManifest()))], backupOfStore),
   readsText(
-    "baseOfPlace",
+    "baseOfLocation",
     [
       `a${".".repeat(40_000)}b`,
       "/srv/demo-4711-20261123T013000Z.snapshot",

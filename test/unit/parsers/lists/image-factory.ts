@@ -106,7 +106,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
     );
   }),
   readsText(
-    "registryQuestion",
+    "manifestRequest",
     ["ghcr.io/siderolabs/installer:v1.13.0", "nginx", "127.0.0.1:5000/a@sha256:" + "ab".repeat(32)],
     (text) => manifestRequest(text, options)?.url.href,
   ),

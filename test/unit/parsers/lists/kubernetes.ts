@@ -96,7 +96,7 @@ const inspectionParsers: readonly Parser[] = [
   readsJson("customResources", [list({ metadata: { name: "disks.longhorn.io" } })], (text) =>
     respondingWith(text).inspection.customResources(),
   ),
-  readsJson("askPermission", [{ status: { allowed: true } }], (text) =>
+  readsJson("checkPermission", [{ status: { allowed: true } }], (text) =>
     respondingWith(text).inspection.permits({
       verb: "get",
       group: "",
@@ -150,5 +150,7 @@ const failureParsers: readonly Parser[] = [
     await evict(refusing(409, text), pod).catch(() => undefined),
   ]),
   readsYaml("readKubeconfig", [objects.kubeconfig], parseKubeconfig),
-  readsYaml("withFilesBeside", [objects.kubeconfig], (text) => resolveRelativePaths(text, "/srv")),
+  readsYaml("resolveRelativePaths", [objects.kubeconfig], (text) =>
+    resolveRelativePaths(text, "/srv"),
+  ),
 ];

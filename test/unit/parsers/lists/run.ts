@@ -56,7 +56,7 @@ export const runParsers = (): readonly Parser[] => [
     const read = readFallback("w-1", text);
     return node !== undefined && read !== undefined ? [read, hasRecovered(node, read)] : read;
   }),
-  readsJson("readMarks", [attempt, fallback], (text) => {
+  readsJson("readUpgradeAnnotations", [attempt, fallback], (text) => {
     if (node === undefined) return undefined;
     const booted = { ...node, bootId: "another" };
     return [

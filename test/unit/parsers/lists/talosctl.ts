@@ -56,7 +56,7 @@ const endParsers: readonly Parser[] = [
     failingHealthCheck,
   ),
   readsText(
-    "withoutValues",
+    "redactValues",
     [
       '1 error occurred:\n\t* invalid value "a"\nunknown keys found during decoding:\nmachine:\n    kubelets:\n        image: "b"\n',
       'error decoding document "A" "v1alpha1": not registered\n',
@@ -94,7 +94,7 @@ export const talosctlParsers = (): readonly Parser[] => [
     parseClientVersion,
   ),
   readsBytes(
-    "proveSnapshot",
+    "verifySnapshotFile",
     [
       buildEtcdDatabase(5, { pageSize: 1024 }),
       buildEtcdDatabase(60, { pageSize: 1024, keysPerPage: 8 }),

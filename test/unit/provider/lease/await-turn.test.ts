@@ -187,7 +187,7 @@ async function wait(snapshots: readonly ClusterSnapshot[], stopAt = Infinity): P
   return times;
 }
 
-describe("waitUntilQuiet", () => {
+describe("waitUntilStable", () => {
   it("requires two equal observations a minute apart", async () => {
     assert.deepEqual(await wait([stable]), [0, 60_000]);
   });

@@ -236,7 +236,7 @@ describe("claimLease", () => {
   });
 });
 
-describe("outwaitHolder", () => {
+describe("waitForRelease", () => {
   const outwait = (waitMs = 0): Promise<boolean> => {
     const { ports } = stage;
     return waitForRelease(ports, {

@@ -171,7 +171,7 @@ describe("parseRecord", () => {
   });
 });
 
-describe("describeLeftRun", () => {
+describe("describePreviousRun", () => {
   it("names the holder, the step and the backup", () => {
     const nodes = [buildAnnotatedNode({ cordon: "false" })];
     assert.equal(

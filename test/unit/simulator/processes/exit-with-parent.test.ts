@@ -9,10 +9,10 @@ const program = join(__dirname, "../../../../simulator/processes/exit-with-paren
 /** Starts a process that starts another and prints its PID. */
 const script = `
   const { spawn } = require("node:child_process");
-  const { endWithUs } = require(process.argv[1]);
+  const { killOnExit } = require(process.argv[1]);
   const { pid } = spawn("sleep", ["60"], { detached: true, stdio: "ignore" });
-  const callOff = endWithUs(pid);
-  if (process.argv[2] === "off") callOff();
+  const cancel = killOnExit(pid);
+  if (process.argv[2] === "off") cancel();
   console.log(pid);
   setInterval(() => undefined, 1e6);
 `;

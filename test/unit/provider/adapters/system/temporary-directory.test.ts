@@ -267,7 +267,7 @@ describe("removeAfterDeath", () => {
       process.execPath,
       [
         "-e",
-        `const takeBack = require(${JSON.stringify(moduleFile)}).removeAfterDeath(${JSON.stringify(directory)});
+        `const cancel = require(${JSON.stringify(moduleFile)}).removeAfterDeath(${JSON.stringify(directory)});
         ${script}`,
       ],
       { stdio: ["ignore", "pipe", "inherit"], detached: true },
@@ -291,7 +291,7 @@ describe("removeAfterDeath", () => {
   });
 
   it("keeps it if the removal was cancelled", async () => {
-    const owner = elsewhere("takeBack();");
+    const owner = elsewhere("cancel();");
     assert.deepEqual(await once(owner, "close"), [0, null]);
     assert.equal(existsSync(join(directory, "talosconfig")), true);
   });

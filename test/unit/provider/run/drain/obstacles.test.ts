@@ -29,7 +29,7 @@ describe("policyObstacle", () => {
   });
 });
 
-describe("budgetObstacle", () => {
+describe("pdbObstacle", () => {
   it("names the blocking PDB, its pods and what it needs", () => {
     const pods = [buildPodFacts(), buildPodFacts({ name: "web-2" })];
     assert.deepEqual(pdbObstacle(pods, [buildBudgetFacts()]), {
@@ -61,7 +61,7 @@ describe("budgetObstacle", () => {
   });
 });
 
-describe("manyBudgetsObstacle", () => {
+describe("multiplePdbsObstacle", () => {
   it("names the pod and all PDBs that cover it, sorted", () => {
     const budgets = [buildBudgetFacts(), buildBudgetFacts({ name: "all" })];
     assert.deepEqual(multiplePdbsObstacle([buildPodFacts()], budgets), {
