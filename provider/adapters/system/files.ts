@@ -24,6 +24,9 @@ export const systemFiles: Files = {
     }),
   writeText: (path, text, mode) =>
     onDisk("write", path, async () => {
+      // A rename would replace the device itself, as in `--page /dev/null` run by root.
+      const target = await stat(path).catch(() => undefined);
+      if (target?.isCharacterDevice() || target?.isFIFO()) return writeFile(path, text);
       // Preserve the file's encoding. An unreadable file is simply replaced.
       const before = await readRange(path, 0, 3).catch(() => new Uint8Array());
       await writeAtomically(path, mode, encodeText(text, before));

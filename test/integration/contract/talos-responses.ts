@@ -59,7 +59,7 @@ const queries = rowsOf(`
   admin  | worker       | etcd members
   admin  | worker       | etcd status
   admin  | worker       | etcd forfeit-leadership
-  admin  | worker       | etcd snapshot /dev/null
+  admin  | worker       | etcd snapshot FILE
   admin  | worker       | kubeconfig -
   admin  | controlPlane | image pull --namespace system example.invalid/none:v1
   admin  | worker       | image pull --namespace system ghcr.io/siderolabs/kubelet:v1.34.0
@@ -73,7 +73,7 @@ const queries = rowsOf(`
   reader | controlPlane | get machineconfig
   reader | controlPlane | get machinestatus
   reader | controlPlane | etcd status
-  reader | controlPlane | etcd snapshot /dev/null
+  reader | controlPlane | etcd snapshot FILE
   reader | controlPlane | etcd forfeit-leadership
   reader | controlPlane | read /proc/sys/kernel/random/boot_id
   reader | controlPlane | kubeconfig -
@@ -106,7 +106,10 @@ async function runQuery(
 ) {
   const { talosctl, nodes } = cluster;
   const talosconfig = who === "reader" ? cluster.reader : cluster.admin;
-  const words = command.split(" ");
+  // Not /dev/null: if a refusal is ever missing, talosctl renames the snapshot over its target.
+  const words = command
+    .split(" ")
+    .map((word) => (word === "FILE" ? `${talosconfig}.snapshot` : word));
   const form = words[0] === "get" ? ["--output", "json"] : [];
   const args = ["--nodes", nodes[node] ?? "", ...words, ...form];
   return describe(await runTalosctl({ talosctl, talosconfig }, args, { seconds: 60 }));

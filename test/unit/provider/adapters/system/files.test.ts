@@ -13,7 +13,7 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import fc from "fast-check";
@@ -63,6 +63,16 @@ describe("systemFiles", () => {
 
   it("stops reading an endless device", async () => {
     await assert.rejects(systemFiles.readText("/dev/zero"), { code: "EFBIG" });
+  });
+
+  it("writes into a device or pipe instead of replacing it", async () => {
+    const pipe = join(tmpdir(), "page-pipe");
+    execFileSync("mkfifo", [pipe]);
+    const [text] = await Promise.all([
+      readFile(pipe, "utf8"),
+      systemFiles.writeText(pipe, "page", 0o600),
+    ]);
+    assert.deepEqual([text, statSync(pipe).isFIFO()], ["page", true]);
   });
 
   it("replaces a file, sets its mode and leaves no temporary file", async () => {
