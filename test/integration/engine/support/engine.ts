@@ -96,9 +96,9 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
   };
   const configFile = (stack: string) => join(dir, "config", `Pulumi.${stack}.yaml`);
   const project = projectName(program);
-  const pulumi = (argv: readonly string[], directory = program, input = ""): StartedCommand =>
+  const pulumi = (argv: readonly string[], cwd = program, input = ""): StartedCommand =>
     startCommand(join(directory, "pulumi"), [...argv, "--non-interactive"], {
-      cwd: directory,
+      cwd,
       env: environment,
       input,
     });
