@@ -79,7 +79,7 @@ export default typescriptEslint.config(
   {
     files: ["**/*.ts"],
     ignores: [
-      "provider/adapters/system/{run-child,supervisor,scratch-folder,terminal}.ts",
+      "provider/adapters/system/{run-child,supervisor,temporary-directory,terminal}.ts",
       "simulator/processes/**",
       "stacks/provisioning/**",
       ...programs,
@@ -90,7 +90,7 @@ export default typescriptEslint.config(
         ...["node:child_process", "child_process", "execa"].map((name) => ({
           name,
           message:
-            "Start it by provider/adapters/system/run-child, which loads execa late and has it end with us.",
+            "Use provider/adapters/system/run-child, which loads execa lazily and ends the child when this process exits.",
         })),
       ],
     },
@@ -106,7 +106,7 @@ export default typescriptEslint.config(
           name: "yaml",
           importNames: ["parse", "parseDocument", "parseAllDocuments"],
           message:
-            "Read it by provider/model/parse-yaml: the library's time grows with the square of the text.",
+            "Use provider/model/parse-yaml: by default the library takes quadratic time.",
         },
       ],
     },

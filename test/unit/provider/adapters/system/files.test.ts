@@ -66,7 +66,7 @@ describe("systemFiles", () => {
   });
 
   it("writes into a device or pipe instead of replacing it", async () => {
-    const pipe = join(tmpdir(), "page-pipe");
+    const pipe = join(directory, "page-pipe");
     execFileSync("mkfifo", [pipe]);
     const [text] = await Promise.all([
       readFile(pipe, "utf8"),
