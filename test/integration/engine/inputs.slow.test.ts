@@ -43,7 +43,7 @@ describe("engine: bad configuration", function () {
       workers: { parallel: 0, paralel: 2 },
       allow: ["downtime"],
     }),
-    /talosVersion.*"1\.13" names a minor release line.*"1\.13\.0"/,
+    /talosVersion.*"1\.13" names a minor release line.*"1\.13\.[1-9]\d*"/,
     /kubernetesVersion.*"1\.35\.1\+abc" has a build suffix.*write "1\.35\.1"/,
     /talosVersoin.*did you mean "talosVersion"\?/,
     /talosconfig.*cannot be used with talosconfigPath/,
