@@ -32,7 +32,7 @@ interface Row {
 
 /** By the names in the table of docs/safety.md. */
 const rows: Readonly<Record<string, Row>> = {
-  "cut off anywhere": {
+  "truncated at any point": {
     defect: (snapshot, _sim, number) =>
       snapshot.slice(0, Math.floor((snapshot.length * number) / 10)),
     times: 10,
@@ -47,24 +47,24 @@ const rows: Readonly<Record<string, Row>> = {
     },
     times: 5,
   },
-  "another checksum at its end": {
+  "wrong trailing checksum": {
     defect: (snapshot) => Buffer.concat([snapshot.slice(0, -32), Buffer.alloc(32, 7)]),
     times: 1,
   },
-  "an empty file": { defect: () => new Uint8Array(), times: 1 },
-  "a snapshot of another cluster": {
+  "empty file": { defect: () => new Uint8Array(), times: 1 },
+  "snapshot of another cluster": {
     defect: () => snapshotOf(simulate({ sim: { seed: 99 } }).sim),
     times: 1,
   },
-  "one of this cluster that is a single write older": {
+  "stale by one write": {
     defect: (_snapshot, sim) => withEntries(sim, (entries) => entries.slice(0, -1)),
     times: 1,
   },
-  "one that lacks what was written last": {
+  "missing the latest writes": {
     defect: (_snapshot, sim) => withEntries(sim, (entries) => entries.slice(0, -40)),
     times: 1,
   },
-  "a write that is none, below a checksum that is right": {
+  "corrupt key-value entry with a valid checksum": {
     defect: (_snapshot, sim) =>
       withEntries(sim, ([first, ...others]) =>
         first === undefined ? [] : [{ ...first, value: Buffer.alloc(40, 255) }, ...others],
@@ -72,7 +72,7 @@ const rows: Readonly<Record<string, Row>> = {
     times: 1,
   },
   // test/unit/provider/backup/verify/restore-snapshot.slow.test.ts shows what a real etcd says.
-  "a lease that is none, below a checksum that is right": {
+  "corrupt lease entry with a valid checksum": {
     defect: (_snapshot, sim) => withChecksum([...etcdBuckets(sim), brokenLease]),
     times: 1,
   },
