@@ -105,8 +105,7 @@ export default typescriptEslint.config(
         {
           name: "yaml",
           importNames: ["parse", "parseDocument", "parseAllDocuments"],
-          message:
-            "Use provider/model/parse-yaml: by default the library takes quadratic time.",
+          message: "Use provider/model/parse-yaml: by default the library takes quadratic time.",
         },
       ],
     },
