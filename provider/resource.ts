@@ -233,6 +233,11 @@ export interface DrainArgs {
    * and earlier evicts them anyway. Default: none.
    */
   leave?: pulumi.Input<string | LabelSelectorArgs>;
+  /**
+   * During a run, give the nodes that are still to be upgraded a `PreferNoSchedule` taint, so that evicted pods move
+   * to upgraded nodes and are not evicted again. Default true.
+   */
+  taintWaitingNodes?: pulumi.Input<boolean>;
 }
 
 /** Timeouts for each kind of step, in seconds. */

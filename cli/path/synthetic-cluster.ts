@@ -61,6 +61,7 @@ export function syntheticRequest(request: VersionPair, allow: readonly Hazard[])
     canaryRebootMode: defaultRebootMode,
     drain: defaultDrain,
     leftPods: undefined,
+    taintWaitingNodes: true,
     brokenPods: undefined,
     varyingResources: [],
     timeouts: defaultTimeouts,

@@ -149,6 +149,7 @@ export const argumentsSchema = z.strictObject({
         barePods: drainPolicy.optional(),
         localData: drainPolicy.optional(),
         leave: labelSelectorArgument.optional(),
+        taintWaitingNodes: flag.optional(),
       },
       group,
     )

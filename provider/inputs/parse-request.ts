@@ -137,6 +137,7 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
       localData: data.drain?.localData ?? defaultDrain.localData,
     },
     leftPods: data.drain?.leave,
+    taintWaitingNodes: data.drain?.taintWaitingNodes ?? true,
     brokenPods: data.brokenPods,
     varyingResources: data.varyingResources ?? [],
     timeouts: {

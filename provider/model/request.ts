@@ -100,6 +100,8 @@ export interface Request {
   readonly drain: DrainRequest;
   /** Pods that are not drained, but go down with their node; undefined for none. */
   readonly leftPods: LabelSelector | undefined;
+  /** Whether nodes that are still to be upgraded get a `PreferNoSchedule` taint. */
+  readonly taintWaitingNodes: boolean;
   /** Pods that need not be ready after an upgrade; undefined for none. */
   readonly brokenPods: LabelSelector | undefined;
   /** Node resources whose amount changes by itself, which are not compared after an upgrade. */

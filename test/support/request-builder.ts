@@ -33,6 +33,7 @@ export function buildRequest(request: Partial<Request> = {}): Request {
     canaryRebootMode: "default",
     drain: { timeoutMs: 300_000, waitMs: 3_600_000, barePods: "refuse", localData: "evict" },
     leftPods: undefined,
+    taintWaitingNodes: true,
     brokenPods: undefined,
     varyingResources: [],
     timeouts: {
