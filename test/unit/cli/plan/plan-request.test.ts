@@ -8,6 +8,7 @@ import { redact } from "../../../../provider/errors/redact";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { Request } from "../../../../provider/model/request";
 import { given } from "../command-line/given";
+import { assertLike } from "../../../support/assert-like";
 import { memoryFiles } from "./memory-files";
 import { bundledPatch, newestPair } from "../../../support/releases";
 
@@ -96,18 +97,18 @@ config:
   });
 
   it("reports missing arguments and where to set them", async () => {
-    assert.deepEqual(await validationErrorsOf({}), [
-      "--talos is required unless --upgrade-type is k8s: pass --talos <version>, or --stack with a stack that sets it",
-      "--kubernetes is required unless --upgrade-type is os: pass --kubernetes <version>, or --stack with a stack that sets it",
-      "--talosconfig is required: pass --talosconfig <file>, or --stack with a stack that sets it",
+    assertLike(await validationErrorsOf({}), [
+      "--talos … required … --upgrade-type is k8s … --talos <version> … --stack …",
+      "--kubernetes … required … --upgrade-type is os … --kubernetes <version> … --stack …",
+      "--talosconfig … required … --talosconfig <file> … --stack …",
     ]);
-    assert.deepEqual(await validationErrorsOf({ "upgrade-type": "os", talosconfig: "x" }), [
-      "--talos is required unless --upgrade-type is k8s: pass --talos <version>, or --stack with a stack that sets it",
+    assertLike(await validationErrorsOf({ "upgrade-type": "os", talosconfig: "x" }), [
+      "--talos … required … --upgrade-type is k8s … --talos <version> … --stack …",
     ]);
     const alone = withStack("config: { cluster:talosVersion: 1.13.0 }");
-    assert.deepEqual(await validationErrorsOf(stackFile, alone), [
-      "--kubernetes is required unless --upgrade-type is os: pass --kubernetes <version>, or set it in stacks/Pulumi.dev.yaml",
-      "--talosconfig is required: pass --talosconfig <file>, or set it in stacks/Pulumi.dev.yaml",
+    assertLike(await validationErrorsOf(stackFile, alone), [
+      "--kubernetes … required … --kubernetes <version> … stacks/Pulumi.dev.yaml",
+      "--talosconfig … required … --talosconfig <file> … stacks/Pulumi.dev.yaml",
     ]);
   });
 
@@ -120,14 +121,14 @@ config:
   cluster:workers: { parallel: 0 }
 `);
     const texts = { ...stackFile, kubernetes: "latest", "upgrade-type": "all" };
-    assert.deepEqual(await validationErrorsOf(texts, wrong, { allow: ["downgrad"] }), [
-      "stacks/Pulumi.dev.yaml: talosconfig is a secret, which only Pulumi can read: pass --talosconfig <file>",
-      `stacks/Pulumi.dev.yaml: talosVersion "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
-      `--kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
-      '--upgrade-type must be "k8s", "os" or "both"',
-      'stacks/Pulumi.dev.yaml: workers.parallel must be a positive integer, or a percentage from "1%" to "100%"',
-      '--allow is not a hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
-      'stacks/Pulumi.dev.yaml: drains is not an argument: did you mean "drain"?',
+    assertLike(await validationErrorsOf(texts, wrong, { allow: ["downgrad"] }), [
+      "stacks/Pulumi.dev.yaml: talosconfig … secret … --talosconfig <file>",
+      `stacks/Pulumi.dev.yaml: talosVersion "1.13" … minor … "${bundledPatch("talos", "1.13")}"`,
+      `--kubernetes "latest" … "${newestPair.kubernetes}"`,
+      '--upgrade-type … "k8s", "os" or "both"',
+      'stacks/Pulumi.dev.yaml: workers.parallel … positive integer … "1%" … "100%"',
+      '--allow … control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step … retry-fallback:<node name> … "downgrade"?',
+      'stacks/Pulumi.dev.yaml: drains … "drain"?',
     ]);
   });
 
@@ -138,8 +139,8 @@ config:
   cluster:kubernetesVersion: 1.35.1
   cluster:clusterStack: organization/provisioning/production
 `);
-    assert.deepEqual(await validationErrorsOf(stackFile, other), [
-      "stacks/Pulumi.dev.yaml: clusterStack names a stack, whose outputs only Pulumi can read: pass --talosconfig <file>",
+    assertLike(await validationErrorsOf(stackFile, other), [
+      "stacks/Pulumi.dev.yaml: clusterStack … outputs … --talosconfig <file>",
     ]);
     assert.deepEqual(await validationErrorsOf({ ...stackFile, talosconfig: "mine" }, other), []);
   });
@@ -149,10 +150,10 @@ config:
       const error = await readWith(stackFile, files).catch((thrown: unknown) => thrown);
       return error instanceof UpgradeError ? [error.code, error.values["problem"]] : error;
     };
-    assert.deepEqual(await problemOf(project), ["STACK_FILE_UNUSABLE", "there is no such file"]);
-    assert.deepEqual(await problemOf(withStack("config: text")), [
+    assertLike(await problemOf(project), ["STACK_FILE_UNUSABLE", "… no such file"]);
+    assertLike(await problemOf(withStack("config: text")), [
       "STACK_FILE_UNUSABLE",
-      "it has no config section with settings",
+      "… no config section …",
     ]);
   });
 

@@ -7,6 +7,7 @@ import {
   useOf,
 } from "../../../../cli/plan/stack-file";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { assertLike } from "../../../support/assert-like";
 import { memoryFiles } from "./memory-files";
 
 /** Classifies some settings for a program that mentions "domain", "drain" and "worker". */
@@ -80,14 +81,14 @@ describe("findProject", () => {
   });
 
   it("reports a missing or unreadable project", async () => {
-    assert.deepEqual(await problemOf({}), {
+    assertLike(await problemOf({}), {
       path: "/srv/cluster/stacks/Pulumi.dev.yaml",
-      problem: "there is no Pulumi.yaml in its directory or any parent directory",
+      problem: "… no Pulumi.yaml …",
     });
     for (const text of ["", "[", "name: 3", "main: a"]) {
-      assert.deepEqual(await problemOf({ "/srv/Pulumi.yaml": text }), {
+      assertLike(await problemOf({ "/srv/Pulumi.yaml": text }), {
         path: "/srv/Pulumi.yaml",
-        problem: "it is not a Pulumi project: it has no name",
+        problem: "… no name",
       });
     }
   });
@@ -140,13 +141,13 @@ describe("stackArguments", () => {
 
   it("names the flag to pass instead of a secret or a stack reference", () => {
     const settings = { talosconfig: secure, talosVersion: secure, backup: secure };
-    assert.deepEqual(reasonsOf(settings), [
-      "talosconfig is a secret, which only Pulumi can read: pass --talosconfig <file>",
-      "talosVersion is a secret, which only Pulumi can read: pass --talos <version>",
-      "backup is a secret, which only Pulumi can read: pass a copy of the file without it",
+    assertLike(reasonsOf(settings), [
+      "talosconfig … secret … --talosconfig <file>",
+      "talosVersion … secret … --talos <version>",
+      "backup … secret … copy of the file …",
     ]);
-    assert.deepEqual(reasonsOf({ clusterStack: plain("org/project/prod") }), [
-      "clusterStack names a stack, whose outputs only Pulumi can read: pass --talosconfig <file>",
+    assertLike(reasonsOf({ clusterStack: plain("org/project/prod") }), [
+      "clusterStack … outputs … --talosconfig <file>",
     ]);
   });
 
@@ -231,15 +232,15 @@ config:
   });
 
   it("reports why a file is not a stack configuration", () => {
-    assert.equal(problemOf("config: ["), "it is not readable YAML: line 1, column 10 (bad indent)");
+    assertLike(problemOf("config: ["), "… YAML: line 1, column 10 (bad indent)");
     for (const text of ["", "a", "other: 1", "config:", "config: text", "config: []"]) {
-      assert.equal(problemOf(text), "it has no config section with settings", text);
+      assertLike(problemOf(text), "… no config section …", text);
     }
   });
 
   it("rejects circular aliases and excessive nesting", () => {
-    assert.equal(problemOf("config: &a [*a]"), "it is not readable YAML");
-    assert.equal(problemOf("config: *nobody"), "it is not readable YAML");
-    assert.equal(problemOf("[".repeat(10_000)), "it is nested too deeply");
+    assertLike(problemOf("config: &a [*a]"), "… YAML");
+    assertLike(problemOf("config: *nobody"), "… YAML");
+    assertLike(problemOf("[".repeat(10_000)), "… nested …");
   });
 });

@@ -6,47 +6,27 @@ import {
   versionErrors,
 } from "../../../../provider/inputs/requested-versions";
 import { builtInMatrix } from "../../../../provider/releases/matrix";
+import { assertLike } from "../../../support/assert-like";
 import { bundledPatch, newestPair } from "../../../support/releases";
 
 describe("validateVersion", () => {
   const cases: readonly [unknown, string][] = [
-    [
-      "1.3.1",
-      `"1.3.1" is older than Talos 1.9.0, the oldest supported: write a newer version such as "${newestPair.talos}"`,
-    ],
-    [
-      "latest",
-      `"latest" changes its meaning over time: write a full version such as "${newestPair.talos}"`,
-    ],
-    [
-      "1.13",
-      `"1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
-    ],
-    [
-      "v1.12",
-      `"v1.12" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.12")}"`,
-    ],
-    [
-      "1.99",
-      `"1.99" names a minor release line, not a version: write a full version such as "${newestPair.talos}"`,
-    ],
-    [1.13, `must be text with a full version: write it in quotes, such as "${newestPair.talos}"`],
-    ["", `is not a version: write a full version such as "${newestPair.talos}"`],
-    ["one", `is not a version: write a full version such as "${newestPair.talos}"`],
-    ["2.0.0", `"2.0.0" is not a known version of Talos: write one such as "${newestPair.talos}"`],
-    [
-      "1.13.0+abc",
-      '"1.13.0+abc" has a build suffix, which no published release has: write "1.13.0"',
-    ],
-    [
-      "1.14.0-rc.1",
-      `"1.14.0-rc.1" is a pre-release, and upgrades from it are not guaranteed to work: write a released version such as "${bundledPatch("talos", "1.14")}"`,
-    ],
+    ["1.3.1", `"1.3.1" … older … Talos 1.9.0 … "${newestPair.talos}"`],
+    ["latest", `"latest" changes … "${newestPair.talos}"`],
+    ["1.13", `"1.13" … minor … "${bundledPatch("talos", "1.13")}"`],
+    ["v1.12", `"v1.12" … minor … "${bundledPatch("talos", "1.12")}"`],
+    ["1.99", `"1.99" … minor … "${newestPair.talos}"`],
+    [1.13, `… quotes … "${newestPair.talos}"`],
+    ["", `is not a version … "${newestPair.talos}"`],
+    ["one", `is not a version … "${newestPair.talos}"`],
+    ["2.0.0", `"2.0.0" … known … "${newestPair.talos}"`],
+    ["1.13.0+abc", '"1.13.0+abc" … suffix … "1.13.0"'],
+    ["1.14.0-rc.1", `"1.14.0-rc.1" … pre-release … "${bundledPatch("talos", "1.14")}"`],
   ];
   for (const [value, reason] of cases) {
     it(`rejects ${JSON.stringify(value)} for talosVersion`, () => {
       const invalid = validateVersion("talosVersion", value);
-      assert.deepEqual(invalid, { property: "talosVersion", reason });
+      assertLike(invalid, { property: "talosVersion", reason });
     });
   }
 

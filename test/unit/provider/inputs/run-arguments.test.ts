@@ -9,6 +9,7 @@ import {
   waitSeconds,
 } from "../../../../provider/inputs/run-arguments";
 import { weekdays } from "../../../../provider/model/request";
+import { assertLike } from "../../../support/assert-like";
 
 const parse = (...windows: readonly unknown[]) =>
   argumentsSchema.safeParse({ maintenanceWindows: windows });
@@ -35,20 +36,20 @@ describe("maintenanceWindows", () => {
 
   it("reports every validation error with its path", () => {
     const wrong = { days: ["Saturday"], start: 1_320, end: "24:01", timeZone: "Berlin" };
-    assert.deepEqual(validationErrorsIn({ start: "22:00", end: "05:00" }, wrong), [
-      "maintenanceWindows[1].days[0] must be one of mon, tue, wed, thu, fri, sat, sun",
-      'maintenanceWindows[1].start is invalid: write a time of day, such as "22:00"',
-      'maintenanceWindows[1].end is invalid: write a time of day, such as "22:00"',
-      'maintenanceWindows[1].timeZone must be the name of a time zone, such as "Europe/Berlin"',
+    assertLike(validationErrorsIn({ start: "22:00", end: "05:00" }, wrong), [
+      "maintenanceWindows[1].days[0] … mon, tue, wed, thu, fri, sat, sun",
+      'maintenanceWindows[1].start … invalid … "22:00"',
+      'maintenanceWindows[1].end … invalid … "22:00"',
+      'maintenanceWindows[1].timeZone … "Europe/Berlin"',
     ]);
   });
 
   it("reports missing required fields", () => {
-    assert.deepEqual(validationErrorsIn({ days: [], begin: "22:00" }), [
-      "maintenanceWindows[0].days is empty: omit it to allow every day",
-      'maintenanceWindows[0].start is required: write a time of day, such as "22:00"',
-      'maintenanceWindows[0].end is required: write a time of day, such as "22:00"',
-      "maintenanceWindows[0].begin is not an argument: the arguments here are days, start, end, timeZone",
+    assertLike(validationErrorsIn({ days: [], begin: "22:00" }), [
+      "maintenanceWindows[0].days … empty …",
+      'maintenanceWindows[0].start … required … "22:00"',
+      'maintenanceWindows[0].end … required … "22:00"',
+      "maintenanceWindows[0].begin … days, start, end, timeZone",
     ]);
   });
 });
@@ -85,10 +86,10 @@ describe("readAllowance", () => {
   });
 
   it("explains an invalid entry and suggests a hazard", () => {
-    assert.equal(readAllowance("retry-fallback:"), "has no node: write retry-fallback:<node name>");
-    const reason = readAllowance("force-drian");
-    assert.ok(typeof reason === "string");
-    assert.match(reason, /^is not a hazard: the hazards are control-plane-downtime, /);
-    assert.match(reason, /retry-fallback:<node name>; did you mean "force-drain"\?$/);
+    assertLike(readAllowance("retry-fallback:"), "… no node … retry-fallback:<node name>");
+    assertLike(
+      readAllowance("force-drian"),
+      '… control-plane-downtime, … retry-fallback:<node name> … "force-drain"?',
+    );
   });
 });

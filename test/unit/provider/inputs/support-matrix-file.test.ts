@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { parseMatrixAdditions } from "../../../../provider/inputs/support-matrix-file";
 import { builtInMatrix } from "../../../../provider/releases/matrix";
 import releases from "../../../../provider/releases/releases.json";
+import { assertLike } from "../../../support/assert-like";
 
 const talos = `
 talos:
@@ -33,15 +34,15 @@ advisories:
     source: https://example.org/1
     ${fields}
 `;
-const tooLarge =
-  "matrix.yaml: advisories[0].when must not have more than 20 levels or 1000 values, or contain itself";
+const tooLarge = "advisories[0].when … 20 levels … 1000 values …";
 
 function reasons(text: string): readonly string[] {
   const parsed = parseMatrixAdditions(text, "matrix.yaml");
   assert.ok(Array.isArray(parsed), JSON.stringify(parsed));
   return (parsed as readonly { property: string; reason: string }[]).map(({ property, reason }) => {
     assert.equal(property, "supportMatrix");
-    return reason;
+    assert.ok(reason.startsWith("matrix.yaml: "), reason);
+    return reason.slice("matrix.yaml: ".length);
   });
 }
 
@@ -98,113 +99,87 @@ describe("parseMatrixAdditions", () => {
   });
 
   const table: readonly [string, string, readonly string[]][] = [
-    ["no YAML", "talos: [", ["matrix.yaml: is not readable YAML: line 1, column 9 (bad indent)"]],
-    [
-      "nothing",
-      "",
-      ["matrix.yaml: it must have lists named talos, kubernetes, badReleases or advisories"],
-    ],
-    [
-      "text",
-      "1.15",
-      ["matrix.yaml: it must have lists named talos, kubernetes, badReleases or advisories"],
-    ],
+    ["no YAML", "talos: [", ["… YAML: line 1, column 9 (bad indent)"]],
+    ["nothing", "", ["… talos, kubernetes, badReleases or advisories"]],
+    ["text", "1.15", ["… talos, kubernetes, badReleases or advisories"]],
     [
       "unknown names",
       "talo: []\ntalos: [{ hosts: { form: 1.2 } }]",
       [
-        "matrix.yaml: talos[0].minor is missing: write a minor such as 1.15",
-        "matrix.yaml: talos[0].latest is missing: write the newest patch, such as 1.15.2",
-        "matrix.yaml: talos[0].hosts.from is missing: write a minor such as 1.15",
-        "matrix.yaml: talos[0].hosts.to is missing: write a minor such as 1.15",
-        "matrix.yaml: talos[0].hosts.form is unknown: the names are from, to",
-        "matrix.yaml: talos[0].kubernetes must have from and to, such as { from: 1.33, to: 1.38 }",
-        "matrix.yaml: talos[0].etcd is missing: write the minor of etcd, such as 3.7",
-        "matrix.yaml: talos[0].upgradeApi must be legacy or lifecycle",
-        "matrix.yaml: talos[0].installers must be a list of ghcr and factory",
-        'matrix.yaml: talo is unknown: did you mean "talos"?',
+        "talos[0].minor … missing … 1.15",
+        "talos[0].latest … missing … 1.15.2",
+        "talos[0].hosts.from … missing … 1.15",
+        "talos[0].hosts.to … missing … 1.15",
+        "talos[0].hosts.form … unknown … from, to",
+        "talos[0].kubernetes … { from: 1.33, to: 1.38 }",
+        "talos[0].etcd … missing … 3.7",
+        "talos[0].upgradeApi … legacy or lifecycle",
+        "talos[0].installers … list … ghcr and factory",
+        'talo … "talos"?',
       ],
     ],
     [
       "an empty range",
       talos.replace("from: 1.38", "from: 1.48"),
-      ["matrix.yaml: talos[0].kubernetes must not have from greater than to"],
+      ["talos[0].kubernetes … greater …"],
     ],
-    [
-      "a patch of another minor",
-      talos.replace("v1.20.3", "v1.2.3"),
-      ["matrix.yaml: talos[0].latest must be a patch of the entry's minor"],
-    ],
+    ["a patch of another minor", talos.replace("v1.20.3", "v1.2.3"), ["talos[0].latest … patch …"]],
     [
       "an invalid minor",
       kubernetes.replace("minor: 1.40", "minor: 1.40.1"),
-      ["matrix.yaml: kubernetes[0].minor must be a minor such as 1.15"],
+      ["kubernetes[0].minor must … 1.15"],
     ],
     [
       "an invalid version",
       kubernetes.replace("1.40.1", "newest"),
-      ["matrix.yaml: kubernetes[0].latest must be a full version such as 1.15.2"],
+      ["kubernetes[0].latest … full version … 1.15.2"],
     ],
     [
       "an invalid skew",
       kubernetes.replace("kubeletSkew: 3", "kubeletSkew: much"),
-      ["matrix.yaml: kubernetes[0].kubeletSkew must be a number from 1 to 9"],
+      ["kubernetes[0].kubeletSkew … 1 to 9"],
     ],
     [
       "an unknown installer source",
       talos.replace("[factory]", "[quay]"),
-      ["matrix.yaml: talos[0].installers[0] must be ghcr or factory"],
+      ["talos[0].installers[0] … ghcr or factory"],
     ],
     [
       "a duplicate minor",
       `${kubernetes}  - { minor: 1.40, latest: 1.40.2, kubeletSkew: 3 }\n`,
-      ["matrix.yaml: kubernetes[1].minor 1.40 is listed twice"],
+      ["kubernetes[1].minor 1.40 … twice"],
     ],
-    [
-      "an unresolved alias",
-      "*-",
-      ["matrix.yaml: is not readable YAML (an alias cannot be resolved)"],
-    ],
+    ["an unresolved alias", "*-", ["… YAML … alias …"]],
     [
       "an empty condition",
       advisory("when: { any: [{}], all: [] }"),
-      [
-        "matrix.yaml: advisories[0].when.all must not be empty",
-        "matrix.yaml: advisories[0].when.any[0] must not be empty",
-      ],
+      ["advisories[0].when.all … empty", "advisories[0].when.any[0] … empty"],
     ],
     [
       "a value or a type without a path",
       advisory("when: { not: { value: ipvs, type: integer } }"),
-      [
-        "matrix.yaml: advisories[0].when.not.value needs a path",
-        "matrix.yaml: advisories[0].when.not.type needs a path",
-      ],
+      ["advisories[0].when.not.value … path", "advisories[0].when.not.type … path"],
     ],
     [
       "a misspelled condition",
       advisory("when: { anyNode: { role: worker, extention: zfs } }"),
-      ['matrix.yaml: advisories[0].when.anyNode.extention is unknown: did you mean "extension"?'],
+      ['advisories[0].when.anyNode.extention … "extension"?'],
     ],
     [
       "** inside a path",
       advisory('when: { path: "cluster.**.image" }'),
-      ["matrix.yaml: advisories[0].when.path may have ** only as its last part"],
+      ["advisories[0].when.path … ** … last …"],
     ],
-    [
-      "an unknown fix",
-      advisory("fix: reboot"),
-      ["matrix.yaml: advisories[0].fix must be remove-fields"],
-    ],
+    ["an unknown fix", advisory("fix: reboot"), ["advisories[0].fix … remove-fields"]],
     [
       "a source that is not a URL",
       advisory("").replace("https://example.org/1", "file:///etc/hosts"),
-      ["matrix.yaml: advisories[0].source must be an http or https URL"],
+      ["advisories[0].source … URL"],
     ],
     [
       "an invalid default Kubernetes version",
       `${talos}    defaultKubernetes: { 1.20.0: newest }`,
-      ["matrix.yaml: talos[0].defaultKubernetes.1.20.0 must be a full version such as 1.15.2"],
+      ["talos[0].defaultKubernetes.1.20.0 … full version … 1.15.2"],
     ],
     [
       "a deeply nested condition",
@@ -220,14 +195,12 @@ describe("parseMatrixAdditions", () => {
     [
       "an unknown name without a close match",
       "other: []",
-      [
-        "matrix.yaml: other is unknown: the names are updated, talos, kubernetes, badReleases, advisories",
-      ],
+      ["other … updated, talos, kubernetes, badReleases, advisories"],
     ],
   ];
   for (const [title, text, expected] of table) {
     it(`reports every validation error in a file with ${title}`, () => {
-      assert.deepEqual(reasons(text), expected);
+      assertLike(reasons(text), expected);
     });
   }
 

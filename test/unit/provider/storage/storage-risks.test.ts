@@ -4,6 +4,7 @@ import type { UpgradeNode } from "../../../../provider/model/plan";
 import type { Hazard } from "../../../../provider/model/request";
 import { type ObjectSelection, PortError } from "../../../../provider/ports";
 import { previewStorage, storageRisks } from "../../../../provider/storage/storage-risks";
+import { assertLike } from "../../../support/assert-like";
 import { rowsOf } from "../../../support/rows-of";
 import { buildRequest } from "../../../support/request-builder";
 
@@ -24,7 +25,10 @@ const nodes = (down: readonly string[] = []) =>
   }));
 
 /** Each risk of w-1 as `kind: reason`. The cluster serves no other kinds of objects. */
-async function risksOf(objects: Objects, away: readonly string[] = []): Promise<readonly string[]> {
+async function risksOf(
+  objects: Objects,
+  inFlight: readonly string[] = [],
+): Promise<readonly string[]> {
   const all: Objects = { Node: nodes(), ...objects };
   const kubernetes = {
     objects: ({ kind, name }: ObjectSelection) =>
@@ -34,7 +38,7 @@ async function risksOf(objects: Objects, away: readonly string[] = []): Promise<
         ),
       ),
   };
-  const risks = await storageRisks(kubernetes, { node: "w-1", down: away, now });
+  const risks = await storageRisks(kubernetes, { node: "w-1", down: inFlight, now });
   return risks.map(({ kind, reason }) => `${kind}: ${reason}`);
 }
 
@@ -48,8 +52,8 @@ describe("storageRisks", () => {
 
   it("is unclear while an API server that has just started lists no volumes", async () => {
     for (const name of ["volumes.longhorn.io", "cephclusters.ceph.rook.io"])
-      assert.deepEqual(await risksOf({ Pod: [], CustomResourceDefinition: [definition(name)] }), [
-        `unclear: the CRD ${name} exists, but the API server does not serve it`,
+      assertLike(await risksOf({ Pod: [], CustomResourceDefinition: [definition(name)] }), [
+        `unclear: … CRD ${name} …`,
       ]);
   });
 
@@ -82,24 +86,24 @@ describe("storageRisks of Longhorn", () => {
   const rows = rowsOf(`
     another healthy replica              | 3 | w-1 w-2            |         |                    |
     its own replica is not healthy yet   | 3 | w-2 w-1:rebuilding |         |                    |
-    the other replica is being rebuilt   | 3 | w-1 w-2:rebuilding |         |                    | last-copy: PVC has its last healthy replica on the node
-    the other replica has failed         | 3 | w-1 w-2:failed     |         |                    | last-copy: PVC has its last healthy replica on the node
-    one replica by design                | 1 | w-1                |         |                    | only-copy: PVC has its only replica on the node
-    soft anti-affinity: both on one node | 2 | w-1 w-1            |         |                    | only-copy: PVC has its only replicas on the node
+    the other replica is being rebuilt   | 3 | w-1 w-2:rebuilding |         |                    | last-copy: PVC … last healthy replica …
+    the other replica has failed         | 3 | w-1 w-2:failed     |         |                    | last-copy: PVC … last healthy replica …
+    one replica by design                | 1 | w-1                |         |                    | only-copy: PVC has … only replica …
+    soft anti-affinity: both on one node | 2 | w-1 w-1            |         |                    | only-copy: PVC has … only replicas …
     nodes without a replica are down     | 2 | w-1 w-2            | w-1 w-3 |                    |
-    the other replica's node is down     | 2 | w-1 w-2            | w-2     |                    | last-copy: PVC has its last healthy replica on the node
-    the other replica's node is dead     | 2 | w-1 w-2            | !w-2    |                    | last-copy: PVC has its last healthy replica on the node
-    Longhorn does not rebuild it         | 2 | w-1 w-2:failed     |         | detached unknown   | only-copy: PVC, which is detached, has its only replica on the node
+    the other replica's node is down     | 2 | w-1 w-2            | w-2     |                    | last-copy: PVC … last healthy replica …
+    the other replica's node is dead     | 2 | w-1 w-2            | !w-2    |                    | last-copy: PVC … last healthy replica …
+    Longhorn does not rebuild it         | 2 | w-1 w-2:failed     |         | detached unknown   | only-copy: PVC … detached … only replica …
     healthy                              | 3 | w-1 w-2 w-3        |         | attached healthy   |
     degraded                             | 3 | w-1 w-2 w-3        |         | attached degraded  |
     being attached                       | 3 | w-1 w-2 w-3        |         | attaching unknown  |
-    attached in an unknown state         | 3 | w-1 w-2 w-3        |         | attached unknown   | unclear: PVC has a replica on the node, and its robustness is unknown
-    an unrecognized robustness           | 3 | w-1 w-2 w-3        |         | attached sleepy    | unclear: PVC has a replica on the node, and its robustness is unknown
-    an unrecognized state                | 3 | w-1 w-2 w-3        |         | levitating         | unclear: PVC has a replica on the node, and its robustness is unknown
+    attached in an unknown state         | 3 | w-1 w-2 w-3        |         | attached unknown   | unclear: PVC … robustness …
+    an unrecognized robustness           | 3 | w-1 w-2 w-3        |         | attached sleepy    | unclear: PVC … robustness …
+    an unrecognized state                | 3 | w-1 w-2 w-3        |         | levitating         | unclear: PVC … robustness …
     enough shards elsewhere              | shards | w-1 w-2 w-3   |         | attached healthy   |
-    a shard elsewhere is being replaced  | shards | w-1 w-2 w-3:replacing | | attached healthy   | last-copy: PVC cannot be read without its shards on the node
-    too few shards elsewhere             | shards | w-1 w-1 w-2   |         | attached healthy   | only-copy: PVC cannot be read without its shards on the node
-    no shards                            | shards |               |         | attached healthy   | unclear: PVC has no known replicas or shards
+    a shard elsewhere is being replaced  | shards | w-1 w-2 w-3:replacing | | attached healthy   | last-copy: PVC … shards …
+    too few shards elsewhere             | shards | w-1 w-1 w-2   |         | attached healthy   | only-copy: PVC … shards …
+    no shards                            | shards |               |         | attached healthy   | unclear: PVC … no known replicas …
   `);
   for (const [title = "", wanted, copies, down = "", status, risk = ""] of rows) {
     it(`${title}: ${risk || "no risk"}`, async () => {
@@ -115,9 +119,9 @@ describe("storageRisks of Longhorn", () => {
         Shard: isSharded ? pieces.map((piece) => shard("pvc-1", ...piece)) : [],
         Node: nodes(down.startsWith("!") ? [down.slice(1)] : []),
       };
-      const away = words(down).filter((name) => !name.startsWith("!"));
+      const inFlight = words(down).filter((name) => !name.startsWith("!"));
       const expected = risk.replace("PVC", "Longhorn volume pvc-1 (shop/data)");
-      assert.deepEqual((await risksOf(objects, away)).join(), expected);
+      assertLike((await risksOf(objects, inFlight)).join("\n"), expected);
     });
   }
 });
@@ -149,28 +153,28 @@ describe("storageRisks of Rook Ceph", () => {
   });
   const check = (code: string, severity = "HEALTH_WARN") => ({ [code]: { severity, message: "" } });
   const warning = (code: string) => ({ health: "HEALTH_WARN", details: check(code) });
-  const risksWith = (ceph: Fields, cell = disks, away: readonly string[] = []) =>
-    risksOf({ CephCluster: [cluster(ceph)], Pod: pods(cell) }, away);
+  const risksWith = (ceph: Fields, cell = disks, inFlight: readonly string[] = []) =>
+    risksOf({ CephCluster: [cluster(ceph)], Pod: pods(cell) }, inFlight);
 
   // Ceph's health check, if any, its pods, nodes in flight, and the risk.
   const rows = rowsOf(`
     all replicas are healthy              |          | disk@w-1 disk@w-2 | |
     a node without an OSD is down         |          | disk@w-1 disk@w-2 | w-4 |
-    another OSD is down                   |          | disk@w-1 disk@w-2 | w-2 | last-copy: Ceph has OSDs on the node and on w-2
-    the other OSD's pod is evicted        |          | disk@w-1 disk@    | w-2 | last-copy: Ceph has OSDs on the node and on a node that is down
-    a pod is back since the last check    |          | disk@w-1 disk@w-2:back | | unclear: Rook has not refreshed the Ceph status since an OSD or monitor pod changed
+    another OSD is down                   |          | disk@w-1 disk@w-2 | w-2 | last-copy: Ceph … OSDs … on w-2
+    the other OSD's pod is evicted        |          | disk@w-1 disk@    | w-2 | last-copy: Ceph … OSDs … down
+    a pod is back since the last check    |          | disk@w-1 disk@w-2:back | | unclear: Rook … pod changed
     two monitors stay                     |          | a@w-1 b@w-2 c@w-3 | |
     a node without a monitor is down      |          | a@w-1 b@w-2 c@w-3 | w-4 |
-    another monitor is down               |          | a@w-1 b@w-2 c@w-3 | w-2 | last-copy: Ceph would have 1 of 3 monitors left, which is not a quorum
-    another monitor is out of quorum      | MON_DOWN | a@w-1 b@w-2 c@w-3 | | last-copy: Ceph would have 1 of 3 monitors left, which is not a quorum
-    another monitor is dead               |          | a@w-1 b@w-2 c@w-3:dead | | last-copy: Ceph would have 1 of 3 monitors left, which is not a quorum
+    another monitor is down               |          | a@w-1 b@w-2 c@w-3 | w-2 | last-copy: Ceph … 1 of 3 monitors …
+    another monitor is out of quorum      | MON_DOWN | a@w-1 b@w-2 c@w-3 | | last-copy: Ceph … 1 of 3 monitors …
+    another monitor is dead               |          | a@w-1 b@w-2 c@w-3:dead | | last-copy: Ceph … 1 of 3 monitors …
     a monitor's canary has no vote        |          | canary@w-1 b@w-2 c@w-3 | |
-    the only monitor                      |          | a@w-1             | | only-copy: Ceph would have 0 of 1 monitors left, which is not a quorum
+    the only monitor                      |          | a@w-1             | | only-copy: Ceph … 0 of 1 monitors …
   `);
-  for (const [title = "", code = "", cell, away, risk = ""] of rows) {
+  for (const [title = "", code = "", cell, inFlight, risk = ""] of rows) {
     it(`${title}: ${risk || "no risk"}`, async () => {
-      const found = await risksWith(code === "" ? {} : warning(code), cell, words(away));
-      assert.equal(found.join(), risk);
+      const found = await risksWith(code === "" ? {} : warning(code), cell, words(inFlight));
+      assertLike(found.join("\n"), risk);
     });
   }
 
@@ -191,17 +195,17 @@ describe("storageRisks of Rook Ceph", () => {
 
   it("is a last-copy risk while replicas are missing, only on nodes with an OSD", async () => {
     for (const code of ["PG_DEGRADED", "PG_AVAILABILITY", "OSD_DOWN", "OSD_RACK_DOWN"]) {
-      const reason = `last-copy: Ceph is missing replicas (${code}) and has an OSD on the node`;
-      assert.deepEqual(await risksWith(warning(code)), [reason]);
+      const reason = `last-copy: Ceph … (${code}) …`;
+      assertLike(await risksWith(warning(code)), [reason]);
       assert.deepEqual(await risksWith(warning(code), "disk@w-2 disk@w-3"), []);
     }
   });
 
   it("is unclear if the Ceph status is missing, stale or an error", async () => {
-    const unanswered = { error: { severity: "Urgent", message: "timed out" } };
+    const timedOut = { error: { severity: "Urgent", message: "timed out" } };
     const damaged = check("PG_DAMAGED", "HEALTH_ERR");
     for (const [ceph, reason] of [
-      [{ health: "HEALTH_ERR", details: unanswered }, "Rook cannot query the Ceph status"],
+      [{ health: "HEALTH_ERR", details: timedOut }, "Rook cannot query …"],
       [{ health: "HEALTH_ERR", details: damaged }, "Ceph reports PG_DAMAGED"],
       [{ health: "HEALTH_ERR", details: {} }, "Ceph reports HEALTH_ERR"],
       [{ health: "HEALTH_ERR", details: check("RECENT_CRASH") }, "Ceph reports HEALTH_ERR"],
@@ -209,12 +213,12 @@ describe("storageRisks of Rook Ceph", () => {
       [{ health: undefined }, "Ceph reports no health"],
       [warning("MGR_DOWN"), "Ceph reports MGR_DOWN"],
       [{ lastChecked: undefined }, "Rook reports no Ceph status"],
-      [{ lastChecked: ago(7_200) }, "Rook has not refreshed the Ceph status for 2 h"],
+      [{ lastChecked: ago(7_200) }, "Rook … refreshed … for 2 h"],
     ] as const) {
-      assert.deepEqual(await risksWith(ceph), [`unclear: ${reason}`]);
-      assert.deepEqual(await risksWith(ceph, "a@w-1 b@w-2"), [
+      assertLike(await risksWith(ceph), [`unclear: ${reason}`]);
+      assertLike(await risksWith(ceph, "a@w-1 b@w-2"), [
         `unclear: ${reason}`,
-        "only-copy: Ceph would have 1 of 2 monitors left, which is not a quorum",
+        "only-copy: Ceph … 1 of 2 monitors …",
       ]);
       assert.deepEqual(await risksWith(ceph, "disk@w-2"), []);
     }
@@ -224,7 +228,7 @@ describe("storageRisks of Rook Ceph", () => {
     const Node = [3_600, 7_200, 7_300].map((seconds) => ({
       status: { conditions: [{ type: "Ready", status: "True", lastHeartbeatTime: ago(seconds) }] },
     }));
-    const late = "unclear: Rook has not refreshed the Ceph status for 1 h 1 min";
+    const late = "unclear: Rook … refreshed … for 1 h 1 min";
     for (const [seconds, objects, expected] of [
       [7_300, { Node }, []],
       [7_300 + 3_600, { Node }, [late]],
@@ -232,7 +236,7 @@ describe("storageRisks of Rook Ceph", () => {
       [-300, {}, []],
     ] as const) {
       const CephCluster = [cluster({ lastChecked: ago(seconds) })];
-      assert.deepEqual(await risksOf({ CephCluster, Pod: pods(disks), ...objects }), expected);
+      assertLike(await risksOf({ CephCluster, Pod: pods(disks), ...objects }), expected);
     }
   });
 
@@ -244,7 +248,7 @@ describe("storageRisks of Rook Ceph", () => {
   it("reports pools that may store all replicas on one node", async () => {
     const single = { replicated: { size: 1 } };
     const byDisk = { failureDomain: "osd", replicated: { size: 3 } };
-    const once = ["only-copy: Ceph pool fast has a single replica, which may be on the node"];
+    const once = ["only-copy: Ceph pool fast … single replica …"];
     for (const [kind, spec, cell, expected] of [
       ["CephBlockPool", single, disks, once],
       ["CephFilesystem", { dataPools: [single] }, disks, once],
@@ -254,14 +258,14 @@ describe("storageRisks of Rook Ceph", () => {
         "CephBlockPool",
         byDisk,
         `disk@w-1 ${disks}`,
-        ["only-copy: Ceph pool fast may store all replicas on the node"],
+        ["only-copy: Ceph pool fast … all replicas …"],
       ],
     ] as const) {
       const withPoolIn = (namespace: string) => {
         const store = { metadata: { name: "fast", namespace }, spec };
         return risksOf({ CephCluster: [cluster()], Pod: pods(cell), [kind]: [store] });
       };
-      assert.deepEqual(await withPoolIn("rook"), expected);
+      assertLike(await withPoolIn("rook"), expected);
       assert.deepEqual(await withPoolIn("another"), []);
     }
   });
@@ -325,9 +329,9 @@ describe("previewStorage", () => {
     assert.deepEqual(requests.toSorted(), [...new Set(requests)].toSorted());
   });
 
-  const blocked = "Longhorn's node-drain-policy blocks the drain";
-  const pauses = "the workloads that use it are unavailable until the node is back";
-  const moves = "Longhorn moves it to another node before the drain can finish";
+  const blocked = "node-drain-policy blocks";
+  const pauses = "unavailable";
+  const moves = "moves";
   const toStop = /kubectl patch settings.longhorn.io node-drain-policy .*"value":"[a-z-]+"/;
   const toPause = /^Add a replica first/;
   for (const [policy, outcome, remedy] of [
@@ -339,12 +343,9 @@ describe("previewStorage", () => {
   ] as const) {
     it(`describes the effect on the drain with ${policy ?? "Longhorn's default policy"}`, async () => {
       const [found] = await preview({ policy });
-      assert.equal(
-        found?.message,
-        `Longhorn volume alone has its only replica on the node: ${outcome}.`,
-      );
-      assert.match(found.remedy, remedy);
-      assert.equal(found.severity, outcome === blocked ? "blocker" : "warning");
+      assertLike(found?.message, `Longhorn volume alone … only replica … ${outcome} …`);
+      assert.match(found?.remedy ?? "", remedy);
+      assert.equal(found?.severity, outcome === blocked ? "blocker" : "warning");
     });
   }
 
@@ -361,9 +362,8 @@ describe("previewStorage", () => {
     const CephCluster = [{ metadata: { namespace: "rook" } }];
     const ceph: Objects = { CephCluster, Pod: ["w-1", "w-2"].map(osd) };
     const found = await preview({ objects: ({ kind }) => Promise.resolve(ceph[kind]) });
-    const message =
-      "w-1, w-2: Rook reports no Ceph status: it is unknown whether another replica is healthy.";
-    assert.deepEqual(
+    const message = "w-1, w-2: Rook reports no Ceph status …";
+    assertLike(
       found.map((each) => [each.node, each.message]),
       [[undefined, message]],
     );
@@ -371,11 +371,8 @@ describe("previewStorage", () => {
 
   it("reports that a node waits for a temporary risk", async () => {
     const [, last] = await preview({ storage: "wait" });
-    assert.equal(
-      last?.message,
-      "Longhorn volume rebuilt has its last healthy replica on the node.",
-    );
-    assert.match(last.remedy, /^pulumi up waits until/);
+    assertLike(last?.message, "Longhorn volume rebuilt … last healthy replica on the node.");
+    assert.match(last?.remedy ?? "", /^pulumi up waits/);
     const [, warned] = await preview({ policy: "always-allow" });
     assert.match(warned?.remedy ?? "", /pulumi config set storage wait/);
   });

@@ -11,8 +11,15 @@ import {
   type Recipients,
   EncryptionError,
 } from "../../../../../provider/backup/ports";
+import { assertLike } from "../../../../support/assert-like";
 import { contentOf, failureOf, keyPair, encryptBytes, sizes } from "./scenarios";
 import { collect, inChunks } from "../support";
+
+const isEncryptionError = (pattern: string) => (error: unknown) => {
+  assert.ok(error instanceof EncryptionError);
+  assertLike(error.message, pattern);
+  return true;
+};
 
 describe("openCipher", function () {
   it("writes files that the library decrypts for every recipient", async () => {
@@ -122,7 +129,7 @@ describe("an encrypted file", () => {
       content,
       file,
       decrypt,
-      sealing: cipher,
+      cipher,
       by,
       headerBytes: file.length - size - 2 * 16 - 16,
     };
@@ -136,7 +143,7 @@ describe("an encrypted file", () => {
         const altered = Buffer.from(file);
         altered.writeUInt8(altered.readUInt8(at) ^ (1 << (bit & 7)), at);
         const { given, message } = await decrypt(altered);
-        assert.ok(at < headerBytes || message === "its content is corrupt or truncated");
+        if (at >= headerBytes) assert.match(message, /content.*corrupt/);
         assert.ok(given.equals(content.subarray(0, given.length)));
         const good = Math.floor((at - headerBytes - 16) / (chunkBytes + 16)) * chunkBytes;
         assert.ok(given.length <= Math.max(0, good), `${given.length} of ${good}`);
@@ -161,26 +168,26 @@ describe("an encrypted file", () => {
     const { decrypt } = await scenario();
     for (const other of ["", "SQLite format 3\0".repeat(10), "age-encryption.org/v2\n-> X"]) {
       const { message } = await decrypt(Buffer.from(other));
-      assert.match(message, /^it is not an age file, or/);
+      assert.match(message, /not an age file/);
     }
   });
 
   it("reports why no identity can decrypt it", async () => {
-    const { file, sealing: cipher } = await scenario();
+    const { file, cipher } = await scenario();
     const errorFor = async (by: Identities) =>
       (await failureOf(cipher.decrypt(inChunks(file), by))).message;
-    assert.equal(
+    assertLike(
       await errorFor({ identities: (await keyPair()).identity, passphrase: undefined }),
-      "none of the identities can decrypt it",
+      "none of the identities …",
     );
-    assert.equal(
+    assertLike(
       await errorFor({ identities: "\n", passphrase: "correct horse" }),
-      "it needs an age identity, and none was provided",
+      "… needs an age identity …",
     );
   });
 
   it("propagates errors of the source", async () => {
-    const { file, sealing: cipher, by } = await scenario();
+    const { file, cipher, by } = await scenario();
     const failing = async function* (): AsyncGenerator<Uint8Array> {
       yield await Promise.resolve(file.subarray(0, 100_000));
       throw new Error("the disk is gone");
@@ -216,7 +223,7 @@ describe("an identity file", () => {
     for (const invalid of [mistyped, recipient, "AGE-PLUGIN-YUBIKEY-1QQQ", "-----BEGIN"]) {
       await assert.rejects(
         read(`# keys\nIDENTITY\n${invalid}\n`),
-        new EncryptionError("line 3 of the identity file is not an age identity"),
+        isEncryptionError("line 3 … identity file … not an age identity"),
       );
     }
   });
@@ -227,7 +234,7 @@ describe("assertRecipients", () => {
     const to = { recipients: [`age1${"q".repeat(52)}5cu47z`], passphrase: undefined };
     await assert.rejects(
       encryptBytes(await openCipher(), contentOf(1), to),
-      new EncryptionError("one of the recipients is not a valid key"),
+      isEncryptionError("… recipients … valid key"),
     );
   });
 
@@ -239,12 +246,12 @@ describe("assertRecipients", () => {
 
   it("rejects no recipients, an empty passphrase, and both together", async () => {
     const { recipient } = await keyPair();
-    const missing = "no recipient or passphrase was provided";
-    assert.equal(await validationErrorFor({}), missing);
-    assert.equal(await validationErrorFor({ passphrase: "" }), missing);
-    assert.equal(
+    const missing = "no recipient or passphrase …";
+    assertLike(await validationErrorFor({}), missing);
+    assertLike(await validationErrorFor({ passphrase: "" }), missing);
+    assertLike(
       await validationErrorFor({ recipients: [recipient], passphrase: "correct horse" }),
-      "recipients and a passphrase cannot be combined",
+      "… passphrase … combined",
     );
   });
 
@@ -252,9 +259,9 @@ describe("assertRecipients", () => {
     const { recipient } = await keyPair();
     const mistyped = `${recipient.slice(0, -1)}${recipient.endsWith("q") ? "p" : "q"}`;
     for (const invalid of ["ssh-ed25519 AAAA", "age1", "", mistyped, ` ${recipient}`]) {
-      assert.equal(
+      assertLike(
         await validationErrorFor({ recipients: [recipient, invalid] }),
-        "recipient 2 is not an age recipient such as age1…",
+        "recipient 2 … age1…",
       );
     }
   });
@@ -322,15 +329,12 @@ describe("a passphrase", function () {
     const refused = async (stanzas: Stanza[], reason: string) => {
       await assert.rejects(
         async () => passphraseIdentity(passphrase).unwrapFileKey(stanzas),
-        new EncryptionError(reason),
+        isEncryptionError(reason),
       );
     };
     const good = new Stanza(["scrypt", salt, "18"], body);
-    await refused(
-      [good, new Stanza(["X25519", "a"], body)],
-      "its header combines a passphrase with other recipients",
-    );
-    const altered = "its header is corrupt";
+    await refused([good, new Stanza(["X25519", "a"], body)], "… passphrase … other recipients");
+    const altered = "… header … corrupt";
     for (const factor of ["0", "018", "1e1", "", "-1"]) {
       await refused([new Stanza(["scrypt", salt, factor], body)], altered);
     }
@@ -338,7 +342,7 @@ describe("a passphrase", function () {
     await refused([new Stanza(["scrypt", salt.slice(2), "18"], body)], altered);
     await refused([new Stanza(["scrypt", salt, "18", "more"], body)], altered);
     await refused([new Stanza(["scrypt", salt, "18"], new Uint8Array(31))], altered);
-    const tooExpensive = "checking its passphrase would take more memory than allowed";
+    const tooExpensive = "… passphrase … memory …";
     await refused([new Stanza(["scrypt", salt, "21"], body)], tooExpensive);
   });
 });

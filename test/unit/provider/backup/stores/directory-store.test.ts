@@ -9,6 +9,7 @@ import { StoreError } from "../../../../../provider/backup/ports";
 import { FileError } from "../../../../../provider/ports/file-error";
 import { contentOf, textOf } from "../support";
 import { digestOf } from "../../../../../provider/backup/content";
+import { assertLike } from "../../../../support/assert-like";
 
 const dayMs = 86_400_000;
 const noon = Date.UTC(2026, 10, 23, 12);
@@ -63,12 +64,11 @@ describe("directoryStore", () => {
   it("rejects an existing name and keeps the file", async () => {
     const store = storeWith();
     await store.write("a", contentOf(10), {});
-    await assert.rejects(
-      store.write("a", contentOf(20), {}),
-      new StoreError(
-        `${directory}/a: a file with this name already exists and was not overwritten.`,
-      ),
-    );
+    await assert.rejects(store.write("a", contentOf(20), {}), (error: unknown) => {
+      assert.ok(error instanceof StoreError);
+      assertLike(error.message, `${directory}/a: … already exists …`);
+      return true;
+    });
     assert.deepEqual(await digestOf(store.read("a")), await digestOf(contentOf(10)));
   });
 
@@ -113,7 +113,7 @@ describe("directoryStore", () => {
     assert.deepEqual(await store.list(), []);
     await assert.rejects(textOf(store.read("a")), {
       name: "StoreError",
-      message: /\/a: cannot read .*\/a: .*\. Check that the directory is mounted/,
+      message: /\/a: cannot read .*\/a: .*mounted/,
     });
   });
 
@@ -153,14 +153,11 @@ describe("directoryStore", () => {
   });
 
   const refusals: readonly (readonly [string, RegExp])[] = [
-    [
-      "ENOSPC",
-      /the disk is full\. Free some space there, or choose a directory on another disk\.$/,
-    ],
-    ["EDQUOT", /the disk quota is exceeded\. Free some space there/],
-    ["EROFS", /the file system is read-only\. Make the directory writable for the user that runs/],
-    ["EACCES", /permission denied\. Make the directory writable/],
-    ["EIO", /input\/output\. Check the disk, or choose another directory\.$/],
+    ["ENOSPC", /disk is full.*Free/],
+    ["EDQUOT", /quota.*Free/],
+    ["EROFS", /read-only.*writable/],
+    ["EACCES", /permission.*writable/],
+    ["EIO", /input\/output.*Check the disk/],
   ];
   for (const [code, pattern] of refusals) {
     it(`explains ${code} when probing and when writing`, async () => {

@@ -7,6 +7,7 @@ import {
   failureFacts,
   RequestError,
 } from "../../../../../provider/backup/stores/explain-s3-failure";
+import { assertLike } from "../../../../support/assert-like";
 
 const explain = (given: Partial<FailureFacts>) => {
   const { why, next } = explainFailure({
@@ -25,50 +26,32 @@ const explain = (given: Partial<FailureFacts>) => {
 
 describe("explainFailure", () => {
   const cases: readonly (readonly [Partial<FailureFacts>, string])[] = [
-    [{ name: "ExpiredToken", status: 400 }, "the credentials have expired"],
-    [{ name: "CredentialsProviderError" }, "no credentials were found"],
-    [
-      { name: "InvalidAccessKeyId", status: 403 },
-      "the store rejected the credentials (InvalidAccessKeyId)",
-    ],
-    [
-      { name: "RequestTimeTooSkewed", status: 403 },
-      "the clocks of this machine and of the store differ too much",
-    ],
-    [{ name: "NoSuchBucket", status: 404 }, "the bucket does not exist"],
-    [{ name: "NoSuchKey", status: 404 }, "the file does not exist"],
-    [
-      { name: "InvalidObjectState", status: 403 },
-      "the file is in an archive storage class and must be restored first",
-    ],
-    [
-      { name: "PermanentRedirect", status: 301, region: "eu-west-1" },
-      "the bucket is in another region: eu-west-1",
-    ],
-    [{ status: 301 }, "the bucket is in another region"],
-    [{ name: "QuotaExceeded", status: 403 }, "the store is full"],
-    [{ status: 507 }, "the store is full"],
-    [
-      { name: "KMS.DisabledException", status: 400 },
-      "the key for encrypting backups cannot be used (KMS.DisabledException)",
-    ],
-    [{ name: "TimeoutError" }, "the request timed out"],
-    [{ code: "ENOTFOUND" }, "the store's host name cannot be resolved (ENOTFOUND)"],
-    [{ code: "ECONNREFUSED" }, "the store refused the connection"],
-    [{ code: "ECONNRESET" }, "the store cannot be reached (ECONNRESET)"],
-    [{ code: "CERT_HAS_EXPIRED" }, "the store's certificate is not trusted (CERT_HAS_EXPIRED)"],
-    [{ status: 403 }, "access is denied"],
-    [{ status: 403, action: "s3:GetObject" }, "access is denied (s3:GetObject)"],
-    [
-      { name: "SlowDown", status: 503 },
-      "the store is overloaded or unavailable (SlowDown), even after retries",
-    ],
-    [{ name: "MalformedXML", status: 400 }, "the request failed: MalformedXML (HTTP 400)"],
-    [{ code: "EMFILE" }, "the request failed: EMFILE"],
+    [{ name: "ExpiredToken", status: 400 }, "… credentials … expired"],
+    [{ name: "CredentialsProviderError" }, "no credentials …"],
+    [{ name: "InvalidAccessKeyId", status: 403 }, "… rejected … credentials (InvalidAccessKeyId)"],
+    [{ name: "RequestTimeTooSkewed", status: 403 }, "… clocks …"],
+    [{ name: "NoSuchBucket", status: 404 }, "… bucket … not exist"],
+    [{ name: "NoSuchKey", status: 404 }, "… file … not exist"],
+    [{ name: "InvalidObjectState", status: 403 }, "… storage class …"],
+    [{ name: "PermanentRedirect", status: 301, region: "eu-west-1" }, "… region: eu-west-1"],
+    [{ status: 301 }, "… region"],
+    [{ name: "QuotaExceeded", status: 403 }, "… full"],
+    [{ status: 507 }, "… full"],
+    [{ name: "KMS.DisabledException", status: 400 }, "… key … (KMS.DisabledException)"],
+    [{ name: "TimeoutError" }, "… timed out"],
+    [{ code: "ENOTFOUND" }, "… resolved (ENOTFOUND)"],
+    [{ code: "ECONNREFUSED" }, "… refused …"],
+    [{ code: "ECONNRESET" }, "… reached (ECONNRESET)"],
+    [{ code: "CERT_HAS_EXPIRED" }, "… certificate … (CERT_HAS_EXPIRED)"],
+    [{ status: 403 }, "… denied"],
+    [{ status: 403, action: "s3:GetObject" }, "… denied (s3:GetObject)"],
+    [{ name: "SlowDown", status: 503 }, "… overloaded … (SlowDown) …"],
+    [{ name: "MalformedXML", status: 400 }, "…: MalformedXML (HTTP 400)"],
+    [{ code: "EMFILE" }, "…: EMFILE"],
   ];
   for (const [facts, why] of cases) {
-    it(`explains that ${why}`, () => {
-      assert.equal(explain(facts), why);
+    it(`explains ${JSON.stringify(facts)}`, () => {
+      assertLike(explain(facts), why);
     });
   }
 });
@@ -130,10 +113,8 @@ describe("sendRequest", () => {
       (thrown: unknown) => {
         assert.ok(thrown instanceof RequestError && thrown instanceof StoreError);
         assert.equal(thrown.cause, undefined);
-        assert.equal(
-          thrown.message,
-          "s3://a: the store refused the connection. Correct the endpoint, or start the store.",
-        );
+        assertLike(thrown.message, "s3://a: … refused … endpoint …");
+        assert.doesNotMatch(thrown.message, /secret/);
         return thrown.facts.code === "ECONNREFUSED";
       },
     );

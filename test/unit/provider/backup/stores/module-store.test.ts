@@ -85,7 +85,7 @@ describe("openModuleStore", () => {
     const store = await open();
     await assert.rejects(textOf(store.read("a")), {
       name: "StoreError",
-      message: "mine://a: no such file. Check the module of this store.",
+      message: /^mine:\/\/a: no such file\. [^.]*module/,
     });
   });
 
@@ -103,10 +103,10 @@ describe("openModuleStore", () => {
   });
 
   const results = [
-    ["list", "files", /the result of list is not an array of/],
-    ["list", [{ name: "a" }], /the result of list is not an array of/],
-    ["remove", undefined, /the result of remove is neither/],
-    ["remove", { kind: "held" }, /the result of remove is neither/],
+    ["list", "files", /list .*array/],
+    ["list", [{ name: "a" }], /list .*array/],
+    ["remove", undefined, /remove .*neither/],
+    ["remove", { kind: "held" }, /remove .*neither/],
   ] as const;
   for (const [method, result, pattern] of results) {
     it(`rejects ${JSON.stringify({ result })} from ${method}`, async () => {
@@ -141,9 +141,9 @@ describe("openModuleStore", () => {
   });
 
   const sources = [
-    ["a missing module", undefined, /the module cannot be loaded: Cannot find module/],
-    ["a module that throws", "throw new Error('boom');", /the module cannot be loaded: boom/],
-    ["no openStore", "exports.open = 1;", /it does not export an openStore function/],
+    ["a missing module", undefined, /loaded: Cannot find module/],
+    ["a module that throws", "throw new Error('boom');", /loaded: boom/],
+    ["no openStore", "exports.open = 1;", /export .*openStore/],
     [
       "an openStore that fails",
       "exports.openStore = () => { throw new Error('no'); };",

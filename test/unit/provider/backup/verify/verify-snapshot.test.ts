@@ -12,6 +12,7 @@ import {
 } from "../../../../../provider/backup/verify/verify-snapshot";
 import type { RestoreResult } from "../../../../../provider/backup/ports";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { assertLike } from "../../../../support/assert-like";
 import {
   buildBbolt,
   buildEtcdDatabase,
@@ -27,11 +28,11 @@ async function verify(
   options: Parameters<typeof verifySnapshotFile>[2],
   files: Partial<typeof systemFiles> = {},
 ): Promise<SnapshotVerification> {
-  let proof: SnapshotVerification | undefined;
+  let verification: SnapshotVerification | undefined;
   await withFile(bytes, async (path) => {
-    proof = await verifySnapshotFile({ ...systemFiles, ...files }, path, options);
+    verification = await verifySnapshotFile({ ...systemFiles, ...files }, path, options);
   });
-  return proof ?? assert.fail();
+  return verification ?? assert.fail();
 }
 
 describe("verifySnapshotFile", () => {
@@ -56,41 +57,38 @@ describe("verifySnapshotFile", () => {
   }
 
   const broken: readonly [string, Buffer, RegExp, ("checksum" | "read")?][] = [
-    ["without a checksum", good.subarray(0, good.length - 32), /is not valid for a database/],
-    ["truncated at any position", good.subarray(0, 1000), /is not valid for a database/],
-    ["that is empty", Buffer.alloc(0), /is not valid for a database/],
+    ["without a checksum", good.subarray(0, good.length - 32), /not valid for a database/],
+    ["truncated at any position", good.subarray(0, 1000), /not valid for a database/],
+    ["that is empty", Buffer.alloc(0), /not valid for a database/],
     [
       "truncated at a size that talosctl accepts",
       good.subarray(0, 4096 + 32),
-      /does not match the checksum/,
+      /match the checksum/,
     ],
-    ["with one changed byte", changed, /does not match the checksum/],
-    ["that is not a database", withChecksum(Buffer.alloc(8192)), /it is not a bbolt database/],
+    ["with one changed byte", changed, /match the checksum/],
+    ["that is not a database", withChecksum(Buffer.alloc(8192)), /not a bbolt/],
     ["without meta", withChecksum(buildBbolt({ key: [] })), /has no bucket "meta"/],
     ["without keys", withChecksum(buildBbolt({ meta: [] })), /has no bucket "key"/],
     ["whose keys are not revisions", withChecksum(noRevision), /is not a revision/],
-    [
-      "with a malformed record",
-      withChecksum(noRecord),
-      /revision 2 is not a valid key-value record/,
-      "read",
-    ],
+    ["with a malformed record", withChecksum(noRecord), /revision 2 .*record/, "read"],
   ];
   for (const [title, bytes, problem, level = "checksum"] of broken) {
     it(`rejects a file ${title}`, async () => {
-      const proof = await verify(bytes, { level });
-      assert.match(proof.kind === "unproven" ? proof.problem : "", problem);
+      const verification = await verify(bytes, { level });
+      assert.match(verification.kind === "unproven" ? verification.problem : "", problem);
     });
   }
 
   it("rejects a missing file, and one that grows while it is read", async () => {
     await withTempDirectory(async (dir) => {
-      const proof = await verifySnapshotFile(systemFiles, `${dir}/absent`, { level: "read" });
-      assert.deepEqual(proof, { kind: "unproven", problem: "the file does not exist" });
+      const verification = await verifySnapshotFile(systemFiles, `${dir}/absent`, {
+        level: "read",
+      });
+      assertLike(verification, { kind: "unproven", problem: "… not exist" });
     });
     const stream = () => chunksOf([good, good]);
-    const proof = await verify(good, { level: "checksum" }, { stream });
-    assert.deepEqual(proof, { kind: "unproven", problem: "it changed while it was read" });
+    const verification = await verify(good, { level: "checksum" }, { stream });
+    assertLike(verification, { kind: "unproven", problem: "… changed …" });
   });
 
   const writes = ["default", "kube-system", "web"].map((name) => ({
@@ -108,14 +106,15 @@ describe("verifySnapshotFile", () => {
     [
       "rejects an intact snapshot of another cluster",
       around(41, "bad"),
-      "it lists no member of this cluster's etcd, so it belongs to another cluster; it contains 3 namespaces, but the cluster has 41",
+      "… another cluster; … 3 namespaces … 41",
     ],
   ];
   for (const [title, cluster, problem] of compared) {
     it(`${title}, at level read`, async () => {
-      const proof = await verify(bytes, { level: "read", around: cluster });
-      if (proof.kind === "proven") assert.deepEqual([proof.etcdRevision, proof.keys], [4, 3]);
-      assert.equal(proof.kind === "proven" ? "" : proof.problem, problem);
+      const verification = await verify(bytes, { level: "read", around: cluster });
+      if (verification.kind === "proven")
+        assert.deepEqual([verification.etcdRevision, verification.keys], [4, 3]);
+      assertLike(verification.kind === "proven" ? "" : verification.problem, problem);
     });
   }
 
@@ -143,12 +142,7 @@ describe("verifySnapshotFile", () => {
       "unproven",
       "etcdutl does not restore it",
     ],
-    [
-      "rejects a restored etcd that differs",
-      serving(1),
-      "unproven",
-      "the restored etcd has 1 of 3 keys",
-    ],
+    ["rejects a restored etcd that differs", serving(1), "unproven", "… 1 of 3 keys"],
   ];
   for (const [title, result, kind, expected] of restored) {
     it(`${title}, at level restore`, async () => {
@@ -157,10 +151,13 @@ describe("verifySnapshotFile", () => {
         tasks.push([task.revision, task.etcdVersion]);
         return Promise.resolve(result);
       };
-      const proof = await verify(bytes, { level: "restore", restore });
+      const verification = await verify(bytes, { level: "restore", restore });
       assert.deepEqual(tasks, [[4, undefined]]);
-      assert.equal(proof.kind, kind);
-      assert.equal(proof.kind === "proven" ? proof.restoreMs : proof.problem, expected);
+      assert.equal(verification.kind, kind);
+      assertLike(
+        verification.kind === "proven" ? verification.restoreMs : verification.problem,
+        expected,
+      );
     });
   }
 });

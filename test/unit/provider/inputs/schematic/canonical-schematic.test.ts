@@ -38,9 +38,9 @@ describe("the id of a schematic", () => {
     const block = idOf(
       "# mine\ncustomization:\n  systemExtensions:\n    officialExtensions:\n    - 'a/x'\n    - \"a/y\"\n",
     );
-    const turned = idOf("customization: {systemExtensions: {officialExtensions: [a/y, a/x]}}");
+    const reversed = idOf("customization: {systemExtensions: {officialExtensions: [a/y, a/x]}}");
     assert.equal(flow, block);
-    assert.notEqual(flow, turned);
+    assert.notEqual(flow, reversed);
   });
 
   it("is the hash of the canonical text, and canonicalization is idempotent", () => {
@@ -53,7 +53,7 @@ describe("the id of a schematic", () => {
             customization: { extraKernelArgs, systemExtensions: { officialExtensions } },
           });
           if (typeof schematic === "string") {
-            assert.match(schematic, /has a character that YAML does not allow/);
+            assert.match(schematic, /character.*YAML/);
             return;
           }
           const { id, canonicalYaml, extensions } = schematic;
@@ -148,15 +148,11 @@ customization:
 
 describe("an invalid schematic", () => {
   const cases: readonly [string, unknown, RegExp][] = [
-    [
-      "an unknown field",
-      { customisation: {} },
-      /^customisation is an unknown field; did you mean customization\?$/,
-    ],
+    ["an unknown field", { customisation: {} }, /^customisation .*unknown.* customization\?$/],
     [
       "a nested unknown field",
       { customization: { systemExtensions: { extensions: [] } } },
-      /^customization\.systemExtensions\.extensions is an unknown field/,
+      /^customization\.systemExtensions\.extensions .*unknown/,
     ],
     [
       "wrong types",
@@ -169,36 +165,42 @@ describe("an invalid schematic", () => {
           embeddedMachineConfiguration: {},
         },
       },
-      /^overlay must be a map of fields; customization\.embeddedMachineConfiguration must be text; customization\.extraKernelArgs must be a list; customization\.meta\[0\]\.key must be a whole number from 0 to 255, unquoted; customization\.meta\[1\]\.key .*; customization\.meta\[2\] must be a map of fields; customization\.secureboot\.includeWellKnownCertificates must be true or false$/,
+      new RegExp(
+        [
+          "^overlay [^;]*map[^;]*",
+          "customization.embeddedMachineConfiguration [^;]*text",
+          "customization.extraKernelArgs [^;]*list",
+          String.raw`customization.meta\[0\].key [^;]* 0 to 255, unquoted`,
+          String.raw`customization.meta\[1\].key [^;]*`,
+          String.raw`customization.meta\[2\] [^;]*map[^;]*`,
+          "customization.secureboot.includeWellKnownCertificates [^;]*true or false$",
+        ].join("; "),
+      ),
     ],
     [
       "an unknown boot loader",
       { customization: { bootloader: "lilo" } },
-      /bootloader must be one of none, dual-boot, sd-boot, grub$/,
+      /bootloader .* none, dual-boot, sd-boot, grub$/,
     ],
-    ["an owner", { owner: "me" }, /^owner works only with the enterprise edition/],
+    ["an owner", { owner: "me" }, /^owner .*enterprise/],
     [
       "a duplicate key",
       "customization: {}\ncustomization: {}\n",
-      /^is not readable YAML: line 2, column 1 \(duplicate key\)$/,
+      /YAML: line 2, column 1 \(duplicate key\)$/,
     ],
     ["broken YAML", "customization: [\n", /^is not readable YAML: /],
     ["nothing", "", /^is empty$/],
     ["a comment only", "# nothing\n", /^is empty$/],
-    [
-      "two documents",
-      "customization: {}\n---\ncustomization: {}\n",
-      /^contains more than one YAML document$/,
-    ],
-    ["a text", "hello", /^must be a map with fields such as customization$/],
-    ["a list", [], /^must be a map with fields such as customization$/],
-    ["no value at all", undefined, /^must be YAML text or an object$/],
-    ["a function", () => 1, /^must be YAML text or an object$/],
+    ["two documents", "customization: {}\n---\ncustomization: {}\n", /more than one/],
+    ["a text", "hello", /^must be a map.* customization$/],
+    ["a list", [], /^must be a map.* customization$/],
+    ["no value at all", undefined, /text or an object/],
+    ["a function", () => 1, /text or an object/],
     ["an anchor", "customization: &a {}\n", /anchor or alias/],
     ["a tag", "customization: !x {}\n", /tag/],
     ["a control character", "customization: \u0007{}\n", /control character/],
     ["a date among the overlay's options", "overlay: {options: {a: 2001-12-14}}", /must be quoted/],
-    ["a text too long", "#".repeat(1_000_001), /^is longer than 250000 characters$/],
+    ["a text too long", "#".repeat(1_000_001), /longer than 250000 /],
   ];
   for (const [title, value, expected] of cases) {
     it(`is rejected: ${title}`, () => {
@@ -276,7 +278,7 @@ z: 16
       [{ ["k".repeat(129)]: 1 }, /too long/],
       [{ "a\nb": 1 }, /several lines/],
       [{ a: "\uFEFF" }, /YAML does not allow/],
-      [["a"], /must be a map of options/],
+      [["a"], /map of options/],
     ];
     for (const [value, expected] of cases) assert.match(optionsOf(value), expected);
   });

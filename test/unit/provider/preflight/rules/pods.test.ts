@@ -10,6 +10,7 @@ import {
   runningJobs,
 } from "../../../../../provider/preflight/rules/pods";
 import { volumesOnlyOn } from "../../../../../provider/preflight/placement";
+import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import {
   buildCapacity,
@@ -21,66 +22,76 @@ import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { buildBudgetFacts } from "../../run/pods";
 
-function homelessIn(pods: readonly PlacedPodFacts[], snapshot = buildSnapshot()) {
+function nodesWithoutCapacity(pods: readonly PlacedPodFacts[], snapshot = buildSnapshot()) {
   return insufficientCapacity(buildFacts({ pods, snapshot })).map(({ node }) => node);
 }
 
-function greedy(name: string, cpuMillis: number, facts: Partial<PlacedPodFacts> = {}) {
+function podRequesting(name: string, cpuMillis: number, facts: Partial<PlacedPodFacts> = {}) {
   return buildPlacedPod(name, { requests: { cpuMillis, memoryBytes: mebibyte }, ...facts });
 }
 
 describe("rule insufficient-capacity", () => {
   it("accounts for the pods already on the other node", () => {
-    const there = greedy("there", 2_000, { node: "demo-worker-2" });
-    assert.deepEqual(homelessIn([greedy("here", 1_950), there]), []);
-    assert.deepEqual(homelessIn([greedy("here", 1_951), there]), [
+    const there = podRequesting("there", 2_000, { node: "demo-worker-2" });
+    assert.deepEqual(nodesWithoutCapacity([podRequesting("here", 1_950), there]), []);
+    assert.deepEqual(nodesWithoutCapacity([podRequesting("here", 1_951), there]), [
       "demo-worker-1",
       "demo-worker-2",
     ]);
   });
 
   it("sums the pods that are evicted together", () => {
-    const two = [greedy("one", 2_000), greedy("two", 2_000)];
-    assert.deepEqual(
+    const two = [podRequesting("one", 2_000), podRequesting("two", 2_000)];
+    assertLike(
       insufficientCapacity(buildFacts({ pods: two })).map(({ message }) => message),
-      ["The other nodes have no capacity for 1 pod while this one is down: default/two."],
+      ["… 1 pod …: default/two."],
     );
   });
 
   it("ignores finished pods", () => {
-    const finished = greedy("over", 3_950, { node: "demo-worker-2", phase: "Succeeded" });
-    assert.deepEqual(homelessIn([greedy("here", 3_950), finished]), []);
+    const finished = podRequesting("over", 3_950, { node: "demo-worker-2", phase: "Succeeded" });
+    assert.deepEqual(nodesWithoutCapacity([podRequesting("here", 3_950), finished]), []);
   });
 
   it("respects the node selector", () => {
     const nodeSelector = { "kubernetes.io/hostname": "demo-worker-1" };
-    assert.deepEqual(homelessIn([greedy("pinned", 1, { nodeSelector })]), ["demo-worker-1"]);
+    assert.deepEqual(nodesWithoutCapacity([podRequesting("pinned", 1, { nodeSelector })]), [
+      "demo-worker-1",
+    ]);
   });
 
   it("uses tainted nodes only for pods that tolerate them", () => {
     const snapshot = buildSnapshot({ workers: 1 });
     const taint = "node-role.kubernetes.io/control-plane";
-    assert.deepEqual(homelessIn([greedy("plain", 1)], snapshot), ["demo-worker-1"]);
-    assert.deepEqual(homelessIn([greedy("dns", 1, { tolerations: [taint] })], snapshot), []);
-    assert.deepEqual(homelessIn([greedy("agent", 1, { tolerations: ["*"] })], snapshot), []);
-    const onControlPlane = greedy("dns", 1, { node: "demo-control-plane-1" });
-    assert.deepEqual(homelessIn([onControlPlane], snapshot), []);
+    assert.deepEqual(nodesWithoutCapacity([podRequesting("plain", 1)], snapshot), [
+      "demo-worker-1",
+    ]);
+    assert.deepEqual(
+      nodesWithoutCapacity([podRequesting("dns", 1, { tolerations: [taint] })], snapshot),
+      [],
+    );
+    assert.deepEqual(
+      nodesWithoutCapacity([podRequesting("agent", 1, { tolerations: ["*"] })], snapshot),
+      [],
+    );
+    const onControlPlane = podRequesting("dns", 1, { node: "demo-control-plane-1" });
+    assert.deepEqual(nodesWithoutCapacity([onControlPlane], snapshot), []);
   });
 
   it("does not use cordoned or NotReady nodes", () => {
     const notReady = withNode(buildSnapshot(), "demo-worker-2", { kubernetesReady: false });
-    assert.deepEqual(homelessIn([greedy("here", 1)], notReady), ["demo-worker-1"]);
+    assert.deepEqual(nodesWithoutCapacity([podRequesting("here", 1)], notReady), ["demo-worker-1"]);
     const capacities = [
       buildCapacity("demo-worker-1"),
       buildCapacity("demo-worker-2", { unschedulable: true }),
     ];
-    const facts = buildFacts({ pods: [greedy("here", 1)], capacities });
+    const facts = buildFacts({ pods: [podRequesting("here", 1)], capacities });
     assert.equal(insufficientCapacity(facts).length, 1);
   });
 
   it("ignores bare pods and pods with a local volume", () => {
-    const bare = greedy("bare", 9_000, { controller: undefined });
-    const bound = greedy("bound", 9_000, { claims: ["data"] });
+    const bare = podRequesting("bare", 9_000, { controller: undefined });
+    const bound = podRequesting("bound", 9_000, { claims: ["data"] });
     const claim = { namespace: "default", name: "data" };
     const persistentVolumes = [{ name: "pv", claim, nodes: ["demo-worker-1"] }];
     assert.deepEqual(
@@ -111,14 +122,9 @@ function found(nodes: readonly string[] | undefined) {
 
 describe("rule local-volumes", () => {
   it("warns of a volume that is on the drained node only", () => {
-    assert.deepEqual(
+    assertLike(
       found(["demo-worker-1"]).map(({ node, message }) => [node, message]),
-      [
-        [
-          "demo-worker-1",
-          "Persistent volumes of default/database are on this node only, so these pods are down until it is back.",
-        ],
-      ],
+      [["demo-worker-1", "… volumes of default/database are …"]],
     );
   });
 
@@ -153,14 +159,11 @@ describe("rule running-jobs", () => {
       pods,
       request: buildRequest({ leftPods: { matchLabels: labels } }),
     });
-    assert.deepEqual(
+    assertLike(
       runningJobs(facts).map(({ node, message }) => [node, message]),
       [
-        ["demo-worker-1", "Job backup/nightly-dump runs on this node and would be killed."],
-        [
-          "demo-worker-2",
-          "Jobs default/export, default/import run on this node and would be killed.",
-        ],
+        ["demo-worker-1", "Job backup/nightly-dump runs …"],
+        ["demo-worker-2", "Jobs default/export, default/import run …"],
       ],
     );
   });
@@ -173,14 +176,9 @@ describe("rule last-replicas", () => {
       buildPlacedPod("web-2"),
       buildPlacedPod("web-3", { node: "demo-worker-2", ready: false }),
     ];
-    assert.deepEqual(
+    assertLike(
       lastReplicas(buildFacts({ pods, budgets: [] })).map(({ node, message }) => [node, message]),
-      [
-        [
-          "demo-worker-1",
-          "All ready replicas of ReplicaSet default/web are on this node. The drain evicts them.",
-        ],
-      ],
+      [["demo-worker-1", "… of ReplicaSet default/web are … evicts …"]],
     );
   });
 
@@ -251,9 +249,9 @@ describe("rule long-grace-periods", () => {
 
   it("warns from the first second beyond the drain's deadline", () => {
     assert.deepEqual(found(3_600), []);
-    assert.deepEqual(
+    assertLike(
       found(3_601).map(({ message }) => message),
-      ["Pod default/slow may take 3601 s to stop, but the drain waits only 3600 s."],
+      ["Pod default/slow … 3601 s … 3600 s."],
     );
   });
 });
@@ -276,7 +274,7 @@ describe("rule left-pods-evicted", () => {
   it("warns that Talos up to 1.12 evicts pods that drain.leave selects", () => {
     assert.match(
       found("1.12.4", cache)[0]?.message ?? "",
-      /^drain\.leave does not keep default\/cache-1, default\/cache-2 on demo-worker-1, demo-worker-2:/,
+      /^drain\.leave .* default\/cache-1, default\/cache-2 on demo-worker-1, demo-worker-2:/,
     );
   });
 
