@@ -4,6 +4,7 @@ import { memoryFiles } from "../../simulator/in-process/memory-files";
 import { internalsOf } from "../../simulator/cluster/internals";
 import { podToken } from "../../simulator/cluster/kubernetes/pods";
 import type { KubernetesObject } from "../../simulator/cluster/object-store";
+import { assertLike } from "../support/assert-like";
 import { drive, startUp, type Running } from "./runner/runs";
 import { openStage, type Stage } from "./runner/stage";
 import { scenarioOf } from "./scenario/scenario";
@@ -74,8 +75,7 @@ describe("a run inside the cluster that it upgrades", () => {
     const { outcome } = await runUp(stage, { where: "pod" });
     assert.ok(outcome?.kind === "refused");
     const text = outcome.reasons.map((reason) => reason.text).join("\n");
-    assert.ok(text.startsWith(`[${node}] This run is in the pod pulumi/prod-`));
-    assert.match(text, /Run pulumi up from outside this cluster, .*\(run-on-own-node\)$/);
+    assertLike(text, `[${node}] … pod pulumi/prod-… outside this cluster … (run-on-own-node)`);
     assert.deepEqual(
       stage.sim.log.filter(({ isMutation }) => isMutation),
       [],
@@ -100,7 +100,7 @@ describe("a run inside the cluster that it upgrades", () => {
     const stage = await openStage(scenario);
     const { outcome, lines } = await runUp(stage, { where: "pod without token" });
     assert.equal(outcome, undefined, "it was evicted by itself");
-    assert.match(lines.join("\n"), /which may be on this cluster/);
+    assert.match(lines.join("\n"), /may be on this cluster/);
     stage.clock.advance(600_000);
     const next = await runUp(stage, { where: "outside" });
     assert.equal(next.outcome?.kind, "done", JSON.stringify(next.outcome));

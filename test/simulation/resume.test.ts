@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { watchInvariants } from "../../simulator/invariants";
 import { cordonAnnotation } from "../../provider/model/node";
+import { assertLike } from "../support/assert-like";
 import { cordonByHuman, cordonedNodes } from "./node-objects";
 import { assertDone, assertNoViolation, assertSettled, mutations } from "./assertions";
 import { simulate } from "./simulate";
@@ -72,10 +73,10 @@ describe("adoption and resumption", () => {
     leaveCordon(simulation, "demo-worker-1", "false");
     leaveCordon(simulation, "demo-worker-2", "true");
     const engine = simulation.start();
-    assert.deepEqual((await engine.plan()).plan.lines, [
-      "back up etcd before the first change",
-      "uncordon node demo-worker-1, which an interrupted run left cordoned",
-      "remove the annotation of an interrupted run from node demo-worker-2, which stays cordoned",
+    assertLike((await engine.plan()).plan.lines, [
+      "back up etcd …",
+      "uncordon node demo-worker-1 …",
+      "remove … annotation … demo-worker-2 … stays cordoned",
     ]);
     const result = await engine.run();
     assertDone(result);

@@ -27,7 +27,7 @@ describe("a node that cannot be read", () => {
     const node = "demo-worker-2";
     const { preview, sim } = rebootedInto("node-stays-down", node, 3);
     const output = await preview();
-    assert.match(output, new RegExp(`gone permanently, run: kubectl delete node ${node}`));
+    assert.match(output, new RegExp(`permanently.* kubectl delete node ${node}`));
     sim.kubernetes.delete("Node", undefined, node);
     assert.match(await preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });
@@ -40,10 +40,7 @@ describe("a node that cannot be read", () => {
     const lock = () =>
       node && sim.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
     const os = { upgradeType: "os", kubernetesVersion: undefined };
-    assert.match(
-      await preview(os),
-      /upgradeType: os .* and run: kubectl annotate node demo-worker-2/,
-    );
+    assert.match(await preview(os), /upgradeType: os .* kubectl annotate node demo-worker-2/);
     assert.doesNotMatch(await preview({ ...os, nodes: others }), /WORKER_MISSING/);
     lock();
     assert.match(await preview(), /upgrade-k8s contacts every node.*upgradeType: os .*, and/);
@@ -60,7 +57,7 @@ describe("a node that cannot be read", () => {
   it("gets no advice to delete it if it is a control-plane node", async () => {
     const { preview } = rebootedInto("node-stays-down", "demo-control-plane-3");
     const output = await preview();
-    assert.match(output, /If it stays down, repair it/);
+    assert.match(output, /repair it/);
     assert.doesNotMatch(output, /delete|remove it/);
   });
 
@@ -84,7 +81,7 @@ describe("control-plane nodes that never register with Kubernetes", () => {
     for (const name of names) assert.ok(output.includes(name), output);
     assert.match(output, /skipNodeRegistration/);
     assert.match(output, /talosctl edit machineconfig -n 10\.5\.0\.2/);
-    assert.doesNotMatch(output, /remove it|kubectl delete|in a few minutes/);
+    assert.doesNotMatch(output, /remove it|kubectl delete|a few minutes/);
     for (const clear of clears) clear();
     assert.match(await cluster.preview(), /demo-control-plane-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });

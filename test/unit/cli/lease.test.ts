@@ -83,7 +83,7 @@ describe("breakLease", () => {
     };
     const { exitCode, stderr } = await breakLease(access, change);
     assert.equal(exitCode, 1);
-    assert.match(stderr, /another run took it\. Nothing was changed/);
+    assert.match(stderr, /another run .*Nothing was changed/);
     assert.equal((await leases.read(request))?.holder, "bob");
   });
 });

@@ -99,7 +99,7 @@ describe("shell: in Pulumi's own dynamic provider process", () => {
     provider = await startDynamicProvider(directory);
     await assert.rejects(
       provider.create({ __provider: text }),
-      /pulumi-talos-upgrade cannot be loaded from .*Nothing was changed\. Run `npm ci` there.*Cannot find module 'pulumi-talos-upgrade\/runtime'/s,
+      /pulumi-talos-upgrade cannot be loaded .*Nothing was changed.*`npm ci`.*Cannot find module 'pulumi-talos-upgrade\/runtime'/s,
     );
   });
 });

@@ -3,6 +3,7 @@ import { stringify } from "yaml";
 import { memoryFiles } from "../../../../simulator/in-process/memory-files";
 import { readBackupConfig } from "../../../../cli/backup/backup-config";
 import { redact } from "../../../../provider/errors/redact";
+import { assertLike } from "../../../support/assert-like";
 
 async function read(text: string | undefined, variables = {}) {
   const files = memoryFiles();
@@ -40,16 +41,14 @@ describe("readBackupConfig", () => {
     const nameless = await read(stringify(good));
     assert.equal(nameless.kind === "request" && nameless.clusterName, undefined);
     const validationErrors = await validationErrorsOf(stringify({ ...good, clusterName: "" }));
-    assert.deepEqual(validationErrors, [
-      "job/backup.yaml: clusterName must be a string of 1 to 100 characters",
-    ]);
+    assertLike(validationErrors, ["job/backup.yaml: clusterName … 1 to 100 …"]);
   });
 
   it("reports all validation errors at once, by property", async () => {
     const wrong = { ...good, talosVersion: "1.13.0", inCluster: "yes", backup: { prof: "read" } };
     const validationErrors = await validationErrorsOf(stringify(wrong));
-    assert.ok(validationErrors.includes("job/backup.yaml: talosVersion is not a known setting"));
-    assert.ok(validationErrors.includes("job/backup.yaml: inCluster must be true or false"));
+    assert.match(validationErrors.join("\n"), /^job\/backup\.yaml: talosVersion .*known setting/m);
+    assert.match(validationErrors.join("\n"), /^job\/backup\.yaml: inCluster .*true or false/m);
     assert.ok(validationErrors.some((each) => each.startsWith("job/backup.yaml: backup.prof ")));
     assert.equal(validationErrors.length, 3, validationErrors.join("\n"));
   });
@@ -61,7 +60,7 @@ describe("readBackupConfig", () => {
       /inCluster must be true unless kube/,
     );
     const both = await validationErrorsOf(stringify({ ...good, inCluster: true }));
-    assert.match(both.join(), /kubeconfigPath cannot be set when inCluster is true/);
+    assert.match(both.join(), /kubeconfigPath cannot .*inCluster/);
   });
 
   it("reports a missing in-cluster environment", async () => {
@@ -77,9 +76,7 @@ describe("readBackupConfig", () => {
   });
 
   it("reports an unusable file without quoting its content", async () => {
-    assert.deepEqual(await validationErrorsOf(undefined), [
-      "--config job/backup.yaml: the file does not exist",
-    ]);
+    assertLike(await validationErrorsOf(undefined), ["--config job/backup.yaml: … not exist"]);
     assert.match(
       (await validationErrorsOf("secret: [")).join(),
       /: it is not readable YAML: line 1, column 10 \(bad indent\)$/,

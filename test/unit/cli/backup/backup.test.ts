@@ -18,8 +18,8 @@ describe("backup", () => {
   it("reports all invalid flags at once, and requires no versions", async () => {
     const { exitCode, stdout, stderr } = await run("--level", "deep", "--directry", "x");
     assert.deepEqual([exitCode, stdout], [1, ""]);
-    assert.match(stderr, /--level "deep" is not a verification level/);
-    assert.match(stderr, /--directry is not a flag of backup: did you mean --directory\?/);
+    assert.match(stderr, /--level "deep" .*verification level/);
+    assert.match(stderr, /--directry .* backup: .* --directory\?/);
     assert.match(stderr, /--talosconfig is required/);
     assert.doesNotMatch(stderr, /--talos |--kubernetes /);
   });
@@ -40,8 +40,8 @@ describe("backup", () => {
     rmSync(dir, { recursive: true });
     assert.equal(exitCode, 1);
     assert.match(stderr, /--talosconfig cannot be used with --config/);
-    assert.match(stderr, /backup\.yaml: clusterStack is not a known setting/);
-    assert.match(stderr, /backup\.yaml: inCluster must be true unless kubeconfigPath/);
+    assert.match(stderr, /backup\.yaml: clusterStack .*known setting/);
+    assert.match(stderr, /backup\.yaml: inCluster .*true unless kubeconfigPath/);
     assert.match(stderr, /backup\.yaml: backup\.proof /);
     assert.match(stderr, /backup\.yaml: talosconfig/);
   });

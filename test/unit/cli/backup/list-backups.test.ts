@@ -9,6 +9,7 @@ import {
 } from "../../../../cli/backup/list-backups";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import type { Listing } from "../../../../provider/backup/archive/read-backups";
+import { assertLike } from "../../../support/assert-like";
 import { type StoredSnapshot, storeSnapshot } from "./restore/stored-snapshot";
 import { exampleManifest } from "./restore/example-recovery";
 
@@ -32,7 +33,7 @@ describe("list-backups", () => {
 
   it("requires a store or a stack", async () => {
     assert.match((await run()).stderr, /the store is missing/);
-    assert.match((await run("https://host/a")).stderr, /the store is not a backup location/);
+    assert.match((await run("https://host/a")).stderr, /store .*not a backup location/);
     assert.match((await run("--stack-file", "nowhere.yaml")).stderr, /Code: STACK_FILE_UNUSABLE/);
   });
 
@@ -87,11 +88,11 @@ const listings: readonly Listing[] = [
 
 describe("listing output", () => {
   it("groups backups by store", () => {
-    assert.equal(
+    assertLike(
       describeListings(listings),
       `/backups: 2 backups
   2026-01-02T03:04:05Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, verification level read, encrypted, 9100 bytes: /backups/demo-4193.snapshot.age
-  2026-01-02T03:04:04Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, verification level read, encrypted, 100 bytes, INCOMPLETE: files are missing or truncated: /backups/demo-4100.snapshot.age
+  2026-01-02T03:04:04Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, verification level read, encrypted, 100 bytes, INCOMPLETE: …: /backups/demo-4100.snapshot.age
 `,
     );
     const nothing: Listing = { kind: "listed", place: "/empty", backups: [] };

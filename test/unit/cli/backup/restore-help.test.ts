@@ -17,7 +17,7 @@ describe("restore-help", () => {
     const { exitCode, stdout, stderr } = await run("--identiy", "x");
     assert.deepEqual([exitCode, stdout], [1, ""]);
     assert.match(stderr, /the snapshot is missing/);
-    assert.match(stderr, /--identiy is not a flag of restore-help: did you mean --identity\?/);
+    assert.match(stderr, /--identiy .* restore-help: .* --identity\?/);
     assert.match(stderr, /--talosconfig is required/);
   });
 

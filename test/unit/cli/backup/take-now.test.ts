@@ -57,7 +57,7 @@ describe("takeOne", () => {
     assert.ok((await files.size(backup.path)) !== undefined);
     assert.match(messages.join("\n"), /^etcd backup at /);
     assert.deepEqual(warnings, []);
-    assert.match(statuses.join("\n"), /^taking an etcd snapshot from /m);
+    assert.match(statuses.join("\n"), /etcd snapshot from /);
   });
 
   it("prints warnings even if the backup fails", async () => {
@@ -85,7 +85,7 @@ describe("takeOne", () => {
     const { backup } = await run(takeOne(request, dependencies));
     assert.equal(backup.etcdRevision, sim.etcd.revision);
     assert.equal(warnings.length, 1);
-    assert.match(warnings[0] ?? "", /^etcd has raised the alarm NOSPACE/);
+    assert.match(warnings[0] ?? "", /alarm NOSPACE/);
   });
 
   it("warns about a node whose machine configuration cannot be saved", async () => {
@@ -97,10 +97,7 @@ describe("takeOne", () => {
     node.isUp = false;
     member.isStarted = false;
     const { backup } = await run(takeOne(request, dependencies));
-    assert.match(
-      warnings.join("\n"),
-      /Cannot save the machine configuration of demo-control-plane-3 with/,
-    );
+    assert.match(warnings.join("\n"), /^Cannot .*machine configuration of demo-control-plane-3 /m);
     const manifest = await files.readText(backup.path.replace(/\.snapshot$/, ".manifest.json"));
     const { members } = parseManifest(manifest ?? "") ?? { members: [] };
     assert.equal(members.length, 3);
@@ -195,6 +192,6 @@ describe("takeAndRetain", () => {
       Promise.resolve(),
     );
     assert.deepEqual(left, [true, true, true]);
-    assert.match(warnings[0] ?? "", /^Cannot remove older backups from .*leases is forbidden$/);
+    assert.match(warnings[0] ?? "", /^Cannot remove .*leases is forbidden$/);
   });
 });

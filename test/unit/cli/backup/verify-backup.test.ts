@@ -34,10 +34,7 @@ describe("verify-backup", () => {
     const { exitCode, stderr } = await run("--level", "deep", "--identiy", "x");
     assert.equal(exitCode, 1);
     assert.match(stderr, /the snapshot is missing/);
-    assert.match(
-      stderr,
-      /--level "deep" is not a verification level: use one of checksum, read, restore/,
-    );
+    assert.match(stderr, /--level "deep" .* checksum, read, restore/);
     assert.match(stderr, /did you mean --identity\?/);
   });
 

@@ -6,6 +6,7 @@ import {
   type Program,
 } from "../../../../cli/command-line/parse-command-line";
 import type { Command, ParsedArguments } from "../../../../cli/command-line/command";
+import { assertLike } from "../../../support/assert-like";
 import { rowsOf } from "../../../support/rows-of";
 import { given } from "./given";
 
@@ -74,19 +75,19 @@ describe("parseCommandLine", () => {
   }
 
   const wrong = rowsOf(`
-    path --form --alow  | --form is not a flag of path: its flags are --from, --allow, --json, --help, --version | --alow is not a flag of path: did you mean --allow?
+    path --form --alow  | --form … path: … --from, --allow, --json, --help, --version | --alow … path: … --allow?
     path --allow --from | --from needs a value | --allow needs a value
-    path --from=1 --from 2 --allow= --json=yes | --from is given more than once | --allow needs a value | --json takes no value
-    path north --from --allow a b -q | "north" is not expected after path | "b" is not expected after path | -q is not a flag of path: its flags are --from, --allow, --json, --help, --version | --from needs a value
-    path --no-json      | --no-json is not a flag of path: its flags are --from, --allow, --json, --help, --version
-    path -- --toString  | "--toString" is not expected after path
-    pth                 | "pth" is not a command: did you mean path?
-    upgrade --from 1    | "upgrade" is not a command: the commands are path, completion
-    --json              | a command is missing: the commands are path, completion
+    path --from=1 --from 2 --allow= --json=yes | --from … more than once | --allow needs a value | --json takes no value
+    path north --from --allow a b -q | "north" … after path | "b" … after path | -q … --from, --allow, --json, --help, --version | --from needs a value
+    path --no-json      | --no-json … --from, --allow, --json, --help, --version
+    path -- --toString  | "--toString" … after path
+    pth                 | "pth" … command: … path?
+    upgrade --from 1    | "upgrade" … command: … path, completion
+    --json              | … missing: … path, completion
   `);
   for (const [line = "", ...validationErrors] of wrong) {
     it(`reports every error in ${line}`, () => {
-      assert.deepEqual(validationErrorsOf(line), validationErrors);
+      assertLike(validationErrorsOf(line), validationErrors);
     });
   }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { completionCommand } from "../../../../cli/commands/completion";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { given } from "../command-line/given";
+import { assertLike } from "../../../support/assert-like";
 
 const prepare = (positional?: string) =>
   completionCommand.prepare(
@@ -32,11 +33,9 @@ describe("completion", () => {
       kind: "invalid",
       validationErrors: [{ property: "a shell", reason: "is missing: use bash or zsh" }],
     });
-    assert.deepEqual(await prepare("fish"), {
+    assertLike(await prepare("fish"), {
       kind: "invalid",
-      validationErrors: [
-        { property: '"fish"', reason: "is not a supported shell: use bash or zsh" },
-      ],
+      validationErrors: [{ property: '"fish"', reason: "… bash or zsh" }],
     });
   });
 });

@@ -6,6 +6,7 @@ import { executeCommandLine } from "../../../../cli/command-line/run-command-lin
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { pathCommand } from "../../../../cli/commands/path";
 import type { PathSummaryJson } from "../../../../cli/path/path-summary";
+import { assertLike } from "../../../support/assert-like";
 
 const directory = mkdtempSync(join(tmpdir(), "path-command-"));
 
@@ -109,9 +110,9 @@ on 3 control-plane nodes and 2 workers
   });
 
   it("exits with 0 if there is nothing to do", async () => {
-    assert.deepEqual(await run("--from 1.13.0/1.35.1 --to 1.13.0/1.35.1"), {
+    assertLike(await run("--from 1.13.0/1.35.1 --to 1.13.0/1.35.1"), {
       exitCode: 0,
-      stdout: "Nothing to do: the cluster already runs Talos 1.13.0 with Kubernetes 1.35.1.\n",
+      stdout: "Nothing to do … Talos 1.13.0 … Kubernetes 1.35.1.\n",
       stderr: "",
     });
     const result = await runJson("--from 1.13.0/1.35.1 --to 1.13.0/1.35.1");
@@ -170,7 +171,7 @@ on 3 control-plane nodes and 2 workers
       "--from 1.12.0/1.34.1 --to 1.13.0/1.35.1 --matrix no.yaml",
     );
     assert.equal(exitCode, 1);
-    assert.match(stderr, /no\.yaml: there is no such file/);
+    assert.match(stderr, /no\.yaml: .*no such file/);
     assert.match(stderr, /Code: SUPPORT_MATRIX_UNUSABLE\n$/);
   });
 

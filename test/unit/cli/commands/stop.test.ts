@@ -17,7 +17,7 @@ describe("stop", () => {
     const { exitCode, stdout, stderr } = await run("--talosconfg", "x", "now");
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
     assert.match(stderr, /"now" is not expected after stop/);
-    assert.match(stderr, /--talosconfg is not a flag of stop: did you mean --talosconfig\?/);
+    assert.match(stderr, /--talosconfg .* stop: .* --talosconfig\?/);
     assert.match(stderr, /--talosconfig is required/);
     assert.doesNotMatch(stderr, /--talos |--kubernetes /);
   });

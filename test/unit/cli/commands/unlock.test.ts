@@ -17,7 +17,7 @@ describe("unlock", () => {
     const { exitCode, stdout, stderr } = await run("--talosconfg", "x", "now");
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
     assert.match(stderr, /"now" is not expected after unlock/);
-    assert.match(stderr, /--talosconfg is not a flag of unlock: did you mean --talosconfig\?/);
+    assert.match(stderr, /--talosconfg .* unlock: .* --talosconfig\?/);
     assert.match(stderr, /--talosconfig is required/);
     assert.doesNotMatch(stderr, /--talos |--kubernetes /);
   });

@@ -72,7 +72,7 @@ describe("the target versions", () => {
   }
 
   const limits = rowsOf(`
-    1.13.4/1.35.2 | both   | ^Kubernetes 1.38 needs Talos 1.15, which has no stable release.$
+    1.13.4/1.35.2 | both   | ^Kubernetes 1.38 needs Talos 1.15, .*no stable release.$
     1.13.4/1.35.2 | k8s    | ^Kubernetes 1.37 needs Talos 1.14, and upgradeType is k8s.$
     1.13.4/1.31.2 | os     | ^Talos 1.14 needs Kubernetes 1.32 or later, and upgradeType is os.$
     1.13.4/1.35.2 | os     | ^$

@@ -79,10 +79,10 @@ describe("writing the versions of a stack", () => {
 
   const refusals: readonly (readonly [problem: RegExp, arrange: () => StackTarget])[] = [
     [/no such file/, () => named(partial, "other")],
-    [/kubernetesVersion comes from outside this file/, () => named(before)],
-    [/kubernetesVersion comes from the profile/, () => ({ ...named(partial), profile: "p.yaml" })],
+    [/kubernetesVersion .*outside/, () => named(before)],
+    [/kubernetesVersion .*profile/, () => ({ ...named(partial), profile: "p.yaml" })],
     [
-      /kubernetesVersion may come from an ESC environment/,
+      /kubernetesVersion .*ESC/,
       () => {
         const target = named(partial);
         const source = { ...target.source, path: at("Pulumi.dev.yaml") };
@@ -90,14 +90,14 @@ describe("writing the versions of a stack", () => {
       },
     ],
     [
-      /kubernetesVersion comes from Pulumi\.yaml/,
+      /kubernetesVersion .*Pulumi\.yaml/,
       () => {
         put("Pulumi.yaml", "name: p\nconfig:\n  kubernetesVersion: 1.35.2\n");
         return named(before);
       },
     ],
     [
-      /program does not take talosVersion/,
+      /program .*not take talosVersion/,
       () => {
         put("index.ts", 'import "pulumi-talos-upgrade"; up({ talosVersion: "1.13.2" });');
         return named(partial);

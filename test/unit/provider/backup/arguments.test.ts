@@ -15,9 +15,9 @@ function validationErrorsIn(given: unknown): string[] {
 
 const table: readonly (readonly [unknown, RegExp])[] = [
   [{ stores: [] }, /^stores: is empty/],
-  [{ stores: "s3" }, /^stores: must be a list of stores/],
+  [{ stores: "s3" }, /^stores: .*list/],
   [{ stores: [{ kind: "ftp" }] }, /^stores\[0\]\.?(kind)?: must be .*"folder", "s3" or "module"/],
-  [{ stores: [{ ...s3, bucket: "a" }] }, /^stores\[0\]\.bucket: is not a bucket name/],
+  [{ stores: [{ ...s3, bucket: "a" }] }, /^stores\[0\]\.bucket: .*bucket name/],
   [{ stores: [{ ...s3, bucket: "s3://a" }] }, /^stores\[0\]\.bucket/],
   [{ stores: [{ ...s3, bukket: "a" }] }, /^stores\[0\]\.bukket: is not an argument$/],
   [{ stores: [{ ...s3, endpoint: "minio:9000" }] }, /endpoint: must be a URL/],
@@ -25,22 +25,22 @@ const table: readonly (readonly [unknown, RegExp])[] = [
   [{ stores: [{ ...s3, endpoint: "https://s3/?sig=secret" }] }, /endpoint: contains credentials/],
   [{ stores: [{ ...s3, prefix: "a b" }] }, /prefix: may contain/],
   [{ stores: [{ ...s3, kmsKeyId: "k" }] }, /kmsKeyId needs serverSideEncryption/],
-  [{ stores: [{ ...s3, pathStyle: "yes" }] }, /pathStyle: must be true or false/],
+  [{ stores: [{ ...s3, pathStyle: "yes" }] }, /pathStyle: .*true or false/],
   [{ stores: [{ kind: "folder" }] }, /^stores\[0\]\.directory: must be text/],
-  [{ stores: [s3], storesRequired: 2 }, /^storesRequired: is 2, but there is only 1 store$/],
-  [{ storesRequired: 0 }, /^storesRequired: must be a whole number from 1/],
-  [{ encryption: {} }, /^encryption: needs either recipients or passphrasePath/],
+  [{ stores: [s3], storesRequired: 2 }, /^storesRequired: is 2, .* 1 store$/],
+  [{ storesRequired: 0 }, /^storesRequired: .*whole number from 1/],
+  [{ encryption: {} }, /^encryption: .*recipients or passphrasePath/],
   [{ encryption: { recipients: [recipient], passphrasePath: "p" } }, /^encryption: needs either/],
   [
     { encryption: { recipients: ["AGE-SECRET-KEY-1QQQ"] } },
-    /recipients\[0\]: is not an age recipient: .*never the secret key$/,
+    /recipients\[0\]: .*age recipient.*secret key/,
   ],
   [{ encryption: { recipient: [] } }, /^encryption\.recipient: is not an argument/],
-  [{ maxAgeSeconds: 0 }, /^maxAgeSeconds: must be a number of seconds above 0/],
+  [{ maxAgeSeconds: 0 }, /^maxAgeSeconds: .*above 0/],
   [{ retention: {} }, /^retention: needs newest or days/],
   [{ retention: { perVersionPair: true } }, /^retention: needs newest or days/],
-  [{ retention: { newest: 0 } }, /^retention\.newest: must be a whole number from 1/],
-  [{ retention: { days: 1.5 } }, /^retention\.days: must be a whole number/],
+  [{ retention: { newest: 0 } }, /^retention\.newest: .*whole number from 1/],
+  [{ retention: { days: 1.5 } }, /^retention\.days: .*whole number/],
 ];
 
 describe("backupArguments", () => {

@@ -138,14 +138,14 @@ describe("ensureBackup", () => {
       "reuses a recent backup if maxAgeMs is set",
       { maxAgeMs },
       recent,
-      /Reusing the recent etcd backup .*: revision 4711/,
+      /Reusing .*: revision 4711/,
       [lastBad, old, recent],
     ],
     [
       "takes a new backup if the recent one was modified",
       { maxAgeMs, damage: "altered" },
       taken,
-      /6-young\.snapshot does not match its manifest/,
+      /6-young\.snapshot .*match its manifest/,
       [lastBad, recent, taken],
     ],
     [

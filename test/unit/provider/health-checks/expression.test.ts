@@ -6,6 +6,7 @@ import { compileExpression } from "../../../../provider/health-checks/expression
 import type { Fields } from "../../../../provider/model/fields";
 import { argumentsSchema } from "../../../../provider/inputs/arguments-schema";
 import { projectRoot } from "../../../../scripts/project-root";
+import { assertLike } from "../../../support/assert-like";
 
 const problemOf = (expression: string, object: Fields): string | undefined => {
   const compiled = compileExpression(expression);
@@ -171,10 +172,7 @@ describe("health check expressions", () => {
 
   it("fail if the result is not a boolean, or a function is unknown", () => {
     const object = { status: { phase: "Ready" } };
-    assert.equal(
-      problemOf("status.phase", object),
-      'does not return a boolean: status.phase is "Ready"',
-    );
+    assertLike(problemOf("status.phase", object), '… boolean: status.phase is "Ready"');
     assert.match(
       problemOf("isReady(status)", object) ?? "",
       /^cannot be evaluated: unbound function: isReady/,

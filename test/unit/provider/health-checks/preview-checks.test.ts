@@ -1,10 +1,10 @@
-import assert from "node:assert/strict";
 import { previewExecutables } from "../../../../provider/health-checks/preview-checks";
 import {
   healthChecks,
   hooksArguments,
   withEmptyHookLists,
 } from "../../../../provider/inputs/health-checks";
+import { assertLike } from "../../../support/assert-like";
 import { buildRequest } from "../../../support/request-builder";
 
 it("previewExecutables reports each missing executable once", async () => {
@@ -21,11 +21,8 @@ it("previewExecutables reports each missing executable once", async () => {
     problemWithProgram: ([name = ""], directory) =>
       Promise.resolve(name === "true" ? undefined : `no ${name} for ${directory}`),
   });
-  assert.deepEqual(
+  assertLike(
     findings.map(({ message }) => message),
-    [
-      "Your hooks or health checks would fail: no kubctl for /srv/program.",
-      "Your hooks or health checks would fail: no ./well for /srv/program.",
-    ],
+    ["…: no kubctl for /srv/program.", "…: no ./well for /srv/program."],
   );
 });

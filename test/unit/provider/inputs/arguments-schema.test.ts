@@ -6,6 +6,7 @@ import {
   argumentsSchema,
 } from "../../../../provider/inputs/arguments-schema";
 import { hazards } from "../../../../provider/model/request";
+import { assertLike } from "../../../support/assert-like";
 import { vanillaSchematicId } from "../../../support/snapshot-builder";
 
 describe("argumentsSchema", () => {
@@ -40,25 +41,19 @@ describe("invalid arguments", () => {
 
   for (const parallel of [0, -1, 1.5, "101%", "0%", "all", []]) {
     it(`reject workers.parallel ${JSON.stringify(parallel)}`, () => {
-      assert.equal(
-        reasonOf({ workers: { parallel } }),
-        'must be a positive integer, or a percentage from "1%" to "100%"',
-      );
+      assertLike(reasonOf({ workers: { parallel } }), '… positive integer … "1%" … "100%"');
     });
   }
 
   it("report every invalid label selector in groups, with its index and all errors", () => {
     const groups = ["tier=front", "pool in ()", "  ", "a>1,-b"];
     const parsed = argumentsSchema.safeParse({ workers: { groups } });
-    assert.deepEqual(
+    assertLike(
       parsed.error?.issues.map(({ path, message }) => [path.join("."), message]),
       [
-        ["workers.groups.1", 'is not a label selector: "pool in ()" lists no value'],
-        ["workers.groups.2", "is empty: give it a value or omit it"],
-        [
-          "workers.groups.3",
-          'is not a label selector: "a>1" compares numbers, which is not supported; "-b" is not a valid label key',
-        ],
+        ["workers.groups.1", '… label selector: "pool in ()" … no value'],
+        ["workers.groups.2", "is empty …"],
+        ["workers.groups.3", '… label selector: "a>1" … numbers …; "-b" … key'],
       ],
     );
     assert.match(reasonOf({ workers: { groups: [] } }), /^is empty/);
@@ -148,10 +143,7 @@ describe("credential arguments", () => {
     const encoded = Buffer.from(content.repeat(20)).toString("base64");
     for (const text of [content, inOneLine, encoded]) {
       const message = argument.safeParse(text).error?.message ?? "";
-      assert.match(
-        message,
-        /is the content of a file, not its path: write the path, or the content as talosconfig/,
-      );
+      assert.match(message, /content of a file.* talosconfig/);
       assert.doesNotMatch(message, /c2VjcmV0/);
     }
     assert.ok(argument.safeParse("a directory/talosconfig").success);

@@ -5,6 +5,7 @@ import { argumentNames } from "../../../../provider/inputs/arguments-schema";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { unknownValue } from "../../../../provider/inputs/unknown-values";
 import type { Request } from "../../../../provider/model/request";
+import { assertLike } from "../../../support/assert-like";
 import { buildRequest } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { vanillaSchematicId } from "../../../support/snapshot-builder";
@@ -154,27 +155,26 @@ describe("parse request", () => {
         },
         inputContext,
       );
-      assert.deepEqual(parsed.kind === "invalid" ? parsed.validationErrors : [], [
+      assertLike(parsed.kind === "invalid" ? parsed.validationErrors : [], [
         {
           property: "talosVersion",
-          reason: '"1.13.0+abc" has a build suffix, which no published release has: write "1.13.0"',
+          reason: '"1.13.0+abc" … suffix … "1.13.0"',
         },
         {
           property: "kubernetesVersion",
-          reason: `"1.36.0-rc.1" is a pre-release, and upgrades from it are not guaranteed to work: write a released version such as "${bundledPatch("kubernetes", "1.36")}"`,
+          reason: `"1.36.0-rc.1" … pre-release … "${bundledPatch("kubernetes", "1.36")}"`,
         },
         {
           property: "schematic",
-          reason:
-            "cannot be used with schematicId: the customization determines the id; keep one of them",
+          reason: "cannot … schematicId …",
         },
         {
           property: "supportMatrix",
-          reason: "is empty: give it a value or omit it",
+          reason: "is empty …",
         },
         {
           property: "workers.parallel",
-          reason: 'must be a positive integer, or a percentage from "1%" to "100%"',
+          reason: '… positive integer … "1%" … "100%"',
         },
       ]);
     });

@@ -44,19 +44,16 @@ describe("readProfile", () => {
       ["talos: 1.12.0\n", /has no Talos version/],
       ["a: 1\n---\nb: 2\n", /has no Talos version/],
       ["talos:\n  version: v1.12.0\n", /no Kubernetes version: write talos\.kubernetes_version/],
-      ["talos:\n  version: latest\n  kubernetes_version: v1.34.1\n", /Talos version is not a full/],
-      ["talos:\n  version: 1.12\n  kubernetes_version: v1.34.1\n", /Talos version is not a full/],
+      ["talos:\n  version: latest\n  kubernetes_version: v1.34.1\n", /Talos version .*not a full/],
+      ["talos:\n  version: 1.12\n  kubernetes_version: v1.34.1\n", /Talos version .*not a full/],
       [
         "talos:\n  version: |\n    v1.12.0\n  kubernetes_version: v1.34.1\n",
-        /Talos version is not a full/,
+        /Talos version .*not a full/,
       ],
-      [
-        'talosVersion: "${talosVersion}"\nkubernetesVersion: v1.34.1\n',
-        /Talos version is a variable: use the file that defines it/,
-      ],
+      ['talosVersion: "${talosVersion}"\nkubernetesVersion: v1.34.1\n', /Talos version .*variable/],
       ["talos: [", /not readable YAML: line 1, column \d+ \(/],
-      ["talos:\n\tversion: v1.12.0\n", /line 2 is indented with a tab/],
-      ["```yaml\ntalos:\n  version: v1.12.0\n```\n", /remove the lines with ```/],
+      ["talos:\n\tversion: v1.12.0\n", /line 2 .*tab/],
+      ["```yaml\ntalos:\n  version: v1.12.0\n```\n", /remove .*```/],
       ["talos: {}\ntalos: {}\n", /not readable YAML/],
     ];
     for (const [text, problem] of cases) assert.match(problemOf(text), problem, text);

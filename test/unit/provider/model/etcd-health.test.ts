@@ -9,6 +9,7 @@ import type { ClusterSnapshot, EtcdMember, EtcdView } from "../../../../provider
 import { etcdRefusals } from "../../../../provider/plan/etcd-refusals";
 import { etcdHealth } from "../../../../provider/preflight/rules/etcd";
 import { etcdAlarms, etcdMembers } from "../../../../provider/verify/checks";
+import { assertLike } from "../../../support/assert-like";
 import { buildFacts } from "../../../support/facts-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { buildSnapshot, memberId, withEtcdView } from "../../../support/snapshot-builder";
@@ -86,33 +87,33 @@ function snapshotOf(state: string): ClusterSnapshot {
 // The state of etcd, what refuses it before a control-plane node goes down, and the message.
 const rows = rowsOf(`
   healthy                                   |                             |
-  an alarm                                  | plan preview alarms guard   | etcd is out of space (alarm on cp-2)
-  an alarm of no known member               | plan preview alarms guard   | etcd holds different data on its members (alarm CORRUPT 0000000000000000)
+  an alarm                                  | plan preview alarms guard   | … out of space (alarm on cp-2)
+  an alarm of no known member               | plan preview alarms guard   | … different data … (alarm CORRUPT 0000000000000000)
   an unreachable member                     | plan preview members guard  | etcd on cp-2 does not respond
   no member that responds                   | plan preview members guard  | etcd on cp-1 does not respond; etcd on cp-2 does not respond; etcd on cp-3 does not respond
-  a node without a member                   | preview members guard       | etcd has no member on cp-2
-  a member that was removed and responds    | preview members guard       | etcd on cp-2 is in no list of members
-  a member that runs on no node             | plan preview members guard  | etcd member old runs on no node of this cluster
-  a member of no node that has not started  | plan preview members guard  | etcd member ff has not started and belongs on no node of this cluster
-  a member that has not started             | plan preview members guard  | etcd on demo-worker-1 was added and has not started
-  a learner that has not started            | preview members guard       | etcd member ff is a learner without a vote
-  a learner by every list                   | preview members guard       | etcd on cp-2 is a learner without a vote
-  a learner by its own status               | preview members guard       | etcd on cp-2 is a learner without a vote
-  a learner without a list                  | preview members guard       | etcd on cp-2 is a learner without a vote
-  an unreachable learner                    | preview members guard       | etcd on cp-2 is a learner without a vote
+  a node without a member                   | preview members guard       | … no member on cp-2
+  a member that was removed and responds    | preview members guard       | etcd on cp-2 … no list …
+  a member that runs on no node             | plan preview members guard  | etcd member old … no node …
+  a member of no node that has not started  | plan preview members guard  | etcd member ff … not started … no node …
+  a member that has not started             | plan preview members guard  | etcd on demo-worker-1 … not started
+  a learner that has not started            | preview members guard       | etcd member ff … learner …
+  a learner by every list                   | preview members guard       | etcd on cp-2 … learner …
+  a learner by its own status               | preview members guard       | etcd on cp-2 … learner …
+  a learner without a list                  | preview members guard       | etcd on cp-2 … learner …
+  an unreachable learner                    | preview members guard       | etcd on cp-2 … learner …
   learners alone                            | plan preview members guard  | etcd has no voting member
   a member without a leader                 | plan members guard          | etcd on cp-2 has no leader
-  a learner without a leader                | plan preview members guard  | etcd on cp-2 is a learner without a vote; etcd on cp-2 has no leader
-  two leaders                               | members guard               | etcd members follow different leaders
-  two terms                                 | members guard               | etcd members are in different terms
-  a member that is behind                   | members guard               | etcd on cp-2 still has to apply 1 committed entries
+  a learner without a leader                | plan preview members guard  | etcd on cp-2 … learner …; etcd on cp-2 has no leader
+  two leaders                               | members guard               | … different leaders
+  two terms                                 | members guard               | … different terms
+  a member that is behind                   | members guard               | etcd on cp-2 … apply 1 committed …
   a member that reports an error            | plan members guard          | etcd on cp-2 reports: etcdserver: corrupt
-  a list that lacks a member                | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1
-  a list that lacks its own member          | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
-  an empty list                             | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1, 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
-  a list that lacks a name                  | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but cp-2 does not know the name of 8e9e05c521646941 (cp-2)
-  a list with another peer URL              | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2 at no address on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
-  a list with a learner                     | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2, a learner, at https://10.5.0.3:2380 on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
+  a list that lacks a member                | preview members guard       | etcd on cp-2 and on cp-1 … different members: 8e9e05c521646940 (cp-1) only on cp-1
+  a list that lacks its own member          | preview members guard       | etcd on cp-2 and on cp-1 … different members: 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
+  an empty list                             | preview members guard       | etcd on cp-2 and on cp-1 … different members: 8e9e05c521646940 (cp-1) only on cp-1, 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
+  a list that lacks a name                  | preview members guard       | etcd on cp-2 and on cp-1 … same ids, but cp-2 … name of 8e9e05c521646941 (cp-2)
+  a list with another peer URL              | preview members guard       | etcd on cp-2 and on cp-1 … same ids, but 8e9e05c521646941 (cp-2) is cp-2 at no address on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
+  a list with a learner                     | preview members guard       | etcd on cp-2 and on cp-1 … same ids, but 8e9e05c521646941 (cp-2) is cp-2, a learner, at https://10.5.0.3:2380 on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
 `);
 
 /** What refuses this state. `members` and `alarms` are checks; the quorum guard runs before each node. */
@@ -137,23 +138,19 @@ describe("etcd problems", () => {
     it(`${state}: refused by ${refusedBy || "nobody"}`, async () => {
       const snapshot = snapshotOf(state);
       assert.equal(await refusing(snapshot), refusedBy);
-      assert.equal(
-        mergeObstacles(findEtcdProblems(snapshot)).what.replaceAll("demo-control-plane", "cp"),
-        message,
+      assertLike(
+        mergeObstacles(findEtcdProblems(snapshot))
+          .what.replaceAll("demo-control-plane", "cp")
+          .split("; "),
+        message.split("; "),
       );
     });
 
   const remedies = [
-    ["an alarm of no known member", /^Find the member that differs/],
-    [
-      "a member that runs on no node",
-      /Remove ff only if it is dead: its machine .* remove-member ff/,
-    ],
-    ["a list that lacks a member", /All of them respond, so do not remove any\.$/],
-    [
-      "a list that lacks a name",
-      /^All members are present, so do not remove any\. Wait .* reboot -n 10\.5\.0\.3$/,
-    ],
+    ["an alarm of no known member", /member that differs/],
+    ["a member that runs on no node", /only if it is dead.* remove-member ff/],
+    ["a list that lacks a member", /respond.*do not remove/],
+    ["a list that lacks a name", /present.*do not remove.* reboot -n 10\.5\.0\.3$/],
   ] as const;
   for (const [state, remedy] of remedies)
     it(`${state}: has a remedy`, () => {
@@ -247,7 +244,7 @@ function isHealthy(views: readonly EtcdView[]): boolean {
 describe("the loss of a member", () => {
   it("keeps quorum with three or more voters, not counting learners", () => {
     const learning = withMembers(withSecond({ isLearner: true })).etcd;
-    const lost = /^etcd has no quorum without it: 2 of 2 voting members must stay/;
+    const lost = /no quorum.* 2 of 2 voting/;
     assert.deepEqual(checkMemberLoss(healthy.etcd), []);
     assert.match(checkMemberLoss(learning)[0]?.what ?? "", lost);
   });

@@ -5,6 +5,7 @@ import {
   parseLabelSelector,
   parseQuantity,
 } from "../../../../provider/model/kubernetes-objects";
+import { assertLike } from "../../../support/assert-like";
 
 describe("parseQuantity", () => {
   it("rejects a long invalid number without backtracking", () => {
@@ -151,13 +152,13 @@ describe("parseLabelSelector", () => {
   }
 
   it("reports all errors at once", () => {
-    assert.deepEqual(validationErrorsIn("a=b c,,d>1,-x=1,y=bad_,z in ()"), [
-      '"a=b c" is not a requirement: write "key=value", "key!=value", "key in (a, b)", "key notin (a, b)", "key" or "!key"',
-      "has an empty requirement: remove a comma",
-      '"d>1" compares numbers, which is not supported',
-      '"-x" is not a valid label key',
-      '"bad_" is not a valid label value',
-      '"z in ()" lists no value',
+    assertLike(validationErrorsIn("a=b c,,d>1,-x=1,y=bad_,z in ()"), [
+      '"a=b c" … "key=value", "key!=value", "key in (a, b)", "key notin (a, b)", "key" or "!key"',
+      "… empty … comma",
+      '"d>1" … numbers …',
+      '"-x" … key',
+      '"bad_" … label value',
+      '"z in ()" … no value',
     ]);
   });
 

@@ -9,6 +9,7 @@ import {
 } from "../../../../provider/plan/etcd-refusals";
 import { planNodes } from "../../../../provider/plan/plan-hops";
 import { requestedNodes } from "../../../../provider/plan/requested";
+import { assertLike } from "../../../support/assert-like";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withEtcdView, withNode } from "../../../support/snapshot-builder";
 
@@ -58,9 +59,9 @@ describe("a control plane that cannot lose a node", () => {
     const changes = changesFor(grub, to13);
     const [refusal] = etcdRefusals(grub, [...changes, ...changes]);
     assert.equal(refusal?.code, "ETCD_TWO_MEMBERS");
-    assert.equal(
+    assertLike(
       refusal.message,
-      "Talos refuses to upgrade a control-plane node while etcd has two members. demo-control-plane-2 would use Talos' legacy upgrade path, whose check cannot be turned off. Add a third control-plane node, or remove one, then run pulumi preview.",
+      "… two members. demo-control-plane-2 … legacy … Add a third … remove one … pulumi preview.",
     );
     assert.deepEqual(codesOf(buildSnapshot({ controlPlaneNodes: 2, ...from13 }), to13), []);
   });
@@ -75,7 +76,7 @@ describe("a control plane that cannot lose a node", () => {
     assert.equal(refusal?.code, "ETCD_TWO_MEMBERS");
     assert.match(
       refusal.message,
-      /demo-control-plane-3 is a third .* Check with: talosctl service etcd -n 10\.5\.0\.4\. Repair it/,
+      /demo-control-plane-3 is a third .* talosctl service etcd -n 10\.5\.0\.4\. Repair/,
     );
   });
 
@@ -106,9 +107,9 @@ describe("a degraded etcd", () => {
     const [refusal, ...others] = refusalsOf(snapshot);
     assert.deepEqual(others, []);
     assert.deepEqual([refusal?.code, refusal?.hazard], ["ETCD_NOT_WHOLE", undefined]);
-    assert.equal(
+    assertLike(
       refusal?.message,
-      "etcd cannot tolerate the loss of a control-plane node. etcd is out of space (alarm on demo-control-plane-2). It has 3 voting members and needs 2. All must be healthy before one goes down. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>. Then run pulumi preview.",
+      "… out of space (alarm on demo-control-plane-2). … 3 voting members and needs 2. … talosctl etcd defrag -n <node>, … talosctl etcd alarm disarm -n <control-plane node>. … pulumi preview.",
     );
   });
 

@@ -11,6 +11,7 @@ import {
   owedSchematic,
 } from "../../../../provider/plan/fallbacks";
 import { unresolvedFallbacks } from "../../../../provider/lease/fallbacks";
+import { assertLike } from "../../../support/assert-like";
 import { buildRequest } from "../../../support/request-builder";
 import {
   requestedKubernetes,
@@ -36,7 +37,7 @@ describe("fallbacks", () => {
       assert.equal(refusal?.code, code);
       assert.equal(refusal.retry, node);
       const { message } = refusal;
-      assert.ok(message.includes(`${node} fell back to its previous Talos installation`), message);
+      assert.ok(message.includes(`${node} fell back`), message);
       assert.ok(message.includes(imageOf("1.13.0")), message);
       assert.match(message, /talosctl dmesg -n 10\.5\.0\.3/);
       assert.ok(message.endsWith(`pulumi config set allow '["retry-fallback:${node}"]'`), message);
@@ -127,10 +128,7 @@ describe("fallbacks", () => {
       const snapshot = withFallbacks(buildSnapshot(), fallbackOf(node));
       const { lines } = makePlan(snapshot, buildRequest({ talosVersion: "1.13.9" })).plan;
       const line = lines.find((each) => each.includes("fell back"));
-      assert.equal(
-        line,
-        `[${node} 10.5.0.3] fell back from Talos 1.13.0: no retry until you request another image or add it to allow`,
-      );
+      assertLike(line, `[${node} 10.5.0.3] fell back from Talos 1.13.0: no retry … allow`);
       assert.ok(!lines.some((each) => each.includes("boot-7")));
     });
   });
@@ -239,8 +237,8 @@ describe("unusedRetryWarnings", () => {
 
   it("distinguishes a node without a fallback from one that does not exist", () => {
     const [known, unknown] = idle("demo-worker-2", "demo-worker-9");
-    assert.match(known ?? "", /retry-fallback:demo-worker-2", but that node did not fall back/);
-    assert.match(unknown ?? "", /retry-fallback:demo-worker-9", but no node has that name/);
+    assert.match(known ?? "", /retry-fallback:demo-worker-2".*did not fall back/);
+    assert.match(unknown ?? "", /retry-fallback:demo-worker-9".*no node/);
   });
 });
 

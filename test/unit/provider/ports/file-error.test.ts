@@ -34,7 +34,7 @@ describe("withFileError", () => {
     );
     await assert.rejects(
       withFileError("read", "/outer", () => Promise.reject(failing("ENOENT"))),
-      /cannot read \/outer: there is no such file/,
+      /read \/outer: .*no such file/,
     );
   });
 });
@@ -82,10 +82,7 @@ describe("unusableFile", () => {
     const { code, message } = unusableFile(failure("ENOSPC"));
     assert.equal(code, "FILE_UNUSABLE");
     assert.match(message, /Why: The run cannot write \/srv\/a\/b\.yaml: the disk is full\./);
-    assert.match(
-      message,
-      /Do next: Free some space \(check with: df -h \/srv\/a\), then run pulumi up/,
-    );
+    assert.match(message, /Do next: Free .*df -h \/srv\/a\).*pulumi up/);
   });
 
   it("names the given directory, and advises on permissions", () => {

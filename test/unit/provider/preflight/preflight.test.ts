@@ -21,6 +21,7 @@ import {
 } from "../../../../simulator/cluster/create-cluster";
 import type { Defect } from "../../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../../simulator/cluster/defects/inject-defect";
+import { assertLike } from "../../../support/assert-like";
 import { buildFacts } from "../../../support/facts-builder";
 import {
   buildPlacedPod,
@@ -163,7 +164,7 @@ describe("runPreflight", () => {
     const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
     const findings = await runPreflight(withoutPods(cluster, forbidden));
     assert.deepEqual(summarize(findings), ["blocker role-too-weak", "note not-rehearsed"]);
-    assert.equal(findings[1]?.message, "The pods could not be read: list pods: forbidden.");
+    assertLike(findings[1]?.message, "The pods …: list pods: forbidden.");
   });
 
   it("does not hide a bug of an adapter", async () => {

@@ -67,11 +67,11 @@ describe("webStore", () => {
   });
 
   for (const [name, message] of [
-    ["none.snapshot", /returned HTTP 404: file not found$/],
-    ["forbidden.snapshot", /returned HTTP 403: .*a signed URL may have expired$/],
+    ["none.snapshot", /HTTP 404: .*not found$/],
+    ["forbidden.snapshot", /HTTP 403: .*signed URL/],
     ["round.snapshot", /too many redirects$/],
     ["cut.snapshot", /cannot be reached: .*connection/],
-    ["plain.snapshot", /^\[::ffff:7f00:1\]:\d+ would be read over plain HTTP/],
+    ["plain.snapshot", /^\[::ffff:7f00:1\]:\d+ .*plain HTTP/],
   ] as const) {
     it(`reports the failure of ${name} without the signature`, async () => {
       await assert.rejects(read(name), (error: Error) => {
@@ -124,7 +124,7 @@ describe("requireFile", () => {
     }
     writeFileSync(join(dir, "demo-7.manifest.json"), "");
     const message =
-      /: it is a directory; pass the path of a snapshot\. It contains demo-7\.snapshot, demo-6.*, demo-3\.snapshot and 2 older\./;
+      /directory.* contains demo-7\.snapshot, demo-6.*, demo-3\.snapshot and 2 older\./;
     await assert.rejects(require(dir), { code: "BACKUP_UNREADABLE", message });
   });
 

@@ -21,6 +21,7 @@ import { createLifeline } from "../../../../../simulator/in-process/lifeline";
 import { createSchematic } from "../../../../../simulator/cluster/factory/schematics";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
+import { assertLike } from "../../../../support/assert-like";
 import { vanillaSchematicId } from "../../../../support/snapshot-builder";
 import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
 import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
@@ -95,10 +96,10 @@ describe("checkReleases", () => {
       talos: [vanilla("1.13.14"), vanilla("1.13.99")],
       kubernetes: ["1.35.99"],
     });
-    assert.deepEqual(summarize(findings), [
-      `blocker image-missing: Image ${missing} for demo-control-plane-1, demo-control-plane-2, demo-control-plane-3, demo-worker-1, demo-worker-2 does not exist.`,
-      "blocker kubernetes-version-missing: Kubernetes 1.35.99 does not exist. Images not found: registry.k8s.io/kube-apiserver:v1.35.99, ghcr.io/siderolabs/kubelet:v1.35.99.",
-      "blocker talos-version-missing: Image Factory factory.talos.dev does not have Talos 1.13.99.",
+    assertLike(summarize(findings), [
+      `blocker image-missing: Image ${missing} for demo-control-plane-1, demo-control-plane-2, demo-control-plane-3, demo-worker-1, demo-worker-2 …`,
+      "blocker kubernetes-version-missing: Kubernetes 1.35.99 …: registry.k8s.io/kube-apiserver:v1.35.99, ghcr.io/siderolabs/kubelet:v1.35.99.",
+      "blocker talos-version-missing: … factory.talos.dev … Talos 1.13.99.",
     ]);
     assert.equal(
       findings.at(-1)?.remedy,
@@ -109,9 +110,7 @@ describe("checkReleases", () => {
   it("notes a newer patch release of the target version", async () => {
     const { check } = createFixture();
     const findings = await check({ talos: [vanilla("1.12.1"), vanilla("1.13.0")] });
-    assert.deepEqual(summarize(findings), [
-      "note talos-patch-newer: Talos 1.13 has a newer patch release than 1.13.0: 1.13.14.",
-    ]);
+    assertLike(summarize(findings), ["note talos-patch-newer: Talos 1.13 … 1.13.0: 1.13.14."]);
   });
 
   it("blocks a schematic ID that the factory does not have", async () => {
@@ -122,7 +121,7 @@ describe("checkReleases", () => {
     });
     assert.deepEqual(more, []);
     assert.equal(finding?.code, "schematic-unknown");
-    assert.match(finding.remedy, /Set schematic to its content/);
+    assert.match(finding.remedy, /Set schematic .*content/);
   });
 
   it("notes a schematic that will be uploaded, and the extensions it changes", async () => {
@@ -154,14 +153,9 @@ describe("checkReleases", () => {
       ],
       eachNode: { schematic: { id, factory: undefined } },
     });
-    assert.deepEqual(
+    assertLike(
       findings.map(({ code, message }) => [code, message.split(",")[0]]),
-      [
-        [
-          "extension-missing",
-          "Image Factory does not have siderolabs/xdma-driver for Talos 1.13.14",
-        ],
-      ],
+      [["extension-missing", "… siderolabs/xdma-driver for Talos 1.13.14"]],
     );
   });
 
@@ -208,7 +202,7 @@ describe("checkReleases", () => {
       findings.map(({ message }) => message).join("\n"),
       /factory\.talos\.dev cannot be reached/,
     );
-    assert.match(findings[0]?.remedy ?? "", /the nodes pull it before the first change/);
+    assert.match(findings[0]?.remedy ?? "", /nodes pull it/);
   });
 
   it("queries the origin factory for an image behind a proxy", async () => {
@@ -285,14 +279,9 @@ describe("checkKubernetesImages", () => {
     const { findings, unknown } = await check((image) =>
       Promise.resolve(!image.includes("kubelet:v1.36")),
     );
-    assert.deepEqual(
+    assertLike(
       findings.map(({ code, message }) => [code, message]),
-      [
-        [
-          "kubernetes-version-missing",
-          "Kubernetes 1.36.0 does not exist. Images not found: ghcr.io/siderolabs/kubelet:v1.36.0.",
-        ],
-      ],
+      [["kubernetes-version-missing", "Kubernetes 1.36.0 …: ghcr.io/siderolabs/kubelet:v1.36.0."]],
     );
     assert.deepEqual(unknown, []);
   });

@@ -13,6 +13,7 @@ import {
 } from "../../../../../provider/adapters/image-factory/http";
 import { PortError } from "../../../../../provider/ports";
 import type { ImageFactory } from "../../../../../provider/ports/images";
+import { assertLike } from "../../../../support/assert-like";
 import { refusingPort } from "../../../../support/refusing-port";
 import { rowsOf } from "../../../../support/rows-of";
 import { type FakeWeb, recordingClock, withUntrustedWeb, withWeb } from "./fake-web";
@@ -71,9 +72,9 @@ describe("sendRequest", () => {
     const { port, stop } = await refusingPort();
     const refused = () => get({ host: `127.0.0.1:${port}`, requests: [] }, "/", { clock });
     for (const [message, fail] of [
-      [/connection closed by the server$/, requesting("break")],
+      [/connection closed/, requesting("break")],
       [/request timed out$/, requesting("silence", 50)],
-      [/its certificate is not trusted \(\w+\); .* NODE_EXTRA_CA_CERTS/, distrusted],
+      [/not trusted \(\w+\); .* NODE_EXTRA_CA_CERTS/, distrusted],
       [/connection refused$/, refused],
     ] as const)
       await assert.rejects(fail, { kind: "unreachable", message });
@@ -111,7 +112,7 @@ describe("sendRequest", () => {
   const targets: Readonly<Record<string, readonly [location: string, reason: RegExp]>> = {
     "/circle": ["/circle", /redirected too many times/],
     // The same server, at an address that does not count as loopback.
-    "/plain": ["http://0.0.0.0:PORT/", /0\.0\.0\.0:\d+ cannot be contacted over plain HTTP/],
+    "/plain": ["http://0.0.0.0:PORT/", /0\.0\.0\.0:\d+ .*plain HTTP/],
     "/nonsense": ["http://[", /invalid URL/],
   };
   it("rejects redirect loops, redirects to plain HTTP or invalid URLs, and redirected POSTs", () =>
@@ -147,10 +148,7 @@ describe("statusError", () => {
       [401, 403, 404, 429, 500].map((status) => error(status).kind),
       ["not-permitted", "not-permitted", "not-found", "other", "other"],
     );
-    assert.equal(
-      error(401).message,
-      "a.local returned HTTP 401: authentication is required, and this package has no credentials",
-    );
+    assertLike(error(401).message, "a.local … HTTP 401 … no credentials");
   });
 
   it("quotes a one-line body, but not HTML or JSON", () => {

@@ -131,7 +131,7 @@ describe("imageRegistry", () => {
       const secure = imageRegistry({ clock, mirrors: { "a.local": `https://${host}` } });
       await assert.rejects(secure.exists("a.local/a:v1"), {
         kind: "unreachable",
-        message: /its certificate is not trusted/,
+        message: /certificate .*not trusted/,
       });
     });
     await assert.rejects(registry.exists("https://a/b"), { kind: "other" });

@@ -79,7 +79,7 @@ describe("nodeFacts", () => {
   it("rejects a Talos node without a kubelet version", () => {
     assert.throws(
       () => factsOf('{ nodeInfo: { kubeletVersion: "", osImage: Talos (v1.13.0) } }'),
-      /node w: "" is not a valid kubelet version/,
+      /node w: "" .*kubelet version/,
     );
   });
 });

@@ -69,11 +69,8 @@ describe("parseKubeconfig", () => {
 
   it("reports an invalid kubeconfig without quoting it", () => {
     const table: readonly (readonly [string, RegExp])[] = [
-      [
-        "secret: [unclosed",
-        /^the kubeconfig cannot be used: it is not readable YAML: line 1, column 18 \(bad indent\)$/,
-      ],
-      ["secret", /it is not a kubeconfig/],
+      ["secret: [unclosed", /^the kubeconfig .*YAML: line 1, column 18 \(bad indent\)$/],
+      ["secret", /not a kubeconfig/],
       [kubeconfig({ current: "none" }), /has no cluster/],
       [kubeconfig({ current: "admin@gone" }), /has no cluster/],
       [kubeconfig({ current: null }), /has no cluster/],

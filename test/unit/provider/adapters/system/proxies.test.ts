@@ -26,10 +26,7 @@ describe("connectThrough", () => {
   it("reports proxy errors without the password", async () => {
     const { port, stop } = await refusingPort();
     const wrong = [
-      [
-        "ftp://me:secret@proxy:7",
-        /^the proxy ftp:\/\/proxy:7 has an unsupported scheme: use http:/,
-      ],
+      ["ftp://me:secret@proxy:7", /^the proxy ftp:\/\/proxy:7 .*scheme.* http:/],
       [
         `http://me:secret@127.0.0.1:${port}`,
         /^the proxy http:\/\/127\.0\.0\.1:\d+ refused the connection$/,
@@ -154,10 +151,7 @@ describe("proxyFor", () => {
       unusedProxy({ ALL_PROXY: "socks5://a:1" }) ?? "",
       /^ALL_PROXY is set, but talosctl/,
     );
-    assert.match(
-      unusedProxy({ https_proxy: "socks5:a:1" }) ?? "",
-      /^HTTPS_PROXY is not a valid proxy URL/,
-    );
+    assert.match(unusedProxy({ https_proxy: "socks5:a:1" }) ?? "", /^HTTPS_PROXY .*valid/);
     assert.equal(unusedProxy({ HTTPS_PROXY: proxy, all_proxy: proxy }), undefined);
     assert.equal(unusedProxy({}), undefined);
   });

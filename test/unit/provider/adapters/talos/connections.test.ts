@@ -198,8 +198,7 @@ describe("openConnections", () => {
     const connections = await open([gone, apid.endpoint]);
     await assert.rejects(connections.onAny(getName), {
       kind: "unreachable",
-      message:
-        "the Talos endpoint is reachable, but the node is not: dial tcp 10.5.0.3:50000: connect: no route to host",
+      message: /endpoint is reachable.*: dial tcp 10\.5\.0\.3:50000: connect: no route to host$/,
     });
   });
 

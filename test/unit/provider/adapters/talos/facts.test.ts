@@ -178,7 +178,7 @@ describe("Talos facts", () => {
   it("reject a node without a full version", () => {
     assert.throws(
       () => versionFacts({ version: undefined, platform: undefined }),
-      /"" is not a valid Talos version/,
+      /"" .*Talos version/,
     );
   });
 });

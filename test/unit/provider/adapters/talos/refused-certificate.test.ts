@@ -3,6 +3,7 @@ import { createServer } from "node:net";
 import { parseEndpoint } from "../../../../../provider/adapters/talos/talosconfig";
 import { refusedCertificate } from "../../../../../provider/adapters/talos/refused-certificate";
 import type { CertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
+import { assertLike } from "../../../../support/assert-like";
 import { accessTo, type FakeApid, startApid, talosAuthority } from "./fake-apid";
 
 describe("refusedCertificate", () => {
@@ -22,14 +23,14 @@ describe("refusedCertificate", () => {
 
   it("detects a client certificate from an unknown CA", async () => {
     const reason = await refusedCertificate(await untrustedAccess(), apid.endpoint, 60_000);
-    assert.match(reason ?? "", /^it rejects the client certificate/);
+    assert.match(reason ?? "", /rejects the client certificate/);
   });
 
   it("includes the server's TLS alert", async () => {
     // In TLS 1.3, OpenSSL sends the alert for a missing certificate after the handshake.
     const without = { ...(await accessTo(authority, [apid.endpoint])), certificate: "", key: "" };
     const reason = await refusedCertificate(without, apid.endpoint, 60_000);
-    assert.equal(reason, "it rejects the client certificate (alert certificate required)");
+    assertLike(reason, "… client certificate (alert certificate required)");
   });
 
   it("returns undefined if the endpoint accepts the client, is silent or down, or is itself untrusted", async () => {

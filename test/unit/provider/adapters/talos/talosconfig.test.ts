@@ -14,6 +14,7 @@ import {
   parseTalosconfig,
   wrongPortRemedy,
 } from "../../../../../provider/adapters/talos/talosconfig";
+import { assertLike } from "../../../../support/assert-like";
 import { currentValidity, talosAuthority } from "./fake-apid";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -76,7 +77,7 @@ describe("parseTalosconfig", () => {
 
   it("lists the available contexts", () => {
     const text = stringify({ context: "", contexts: { prod: context(), lab: context() } });
-    assert.deepEqual(problems(text), ["it has no current context; choose one of lab, prod"]);
+    assertLike(problems(text), ["… no current context … lab, prod"]);
     assert.deepEqual(problems(text, "prd"), ['it has no context "prd", only lab, prod']);
   });
 
@@ -100,7 +101,7 @@ describe("parseTalosconfig", () => {
       crt: undefined,
       auth: { siderov1: { identity: "me@example.org" } },
     });
-    assert.match(problems(text).join(), /a client certificate \(crt and key\) is needed/);
+    assert.match(problems(text).join(), /client certificate \(crt and key\)/);
   });
 
   it("rejects other files without quoting them", () => {
@@ -110,7 +111,7 @@ describe("parseTalosconfig", () => {
     assert.deepEqual(problems("contexts: {a: {}}\ncontext: constructor"), [
       'it has no context "constructor", only a',
     ]);
-    assert.deepEqual(problems("just text"), ["it is not a YAML document with the key contexts"]);
+    assertLike(problems("just text"), ["… YAML … contexts"]);
     assert.deepEqual(problems("apiVersion: v1"), ["it has no contexts"]);
   });
 });

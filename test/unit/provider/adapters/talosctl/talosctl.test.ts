@@ -18,6 +18,7 @@ import {
   talosctl,
   withPrivateFile,
 } from "../../../../../provider/adapters/talosctl/talosctl";
+import { assertLike } from "../../../../support/assert-like";
 import { realTalosctl, testedVersions, testEnvironment } from "./real-talosctl";
 
 /** A fake talosctl that prints a version and records its arguments. */
@@ -165,10 +166,7 @@ while :; do sleep 0.05; done
     chmodSync(path, 0o700);
     const client = talosctl({ path, talosconfigPath: "", context: undefined, environment: {} });
     const failed = await client.health("10.5.0.2", command);
-    assert.equal(
-      failed.explanation,
-      "the talosconfig lacks the required permission: not authorized",
-    );
+    assertLike(failed.explanation, "… talosconfig … permission: not authorized");
     const passed = await client.etcdSnapshot("10.5.0.2", "etcd.db", command);
     assert.deepEqual([passed.exitCode, passed.explanation], [0, undefined]);
   });

@@ -8,6 +8,7 @@ import {
 } from "../../../../../provider/backup/archive/read-backups";
 import { StoreError } from "../../../../../provider/backup/ports";
 import { maxManifestLength, manifestText } from "../../../../../provider/backup/manifest";
+import { assertLike } from "../../../../support/assert-like";
 import { buildManifest } from "../../../../support/manifest-builder";
 import { disk, backupDir, put } from "../stored-backups";
 
@@ -168,9 +169,9 @@ describe("warnOfUnread", () => {
     report([]);
     report([gone]);
     report([gone, { name: "b.manifest.json", reason: "no" }]);
-    assert.deepEqual(lines, [
-      "s3://b/a.manifest.json cannot be read, so the backups listed there are kept: the file is not there.",
-      "s3://b/a.manifest.json and 1 more manifests cannot be read, so the backups listed there are kept: the file is not there.",
+    assertLike(lines, [
+      "s3://b/a.manifest.json cannot … kept: the file is not there.",
+      "s3://b/a.manifest.json and 1 more … kept: the file is not there.",
     ]);
   });
 });

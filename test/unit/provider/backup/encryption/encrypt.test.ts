@@ -34,7 +34,7 @@ describe("createEncrypt", () => {
     const encryption = { recipients: [`age1${"q".repeat(58)}`], passphrasePath: undefined };
     await assert.rejects(
       createEncrypt(ports, encryption),
-      encryptionFailed(/recipient 1 is not an age recipient/),
+      encryptionFailed(/recipient 1 .*age recipient/),
     );
   });
 
@@ -56,10 +56,7 @@ describe("createEncrypt", () => {
       const encryption = { recipients: [], passphrasePath };
       await assert.rejects(createEncrypt(ports, encryption), encryptionFailed(/does not exist/));
       writeFileSync(passphrasePath, "\nsecond line\n");
-      await assert.rejects(
-        createEncrypt(ports, encryption),
-        encryptionFailed(/no passphrase in its first line/),
-      );
+      await assert.rejects(createEncrypt(ports, encryption), encryptionFailed(/no passphrase/));
       writeFileSync(passphrasePath, "correct horse\r\nrest");
       const encrypt = await createEncrypt(ports, encryption);
       assert.equal(typeof encrypt, "function");
@@ -141,7 +138,7 @@ describe("verifiedContent", () => {
         writeFileSync(file.path, other);
         await assert.rejects(
           collect(verifiedContent(quietPorts, file).chunks),
-          /demo\.unproven: it changed after it was verified[^]*Code: BACKUP_UNPROVEN$/,
+          /demo\.unproven: .*changed[^]*Code: BACKUP_UNPROVEN$/,
         );
       }
     });

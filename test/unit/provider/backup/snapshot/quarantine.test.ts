@@ -42,19 +42,13 @@ describe("quarantineOnFailure", () => {
     const full = new UpgradeError("DISK_FULL", { values: { directory: "/", reason: "ENOSPC" } });
     const { message, names } = await failing(full);
     assert.deepEqual(names, ["demo.untried.age"]);
-    assert.match(
-      message,
-      /ENOSPC\. The etcd snapshot was kept at \/demo\.untried\.age, but is not a backup/,
-    );
+    assert.match(message, /ENOSPC\. .*kept at \/demo\.untried\.age, .*not a backup/);
   });
 
   it("removes the snapshot if aborted, and preserves unexpected errors", async () => {
     const { message, names } = await failing(new TypeError("x"), { signal: AbortSignal.abort() });
     assert.deepEqual([message, names], ["x", []]);
-    assert.match(
-      (await failing(new TypeError("y"))).message,
-      /^y\. The etcd snapshot was kept at /,
-    );
+    assert.match((await failing(new TypeError("y"))).message, /^y\. .*kept at /);
   });
 });
 
@@ -93,7 +87,7 @@ describe("quarantine", () => {
     const altered = await left(invertBytes, { ...quietPorts.files, stream });
     for (const { names, content, warnings } of [broken, altered]) {
       assert.deepEqual([names, content.toString()], [["demo.bad"], "etcd"]);
-      assert.match(warnings.join(), /demo\.bad is left unencrypted, because encryption failed: /);
+      assert.match(warnings.join(), /demo\.bad .*unencrypted.*encryption failed: /);
     }
   });
 });

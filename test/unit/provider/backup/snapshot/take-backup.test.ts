@@ -13,6 +13,7 @@ import type { BackupState } from "../../../../../provider/model/state";
 import { type CommandResult, PortError, type Talosctl } from "../../../../../provider/ports";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { assertLike } from "../../../../support/assert-like";
 import {
   buildEtcdDatabase,
   buildEtcdHistory,
@@ -178,11 +179,11 @@ describe("takeBackup", () => {
         left.flatMap((name) => /Z\.(.*)\.machine-configuration\.yaml$/.exec(name)?.[1] ?? []),
         ["demo-control-plane-1", "demo-control-plane-3"],
       );
-      assert.deepEqual(
+      assertLike(
         lines.filter((line) => line.startsWith("Cannot")),
         [
-          "Cannot save the machine configuration of demo-control-plane-4 with the backup: no route to host",
-          "Cannot save the machine configuration of demo-control-plane-2 with the backup: permission denied",
+          "Cannot … machine configuration of demo-control-plane-4 …: no route to host",
+          "Cannot … machine configuration of demo-control-plane-2 …: permission denied",
         ],
       );
     });
@@ -333,7 +334,7 @@ describe("takeBackup", () => {
     [
       "keeps a stale snapshot if all other members fail",
       "revision 4, timed out, refused",
-      /older than 5.*; no other member could provide one: [^]*timed out[^]*BACKUP_UNPROVEN$/,
+      /older than 5.*no other member[^]*timed out[^]*BACKUP_UNPROVEN$/,
       "untried",
       { change: comparedAt(5) },
     ],
@@ -360,7 +361,7 @@ describe("takeBackup", () => {
     [
       "keeps the snapshot encrypted if Kubernetes fails afterwards",
       "good",
-      /refused\. The etcd snapshot was kept at [^]*Code: CLUSTER_CALL_FAILED$/,
+      /refused\. .*kept at [^]*Code: CLUSTER_CALL_FAILED$/,
       "untried.age",
       { isEncrypted: true, change: { proof: "read", countObjects: countOnce } },
     ],

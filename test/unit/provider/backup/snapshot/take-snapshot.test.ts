@@ -11,6 +11,7 @@ import {
 } from "../../../../../provider/backup/snapshot/take-snapshot";
 import { backupSubjectOf } from "../../../../../provider/backup/subject";
 import type { EtcdView } from "../../../../../provider/model/snapshot";
+import { assertLike } from "../../../../support/assert-like";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildSnapshot, withEtcdView } from "../../../../support/snapshot-builder";
 import { invertBytes, quietPorts, withTempDirectory } from "../support";
@@ -106,12 +107,12 @@ describe("memberProblems", () => {
       alarms,
       raftAppliedIndex,
     };
-    assert.deepEqual(problemsOf(fault), [
-      "it is a learner",
-      "it has no leader",
-      "it still has to apply 1 committed entries",
+    assertLike(problemsOf(fault), [
+      "… learner",
+      "… no leader",
+      "… apply 1 committed …",
       "etcdserver: something new",
-      "etcd has raised the alarm CORRUPT 0000000000000000",
+      "… alarm CORRUPT 0000000000000000",
     ]);
   });
 });

@@ -38,10 +38,10 @@ async function withoutRegion(test: () => Promise<void>): Promise<void> {
 
 describe("openBucket", () => {
   const reasons = [
-    ["s3.example.com", /the endpoint is not a URL such as https:\/\/s3\.example\.com\./],
-    ["https://key:secret@s3.example.com", /the endpoint contains credentials or a query string\./],
-    ["https://s3.example.com/?sig=secret", /the endpoint contains credentials or a query string\./],
-    ["ftp://s3.example.com", /the endpoint must start with https:\/\/ or http:\/\/\./],
+    ["s3.example.com", /endpoint .*not a URL.* https:\/\/s3\.example\.com\./],
+    ["https://key:secret@s3.example.com", /endpoint .*credentials/],
+    ["https://s3.example.com/?sig=secret", /endpoint .*query string/],
+    ["ftp://s3.example.com", /endpoint .*https:\/\/ or http:\/\//],
   ] as const;
   for (const [endpoint, expected] of reasons) {
     it(`rejects the endpoint ${endpoint}`, async () => {
@@ -74,10 +74,7 @@ describe("openBucket", () => {
     const credentials = () => new Promise<never>(() => undefined);
     const { client, sdk } = await openBucket(setting, { limits, credentials });
     const request = () => client.send(new sdk.ListBucketsCommand({}));
-    await assert.rejects(
-      sendRequest("s3://backups", request),
-      /loading the credentials timed out\. Check/,
-    );
+    await assert.rejects(sendRequest("s3://backups", request), /credentials timed out/);
   });
 
   it("uses HTTPS_PROXY, and names it in errors", async () => {

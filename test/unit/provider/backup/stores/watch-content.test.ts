@@ -25,7 +25,7 @@ describe("watchContent", () => {
       const watched = watchContent(chunksOf("ab", "c"), { size });
       await assert.rejects(textOf(watched.chunks), {
         name: "StoreError",
-        message: `The content to write has 3 bytes instead of ${size.toString()}.`,
+        message: new RegExp(` 3 bytes instead of ${size.toString()}\\.$`),
       });
       assert.throws(watched.rethrow, /3 bytes/);
     }

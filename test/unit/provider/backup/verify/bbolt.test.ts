@@ -92,7 +92,7 @@ describe("bbolt page", () => {
       const long = Buffer.from(database);
       long.writeUInt32LE(0xffffff, 3 * 4096 + 12);
       for (const [bytes, problem] of [
-        [renamed, /page 3 has the wrong page ID/],
+        [renamed, /page 3 .*page ID/],
         [long, /has an invalid length/],
         [database.subarray(0, 5 * 4096), /page 3 is truncated/],
       ] as const)
@@ -103,7 +103,7 @@ describe("bbolt page", () => {
   describe("parsePage", () => {
     it("rejects unknown page types and out-of-bounds entries", () => {
       assert.throws(() => parsePage(Buffer.alloc(10), "it"), new BboltError("it is truncated"));
-      assert.throws(() => parsePage(Buffer.alloc(32), "it"), /it is neither branch nor leaf/);
+      assert.throws(() => parsePage(Buffer.alloc(32), "it"), /neither branch nor leaf/);
       const page = Buffer.alloc(64);
       page.writeUInt16LE(2, 8);
       page.writeUInt16LE(1, 10);

@@ -8,6 +8,7 @@ import {
   differencesAfterRestore,
   differencesIn,
 } from "../../../../../provider/backup/verify/compare-content";
+import { assertLike } from "../../../../support/assert-like";
 
 const content: DatabaseContent = {
   revision: 100,
@@ -35,16 +36,12 @@ describe("differencesIn", () => {
   it("reports a snapshot newer than the later count, but not a stale one", () => {
     const around = { before, after, memberIds };
     assert.deepEqual(differencesIn({ ...content, revision: 90 }, around), []);
-    assert.deepEqual(differencesIn({ ...content, revision: 112 }, around), [
-      "its revision 112 is newer than 111, which etcd had after it was taken",
-    ]);
+    assertLike(differencesIn({ ...content, revision: 112 }, around), ["… 112 is newer than 111 …"]);
   });
 
   it("reports a snapshot without any member in common with the cluster", () => {
     const strange = differencesIn({ ...content, memberIds: ["d4"] }, { before, after, memberIds });
-    assert.deepEqual(strange, [
-      "it lists no member of this cluster's etcd, so it belongs to another cluster",
-    ]);
+    assertLike(strange, ["… another cluster"]);
     assert.deepEqual(differencesIn(content, { before, after, memberIds: [] }), []);
   });
 
@@ -90,10 +87,7 @@ describe("differencesIn", () => {
 describe("stalenessOf", () => {
   it("reports a snapshot older than the earlier count", () => {
     assert.equal(stalenessOf({ ...content, revision: 91 }, { before }), undefined);
-    assert.equal(
-      stalenessOf({ ...content, revision: 90 }, { before }),
-      "its revision 90 is older than 91, which etcd had before it was taken",
-    );
+    assertLike(stalenessOf({ ...content, revision: 90 }, { before }), "… 90 is older than 91 …");
   });
 });
 

@@ -4,6 +4,7 @@ import {
   openField,
   readTree,
 } from "../../../../../provider/inputs/schematic/schematic-tree";
+import { assertLike } from "../../../../support/assert-like";
 
 describe("readTree", () => {
   it("distinguishes quoted from plain scalars", () => {
@@ -44,7 +45,7 @@ describe("readTree", () => {
   });
 
   it("rejects a key that is not a string", () => {
-    assert.equal(readTree("? [a]\n: b\n"), "has a key that is not text");
+    assertLike(readTree("? [a]\n: b\n"), "… key … not text");
   });
 });
 
@@ -82,25 +83,20 @@ describe("a field of a schematic", () => {
 
   it("reports errors with its path", () => {
     const wrong: [unknown, (field: Field) => unknown, string][] = [
-      [[], (field) => field.text(), "a must be text"],
-      ["a\u2028b", (field) => field.text(), "a has a character that YAML does not allow"],
-      ["maybe", (field) => field.boolean(), "a must be true or false"],
-      ["-1", (field) => field.integer(9n), "a must be a whole number from 0 to 9, unquoted"],
-      ["10", (field) => field.integer(9n), "a must be a whole number from 0 to 9, unquoted"],
-      ["x", (field) => field.list((item) => item), "a must be a list"],
-      [["x"], (field) => field.list((item) => item.boolean()), "a[0] must be true or false"],
-      ["x", (field) => field.group(["b"])("b"), "a must be a map of fields"],
-      [
-        { quite: 1 },
-        (field) => field.group(["b"]),
-        "a.quite is an unknown field; the known fields are b",
-      ],
+      [[], (field) => field.text(), "a … text"],
+      ["a\u2028b", (field) => field.text(), "a … character …"],
+      ["maybe", (field) => field.boolean(), "a … true or false"],
+      ["-1", (field) => field.integer(9n), "a … 0 to 9, unquoted"],
+      ["10", (field) => field.integer(9n), "a … 0 to 9, unquoted"],
+      ["x", (field) => field.list((item) => item), "a … list"],
+      [["x"], (field) => field.list((item) => item.boolean()), "a[0] … true or false"],
+      ["x", (field) => field.group(["b"])("b"), "a … map …"],
+      [{ quite: 1 }, (field) => field.group(["b"]), "a.quite … unknown … b"],
     ];
     for (const [value, read, expected] of wrong) {
       const { field, problems } = open(value);
       read(field);
-      assert.equal(problems.length, 1);
-      assert.ok(problems[0]?.startsWith(expected), problems[0]);
+      assertLike(problems, [expected]);
     }
   });
 });

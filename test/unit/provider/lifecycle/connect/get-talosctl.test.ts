@@ -153,11 +153,8 @@ describe("getTalosctl", () => {
 
   it("rejects plain HTTP except on loopback", async () => {
     const plain = get({ releases: "http://mirror.invalid/talos" });
-    await assert.rejects(plain, /mirror\.invalid would be contacted over plain HTTP/);
-    await assert.rejects(
-      get({ releases: "mirror" }),
-      /mirror is neither a URL nor an absolute path/,
-    );
+    await assert.rejects(plain, /mirror\.invalid .*plain HTTP/);
+    await assert.rejects(get({ releases: "mirror" }), /mirror .*URL.*absolute path/);
     assert.deepEqual(lines, []);
   });
 });

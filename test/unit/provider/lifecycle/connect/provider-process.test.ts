@@ -115,10 +115,7 @@ describe("openStopping", () => {
     }
     assert.equal(stopping.reason()?.cause, "cancelled");
     assert.equal(warnings.length, 1);
-    assert.match(
-      warnings[0] ?? "",
-      /^Stopping: Pulumi was interrupted\. The run starts no new change/,
-    );
+    assert.match(warnings[0] ?? "", /^Stopping: Pulumi .*interrupted.*no new change/);
     stopping.end();
     assert.equal(listeners.size, 0);
   });

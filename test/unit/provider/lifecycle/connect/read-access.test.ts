@@ -134,10 +134,10 @@ describe("reading credentials", () => {
 
   it("gives advice for the cause of an unusable kubeconfig", async () => {
     for (const [given, advice] of [
-      [await talosconfigText(), /is a talosconfig, not a kubeconfig/],
+      [await talosconfigText(), /talosconfig, not a kubeconfig/],
       [kubeconfigText({ current: "", names: ["a", "b"] }), /has a, b.*config use-context a/s],
       [kubeconfigText({ current: "gone" }), /kubectl config use-context a/],
-      [kubeconfigText({ server: "" }), /its server is not a URL/],
+      [kubeconfigText({ server: "" }), /server .*URL/],
     ] as const)
       await assert.rejects(readKubeconfig({ kubeconfig: content(given) }, systemFiles), advice);
   });

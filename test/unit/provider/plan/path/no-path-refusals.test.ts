@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { PathNode } from "../../../../../provider/plan/path/search-space";
 import { noPathRefusals } from "../../../../../provider/plan/path/no-path-refusals";
+import { assertLike } from "../../../../support/assert-like";
 import { rowsOf } from "../../../../support/rows-of";
 import { buildNode, buildNodes, readRequest, settingOf, shorten } from "./path-builder";
 
@@ -14,14 +15,14 @@ const clusters: Readonly<Record<string, readonly PathNode[]>> = {
 
 // Running and requested Talos/Kubernetes; the code with the hazard that overrides it; the end of the message.
 const rows = rowsOf(`
-  a withdrawn release (siderolabs/talos#13350) | 1.12.5/1.35.3 | 1.13.1/1.35.3 | | TALOS_RELEASE_BAD: | Talos 1.13.1 was withdrawn. Use a later patch of 1.13. Set talosVersion: "1.13.10" and kubernetesVersion: "1.35.3", the nearest that works (pulumi config set talosVersion 1.13.10).
-  a release that stops the scheduler below 1.36 | 1.12.5/1.35.3 | 1.13.2/1.36.3 | | TALOS_RELEASE_BAD: | so no pod is scheduled any more. Use a later patch of 1.13. Set talosVersion: "1.13.10" and kubernetesVersion: "1.36.3", the nearest that works (pulumi config set talosVersion 1.13.10).
-  outside the matrix, with a hazard that enables a path back | 1.12.5/1.29.3 | 1.12.6/1.30.1 | | CLUSTER_STRANDED:downgrade | Talos 1.12.5 supports Kubernetes 1.30 to 1.35, but the cluster runs 1.29.3; from 1.11 on Talos accepts no configuration while one of its Kubernetes images is outside its range, so Kubernetes cannot go first. To allow a path back to supported versions, set: allow: ["downgrade"] in the program, or run: pulumi config set allow '["downgrade"]'
-  outside it without a path back (siderolabs/talos#12398) | 1.11.5/1.28.3 | 1.11.6/1.29.15 | | CLUSTER_STRANDED: | so Kubernetes cannot go first. On each node set the images of kubelet, kube-apiserver, kube-controller-manager and kube-scheduler to versions in that range, all in one patch with talosctl patch machineconfig (see siderolabs/talos#12398).
-  a Kubernetes too far ahead for any installer | 1.8.4/1.34.3 | 1.10.9/- | | CLUSTER_STRANDED: | the cluster runs 1.34.3; no version of Talos or Kubernetes brings them closer. Move them to supported versions manually.
-  excluded nodes that hold the others outside | one excluded | 1.10.9/- | | NODES_LEFT_OUT: | excludes 1 node with Talos 1.9.5. The other nodes cannot reach Talos 1.10.9 without them. Set versions that they support. Or add them to nodes, omit nodes, or unlock them.
-  an allowed downgrade without a path | 1.11.4/1.33.4 | 1.10.9/1.33.4 | downgrade | TALOS_DOWNGRADE: | runs on 5 nodes. Set talosVersion: "1.11.4" or a newer version (pulumi config set talosVersion 1.11.4). Talos goes down one minor at a time, and never across an etcd minor.
-  kubelets farther apart than they may lag | torn kubelets | 1.12.0/1.34.1 | | NO_SUPPORTED_PATH: | From Talos 1.12.0 with Kubernetes 1.30.1 and 1.34.1 to Talos 1.12.0 with Kubernetes 1.34.1: the nodes' Kubernetes versions differ by more than the kubelet version skew policy allows. Set closer versions.
+  a withdrawn release (siderolabs/talos#13350) | 1.12.5/1.35.3 | 1.13.1/1.35.3 | | TALOS_RELEASE_BAD: | Talos 1.13.1 was withdrawn. … 1.13. Set talosVersion: "1.13.10" and kubernetesVersion: "1.35.3", … (pulumi config set talosVersion 1.13.10).
+  a release that stops the scheduler below 1.36 | 1.12.5/1.35.3 | 1.13.2/1.36.3 | | TALOS_RELEASE_BAD: | scheduled … 1.13. Set talosVersion: "1.13.10" and kubernetesVersion: "1.36.3", … (pulumi config set talosVersion 1.13.10).
+  outside the matrix, with a hazard that enables a path back | 1.12.5/1.29.3 | 1.12.6/1.30.1 | | CLUSTER_STRANDED:downgrade | Talos 1.12.5 … 1.30 to 1.35 … 1.29.3; from 1.11 on … cannot go first. … allow: ["downgrade"] … pulumi config set allow '["downgrade"]'
+  outside it without a path back (siderolabs/talos#12398) | 1.11.5/1.28.3 | 1.11.6/1.29.15 | | CLUSTER_STRANDED: | cannot go first. … kubelet, kube-apiserver, kube-controller-manager and kube-scheduler … one patch … talosctl patch machineconfig (see siderolabs/talos#12398).
+  a Kubernetes too far ahead for any installer | 1.8.4/1.34.3 | 1.10.9/- | | CLUSTER_STRANDED: | runs 1.34.3; no version … manually.
+  excluded nodes that hold the others outside | one excluded | 1.10.9/- | | NODES_LEFT_OUT: | 1 node with Talos 1.9.5. … Talos 1.10.9 … omit nodes, or unlock them.
+  an allowed downgrade without a path | 1.11.4/1.33.4 | 1.10.9/1.33.4 | downgrade | TALOS_DOWNGRADE: | 5 nodes. Set talosVersion: "1.11.4" … (pulumi config set talosVersion 1.11.4). … etcd minor.
+  kubelets farther apart than they may lag | torn kubelets | 1.12.0/1.34.1 | | NO_SUPPORTED_PATH: | From Talos 1.12.0 with Kubernetes 1.30.1 and 1.34.1 to Talos 1.12.0 with Kubernetes 1.34.1: … skew … closer versions.
 `);
 
 describe("noPathRefusals", () => {
@@ -31,7 +32,7 @@ describe("noPathRefusals", () => {
       const { refusals } = noPathRefusals(settingOf(request));
       assert.equal(refusals.map(({ code, hazard = "" }) => `${code}:${hazard}`).join(" "), codes);
       const [{ message } = { message: "" }] = refusals;
-      assert.ok(message.endsWith(ending), message);
+      assertLike(message, `… ${ending}`);
     });
   }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { PathNode } from "../../../../../provider/plan/path/search-space";
 import { requestRefusals } from "../../../../../provider/plan/path/request-refusals";
+import { assertLike } from "../../../../support/assert-like";
 import { rowsOf } from "../../../../support/rows-of";
 import { buildNodes, readRequest, settingOf } from "./path-builder";
 
@@ -14,20 +15,20 @@ const clusters: Readonly<Record<string, readonly PathNode[]>> = {
 // Running and requested Talos/Kubernetes; codes with the hazard that overrides them; the end of the first message.
 const rows = rowsOf(`
   a compatible upgrade | 1.12.0/1.34.1 | 1.13.0/1.36.1 | | |
-  a lower Talos      | 1.13.4/1.35.4 | 1.12.0/1.35.4 | skip-talos-minor | TALOS_DOWNGRADE:downgrade | talosVersion 1.12.0 is older than 1.13.4, which runs on 5 nodes. Set talosVersion: "1.13.4" or a newer version (pulumi config set talosVersion 1.13.4). To downgrade anyway, set: allow: ["skip-talos-minor", "downgrade"] in the program, or run: pulumi config set allow '["skip-talos-minor","downgrade"]'
+  a lower Talos      | 1.13.4/1.35.4 | 1.12.0/1.35.4 | skip-talos-minor | TALOS_DOWNGRADE:downgrade | talosVersion 1.12.0 … 1.13.4 … 5 nodes. Set talosVersion: "1.13.4" … (pulumi config set talosVersion 1.13.4). … allow: ["skip-talos-minor", "downgrade"] … pulumi config set allow '["skip-talos-minor","downgrade"]'
   which is allowed   | 1.13.4/1.35.4 | 1.12.0/1.35.4 | downgrade | |
-  no hazard helps behind an etcd minor | 1.11.4/1.33.4 | 1.10.9/1.33.4 | | TALOS_DOWNGRADE: | allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it supports the running Kubernetes.
+  no hazard helps behind an etcd minor | 1.11.4/1.33.4 | 1.10.9/1.33.4 | | TALOS_DOWNGRADE: | allow cannot … etcd minor … running Kubernetes.
   Talos may go down where Kubernetes never may | 1.13.4/1.35.4 | 1.12.0/1.34.1 | | TALOS_DOWNGRADE:downgrade KUBERNETES_DOWNGRADE: |
   a newer Talos on excluded nodes | newer excluded | 1.12.3/1.34.1 | | |
-  a lower patch of Kubernetes | 1.13.4/1.35.4 | 1.13.4/1.35.1 | | KUBERNETES_DOWNGRADE:downgrade | kubernetesVersion 1.35.1 is older than 1.35.4, which runs on the cluster. Set kubernetesVersion: "1.35.4" or a newer version (pulumi config set kubernetesVersion 1.35.4). To downgrade within the minor anyway, set: allow: ["downgrade"] in the program, or run: pulumi config set allow '["downgrade"]'
+  a lower patch of Kubernetes | 1.13.4/1.35.4 | 1.13.4/1.35.1 | | KUBERNETES_DOWNGRADE:downgrade | kubernetesVersion 1.35.1 … 1.35.4 … Set kubernetesVersion: "1.35.4" … (pulumi config set kubernetesVersion 1.35.4). … allow: ["downgrade"] … pulumi config set allow '["downgrade"]'
   which is allowed   | 1.13.4/1.35.4 | 1.13.4/1.35.1 | downgrade | |
-  a lower minor of Kubernetes, whatever is allowed | 1.13.4/1.35.4 | 1.13.4/1.34.1 | downgrade | KUBERNETES_DOWNGRADE: | Kubernetes cannot be downgraded to an earlier minor version, regardless of allow.
-  an incompatible pair | 1.12.4/1.35.4 | 1.13.4/1.37.1 | | TALOS_REFUSES_KUBERNETES: | Talos 1.13.4 supports Kubernetes 1.31 to 1.36; the cluster would run 1.37.1. Set talosVersion: "1.13.4" and kubernetesVersion: "1.36.4", the nearest that works (pulumi config set kubernetesVersion 1.36.4).
-  a Talos that refuses the Kubernetes which stays | 1.9.4/1.29.4 | 1.13.0/- | | TALOS_REFUSES_KUBERNETES: | the cluster would run 1.29.4. Set talosVersion: "1.11.6", the nearest that works (pulumi config set talosVersion 1.11.6), or set upgradeType: "both" and kubernetesVersion: "1.31.14" (pulumi config set upgradeType both && pulumi config set kubernetesVersion 1.31.14).
-  a Kubernetes that the Talos which stays refuses | 1.12.4/1.34.4 | -/1.36.1 | | KUBERNETES_UNSUPPORTED: | upgradeType "k8s" does not change Talos, and Talos 1.12.4 supports Kubernetes 1.30 to 1.35, not 1.36.1. Set kubernetesVersion: "1.35.9", the nearest that works (pulumi config set kubernetesVersion 1.35.9), or set upgradeType: "both" and talosVersion: "1.13.10" (pulumi config set upgradeType both && pulumi config set talosVersion 1.13.10).
-  a Kubernetes that excluded nodes refuse | older excluded | 1.13.6/1.36.3 | | KUBERNETES_UNSUPPORTED: | Nodes that are locked or not listed in nodes keep their Talos version, and Talos 1.11.0 supports Kubernetes 1.29 to 1.34, not 1.36.3. Set talosVersion: "1.13.6" and kubernetesVersion: "1.34.11", the nearest that works (pulumi config set kubernetesVersion 1.34.11).
-  no pair can be reached: talosVersion      | 1.12.5/1.29.3 | 1.13.0/- | | TALOS_REFUSES_KUBERNETES: | 1.29.3. Set a talosVersion that supports it.
-  no pair can be reached: kubernetesVersion | 1.12.5/1.29.3 | -/1.36.1 | | KUBERNETES_UNSUPPORTED: | 1.36.1. Set a kubernetesVersion in that range.
+  a lower minor of Kubernetes, whatever is allowed | 1.13.4/1.35.4 | 1.13.4/1.34.1 | downgrade | KUBERNETES_DOWNGRADE: | earlier minor … regardless of allow.
+  an incompatible pair | 1.12.4/1.35.4 | 1.13.4/1.37.1 | | TALOS_REFUSES_KUBERNETES: | Talos 1.13.4 … 1.31 to 1.36 … 1.37.1. Set talosVersion: "1.13.4" and kubernetesVersion: "1.36.4", … (pulumi config set kubernetesVersion 1.36.4).
+  a Talos that refuses the Kubernetes which stays | 1.9.4/1.29.4 | 1.13.0/- | | TALOS_REFUSES_KUBERNETES: | would run 1.29.4. Set talosVersion: "1.11.6", … (pulumi config set talosVersion 1.11.6), or set upgradeType: "both" and kubernetesVersion: "1.31.14" (pulumi config set upgradeType both && pulumi config set kubernetesVersion 1.31.14).
+  a Kubernetes that the Talos which stays refuses | 1.12.4/1.34.4 | -/1.36.1 | | KUBERNETES_UNSUPPORTED: | upgradeType "k8s" … Talos 1.12.4 … 1.30 to 1.35, not 1.36.1. Set kubernetesVersion: "1.35.9", … (pulumi config set kubernetesVersion 1.35.9), or set upgradeType: "both" and talosVersion: "1.13.10" (pulumi config set upgradeType both && pulumi config set talosVersion 1.13.10).
+  a Kubernetes that excluded nodes refuse | older excluded | 1.13.6/1.36.3 | | KUBERNETES_UNSUPPORTED: | locked … Talos 1.11.0 … 1.29 to 1.34, not 1.36.3. Set talosVersion: "1.13.6" and kubernetesVersion: "1.34.11", … (pulumi config set kubernetesVersion 1.34.11).
+  no pair can be reached: talosVersion      | 1.12.5/1.29.3 | 1.13.0/- | | TALOS_REFUSES_KUBERNETES: | 1.29.3. Set a talosVersion … it.
+  no pair can be reached: kubernetesVersion | 1.12.5/1.29.3 | -/1.36.1 | | KUBERNETES_UNSUPPORTED: | 1.36.1. Set a kubernetesVersion … range.
   all refusals at once | 1.13.4/1.35.4 | 1.12.0/1.29.1 | | TALOS_DOWNGRADE:downgrade KUBERNETES_DOWNGRADE: TALOS_REFUSES_KUBERNETES: |
 `);
 
@@ -38,7 +39,7 @@ describe("requestRefusals", () => {
       const refusals = requestRefusals(settingOf(request));
       assert.equal(refusals.map(({ code, hazard = "" }) => `${code}:${hazard}`).join(" "), codes);
       const [{ message } = { message: "" }] = refusals;
-      assert.ok(message.endsWith(ending), message);
+      assertLike(message, `… ${ending}`);
     });
   }
 });

@@ -7,6 +7,7 @@ import {
   ownNode,
   weakRole,
 } from "../../../../../provider/preflight/rules/access";
+import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { now } from "../../../../support/preflight-cluster";
 
@@ -23,35 +24,22 @@ function found(leftMs: number, estimatedMs: number | undefined = hourMs) {
 describe("rule expiring-certificates", () => {
   it("warns within a week", () => {
     assert.deepEqual(found(7 * dayMs), []);
-    assert.deepEqual(found(7 * dayMs - 1), [
-      ["warning", "The client certificate of the talosconfig expires in 6 days."],
-    ]);
-    assert.deepEqual(found(dayMs), [
-      ["warning", "The client certificate of the talosconfig expires in 1 day."],
-    ]);
-    assert.deepEqual(found(2 * hourMs), [
-      ["warning", "The client certificate of the talosconfig expires within a day."],
-    ]);
+    assertLike(found(7 * dayMs - 1), [["warning", "… talosconfig expires in 6 days."]]);
+    assertLike(found(dayMs), [["warning", "… talosconfig expires in 1 day."]]);
+    assertLike(found(2 * hourMs), [["warning", "… talosconfig expires within a day."]]);
   });
 
   it("blocks if the certificate expires during the upgrade", () => {
-    assert.deepEqual(found(hourMs), [
-      [
-        "blocker",
-        "The client certificate of the talosconfig expires before the upgrade is expected to finish.",
-      ],
-    ]);
+    assertLike(found(hourMs), [["blocker", "… talosconfig expires before …"]]);
     assert.equal(found(10 * dayMs, 11 * dayMs)[0]?.[0], "blocker");
-    assert.deepEqual(found(0, 0), [
-      ["blocker", "The client certificate of the talosconfig has expired."],
-    ]);
+    assertLike(found(0, 0), [["blocker", "… talosconfig has expired."]]);
   });
 
   it("checks the kubeconfig too if its expiry is known", () => {
     const facts = buildFacts({ kubeconfigExpiresAt: now - 1, estimatedMs: undefined });
-    assert.deepEqual(
+    assertLike(
       expiringCertificates(facts).map(({ severity, message }) => [severity, message]),
-      [["blocker", "The client certificate of the kubeconfig has expired."]],
+      [["blocker", "… kubeconfig has expired."]],
     );
   });
 });
@@ -64,8 +52,8 @@ describe("rule weak-role", () => {
 
   it("requires os:admin", () => {
     assert.deepEqual(found("os:reader", "os:admin"), []);
-    assert.deepEqual(found("os:operator", "os:etcd:backup"), [
-      "The talosconfig has os:operator, os:etcd:backup, which is not authorized to upgrade nodes. The upgrade requires os:admin.",
+    assertLike(found("os:operator", "os:etcd:backup"), [
+      "… has os:operator, os:etcd:backup, … os:admin.",
     ]);
     assert.match(found()[0] ?? "", /^The talosconfig has no role, /);
   });

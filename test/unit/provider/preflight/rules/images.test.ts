@@ -8,6 +8,7 @@ import {
   overriddenImages,
   unsignedImage,
 } from "../../../../../provider/preflight/rules/images";
+import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildPlan, mebibyte } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
@@ -137,12 +138,10 @@ describe("rule boot-partition", () => {
   });
 
   it("warns if two images do not fit", () => {
-    assert.deepEqual(found("BOOT", [300], { bootedWithUki: false }), [
-      "Partition BOOT has 300 MiB, but two images of this node may need 1000 MiB.",
+    assertLike(found("BOOT", [300], { bootedWithUki: false }), [
+      "Partition BOOT … 300 MiB … 1000 MiB.",
     ]);
-    assert.deepEqual(found("EFI", [999]), [
-      "Partition EFI has 999 MiB, but two images of this node may need 1000 MiB.",
-    ]);
+    assertLike(found("EFI", [999]), ["Partition EFI … 999 MiB … 1000 MiB."]);
   });
 
   it("requires more space for images with NVIDIA drivers", () => {

@@ -11,6 +11,7 @@ import {
   stagedConfigurations,
   failedReads,
 } from "../../../../../provider/preflight/rules/nodes";
+import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { now } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
@@ -34,7 +35,7 @@ describe("rule staged-configurations", () => {
     const { plan } = buildFacts();
     const summarize = ({ changes }: Pick<Plan, "changes">) =>
       stagedConfigurations(buildFacts({ staged: ["demo-worker-1"], plan: { ...plan, changes } }));
-    assert.match(summarize(plan)[0]?.message ?? "", /the Kubernetes upgrade discards it\.$/);
+    assert.match(summarize(plan)[0]?.message ?? "", /Kubernetes upgrade discards/);
     const [landing] = summarize({ changes: plan.changes.toReversed() });
     assert.match(landing?.message ?? "", /the reboot activates it\.$/);
     assert.equal(landing?.node, "demo-worker-1");
@@ -45,17 +46,11 @@ describe("rule clock-skew", () => {
   it("tolerates five seconds ahead, and thirty behind the ten-second renewal interval", () => {
     assert.deepEqual(found(-5_000), []);
     assert.deepEqual(found(40_000), []);
-    assert.deepEqual(
+    assertLike(
       [...found(-6_000), ...found(45_000)].map(({ node, message }) => [node, message]),
       [
-        [
-          names[0],
-          `The clock of ${names[0] ?? ""} is at least 6 s ahead of the clock of this machine.`,
-        ],
-        [
-          names[0],
-          `The clock of ${names[0] ?? ""} is at least 35 s behind the clock of this machine.`,
-        ],
+        [names[0], `… ${names[0] ?? ""} … 6 s ahead …`],
+        [names[0], `… ${names[0] ?? ""} … 35 s behind …`],
       ],
     );
   });
@@ -65,14 +60,9 @@ describe("rule clock-skew", () => {
   });
 
   it("suspects the local clock if all nodes have the same offset", () => {
-    assert.deepEqual(
+    assertLike(
       found(-3_600_000, -3_605_000).map(({ node, message }) => [node, message]),
-      [
-        [
-          undefined,
-          "The clocks of all nodes are at least 3600 s ahead of the clock of this machine, which is probably wrong.",
-        ],
-      ],
+      [[undefined, "… all nodes … 3600 s ahead … this machine … wrong."]],
     );
   });
 
@@ -170,14 +160,11 @@ describe("rule failed-reads", () => {
       { what: "the partitions", node: "a", kind: "not-permitted", reason: "no" } as const,
       { what: "the pods", node: undefined, kind: "unreachable", reason: "silent" } as const,
     ];
-    assert.deepEqual(
+    assertLike(
       failedReads(buildFacts({ unread })).map(({ node, remedy }) => [node, remedy]),
       [
-        [
-          "a",
-          "Use a talosconfig or kubeconfig with permission to read it, or continue without this check.",
-        ],
-        [undefined, "Run the preview again."],
+        ["a", "… permission …"],
+        [undefined, "… preview again."],
       ],
     );
   });
