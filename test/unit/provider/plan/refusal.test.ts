@@ -49,7 +49,7 @@ describe("hazards", () => {
   });
 
   it("form one allow value with the allowed hazards and the nodes to retry", () => {
-    assert.equal(
+    assertLike(
       allowLine(["prune-manifests"], ["downgrade"], ["cp-2", "cp-1", "cp-2"]),
       `allow: ["downgrade", "prune-manifests", "retry-fallback:cp-2", "retry-fallback:cp-1"] … pulumi config set allow '["downgrade","prune-manifests","retry-fallback:cp-2","retry-fallback:cp-1"]'`,
     );
