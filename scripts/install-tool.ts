@@ -139,6 +139,10 @@ function buildArguments(build: GoBuild, directory: string): readonly string[] {
     "-mod=readonly",
     "-buildvcs=false",
     "-trimpath",
+    // Without inlining and debug information, compiling takes a third less CPU time. The standard library keeps inlining,
+    // because it does the cryptography. Of several patterns that match a package, the last one applies.
+    "-gcflags=all=-l -dwarf=false",
+    "-gcflags=std=-dwarf=false",
     "-tags",
     build.tags,
     "-ldflags",
