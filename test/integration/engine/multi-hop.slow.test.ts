@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { changeOutOfBand } from "../../../simulator/control/control-server";
 import { changeFactory } from "../../../simulator/cluster/factory/releases";
@@ -9,17 +8,15 @@ import { mutationsOf, openStage, runningOn, type Stage } from "./support/stage";
 
 describe("engine: a multi-hop upgrade", function () {
   let stage: Stage;
-  let cache: string;
   const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
   const planFile = (): string => join(stage.engine.folder, "plan.json");
   const run = (...argv: readonly string[]): Promise<CommandOutcome> =>
     stage.engine.run("dev", ...argv);
 
   before(async () => {
-    cache = mkdtempSync(join(tmpdir(), "multi-hop-cache-"));
     stage = await openStage({
       sim: { controlPlanes: 1, workers: 1, talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
-      engine: { environment: { PULUMI_EXPERIMENTAL: "true", XDG_CACHE_HOME: cache } },
+      engine: { environment: { PULUMI_EXPERIMENTAL: "true" } },
     });
     changeFactory(stage.simulator.sim, { published: ["1.12.90"] });
     await stage.openStack("dev");
@@ -29,7 +26,6 @@ describe("engine: a multi-hop upgrade", function () {
 
   after(() => {
     stage.close();
-    rmSync(cache, { recursive: true });
   });
 
   it("shows every hop with its reason, and no time of day", async () => {

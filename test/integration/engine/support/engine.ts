@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { randomBytes } from "node:crypto";
 import { delimiter, join } from "node:path";
 import { parse, stringify } from "yaml";
+import { cacheDirectory, currentPlatform } from "../../../../scripts/environment";
 import { findPulumi } from "../../../../scripts/find-tools";
 import { projectRoot } from "../../../../scripts/project-root";
 import { removeDirectory } from "../../../support/remove-directory";
@@ -80,6 +81,7 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
     ...process.env,
     CI: "",
     TMPDIR: join(dir, "tmp"),
+    XDG_CACHE_HOME: ownCache(join(dir, "cache")),
     // The checkout may be in a temporary directory, where backups are otherwise refused.
     PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(dir, "tmp"),
     PATH: [directory, process.env.PATH].join(delimiter),
@@ -151,6 +153,17 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
       removeDirectory(dir);
     },
   };
+}
+
+/** A cache directory with the user's binaries but nothing else, because previews write their choice of patches to it. */
+function ownCache(home: string): string {
+  const shared = cacheDirectory(process.env, currentPlatform());
+  const own = cacheDirectory({ XDG_CACHE_HOME: home }, currentPlatform());
+  mkdirSync(own, { recursive: true });
+  for (const tool of ["talosctl", "etcd", "etcdutl"])
+    if (existsSync(join(shared, tool)) && !existsSync(join(own, tool)))
+      symlinkSync(join(shared, tool), join(own, tool));
+  return home;
 }
 
 /** The preview's step for the cluster. */
