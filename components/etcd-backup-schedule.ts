@@ -1,12 +1,9 @@
 import { createRequire } from "node:module";
 import type * as Kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { scheduleObjects } from "./backup-schedule/schedule-objects";
-import {
-  type EtcdBackupScheduleArgs,
-  maxClusterNameLength,
-  readScheduleSettings,
-} from "./backup-schedule/schedule-settings";
+import type * as Objects from "./backup-schedule/schedule-objects";
+import type * as Settings from "./backup-schedule/schedule-settings";
+import type { EtcdBackupScheduleArgs } from "./backup-schedule/schedule-settings";
 
 export type { EtcdBackupScheduleArgs, ScheduledStore } from "./backup-schedule/schedule-settings";
 
@@ -23,8 +20,12 @@ export class EtcdBackupSchedule extends pulumi.ComponentResource {
   public readonly objectName: string;
 
   constructor(name: string, args: EtcdBackupScheduleArgs, opts?: pulumi.ComponentResourceOptions) {
+    const { maxClusterNameLength, readScheduleSettings, scheduleObjects } = loadSchedule();
     const read = readScheduleSettings(name, args);
-    const settings = { ...read, clusterName: read.clusterName ?? nameOfStack() };
+    const settings = {
+      ...read,
+      clusterName: read.clusterName ?? nameOfStack(maxClusterNameLength),
+    };
     super("talos:index:EtcdBackupSchedule", name, {}, opts);
     const objects = scheduleObjects(name, settings);
     const kubernetes = loadKubernetes();
@@ -48,12 +49,21 @@ export class EtcdBackupSchedule extends pulumi.ComponentResource {
 }
 
 /** Stacks of different projects often have the same name. */
-function nameOfStack(): string {
-  return `${pulumi.getProject()}-${pulumi.getStack()}`.slice(0, maxClusterNameLength);
+function nameOfStack(maxLength: number): string {
+  return `${pulumi.getProject()}-${pulumi.getStack()}`.slice(0, maxLength);
 }
 
 function within(parent: pulumi.Resource, dependsOn: pulumi.Resource[] = []) {
   return { parent, dependsOn };
+}
+
+// Loaded only here, so that programs without a schedule do not load zod and yaml.
+function loadSchedule(): typeof Objects & typeof Settings {
+  const load = createRequire(__filename);
+  return {
+    ...(load("./backup-schedule/schedule-objects") as typeof Objects),
+    ...(load("./backup-schedule/schedule-settings") as typeof Settings),
+  };
 }
 
 // Loaded only here, because it is an optional peer dependency.

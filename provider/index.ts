@@ -29,12 +29,8 @@ export type {
   UpgradeReport,
 } from "./model/state";
 export { defaultLease } from "./inputs/defaults";
-// For the components. zod's types must stay out of the declarations, because older compilers cannot read them.
-/** @internal */
-export { backupArguments } from "./backup/arguments";
+// For the components.
 export { mistakesError } from "./inputs/validation-error";
-/** @internal */
-export { propertyPath } from "./inputs/schema-errors";
 /** @internal */
 export { programError } from "./errors/program-error";
 export { journalKey } from "./ports/leases";

@@ -1,6 +1,7 @@
+import { createRequire } from "node:module";
 import { isDeepStrictEqual } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
-import { suggestArgument } from "./inputs/schema-errors";
+import type * as schemaErrors from "./inputs/schema-errors";
 import { passAllSettingsAdvice, readProgramSources, readSetting } from "./settings/program-sources";
 
 /** Warns about stack settings that are meant for a cluster but that the program never reads. */
@@ -25,10 +26,16 @@ export function ignoredSettings(given: object, programDirectory: string): readon
   const missing = settings
     .filter(({ namespace, name }) => isOurs(namespace) && !access.includes(name))
     .filter(({ name, value }) => !isSame((given as Record<string, unknown>)[name], value))
-    .flatMap(({ name }) => (suggestArgument(name) === undefined ? [] : name));
+    .flatMap(({ name }) => (resemblesArgument(name) ? name : []));
   const program = missing.length === 0 ? undefined : readProgramSources(programDirectory);
   if (program === undefined || program.takesAll) return [];
   return missing.filter((name) => !program.names(name));
+}
+
+/** Loads the schema lazily: it needs zod and yaml, and most programs pass on every setting. */
+function resemblesArgument(name: string): boolean {
+  const loaded = createRequire(__filename)("./inputs/schema-errors") as typeof schemaErrors;
+  return loaded.suggestArgument(name) !== undefined;
 }
 
 /** An output cannot be compared, so assume that it comes from the setting. */

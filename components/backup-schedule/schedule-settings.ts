@@ -1,5 +1,7 @@
 import { z } from "zod";
-import { backupArguments, mistakesError, programError, propertyPath } from "../../provider";
+import { mistakesError, programError } from "../../provider";
+import { backupArguments } from "../../provider/backup/arguments";
+import { propertyPath } from "../../provider/inputs/schema-errors";
 
 /** A bucket on S3 or an S3-compatible server. Credentials never come from an argument. */
 export interface ScheduledStore {

@@ -5,6 +5,12 @@ export function listed(names: readonly string[], limit = 3): string {
   return rest > 0 ? `${shown} and ${rest} more` : shown;
 }
 
+/** `a`, `a, b`, or `[a,b]`, which is what a shell leaves of an unquoted `["a","b"]`. */
+export function splitNames(text: string): string[] {
+  const names = text.trim().replace(/^\[(.*)\]$/s, "$1");
+  return names.split(",").flatMap((name) => name.trim() || []);
+}
+
 /** `1 pod`, `2 pods`. */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
