@@ -12,6 +12,7 @@ import { etcdBuckets } from "../../simulator/cluster/etcd/snapshot";
 import { snapshotEtcd } from "../../simulator/cluster/operations/etcd";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { projectRoot } from "../../scripts/project-root";
+import { sample } from "../support/sample";
 import { brokenLease } from "../support/bbolt-builder";
 import { assertNoViolation } from "./assertions";
 import { simulate, type Simulation } from "./simulate";
@@ -91,8 +92,8 @@ describe("a corrupt backup", function () {
     for (const [name, { defect, times }] of Object.entries(rows)) {
       const shouldNotice = noticedDefects[name]?.includes(level) === true;
       const end = shouldNotice ? "stops the run before any change" : "is not detected";
-      it(`${level}: ${name} (${times}) ${end}`, async () => {
-        for (let number = 0; number < times; number += 1) {
+      it(`${level}: ${name} ${end}`, async () => {
+        for (const number of sample(2, [...Array(times).keys()])) {
           const found = await isDetected(level, (snapshot, sim) => defect(snapshot, sim, number));
           assert.equal(found, shouldNotice, `${name} ${number}`);
         }

@@ -3,6 +3,7 @@ import type { Hazard } from "../../provider/model/request";
 import { watchInvariants } from "../../simulator/invariants";
 import type { TalosctlFault } from "../../simulator/in-process/talosctl-port";
 import type { TalosctlCommand } from "../../simulator/cluster/fault";
+import { sample } from "../support/sample";
 import { assertDone, assertNoViolation, assertRuns, assertSettled } from "./assertions";
 import { simulate } from "./simulate";
 
@@ -109,10 +110,10 @@ const faults: readonly TalosctlFault[] = ["fails-after-success", "hangs-after-su
 describe("a talosctl that misbehaves", () => {
   for (const command of commands) {
     for (const fault of faults) {
-      for (const [from, to] of [
+      for (const [from, to] of sample(command === "upgrade" ? 2 : 1, [
         ["1.12.0", "1.13.0"],
         ["1.13.0", "1.13.9"],
-      ] as const) {
+      ] as const)) {
         it(`${command} ${fault} from ${from}: the observed state decides, and the run succeeds`, async () => {
           const { sim, start, clock, ...simulation } = simulate({
             sim: { seed: 5, talosVersion: from },

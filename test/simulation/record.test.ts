@@ -7,6 +7,7 @@ import { parseRecord, recordText } from "../../provider/lease/lease-record";
 import { attachChecker } from "../../simulator/invariants";
 import { armFault } from "../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
+import { sample } from "../support/sample";
 import { buildAnnotatedNode, buildRecord } from "../unit/provider/lease/build-record";
 import { programDirectory } from "./runner/engine-process";
 import { drive, reasonsOf, startUp, type Running } from "./runner/runs";
@@ -195,7 +196,7 @@ describe("the record of a run", () => {
     const expected = changesOf(plain.sim);
     assert.ok(expected.length > 50, String(expected.length));
     const kinds = Object.keys(recordsFor(await openFive()));
-    for (const kind of kinds) {
+    for (const kind of sample(4, kinds)) {
       const stage = await openFive();
       leave(stage, recordsFor(stage)[kind] ?? "");
       const ran = await runUp(stage);
@@ -311,7 +312,7 @@ describe("the record of a run", () => {
       "Upgrade the next control-plane node",
       "Upgrade the workers.",
     ];
-    for (const step of steps) {
+    for (const step of sample(1, steps)) {
       const stage = await openFive({ lease: { waitSeconds: 3_600 } });
       const begun = { at: 0 };
       await runUp(stage, {

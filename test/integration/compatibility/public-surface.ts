@@ -9,7 +9,7 @@ import { projectRoot } from "../../../scripts/project-root";
 import { expandType } from "./expand-type";
 
 interface PackageJson {
-  readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
+  readonly exports: Readonly<Record<string, string | { readonly types: string }>>;
   readonly bin: Readonly<Record<string, string>>;
   readonly scripts: Readonly<Record<string, string>>;
 }
@@ -25,13 +25,14 @@ const scriptFiles = [
 
 const absolute = (path: string): string => join(projectRoot(), path);
 const readText = (path: string): string => readFileSync(absolute(path), "utf8");
-const sourceOf = (built: string): string => absolute(built.replace(/dist\/(.*)\.js$/, "$1.ts"));
+const sourceOf = (built: string): string =>
+  absolute(built.replace(/dist\/(.*)\.(?:js|d\.ts)$/, "$1.ts"));
 
 /** Every public name in today's code, sorted, one per line. */
 export function publicSurface(): readonly string[] {
   const { exports, bin, scripts } = JSON.parse(readText("package.json")) as PackageJson;
   const entries = Object.entries(exports).flatMap(([name, target]) =>
-    typeof target === "string" ? [] : [[name, sourceOf(target.default)] as const],
+    typeof target === "string" ? [] : [[name, sourceOf(target.types)] as const],
   );
   const typesFile = absolute("test/integration/compatibility/public-types.ts");
   const roots = [...entries.map(([, file]) => file), ...Object.values(bin).map(sourceOf)];

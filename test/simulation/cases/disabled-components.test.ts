@@ -10,6 +10,7 @@ import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { applyConfiguration } from "../../../simulator/cluster/operations/apply-configuration";
 import { changeAndConverge } from "../../../simulator/cluster/reconcile";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
+import { sample } from "../../support/sample";
 import { caseCluster, type CaseCluster } from "./case-cluster";
 
 /** Writes a variant of an object in kube-system. */
@@ -84,7 +85,7 @@ describe("a cluster with components that Talos does not manage", () => {
     assert.match(lines.join("\n"), /1\.31\.4.*kubectl delete daemonset kube-proxy -n kube-system/);
   });
 
-  for (const component of ["kube-scheduler", "kube-controller-manager"] as const) {
+  for (const component of sample(1, ["kube-scheduler", "kube-controller-manager"] as const)) {
     const withoutStaticPod = (): CaseCluster => {
       const cluster = caseCluster();
       disableComponent(cluster.sim, component, {

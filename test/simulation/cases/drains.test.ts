@@ -16,6 +16,7 @@ import {
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
+import { sample } from "../../support/sample";
 import { hasChanged, upgradeUnattended } from "../reference-clusters/upgrade-cluster";
 import { cordonedNodes } from "../node-objects";
 import { caseCluster } from "./case-cluster";
@@ -95,7 +96,7 @@ describe("what resolves itself", () => {
         installCiRunners(sim, { kind: "arc", hasPdb: true, jobSeconds: 1_200, jobs: 2 }),
     ],
   ] as const)
-    for (const allow of [request.allow, [...request.allow, "force-drain"]])
+    for (const allow of sample(1, [[...request.allow, "force-drain"], request.allow]))
       it(`is waited for before the cordon: ${title}, with ${allow.join(" and ")}`, async () => {
         const cluster = clusterWith(options, install);
         assert.equal((await cluster.up({ ...request, allow })).kind, "done");

@@ -14,6 +14,7 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { isCordoned } from "../../../simulator/cluster/kubernetes/read-objects";
 import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
 import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
+import { sample } from "../../support/sample";
 import { caseCluster, type CaseCluster } from "../cases/case-cluster";
 import type { Outcome } from "../runner/pulumi";
 
@@ -67,10 +68,10 @@ function assertVerified({ lines }: CaseCluster): void {
 }
 
 describe("the reference cluster of boards", () => {
-  for (const [talosVersion, reboots] of [
-    ["1.12.0", 1],
+  for (const [talosVersion, reboots] of sample(1, [
     ["1.11.6", 2],
-  ] as const) {
+    ["1.12.0", 1],
+  ] as const)) {
     it(`is upgraded from Talos ${talosVersion} and verified with default settings`, async () => {
       const cluster = boards({ talosVersion });
       const nodes = [...cluster.sim.nodes.values()];

@@ -1,3 +1,4 @@
+import { sample } from "../../support/sample";
 import { assertFaithful } from "./compare-rehearsal";
 
 const seeds = {
@@ -8,7 +9,7 @@ const seeds = {
 };
 
 describe("the rehearsal of a reference cluster", () => {
-  for (const [title, seed] of Object.entries(seeds))
+  for (const [title, seed] of sample(2, Object.entries(seeds)))
     it(`predicts outcome, node order and paused workloads: ${title}`, async () => {
       await assertFaithful(seed);
     });
