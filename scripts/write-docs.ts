@@ -12,8 +12,9 @@ import { checks } from "../provider/verify/checks";
 import { type VerificationLevel, verificationLevels } from "../provider/backup/settings";
 import { projectRoot } from "./project-root";
 import { type Member, readChoices, readDeclaration } from "./read-declaration";
+import { renovatePreset, renovatePresetPath } from "./renovate-preset";
 
-/** Writes the generated pages into the repository. */
+/** Writes the generated pages and the Renovate preset into the repository. */
 async function writeDocs(root: string): Promise<void> {
   for (const [path, text] of await generatedPages()) await writeFile(join(root, path), text);
 }
@@ -30,7 +31,12 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     async ([path, text]) =>
       [path, await format(text, { parser: "markdown", printWidth: 100 })] as const,
   );
-  return new Map([...(await Promise.all(formatted)), ["docs/upgrade.svg", upgradePicture()]]);
+  const preset = JSON.stringify(renovatePreset(builtInMatrix), null, 2);
+  return new Map([
+    ...(await Promise.all(formatted)),
+    ["docs/upgrade.svg", upgradePicture()],
+    [renovatePresetPath, await format(preset, { parser: "json", printWidth: 100 })],
+  ]);
 }
 
 /** The progress of an upgrade on a terminal, from test/integration/recording. */

@@ -36,6 +36,8 @@ jobs:
           npm run --silent refresh-releases > "$RUNNER_TEMP/summary.md"
           cat "$RUNNER_TEMP/summary.md" >> "$GITHUB_STEP_SUMMARY"
           if ! git diff --quiet; then
+            # The Renovate preset is generated from the release data.
+            npm run --silent docs
             echo "result=changed" >> "$GITHUB_OUTPUT"
           elif [ -s "$RUNNER_TEMP/summary.md" ]; then
             echo "result=tasks" >> "$GITHUB_OUTPUT"

@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { projectRoot } from "../../../scripts/project-root";
 import { buildCopy } from "../../unit/cli/rehearse/build-copy";
+import { newProject } from "../engine/support/new-project";
+import { openStage } from "../engine/support/stage";
 
 const run = promisify(execFile);
 
@@ -50,11 +52,13 @@ describe("the package as npm packs it", function () {
       "README.md",
       "dist/provider/shell.js",
       "dist/provider/index.d.ts",
+      "stacks/template/.github/workflows/clusters.yml",
+      "stacks/template/.gitlab-ci.yml",
     ]) {
       assert.ok(paths.includes(wanted), wanted);
     }
     const unexpected = paths.filter((path) =>
-      /(?:^|\/)(?:test|scripts|scratch|simulator\/(?:processes|talos-api|control))\/|\.map$/.test(
+      /^(?:dist\/)?(?:test|scripts|scratch|simulator\/(?:processes|talos-api|control))\/|\.map$/.test(
         path,
       ),
     );
@@ -76,6 +80,36 @@ describe("the package as npm packs it", function () {
     const command = join(installed, "dist", "cli", "pulumi-talos-upgrade.js");
     const output = await node(command, "rehearse", "--from", "cluster.json", "--runs", "2");
     assert.match(output, /^Ready[^]*Simulated upgrade \(2 runs\)\n {2}Duration: +~\d+ min/);
+  });
+
+  it("has a template whose project installs this package and previews at once", async () => {
+    const stage = await openStage({ sim: { controlPlanes: 3, workers: 0 } });
+    const cwd = join(stage.engine.folder, "clusters");
+    const env = { ...stage.engine.environment, npm_config_prefer_offline: "true" };
+    const read = (file: string) => readFileSync(join(cwd, file), "utf8");
+    try {
+      await newProject(
+        stage,
+        { template: join(installed, "stacks", "template"), cwd, env },
+        "1.13.0",
+      );
+      const { stdout } = await run("pulumi", ["preview", "--diff"], { cwd, env });
+      assert.match(stdout, /demo-control-plane-3/, "the plan is not shown");
+      assert.match(read(".gitignore"), /^node_modules/);
+      assert.doesNotMatch(read("package.json"), /postinstall/);
+      assert.match(read("package.json"), /"pulumi-talos-upgrade": "file:vendor\//);
+
+      const preset = JSON.parse(read("renovate.json")) as { packageRules: object[] };
+      const own = { matchFileNames: ["Pulumi.lab.yaml"], enabled: false };
+      const stale = { description: "pulumi-talos-upgrade: old", allowedVersions: "<1.9.0" };
+      const edited = { ...preset, labels: ["talos"], packageRules: [own, stale] };
+      writeFileSync(join(cwd, "renovate.json"), JSON.stringify(edited));
+      await run("npm", ["run", "update-package", "--", join(dir, packed.filename)], { cwd, env });
+      const packageRules = [...preset.packageRules, own];
+      assert.deepEqual(JSON.parse(read("renovate.json")), { ...edited, packageRules });
+    } finally {
+      stage.close();
+    }
   });
 
   it("is imported by CommonJS", async () => {

@@ -38,6 +38,8 @@ export interface EngineOptions {
 /** The real Pulumi engine with its own state, home and configuration. */
 export interface Engine {
   readonly folder: string;
+  /** The environment of its commands. */
+  readonly environment: NodeJS.ProcessEnv;
   run(stack: string, ...argv: readonly string[]): Promise<CommandOutcome>;
   /** Starts a command that can be signalled. */
   start(stack: string, ...argv: readonly string[]): StartedCommand;
@@ -111,6 +113,7 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
     pulumi([...argv, "--stack", stack]).ended;
   return {
     folder: dir,
+    environment,
     start,
     run,
     runPlain,

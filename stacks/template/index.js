@@ -1,0 +1,21 @@
+/* global exports, require */
+// Every setting in Pulumi.<stack>.yaml is passed on as an argument, so this file needs no changes.
+const pulumi = require("@pulumi/pulumi");
+const { stackSettings } = require("pulumi-talos-upgrade");
+const { ClusterUpgrade } = require("pulumi-talos-upgrade/components");
+
+const upgrade = new ClusterUpgrade("cluster", stackSettings());
+
+/** Unknown in the preview of an upgrade. Otherwise `pulumi up --plan` would reject the new value. */
+function live(output) {
+  if (!pulumi.runtime.isDryRun()) return output;
+  return pulumi
+    .all([output, upgrade.plan])
+    .apply(([value, plan]) => (plan.length === 0 ? value : pulumi.unknown));
+}
+
+exports.talosVersion = live(upgrade.talosVersion);
+exports.kubernetesVersion = live(upgrade.kubernetesVersion);
+exports.lastUpgrade = live(upgrade.lastUpgrade);
+// ci/up.mjs reads this.
+exports.gate = live(upgrade.gate);

@@ -1,0 +1,23 @@
+import { mkdirSync } from "node:fs";
+import { execa } from "execa";
+import type { Stage } from "./stage";
+
+interface ProjectOptions {
+  readonly template: string;
+  readonly cwd: string;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** Runs `pulumi new` for the project `clusters`, with the stack `canary`. */
+export async function newProject(
+  { simulator }: Stage,
+  { template, cwd, env }: ProjectOptions,
+  talosVersion: string,
+): Promise<void> {
+  const { kubernetesVersion } = simulator.sim.options;
+  const answers = { talosconfigPath: simulator.talosconfigPath, talosVersion, kubernetesVersion };
+  const config = Object.entries(answers).map(([name, value]) => `--config=${name}=${value}`);
+  mkdirSync(cwd, { recursive: true });
+  const flags = ["--name=clusters", "--stack=canary", "--yes", "--offline", "--force"];
+  await execa("pulumi", ["new", template, ...flags, ...config], { cwd, env });
+}

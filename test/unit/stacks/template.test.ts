@@ -1,0 +1,159 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { execa, execaSync } from "execa";
+import { parse } from "yaml";
+import { projectRoot } from "../../../scripts/project-root";
+import { skipBecause } from "../../support/skip-because";
+import { serveComments } from "./support/comment-server";
+
+const template = join(projectRoot(), "stacks", "template");
+
+// test/integration/engine/many-clusters.slow.test.ts runs these scripts with the real commands.
+describe("the CI scripts of the template", () => {
+  let cwd: string;
+
+  beforeEach(() => {
+    cwd = mkdtempSync(join(tmpdir(), "template-"));
+  });
+
+  afterEach(() => {
+    rmSync(cwd, { recursive: true, force: true });
+  });
+
+  function write(file: string, text: string): void {
+    mkdirSync(dirname(join(cwd, file)), { recursive: true });
+    writeFileSync(join(cwd, file), text, { mode: 0o755 });
+  }
+
+  const fake = (name: string, script: string): void => {
+    write(`node_modules/.bin/${name}`, `#!/bin/sh\n${script}\n`);
+  };
+
+  function run([script = "", ...args]: readonly string[], variables: NodeJS.ProcessEnv = {}) {
+    const PATH = [join(cwd, "node_modules", ".bin"), process.env["PATH"]].join(delimiter);
+    const env = { PATH, STACK: "canary", RUNNER_TEMP: cwd, ...variables };
+    const options = { cwd, env, extendEnv: false, reject: false };
+    return execa(process.execPath, [join(template, "ci", script), ...args], options);
+  }
+
+  describe("stacks.mjs", () => {
+    function commit(...files: readonly string[]): void {
+      for (const file of files) write(file, files.join());
+      const git = "git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false";
+      execaSync("sh", ["-c", `git init -q && git add . && ${git} commit -qm change`], { cwd });
+    }
+
+    for (const [changed, stacks] of [
+      ["Pulumi.b.yaml", ["b"]],
+      ["Pulumi.yaml", ["a", "b"]],
+      ["README.md", []],
+    ] as const)
+      it(`lists ${JSON.stringify(stacks)} after a change to ${changed}`, async () => {
+        commit("Pulumi.yaml", "Pulumi.a.yaml", "Pulumi.b.yaml");
+        commit(changed);
+        const { stdout } = await run(["stacks.mjs"], { BASE: "HEAD^1" });
+        assert.deepEqual(JSON.parse(stdout), stacks);
+      });
+
+    it("writes a GitLab job for each stack", async () => {
+      write("Pulumi.eu-1.yaml", "");
+      assert.deepEqual(JSON.parse((await run(["stacks.mjs", "--gitlab", "up"])).stdout), {
+        include: "ci/gitlab-jobs.yml",
+        "up eu-1": { extends: ".up", variables: { STACK: "eu-1" } },
+      });
+    });
+
+    it("refuses names that are not plain words", async () => {
+      const names = ["$HOME", "--help", "a\nb"];
+      for (const name of names) write(`Pulumi.${name}.yaml`, "");
+      const { exitCode, stdout, stderr } = await run(["stacks.mjs"]);
+      assert.deepEqual([exitCode, stdout], [1, ""]);
+      assert.ok(stderr.includes(JSON.stringify(names)), stderr);
+    });
+  });
+
+  describe("plan.mjs", () => {
+    for (const platform of ["GitHub", "GitLab"] as const)
+      it(`posts one comment on ${platform}, and replaces it with a refusal that fails the job`, async () => {
+        const marker = "<!-- pulumi-talos-upgrade plan: canary -->";
+        const others = Array.from({ length: 100 }, () => ({ body: marker, isBot: false }));
+        const server = await serveComments(platform, structuredClone(others));
+        for (const [code, exitCode] of [
+          [2, 0],
+          [1, 1],
+        ]) {
+          fake("pulumi-talos-upgrade", `printf 'plan ${code}'; exit ${code}`);
+          assert.equal((await run(["plan.mjs"], server.env)).exitCode, exitCode);
+          const own = { body: `${marker}\n\nplan ${code}`, isBot: true };
+          assert.deepEqual(server.comments, [...others, own]);
+        }
+        server.close();
+      });
+  });
+
+  describe("up.mjs", () => {
+    // Finishes its node when the test creates the file `done`.
+    const pulumi = `
+      trap 'echo signal' INT TERM
+      echo started
+      while [ ! -e done ] && [ -e node_modules ]; do sleep 0.05; done
+      echo '    Code: RUN_STOPPED'
+      exit 1`;
+
+    beforeEach(() => {
+      fake("pulumi", pulumi);
+      fake("pulumi-talos-upgrade", "echo report");
+    });
+
+    const summary = (): string => readFileSync(join(cwd, "summary.md"), "utf8");
+
+    it("passes on only one signal, waits for pulumi and fails", async () => {
+      const job = run(["up.mjs"]);
+      await once(job.stdout, "data");
+      job.kill("SIGINT");
+      await once(job.stdout, "data");
+      process.kill(job.pid ?? NaN, "SIGTERM");
+      write("done", "");
+      const { exitCode, stdout } = await job;
+      assert.deepEqual([exitCode, stdout.match(/^signal$/gm)?.length], [1, 1]);
+      assert.match(summary(), /Cancelled[^]*report/);
+    });
+
+    it("exits before GitHub kills its children, and waits for pulumi in the next step", async () => {
+      const job = run(["up.mjs"], { GITHUB_ACTIONS: "true" });
+      await once(job.stdout, "data");
+      job.kill("SIGINT");
+      assert.equal((await job).exitCode, 1);
+      const next = run(["up.mjs", "--wait"], { GITHUB_ACTIONS: "true" });
+      await once(next.stdout, "data");
+      write("done", "");
+      assert.match((await next).stdout, /^started\nsignal\n.*RUN_STOPPED/);
+      assert.match(summary(), /Cancelled[^]*report/);
+    });
+  });
+});
+
+describe("the GitHub workflow of the template", () => {
+  const workflow = join(template, ".github", "workflows", "clusters.yml");
+
+  it("passes actionlint", function () {
+    const { error, status, stdout } = spawnSync("actionlint", [workflow], { encoding: "utf8" });
+    if (error !== undefined) skipBecause(this, "actionlint is not on PATH");
+    assert.equal(status, 0, stdout);
+  });
+
+  it("expands no expression in a shell script", () => {
+    const { jobs } = parse(readFileSync(workflow, "utf8")) as {
+      jobs: Record<string, { steps: { run?: string }[] }>;
+    };
+    const scripts = Object.values(jobs).flatMap(({ steps }) =>
+      steps.flatMap(({ run }) => run ?? []),
+    );
+    assert.ok(scripts.length > 0);
+    for (const script of scripts) assert.doesNotMatch(script, /\$\{\{/);
+  });
+});
