@@ -61,6 +61,8 @@ export interface Command {
   readonly summary: string;
   readonly positional?: Positional;
   readonly flags: Readonly<Record<string, Flag>>;
+  /** Groups of flags, of each of which at most one may be given. */
+  readonly exclusive?: readonly (readonly string[])[];
   /** Command lines, without the executable's name, and their descriptions. */
   readonly examples: readonly (readonly [line: string, description: string])[];
   /** Help text, as `0 if …, 1 if ….` By default, 2 means that something is pending. */
@@ -70,4 +72,6 @@ export interface Command {
   readonly prepare: (given: ParsedArguments, terminal: Terminal) => Promise<PreparedCommand>;
   /** The `--json` output of a failed command, which has the same shape as that of a successful one. */
   readonly failureAsJson?: (failure: Failure) => unknown;
+  /** The `--markdown` output of a failed command. */
+  readonly failureAsMarkdown?: (message: string, given: ParsedArguments) => string;
 }

@@ -97,8 +97,16 @@ function read(
       })),
       ...unknown.map(({ rawName }) => unknownFlag(rawName, command)),
       ...flags.flatMap(({ name, flag, values }) => flagErrors(`--${name}`, flag, values)),
+      ...(command.exclusive ?? []).flatMap((group) =>
+        conflicts(group.filter((name) => options.some((option) => option.name === name))),
+      ),
     ],
   };
+}
+
+function conflicts([first = "", ...others]: readonly string[]): ValidationError[] {
+  const reason = `cannot be combined with --${first}: pass only one of them`;
+  return others.map((name) => ({ property: `--${name}`, reason }));
 }
 
 /** Splits comma-separated values: `--allow a,b` equals `--allow a --allow b`. */

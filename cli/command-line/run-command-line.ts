@@ -3,7 +3,7 @@ import { systemClock } from "../../provider/adapters/system/clock";
 import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { redact, redactJson, rememberSecrets } from "../../provider/errors/redact";
-import { adviceOf, UpgradeError } from "../../provider/errors/upgrade-error";
+import { adviceOf, UpgradeError, withoutChanges } from "../../provider/errors/upgrade-error";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { indentContinuation } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
@@ -113,8 +113,12 @@ async function dispatch(
       return errorResult(usageError(parsed.validationErrors), terminal);
     case "command": {
       const { exitCode, stdout, stderr } = await run(parsed, terminal);
-      if (parsed.command.printsScript === true) return { exitCode, stdout, stderr: redact(stderr) };
-      const isJson = parsed.given.switches.has("json") && stdout !== "";
+      const { switches } = parsed.given;
+      const isJson = switches.has("json") && stdout !== "";
+      // These formats redact each value. Wrapping or redacting the whole text could remove a closing delimiter.
+      const isEscaped = !isJson && (switches.has("markdown") || switches.has("prometheus"));
+      if (parsed.command.printsScript === true || isEscaped)
+        return { exitCode, stdout, stderr: redact(stderr) };
       const text = isJson
         ? `${JSON.stringify(redactJson(stdout))}\n`
         : wrapText(redact(stdout), terminal.widths.stdout);
@@ -143,7 +147,13 @@ async function run(
     return await prepared.run();
   } catch (error) {
     const result = errorResult(error, terminal);
-    if (command.failureAsJson === undefined || !given.switches.has("json")) return result;
+    if (!given.switches.has("json")) {
+      if (command.failureAsMarkdown === undefined || !given.switches.has("markdown")) return result;
+      // "Changed so far: nothing" is about this command, but would be read as a fact about the upgrade.
+      const message = withoutChanges(toUpgradeError(error));
+      return { ...result, stdout: command.failureAsMarkdown(message, given) };
+    }
+    if (command.failureAsJson === undefined) return result;
     const json = command.failureAsJson(failureOf(toUpgradeError(error)));
     return { ...result, stdout: `${JSON.stringify(json)}\n` };
   }

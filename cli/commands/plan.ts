@@ -1,3 +1,4 @@
+import type { Preview } from "../../provider/lifecycle/engine/preview";
 import type { VersionPair } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
@@ -8,6 +9,7 @@ import type {
   PreparedCommand,
 } from "../command-line/command";
 import { describeRefusals } from "../command-line/describe-refusals";
+import { failureDocument, gfm } from "../command-line/markdown";
 import type { Terminal } from "../command-line/terminal";
 import { argumentFlags } from "../plan/flag-arguments";
 import { stackFlags } from "../plan/stack-flags";
@@ -15,6 +17,7 @@ import {
   describeBlockers,
   describeView,
   planFailureAsJson,
+  type PlanView,
   type Verdict,
   verdictOf,
   viewAsJson,
@@ -29,7 +32,12 @@ export const planCommand: Command = {
     ...stackFlags,
     ...argumentFlags,
     json: { kind: "switch", description: "print JSON on one line" },
+    markdown: {
+      kind: "switch",
+      description: "print a comment for a pull request, also on failure",
+    },
   },
+  exclusive: [["json", "markdown"]],
   examples: [
     ["plan", "with the settings of the selected stack"],
     [
@@ -37,30 +45,48 @@ export const planCommand: Command = {
       "what an upgrade of this cluster would do",
     ],
     ["plan --stack prod --json", "for scripts"],
+    ["plan --stack prod --markdown > plan.md", "for reviewers"],
   ],
   exitCodes: "0 if nothing is pending, 2 if an upgrade is, 1 if it is refused or on failure.",
   prepare,
   failureAsJson: planFailureAsJson,
+  failureAsMarkdown: (message, { texts }) =>
+    failureDocument(
+      gfm`No plan`,
+      texts.get("stack") ?? texts.get("stack-file"),
+      gfm`Planning failed, so **it is not known what this change would do** to the cluster.`,
+      message,
+    ),
 };
 
 async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
-  const { readRequest } = await import("../plan/plan-request.js");
-  const read = await readRequest(given, { ...terminal, files: systemFiles });
+  const { findStack } = await import("../plan/find-stack.js");
+  const { readRequestFrom } = await import("../plan/plan-request.js");
+  const search = { ...terminal, files: systemFiles };
+  const source = await findStack(given, search);
+  const read = await readRequestFrom(source, given, search);
   if (read.kind === "invalid") return read;
-  const asJson = given.switches.has("json");
-  return { kind: "ready", run: () => runPlan(read.request, { asJson, terminal }) };
+  return { kind: "ready", run: () => runPlan(read.request, source?.name, given, terminal) };
 }
 
 async function runPlan(
   request: Request,
-  { asJson, terminal }: { readonly asJson: boolean; readonly terminal: Terminal },
+  stack: string | undefined,
+  { switches }: ParsedArguments,
+  terminal: Terminal,
 ): Promise<CommandResult> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { previewUpgrade } = await import("../../provider/lifecycle/engine/preview.js");
-  const view = viewOf(await previewUpgrade(request, dependencies), request);
+  const { checkJobBackup } =
+    await import("../../provider/backup/directory/persistent-directory.js");
+  const preview = await previewUpgrade(request, dependencies);
+  // Only a stack has backup settings.
+  const backup =
+    stack === undefined ? [] : await checkJobBackup(request, preview.planned.plan, dependencies);
+  const view = viewOf({ ...preview, findings: [...backup, ...preview.findings] }, request);
   const exitCode = exitCodes[verdictOf(view)];
-  if (asJson) {
+  if (switches.has("json")) {
     return { exitCode, stdout: `${JSON.stringify(viewAsJson(view))}\n`, stderr: "" };
   }
   const { stdout, stderr } = terminal;
@@ -68,9 +94,25 @@ async function runPlan(
   const refusals = describeRefusals(view.refusals, hints, stderr);
   return {
     exitCode,
-    stdout: describeView(view, stdout),
+    stdout: switches.has("markdown")
+      ? await review(view, { preview, request, stack })
+      : describeView(view, stdout),
     stderr: `${refusals}${describeBlockers(view, stderr)}`,
   };
+}
+
+async function review(
+  view: PlanView,
+  { preview, request, stack }: { preview: Preview; request: Request; stack: string | undefined },
+): Promise<string> {
+  const { readDurations } = await import("../../provider/lifecycle/connect/durations-file.js");
+  const { paceOf } = await import("../../provider/plan/lines/estimate.js");
+  const { planAsMarkdown } = await import("../plan/plan-markdown.js");
+  const { snapshot, matrix } = preview;
+  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const pace = paceOf({ snapshot, request, durations: await readDurations(location, systemFiles) });
+  const advisories = matrix?.advisories ?? [];
+  return planAsMarkdown(view, { stack, nodes: snapshot.nodes, pace, advisories });
 }
 
 const exitCodes: Readonly<Record<Verdict, CommandResult["exitCode"]>> = {

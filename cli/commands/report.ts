@@ -11,12 +11,14 @@ import type {
   ParsedArguments,
   PreparedCommand,
 } from "../command-line/command";
+import { failureDocument, gfm } from "../command-line/markdown";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
 import type { StackSource } from "../plan/find-stack";
 import { stackFlags } from "../plan/stack-flags";
 import type { ReportWithRehearsal } from "../report/describe-report";
-import type { FoundReport } from "../report/find-report";
+import type { FoundReport, StackIdentity } from "../report/find-report";
+import { hasRunSince } from "../report/report-result";
 
 export const reportCommand: Command = {
   name: "report",
@@ -30,38 +32,78 @@ export const reportCommand: Command = {
     directory: { kind: "text", description: "backup directory; default: the stack's" },
     page: { kind: "text", description: "write the report to this file as an HTML page" },
     json: { kind: "switch", description: "print JSON on one line" },
+    markdown: { kind: "switch", description: "print a summary for a CI job, also on failure" },
+    prometheus: { kind: "switch", description: "print metrics in the Prometheus text format" },
+    since: {
+      kind: "text",
+      description:
+        "ignore upgrades with no run since this time: ISO 8601 with a zone, or Unix seconds",
+    },
   },
+  // Metrics that vanish after a job without an upgrade would silence the alerts.
+  exclusive: [
+    ["json", "markdown", "prometheus", "page"],
+    ["prometheus", "since"],
+  ],
   examples: [
     ["report", "of the selected stack"],
     ["report --stack production", "of another stack"],
     ["report --page upgrade.html", "as an HTML page"],
+    ["report --markdown --since 2026-01-03T22:00:00Z", "what a CI job that started then did"],
+    ["report --prometheus", "for a Pushgateway or the textfile collector"],
     ["report state.json", "after pulumi stack export --file state.json, on any machine"],
   ],
-  exitCodes: "0 if the upgrade finished, 2 if it did not, 1 if there is no report or on failure.",
+  exitCodes:
+    "0 if the upgrade finished, 2 if it did not, 1 if there is no report or on failure. With --markdown or --prometheus, 1 on failure and otherwise 0.",
   prepare,
+  failureAsMarkdown: (message, { texts }) => unreadableAsMarkdown(message, texts),
 };
+
+function unreadableAsMarkdown(message: string, texts: ParsedArguments["texts"]): string {
+  return failureDocument(
+    gfm`Cannot read the report`,
+    texts.get("stack") ?? texts.get("stack-file"),
+    gfm`**The result of the upgrade is not known** here. See the log of the update.`,
+    message,
+  );
+}
+
+/** The last report of each cluster, newest first. */
+interface Lookup {
+  readonly found: readonly FoundReport[];
+  /** What to say if there is none. */
+  readonly whyNone: string;
+  readonly stack?: Pick<StackIdentity, "name" | "project"> | undefined;
+  /** The backup directory, which may also hold rehearsals. */
+  readonly directory?: string;
+}
+
+/** A file that was named, but cannot be used. */
+interface Unusable {
+  readonly problem: string;
+}
 
 async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
   const { directory } = terminal;
+  const since = readTime(given.texts.get("since"));
+  const reason = "must be a time such as 2026-01-03T22:00:00Z, or Unix seconds";
+  const sinceErrors = Number.isNaN(since) ? [{ property: "--since", reason }] : [];
+  const ready = (lookUp: () => Promise<Lookup | Unusable>): PreparedCommand => {
+    if (sinceErrors.length > 0) return { kind: "invalid", validationErrors: sinceErrors };
+    const run = (): Promise<CommandResult> =>
+      lookUp()
+        .then((lookup) => show(lookup, since, given, terminal))
+        .catch((error: unknown) => show(fileProblem(error), since, given, terminal));
+    return { kind: "ready", run };
+  };
   const file = given.positional;
-  if (file !== undefined)
-    return {
-      kind: "ready",
-      run: () =>
-        reportFromFile(resolvePath(directory, file), given, terminal).catch(handleFileError),
-    };
+  if (file !== undefined) return ready(() => lookInFile(resolvePath(directory, file)));
   const directoryFlag = given.texts.get("directory");
   const namesStack = given.texts.has("stack") || given.texts.has("stack-file");
   if (directoryFlag !== undefined && !namesStack)
-    return {
-      kind: "ready",
-      run: () =>
-        reportFromDirectory(
-          { directory: resolvePath(directory, directoryFlag) },
-          given,
-          terminal,
-        ).catch(handleFileError),
-    };
+    return ready(() =>
+      lookInDirectory({ directory: resolvePath(directory, directoryFlag) }, given, terminal),
+    );
   // Loaded on demand, because they import the argument schema.
   const { findStack } = await import("../plan/find-stack.js");
   const { readRequestFrom } = await import("../plan/plan-request.js");
@@ -75,44 +117,41 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
   };
   const source = await findStack(given, search);
   const read = await readRequestFrom(source, given, search);
-  if (read.kind === "invalid") return read;
+  if (read.kind === "invalid")
+    return { kind: "invalid", validationErrors: [...sinceErrors, ...read.validationErrors] };
   const backups =
     directoryFlag === undefined
       ? read.request.backupDirectory
       : resolvePath(directory, directoryFlag);
-  return {
-    kind: "ready",
-    run: () =>
-      reportFromDirectory({ directory: backups, source }, given, terminal).catch(handleFileError),
-  };
+  return ready(() => lookInDirectory({ directory: backups, source }, given, terminal));
 }
 
-async function reportFromDirectory(
+/** NaN if invalid. A time without a zone would depend on the machine, and one in milliseconds would hide every run. */
+function readTime(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (/^\d{9,10}$/.test(text)) return Number(text) * 1000;
+  return /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)$/.test(text) ? Date.parse(text) : NaN;
+}
+
+async function lookInDirectory(
   { directory, source }: { readonly directory: string; readonly source?: StackSource | undefined },
   given: ParsedArguments,
   terminal: Terminal,
-): Promise<CommandResult> {
+): Promise<Lookup> {
   // Loaded on demand, because they import the report schema.
-  const { rehearsalOf } = await import("../../provider/report/report.js");
   const { findReports } = await import("../report/find-report.js");
   const { readStack } = await import("../report/read-stack.js");
   const wanted = await readStack(source, given, terminal);
-  if (wanted.kind === "empty") return refused("The stack has no resources, so it has no report.");
+  if (wanted.kind === "empty") {
+    const whyNone = "The stack has no resources, so it has no report.";
+    return { found: [], whyNone, stack: wanted.stack };
+  }
   const stack = wanted.kind === "stack" ? wanted.stack : undefined;
   const isInProject = wanted.kind === "stack" && isInside(wanted.projectDirectory, directory);
-  const [newest, ...others] = await findReports({ directory, stack, isInProject }, systemFiles);
-  if (newest === undefined) {
-    const ofStack = stack === undefined ? "" : ` of stack ${stack.name}`;
-    return refused(
-      `There is no report${ofStack} in ${directory}.\nIf it was upgraded on another machine, run: pulumi stack export --file state.json\nThen run: pulumi-talos-upgrade report state.json`,
-    );
-  }
-  const { report } = newest;
-  const rehearsal = await rehearsalOf(report, directory, systemFiles);
-  return {
-    ...(await renderReport({ report, rehearsal }, given, terminal)),
-    stderr: noteOn(others),
-  };
+  const found = await findReports({ directory, stack, isInProject }, systemFiles);
+  const ofStack = stack === undefined ? "" : ` of stack ${stack.name}`;
+  const whyNone = `There is no report${ofStack} in ${directory}.\nIf it was upgraded on another machine, run: pulumi stack export --file state.json\nThen run: pulumi-talos-upgrade report state.json`;
+  return { found, whyNone, stack, directory };
 }
 
 function isInside(parent: string, directory: string): boolean {
@@ -129,26 +168,67 @@ function noteOn(others: readonly FoundReport[]): string {
   return `This is the newest report. Other clusters have reports too:\n${lines.join("")}`;
 }
 
-async function reportFromFile(
-  file: string,
-  given: ParsedArguments,
-  terminal: Terminal,
-): Promise<CommandResult> {
+async function lookInFile(file: string): Promise<Lookup | Unusable> {
   const text = await systemFiles.readText(file, fileLimits.stateExport);
-  if (text === undefined) return refused(`${file}: there is no such file.`);
+  if (text === undefined) return { problem: `${file}: there is no such file.` };
   const { readReport } = await import("../../provider/report/report.js");
-  const { stackInState } = await import("../report/find-report.js");
+  const { newestOfEachCluster, stackInState } = await import("../report/find-report.js");
   const value = parseJson(text);
-  const report = readReport(value) ?? stackInState(value)?.reports[0];
-  return report === undefined
-    ? refused(`${file} does not contain an upgrade report.`)
-    : renderReport({ report, rehearsal: undefined }, given, terminal);
+  const whyNone = `${file} does not contain an upgrade report.`;
+  const own = readReport(value);
+  if (own !== undefined) return { found: [{ report: own, path: file }], whyNone };
+  const stack = stackInState(value);
+  if (stack === undefined) return { problem: whyNone };
+  const found = newestOfEachCluster(stack.reports.map((report) => ({ report, path: undefined })));
+  return { found, whyNone, stack };
 }
 
 /** A file that is too large, unreadable or unwritable is reported as an ordinary error, not as a crash. */
-function handleFileError(error: unknown): CommandResult {
+function fileProblem(error: unknown): Unusable {
   if (!(error instanceof FileError)) throw error;
-  return refused(`${error.message.replace(/^c/, "C")}.`);
+  return { problem: `${error.message.replace(/^c/, "C")}.` };
+}
+
+async function show(
+  lookup: Lookup | Unusable,
+  since: number | undefined,
+  given: ParsedArguments,
+  terminal: Terminal,
+): Promise<CommandResult> {
+  const { switches, texts } = given;
+  if ("problem" in lookup) {
+    const stdout = switches.has("markdown") ? unreadableAsMarkdown(lookup.problem, texts) : "";
+    return { ...refused(lookup.problem), stdout };
+  }
+  const { rehearsalOf, withoutStaleAdvice } = await import("../../provider/report/report.js");
+  const { directory, stack, whyNone } = lookup;
+  // Reports written by 0.2.0 store the full error of every run.
+  const found = lookup.found.map(({ report, path }) => ({
+    report: { ...report, runs: withoutStaleAdvice(report.runs) },
+    path,
+  }));
+  const reports = found.map(({ report }) => report);
+  // Both exit with 0 for a failed upgrade: `report --prometheus && push` must publish exactly that.
+  if (switches.has("prometheus")) {
+    const { reportsAsMetrics } = await import("../report/report-metrics.js");
+    return { exitCode: 0, stdout: reportsAsMetrics(reports, stack), stderr: "" };
+  }
+  if (switches.has("markdown")) {
+    const { reportsAsMarkdown } = await import("../report/report-markdown.js");
+    return { exitCode: 0, stdout: reportsAsMarkdown(reports, since), stderr: "" };
+  }
+  const [newest, ...others] = found.filter(
+    ({ report }) => since === undefined || hasRunSince(report, since),
+  );
+  if (newest === undefined)
+    return refused(found.length === 0 ? whyNone : "No upgrade has run since the time in --since.");
+  const { report } = newest;
+  const rehearsal =
+    directory === undefined ? undefined : await rehearsalOf(report, directory, systemFiles);
+  return {
+    ...(await renderReport({ report, rehearsal }, given, terminal)),
+    stderr: noteOn(others),
+  };
 }
 
 function refused(reason: string): CommandResult {
@@ -156,13 +236,11 @@ function refused(reason: string): CommandResult {
 }
 
 async function renderReport(
-  { report: stored, rehearsal }: ReportWithRehearsal,
+  { report, rehearsal }: ReportWithRehearsal,
   { texts, switches }: ParsedArguments,
   terminal: Terminal,
 ): Promise<CommandResult> {
-  const { isDone, withoutStaleAdvice } = await import("../../provider/report/report.js");
-  // Reports written by 0.2.0 store the full error of every run.
-  const report = { ...stored, runs: withoutStaleAdvice(stored.runs) };
+  const { isDone } = await import("../../provider/report/report.js");
   const exitCode = isDone(report) ? 0 : 2;
   if (switches.has("json")) return { exitCode, stdout: `${JSON.stringify(report)}\n`, stderr: "" };
   const file = texts.get("page");

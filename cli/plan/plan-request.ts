@@ -6,6 +6,7 @@ import { applyProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";
 import { passAllSettingsAdvice, readProgramSources } from "../../provider/settings/program-sources";
 import type { ParsedArguments } from "../command-line/command";
+import { resolveClusterStack } from "./cluster-stack";
 import { findStack, type StackSearch, type StackSource } from "./find-stack";
 import { flagArguments, flagOf, replacedArguments } from "./flag-arguments";
 import {
@@ -126,8 +127,9 @@ async function defaultTalosconfig({ variables = {}, files }: ReadOptions): Promi
 async function readStack(
   { name, path, text }: StackSource,
   given: ParsedArguments,
-  { files, settings: wanted, progress }: ReadOptions,
+  options: ReadOptions,
 ): Promise<Stack> {
+  const { files, settings: wanted, progress } = options;
   const project = await findProject(path, files);
   const read = readStackSettings(text, project.name);
   if (read.kind === "unusable") {
@@ -136,6 +138,11 @@ async function readStack(
   }
   const replaced = replacedArguments(given);
   const program = readProgramSources(project.directory);
+  const followsReference =
+    !given.texts.has("stack-file") &&
+    !replaced.has("clusterStack") &&
+    (wanted?.includes("clusterStack") ?? true) &&
+    useOf("clusterStack", program) === "argument";
   const selected = [...read.settings].filter(([setting]) => wanted?.includes(setting) ?? true);
   const settings = selected.filter(([setting]) => useOf(setting, program) === "argument");
   const ignored = selected.flatMap(([setting]) =>
@@ -145,10 +152,14 @@ async function readStack(
     progress?.line(
       `Ignoring settings that the program of ${name} does not read: ${ignored.join(", ")}. ${passAllSettingsAdvice}`,
     );
+  const outputNames = [...read.settings].filter(([setting]) => setting === "clusterStackOutputs");
+  const resolved = followsReference
+    ? await resolveClusterStack(new Map([...outputNames, ...settings]), options)
+    : new Map(settings);
   return {
     name,
     programDirectory: project.directory,
-    ...stackArguments(new Map(settings), project.directory, (argument) => replaced.has(argument)),
+    ...stackArguments(resolved, project.directory, (argument) => replaced.has(argument)),
   };
 }
 

@@ -5,7 +5,7 @@ import { fieldsOf, parseJson } from "../../provider/model/fields";
 /** A remote backend can take seconds, and a passphrase prompt never returns. */
 const deadlineMs = 60_000;
 
-interface PulumiOptions {
+export interface PulumiOptions {
   readonly directory: string;
   readonly variables?: Readonly<Record<string, string | undefined>>;
 }
@@ -38,6 +38,21 @@ export async function readStackConfig(
   const text = JSON.stringify({ config: Object.fromEntries(settings) as object });
   rememberSecrets(text);
   return text;
+}
+
+/** The outputs of the stack that `clusterStack` names, with decrypted secrets. Throws STACK_FILE_UNUSABLE. */
+export async function readStackOutputs(
+  stack: string,
+  options: PulumiOptions,
+): Promise<Readonly<Record<string, unknown>>> {
+  const { exitCode, stdout, stderr } = await runPulumi(
+    ["stack", "output", "--json", "--show-secrets", "--non-interactive", `--stack=${stack}`],
+    options,
+  );
+  if (exitCode === 0) return fieldsOf(parseJson(stdout));
+  const problem = `pulumi stack output failed: ${stderr.trim() || "it timed out"}`;
+  const values = { path: `clusterStack ${stack}`, problem, cause: "cluster-stack" };
+  throw new UpgradeError("STACK_FILE_UNUSABLE", { values });
 }
 
 /** Undefined if no stack is selected. */

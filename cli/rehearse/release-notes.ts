@@ -17,12 +17,16 @@ export function releaseNotes({ nodes, arguments: wanted }: ClusterCopy): readonl
     wanted["kubernetesVersion"],
   );
   return [
-    ...talos.map(
-      (minor) => `https://github.com/siderolabs/talos/releases/tag/v1.${String(minor)}.0`,
-    ),
-    ...kubernetes.map(
-      (minor) =>
-        `https://github.com/kubernetes/kubernetes/blob/master/CHANGELOG/CHANGELOG-1.${String(minor)}.md#urgent-upgrade-notes`,
-    ),
+    ...talos.map((minor) => talosNotes(`1.${minor}.0`)),
+    ...kubernetes.map((minor) => kubernetesNotes(`1.${minor}`)),
   ];
+}
+
+export function talosNotes(version: string): string {
+  return `https://github.com/siderolabs/talos/releases/tag/v${version}`;
+}
+
+/** One file covers a minor, such as `1.35`, and all its patches. */
+export function kubernetesNotes(minor: string): string {
+  return `https://github.com/kubernetes/kubernetes/blob/master/CHANGELOG/CHANGELOG-${minor}.md#urgent-upgrade-notes`;
 }

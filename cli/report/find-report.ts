@@ -47,6 +47,11 @@ export async function findReports(
   for await (const { path, report } of reportFiles(search.directory, files))
     if (report !== undefined && matches(report, search)) found.push({ report, path });
   found.push(...(search.stack?.reports ?? []).map((report) => ({ report, path: undefined })));
+  return newestOfEachCluster(found);
+}
+
+/** Newest first. */
+export function newestOfEachCluster(found: readonly FoundReport[]): readonly FoundReport[] {
   const byCluster = new Map<string, FoundReport>();
   for (const each of newestFirst(found))
     if (!byCluster.has(each.report.clusterUid)) byCluster.set(each.report.clusterUid, each);

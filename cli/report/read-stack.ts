@@ -13,7 +13,7 @@ export type WantedStack =
   /** No stack is known by name. */
   | { readonly kind: "none" }
   /** It has no resources: it was never updated, or it was destroyed. */
-  | { readonly kind: "empty" }
+  | { readonly kind: "empty"; readonly stack: Pick<StackIdentity, "name" | "project"> }
   | { readonly kind: "stack"; readonly stack: StackIdentity; readonly projectDirectory: string };
 
 /** Identifies the stack by its state, or by the name of its file. Contacts no cluster. Throws STACK_FILE_UNUSABLE. */
@@ -37,7 +37,9 @@ export async function readStack(
     };
   }
   const stack = stackInState(await exportState(texts.get("stack"), terminal));
-  return stack === undefined ? { kind: "empty" } : { kind: "stack", stack, projectDirectory };
+  if (stack !== undefined) return { kind: "stack", stack, projectDirectory };
+  // The state would name it without its organization and project.
+  return { kind: "empty", stack: { name: source.name.replace(/^.*\//, ""), project } };
 }
 
 async function exportState(stack: string | undefined, terminal: Terminal): Promise<unknown> {

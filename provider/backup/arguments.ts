@@ -182,6 +182,7 @@ export function backupStorageOf(
   const stores = (given?.stores ?? []).map((store) => settingOf(store, programDirectory));
   return {
     stores,
+    ...(stores.length === 0 && given?.directory === undefined && { isDefaultLocation: true }),
     required: given?.storesRequired ?? Math.max(1, stores.length),
     encryption: encryptionOf(given?.encryption, programDirectory),
     maxAgeMs: given?.maxAgeSeconds,

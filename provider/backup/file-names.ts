@@ -87,6 +87,13 @@ export function baseOfLocation(place: string | undefined): string | undefined {
   return /^(.+)\.(?:snapshot|bad|untried|unproven)(?:\.age)?$/s.exec(name)?.[1];
 }
 
+/** When the snapshot at a path or URL was taken, in ISO 8601. Undefined if its name does not say. */
+export function takenAtOf(place: string | undefined): string | undefined {
+  const stamp = /-(\d{8}T\d{6}Z)$/.exec(baseOfLocation(place) ?? "")?.[1];
+  const time = stamp?.replace(/^(....)(..)(..)T(..)(..)/, "$1-$2-$3T$4:$5:");
+  return Number.isNaN(Date.parse(time ?? "")) ? undefined : time;
+}
+
 /** The name of a verified snapshot's manifest. */
 export function manifestNameFor(name: string): string | undefined {
   const base = baseOfSnapshot(name);

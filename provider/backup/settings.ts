@@ -7,6 +7,8 @@ export type VerificationLevel = (typeof verificationLevels)[number];
 export interface BackupStorage {
   /** Empty if the backup directory itself is the store. */
   readonly stores: readonly StoreSetting[];
+  /** Present if neither a directory nor a store is set, so that backups go next to the program. */
+  readonly isDefaultLocation?: true;
   /** How many stores must have a backup before the first change. */
   readonly required: number;
   readonly encryption: BackupEncryption | undefined;

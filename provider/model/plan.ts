@@ -146,4 +146,6 @@ export interface Finding {
   readonly message: string;
   /** What to do next, one sentence. */
   readonly remedy: string;
+  /** All workloads that will have no ready replica for a while. The message names only the first few. */
+  readonly pauses?: readonly string[];
 }

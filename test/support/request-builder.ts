@@ -22,6 +22,7 @@ export function buildRequest(request: Partial<Request> = {}): Request {
     backupProof: "read",
     backupKeeping: {
       stores: [],
+      isDefaultLocation: true,
       required: 1,
       encryption: undefined,
       maxAgeMs: undefined,

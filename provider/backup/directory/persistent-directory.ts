@@ -1,12 +1,24 @@
 import { basename, dirname, join, relative, sep } from "node:path";
+import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
+import type { Finding, Plan } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { Dependencies } from "../../lifecycle/dependencies";
 import type { Files, Reporter } from "../../ports";
 import { mistakesError } from "../../inputs/validation-error";
-import { isInCiWorkspace } from "./validate-directory";
+import { hasClusterChanges } from "../../run/progress";
+import {
+  type InputContext,
+  isInCi,
+  isInCiWorkspace,
+  isInPod,
+  jobVariableOf,
+} from "./validate-directory";
 
 type Requested = Pick<Request, "backupDirectory" | "backupKeeping">;
-type Machine = Pick<Dependencies, "missingMount" | "readMounts" | "placeOf" | "inputContext">;
+type Machine = Pick<
+  Dependencies,
+  "missingMount" | "readMounts" | "placeOf" | "inputContext" | "assertCanHoldBackups"
+>;
 
 const remedy =
   "Set backup.directory to a directory on a persistent disk or volume, or add a bucket to backup.stores";
@@ -21,6 +33,56 @@ const inCheckout: LossRisk = {
   reason: "is in the workspace of a CI job, which the next job may clean",
 };
 
+/** A job that only previews often runs without the volume that the job for `pulumi up` mounts. */
+function isJob(context: InputContext): boolean {
+  return isInCi(context) || isInPod(context);
+}
+
+/**
+ * For `check`, which is not told whether an update follows. Throws BACKUP_FOLDER_UNWRITABLE, except in a job: there the
+ * preview warns, and the run refuses.
+ */
+export async function checkBackupDirectory(request: Requested, machine: Machine): Promise<void> {
+  if (!isJob(machine.inputContext())) await machine.assertCanHoldBackups(request.backupDirectory);
+}
+
+/** Why a job could not write to the backup directory, as a sentence. */
+async function unwritableInJob(request: Requested, machine: Machine): Promise<string | undefined> {
+  if (!isJob(machine.inputContext())) return undefined;
+  try {
+    await machine.assertCanHoldBackups(request.backupDirectory);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof UpgradeError)) throw error;
+    return `The backup directory is not writable: ${reasonOf(error)}.`;
+  }
+}
+
+const failsHere = "On this machine, pulumi up fails before it changes anything.";
+
+/** For `plan`: a warning if this job could not keep the backup that the plan needs. */
+export async function checkJobBackup(
+  request: Requested,
+  plan: Plan,
+  machine: Machine,
+): Promise<readonly Finding[]> {
+  if (!hasClusterChanges(plan) || !isJob(machine.inputContext())) return [];
+  const { risks, isLost } = await assessLocations(request, machine);
+  const problem = isLost
+    ? `A backup would be lost: ${describeRisks(risks)}.`
+    : await unwritableInJob(request, machine);
+  if (problem === undefined) return [];
+  return [
+    {
+      code: "backup-location-needed",
+      severity: "warning",
+      node: undefined,
+      message: `${problem} ${failsHere}`,
+      remedy: `${remedy}.`,
+    },
+  ];
+}
+
 /** Warns in a preview about ephemeral backup locations. It does not throw, because `pulumi up` may run elsewhere. */
 export async function warnIfBackupEphemeral(
   request: Requested,
@@ -28,21 +90,29 @@ export async function warnIfBackupEphemeral(
   reporter: Pick<Reporter, "warn">,
 ): Promise<void> {
   const { risks, isLost } = await assessLocations(request, machine);
-  const outcome = isLost ? " On this machine, pulumi up fails before it changes anything." : "";
+  const outcome = isLost ? ` ${failsHere}` : "";
   for (const { directory, risk } of risks) {
     const what = risk.isCertain ? "A backup would be lost" : "A backup may be lost";
     reporter.warn(`${what}: ${directory} ${risk.reason}.${outcome} ${remedy}.`);
   }
+  const unwritable = isLost ? undefined : await unwritableInJob(request, machine);
+  if (unwritable !== undefined) reporter.warn(`${unwritable} ${failsHere} ${remedy}.`);
 }
 
-/** Throws INPUTS_WRONG if every backup location is ephemeral. */
+/** Throws INPUTS_WRONG if every backup location is ephemeral, and in a job BACKUP_FOLDER_UNWRITABLE. */
 export async function requirePersistentBackup(request: Requested, machine: Machine): Promise<void> {
   const { risks, isLost } = await assessLocations(request, machine);
-  if (!isLost) return;
+  if (!isLost) {
+    if (isJob(machine.inputContext())) await machine.assertCanHoldBackups(request.backupDirectory);
+    return;
+  }
   const property = request.backupKeeping.stores.length === 0 ? "backup.directory" : "backup.stores";
-  const details = risks.map(({ directory, risk }) => `${directory} ${risk.reason}`).join("; ");
-  const reason = `is not persistent storage: ${details}. ${remedy}`;
+  const reason = `is not persistent storage: ${describeRisks(risks)}. ${remedy}`;
   throw mistakesError([{ property, reason }]);
+}
+
+function describeRisks(risks: Assessment["risks"]): string {
+  return risks.map(({ directory, risk }) => `${directory} ${risk.reason}`).join("; ");
 }
 
 interface Assessment {
@@ -52,12 +122,11 @@ interface Assessment {
 }
 
 async function assessLocations(
-  { backupDirectory, backupKeeping: { stores } }: Requested,
+  { backupDirectory, backupKeeping: { stores, isDefaultLocation } }: Requested,
   { missingMount, readMounts, placeOf, inputContext }: Machine,
 ): Promise<Assessment> {
   const context = inputContext();
-  const isInPod = (context.environment["KUBERNETES_SERVICE_HOST"] ?? "") !== "";
-  const machine = { mountinfo: (await readMounts?.()) ?? "", isInPod };
+  const machine = { mountinfo: (await readMounts?.()) ?? "", isInPod: isInPod(context) };
   // The runner mounts the program from its own disk, so the mount looks persistent.
   const runnersDisk =
     context.environment["PULUMI_CI_SYSTEM"] === "Pulumi Deployments"
@@ -69,6 +138,9 @@ async function assessLocations(
     const path = (await resolveExisting(directory, placeOf)).path;
     const missing = await missingMount(directory);
     const risk =
+      (isDefaultLocation
+        ? defaultLocationRisk(context, mountOf(path, machine.mountinfo))
+        : undefined) ??
       (missing === undefined ? undefined : lost(`would be on the system disk: ${missing}`)) ??
       mountRisk(path, machine) ??
       (runnersDisk !== undefined && mountOf(path, machine.mountinfo)?.point === runnersDisk
@@ -80,6 +152,24 @@ async function assessLocations(
   const locations = Math.max(1, stores.length);
   const isLost = risks.filter(({ risk }) => risk.isCertain).length === locations;
   return { risks, isLost };
+}
+
+/**
+ * The default directory is in the workspace, which a CI job loses. So does a pod, unless the program is on a persistent
+ * volume. `mountRisk` recognizes the other volumes, but not in Kata Containers and gVisor, where all look the same.
+ */
+function defaultLocationRisk(
+  context: InputContext,
+  mount: Mount | undefined,
+): LossRisk | undefined {
+  const variable = jobVariableOf(context);
+  if (variable !== undefined)
+    return lost(
+      `is the default directory, which is deleted with the job's workspace (${variable} is set)`,
+    );
+  if (isInPod(context) && ["virtiofs", "9p", "overlay"].includes(mount?.type ?? ""))
+    return lost("is the default directory, which is deleted with this pod");
+  return undefined;
 }
 
 /** Why files in a directory may not outlive the run. */

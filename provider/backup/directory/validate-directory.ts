@@ -75,10 +75,8 @@ function backupProblem(
 ): string | undefined {
   // The directory is then only a staging area for the stores.
   if (given === undefined && hasStores) return undefined;
-  const job = jobVariables.find((name) => isSet(context.environment[name]));
-  if (given === undefined && job !== undefined) {
-    return `is required when ${job} is set, because the backup would be deleted with the job's workspace; set backup: { directory: "…" } to a persistent directory (pulumi config set --path backup.directory <directory>)`;
-  }
+  // A preview needs no location. `requirePersistentBackup` refuses the default when a job needs a backup.
+  if (given === undefined && jobVariableOf(context) !== undefined) return undefined;
   const directory = backupDirectory(given, context);
   return (
     locationProblem(directory, context) ??
@@ -142,13 +140,23 @@ const agentVariables = [
   "GO_PIPELINE_LABEL",
 ];
 
+/** The variable that shows that the workspace is deleted with this job, if there is one. */
+export function jobVariableOf({ environment }: InputContext): string | undefined {
+  return jobVariables.find((name) => isSet(environment[name]));
+}
+
+export function isInCi({ environment }: InputContext): boolean {
+  return [...jobVariables, ...agentVariables].some((name) => isSet(environment[name]));
+}
+
+export function isInPod({ environment }: InputContext): boolean {
+  return isSet(environment["KUBERNETES_SERVICE_HOST"]);
+}
+
 /** Whether the next CI job may remove the directory. */
-export function isInCiWorkspace(
-  directory: string,
-  { environment, programDirectory, projectDirectory = programDirectory }: InputContext,
-): boolean {
-  const isJob = [...jobVariables, ...agentVariables].some((name) => isSet(environment[name]));
-  return isJob && isWithin(directory, projectDirectory);
+export function isInCiWorkspace(directory: string, context: InputContext): boolean {
+  const { programDirectory, projectDirectory = programDirectory } = context;
+  return isInCi(context) && isWithin(directory, projectDirectory);
 }
 
 /** Directories that Linux and macOS clean up, or lose on reboot. */

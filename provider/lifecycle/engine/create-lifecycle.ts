@@ -1,5 +1,8 @@
 import { takingNoBackup } from "../../backup/directory/validate-directory";
-import { warnIfBackupEphemeral } from "../../backup/directory/persistent-directory";
+import {
+  checkBackupDirectory,
+  warnIfBackupEphemeral,
+} from "../../backup/directory/persistent-directory";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { mistakesError } from "../../inputs/validation-error";
@@ -183,7 +186,7 @@ async function checkRequest(
       checkAccess(accessFacts(access.certificate), timeOfDay(dependencies.clock)),
     );
     if (refused.length > 0) return { kind: "failures", failures: refused };
-    await dependencies.assertCanHoldBackups(request.backupDirectory);
+    await checkBackupDirectory(request, dependencies);
     if (request.backupProof === "restore") await dependencies.restorations.assertReady();
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
     logPending(progress, preview, { storedUid });

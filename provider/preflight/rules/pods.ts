@@ -105,6 +105,7 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
         node,
         message: `All ready replicas of ${listed(lost)} are on this node. The drain evicts them.`,
         remedy: "Run a second replica on another node, or expect these services to pause.",
+        pauses: lost,
       },
     ];
   });

@@ -21,7 +21,7 @@ function run(...words: readonly string[]) {
   const mirrors = ["factory.talos.dev", "ghcr.io", "registry.k8s.io"].map(
     (host) => `${host}=http://127.0.0.1:${String(port)}`,
   );
-  const env = { PULUMI_TALOS_UPGRADE_MIRRORS: mirrors.join(",") };
+  const env = { PULUMI_TALOS_UPGRADE_MIRRORS: mirrors.join(","), CI: "true" };
   return runProgram({ cwd: root, env }, ...words);
 }
 
@@ -86,6 +86,19 @@ describe("plan, on a cluster", () => {
 
   const plan = (...words: readonly string[]) =>
     run("plan", "--talosconfig", simulator.talosconfigPath, ...words);
+
+  it("prints a comment for a stack in CI, and warns that up needs a backup location", async () => {
+    const config = {
+      talosconfigPath: simulator.talosconfigPath,
+      talosVersion: "1.13.0",
+      upgradeType: "os",
+    };
+    writeFileSync(join(root, "Pulumi.yaml"), "name: cluster\n");
+    writeFileSync(join(root, "Pulumi.ci.yaml"), JSON.stringify({ config }));
+    const { exitCode, stdout } = await run("plan", "--stack-file", "Pulumi.ci.yaml", "--markdown");
+    assert.equal(exitCode, 2);
+    assert.match(stdout, /^### ⚠️[^]*1\.12\.0 → 1\.13\.0[^]*backup-location-needed/);
+  });
 
   it("shows what is pending, as a preview does", async () => {
     const { exitCode, stdout, stderr } = await plan(...request("1.13.0", "1.35.1"));

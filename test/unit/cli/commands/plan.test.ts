@@ -6,6 +6,7 @@ import { executeCommandLine } from "../../../../cli/command-line/run-command-lin
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { planCommand } from "../../../../cli/commands/plan";
 import { bundledPatch } from "../../../support/releases";
+import { assertInert, hostile } from "../command-line/parse-markdown";
 
 const directory = mkdtempSync(join(tmpdir(), "plan-command-"));
 const request = ["--talos", "1.13.0", "--kubernetes", "1.35.1"];
@@ -60,6 +61,20 @@ describe("plan", () => {
       refusals.map(({ code }) => code),
       ["TALOSCONFIG_UNUSABLE"],
     );
+  });
+
+  it("prints a comment on failure, with the arguments as text", async () => {
+    for (const words of [["--stack-file", hostile], [hostile]]) {
+      const { exitCode, stdout } = await run(...request, ...words, "--markdown");
+      assert.equal(exitCode, 1);
+      assert.match(stdout, /^### ❌/);
+      await assertInert(stdout);
+    }
+  });
+
+  it("refuses two output formats", async () => {
+    const { stdout } = await run(...request, "--talosconfig", "nowhere", "--json", "--markdown");
+    assert.match(stdout, /^\{.*COMMAND_LINE_WRONG/);
   });
 
   it("never prints the contents of a talosconfig", async () => {

@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { withoutArguments } from "../../../../cli/lease";
 import { readRequest } from "../../../../cli/plan/plan-request";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import type { Credential } from "../../../../provider/model/request";
 import { systemFiles } from "../../../../provider/adapters/system/files";
 import { given } from "../command-line/given";
 
@@ -14,11 +15,20 @@ const settings = (values: Readonly<Record<string, string>>): string => {
 };
 const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
+/** A stack that gets its credentials from another one, whose `pulumi stack output` runs `outputs`. */
+const referring = (outputs: string, more = {}): string =>
+  `case "$*" in *output*--stack=org/infra/prod) ${outputs};; *) ${settings({ ...versions, clusterStack: "org/infra/prod", ...more })};; esac`;
+const outputs = `echo '{"talosconfig":"of-output","admin":"of-admin","kubeconfig":"+kubeconfig"}'`;
+
 /** What `pulumi config` does; the messages are those of pulumi 3.259.0. */
 const pulumis = {
   readable: settings({ ...versions, talosconfigPath: "of-stack" }),
   "without access": settings(versions),
-  "with clusterStack": settings({ ...versions, clusterStack: "org/infra/prod" }),
+  "with clusterStack": referring(outputs),
+  "with output names": referring(outputs, { clusterStackOutputs: '{"talosconfig":"admin"}' }),
+  "with clusterStack and a path": referring(outputs, { talosconfigPath: "of-stack" }),
+  "with an empty clusterStack": referring("echo {}"),
+  "with a locked clusterStack": referring("exit 1"),
   locked: "echo 'error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE' >&2; exit 1",
   unselected: "echo 'error: no stack selected; please use pulumi stack select' >&2; exit 1",
   missing: undefined,
@@ -56,8 +66,17 @@ const cases: readonly Case[] = [
   ["stop", "locked", {}, "STACK_FILE_UNUSABLE"],
   ["status", "locked", {}, "STACK_FILE_UNUSABLE"],
   ["stop", "missing", {}, "STACK_FILE_UNUSABLE"],
-  ["stop", "with clusterStack", {}, "invalid"],
+  ["stop", "with an empty clusterStack", {}, "STACK_FILE_UNUSABLE"],
+  ["stop", "with a locked clusterStack", {}, "STACK_FILE_UNUSABLE"],
+  // clusterStack provides what the settings and flags lack.
+  ["plan", "with clusterStack", {}, "of-output+kubeconfig"],
+  ["stop", "with output names", {}, "of-admin+kubeconfig"],
+  ["plan", "with clusterStack and a path", {}, "of-stack+kubeconfig"],
+  ["plan", "with a locked clusterStack", { stack: "prod", talosconfig: "of-flag" }, "of-flag"],
 ];
+
+const nameOf = (credential: Credential): string =>
+  credential.kind === "path" ? basename(credential.path) : credential.content;
 
 describe("the cluster of a command run in a Pulumi project", () => {
   let directory: string;
@@ -85,8 +104,8 @@ describe("the cluster of a command run in a Pulumi project", () => {
       const options = { directory, files: systemFiles, variables, ...commands[command] };
       const result = await readRequest(given({ texts }), options).then(
         (read) =>
-          read.kind === "request" && read.request.talosconfig.kind === "path"
-            ? basename(read.request.talosconfig.path)
+          read.kind === "request"
+            ? [read.request.talosconfig, read.request.kubeconfig ?? []].flat().map(nameOf).join("")
             : "invalid",
         (error: unknown) => (error instanceof UpgradeError ? error.code : error),
       );

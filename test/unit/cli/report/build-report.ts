@@ -1,3 +1,4 @@
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { NodeSystem, UpgradeReport } from "../../../../provider/model/state";
 
 const system = (talosVersion: string, kubeletVersion: string): NodeSystem => ({
@@ -62,3 +63,15 @@ export function buildReport(changes: Partial<UpgradeReport> = {}): UpgradeReport
     ...changes,
   };
 }
+
+const endedBy = (code: UpgradeError["code"]): UpgradeReport => {
+  const { message: problem } = new UpgradeError(code);
+  return buildReport({ runs: [{ began: at(20), ended: at(30), by: "ben@desk", problem }] });
+};
+
+export const reportsByResult = {
+  succeeded: buildReport(),
+  failed: endedBy("NODE_UNREADABLE"),
+  stopped: endedBy("RUN_STOPPED"),
+  incomplete: buildReport({ runs: [{ began: at(20), by: "ben@desk" }] }),
+};

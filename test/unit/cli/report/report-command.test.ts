@@ -82,6 +82,38 @@ describe("the report command", () => {
   };
 
   const prod = reportOf("prod", 2);
+
+  describe("for CI", () => {
+    const failed = { ...prod, runs: prod.runs.map((run) => ({ ...run, problem: "It broke." })) };
+    const later = ["--since", "2027-01-02T11:00:01+01:00"];
+    const cases: readonly [words: readonly string[], exitCode: number, stdout: RegExp][] = [
+      [["--markdown", "--since", "1798884000"], 0, /^### ❌ Upgrade/],
+      [["--markdown", ...later], 0, /^### ➖/],
+      [["--json", ...later], 1, /^$/],
+      [["--prometheus"], 0, /stack="prod".*result="failed"\} 1/],
+      [["--prometheus", "prod.state.json"], 0, /reports\{project="infra",stack="prod"\} 0/],
+      [["--prometheus", "--stack", "org/infra/new"], 0, /reports\{project="infra",stack="new"\} 0/],
+      [["--prometheus", "--stack", "missing"], 1, /^$/],
+      [["--markdown", "--stack", "missing"], 1, /^### ❌[^]*STACK_FILE_UNUSABLE/],
+      [["--markdown", "missing.json"], 1, /^### ❌[^]*missing\.json/],
+      [["--markdown", "--since", "2027-01-02T10:00:00"], 1, /COMMAND_LINE_WRONG/],
+      [["--markdown", "--prometheus"], 1, /COMMAND_LINE_WRONG/],
+      [["--json", "--page", "a.html"], 1, /^$/],
+      [["--prometheus", ...later], 1, /^$/],
+    ];
+    for (const [words, exitCode, stdout] of cases) {
+      it(`exits with ${exitCode} for ${words.join(" ")}`, async () => {
+        store(failed);
+        setState("prod");
+        mkdirSync(join(project, "org/infra"), { recursive: true });
+        writeFileSync(join(project, "org/infra/new.state.json"), "{}");
+        const result = await run(...words);
+        assert.equal(result.exitCode, exitCode, result.stderr);
+        assert.match(result.stdout, stdout);
+      });
+    }
+  });
+
   const newerOfOthers = [
     reportOf("single", 3),
     reportOf("clone", 4, { clusterUid: prod.clusterUid }),

@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import {
+  checkBackupDirectory,
+  checkJobBackup,
   missingMount,
   requirePersistentBackup,
   warnIfBackupEphemeral,
 } from "../../../../../provider/backup/directory/persistent-directory";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { parseRequest } from "../../../../../provider/inputs/parse-request";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { rowsOf } from "../../../../support/rows-of";
+import { idle, view } from "../../../cli/plan/example-view";
 import { inputContext, minimalInputs } from "../../inputs/minimal-inputs";
 
 /** A pod of the Pulumi Kubernetes Operator with a persistent volume at /backups. */
@@ -74,6 +78,13 @@ const machines: Readonly<Record<string, Machine>> = {
     mounts: "1 0 0:45 / / rw,relatime - virtiofs kataShared rw\n",
     environment: inPod,
   },
+  "operator's pod": { mounts: operator, environment: inPod, programDirectory: "/share/source" },
+  "pod on a volume": { mounts: operator, environment: inPod, programDirectory: "/backups/source" },
+  "Kata workspace": {
+    mounts: "2 1 0:46 /x /share rw - virtiofs none rw\n",
+    environment: inPod,
+    programDirectory: "/share/source",
+  },
   podman: { mounts: podman },
   laptop: { mounts: laptop },
   "covered disk": { mounts: `${laptop}40 28 0:60 / / rw - tmpfs tmpfs rw\n` },
@@ -90,13 +101,20 @@ const machines: Readonly<Record<string, Machine>> = {
 
 /** Returns the preview's warnings and the run's error. */
 async function assess(backup: object, name: string) {
-  const { mounts, ...changed } = machines[name] ?? assert.fail(name);
+  const [variable = "", value] = name.split("=");
+  const { mounts, ...changed }: Machine = machines[name] ?? {
+    environment: { [variable]: value ?? assert.fail(name) },
+  };
   const context = { ...inputContext, ...changed };
   const machine = {
     missingMount: (path: string) =>
       Promise.resolve(path.startsWith("/mnt/gone") ? "nothing is mounted at /mnt/gone" : undefined),
     ...(mounts === undefined ? {} : { readMounts: () => Promise.resolve(mounts) }),
     inputContext: () => context,
+    assertCanHoldBackups: (path: string) =>
+      path === "/read-only"
+        ? Promise.reject(new UpgradeError("BACKUP_FOLDER_UNWRITABLE"))
+        : Promise.resolve(),
     placeOf: (path: string) => {
       if (path.startsWith("/link/")) return Promise.reject(new Error("there is none"));
       return Promise.resolve({ path: path === "/link" ? "/backups/linked" : path, mode: 0o700 });
@@ -104,6 +122,9 @@ async function assess(backup: object, name: string) {
   };
   const parsed = parseRequest({ ...minimalInputs, backup }, context);
   assert.equal(parsed.kind, "request", JSON.stringify(parsed));
+  await checkBackupDirectory(parsed.request, machine);
+  assert.deepEqual(await checkJobBackup(parsed.request, idle.plan, machine), []);
+  const findings = await checkJobBackup(parsed.request, view.plan, machine);
   const warnings: string[] = [];
   await warnIfBackupEphemeral(parsed.request, machine, {
     warn: (line) => void warnings.push(line),
@@ -112,7 +133,7 @@ async function assess(backup: object, name: string) {
     () => "",
     (error: unknown) => String(error),
   );
-  return { warnings: warnings.join("\n"), refusal };
+  return { warnings: warnings.join("\n"), refusal, findings };
 }
 
 describe("backup location persistence", () => {
@@ -146,6 +167,22 @@ describe("backup location persistence", () => {
     odd system         | /x                          | stays
     operator           | /link/talos                 | stays
     operator           | /mnt/gone/talos             | would | be on the system disk: nothing is mounted at /mnt/gone
+    operator's pod     |                             | would | emptyDir
+    Kata workspace     |                             | would | default directory
+    Kata workspace     | /share/backups              | stays
+    pod on a volume    |                             | stays
+    CI=true            |                             | would | CI is set
+    CI=true            | /srv/program/talos-backups  | may   | CI job
+    CI=true            | /mnt/backups                | stays
+    CI=                |                             | stays
+    CI=0               |                             | stays
+    CI=False           |                             | stays
+    TF_BUILD=True      |                             | would | TF_BUILD is set
+    CODEBUILD_BUILD_ARN=arn   |                      | would
+    PULUMI_CI_SYSTEM=Some     |                      | would
+    BUILDER_OUTPUT=/out       |                      | would
+    HARNESS_BUILD_ID=7        |                      | would
+    TF_VAR_spacelift_run_id=7 |                      | would
     Jenkins            |                             | may   | CI job, which the next job may clean
     Jenkins            | /mnt/backups                | stays
     Deployments        | /backups/talos              | would | deleted with the Pulumi Deployments runner
@@ -173,11 +210,31 @@ describe("backup location persistence", () => {
     assert.match(refusal, /or add a bucket to backup\.stores\.\n/);
   });
 
+  for (const [machine, backup, code] of [
+    ["CI=true", {}, /INPUTS_WRONG/],
+    ["operator's pod", {}, /INPUTS_WRONG/],
+    ["CI=true", { directory: "/read-only" }, /BACKUP_FOLDER_UNWRITABLE/],
+  ] as const) {
+    it(`lets a job preview and plan, but not run, with ${JSON.stringify(backup)} on ${machine}`, async () => {
+      const { warnings, findings, refusal } = await assess(backup, machine);
+      assert.notEqual(warnings, "");
+      assert.deepEqual(
+        findings.map(({ severity }) => severity),
+        ["warning"],
+      );
+      assert.match(refusal, code);
+    });
+  }
+
+  it("refuses the preview for an unwritable directory outside a job", async () => {
+    await assert.rejects(assess({ directory: "/read-only" }, "laptop"), /BACKUP_FOLDER_UNWRITABLE/);
+  });
+
   it("accepts ephemeral locations as long as one store is persistent", async () => {
     const s3 = { kind: "s3", bucket: "backups" };
     const lost = { kind: "folder", directory: "/share/x" };
     const unharmed = await assess({ directory: "/share/x", stores: [s3] }, "operator");
-    assert.deepEqual(unharmed, { warnings: "", refusal: "" });
+    assert.deepEqual(unharmed, { warnings: "", refusal: "", findings: [] });
     const partly = await assess({ stores: [lost, s3] }, "operator");
     assert.equal(partly.refusal, "");
     assert.match(

@@ -44,18 +44,8 @@ describe("validateBackup", () => {
     in /srv/program | .            | contains the program itself
     in /srv/program | /srv         | contains the program itself
     in /srv/program | /            | contains the program itself
-    CI=true         |              | is required when CI is set
-    CI=true         | /mnt/backups |
-    CI=             | |
-    CI=0            | |
-    CI=false        | |
-    CI=False        | |
-    TF_BUILD=True             | | is required when TF_BUILD is set
-    CODEBUILD_BUILD_ARN=arn   | | is required when CODEBUILD_BUILD_ARN is set
-    PULUMI_CI_SYSTEM=Some     | | is required when PULUMI_CI_SYSTEM is set
-    BUILDER_OUTPUT=/out       | | is required when BUILDER_OUTPUT is set
-    HARNESS_BUILD_ID=7        | | is required when HARNESS_BUILD_ID is set
-    TF_VAR_spacelift_run_id=7 | | is required when TF_VAR_spacelift_run_id is set
+    CI=true         | |
+    CI=true         | /tmp/backups | is in /tmp
     in a build | | /srv/program/dist/talos-backups is in /srv/program/dist, which the next clean build removes; set backup: { directory: "../talos-backups" } and move the existing backups there
     in a build | ../talos-backups            |
     in /srv/program | node_modules/.cache/backups | is in /srv/program/node_modules,

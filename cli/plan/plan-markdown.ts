@@ -1,0 +1,227 @@
+import { isUpgradeInProgress } from "../../provider/lifecycle/engine/explain-concurrent-run";
+import { mergeFindings } from "../../provider/lifecycle/engine/failures";
+import type { Finding, Hop } from "../../provider/model/plan";
+import type { Advisory } from "../../provider/model/releases";
+import type { Node } from "../../provider/model/node";
+import { counted } from "../../provider/model/text";
+import { minorOf } from "../../provider/model/version";
+import { approximately, hopDuration, type Pace } from "../../provider/plan/lines/estimate";
+import { hazardMeanings } from "../../provider/plan/refusal";
+import {
+  blocks,
+  code,
+  fitDocument,
+  folded,
+  heading,
+  joined,
+  link,
+  list,
+  type Markdown,
+  gfm,
+  plain,
+  table,
+} from "../command-line/markdown";
+import { kubernetesNotes, talosNotes } from "../rehearse/release-notes";
+import { type PlanView, verdictOf } from "./view";
+
+/** What a review shows besides the plan. */
+export interface ReviewContext {
+  /** Undefined if the settings come from flags alone. */
+  readonly stack: string | undefined;
+  readonly nodes: readonly Pick<Node, "talosVersion" | "kubeletVersion">[];
+  readonly pace: Pace;
+  /** Those of the release data. The findings say which apply. */
+  readonly advisories: readonly Pick<Advisory, "code" | "source">[];
+}
+
+/** Items of a list that are visible without unfolding anything. */
+const glance = 5;
+
+/** The plan as a pull request comment: the verdict, what to weigh before merging, and then the details, folded. */
+export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
+  const sources = new Map(context.advisories.map(({ code, source }) => [code, source]));
+  const findings = mergeFindings(view.findings);
+  const advisories = findings.filter(({ code }) => sources.has(code));
+  const others = (severity: Finding["severity"]): readonly Finding[] =>
+    findings.filter((each) => each.severity === severity && !sources.has(each.code));
+  const reasons = [
+    ...view.refusals.map((each) => gfm`${code(each.message)} (${code(each.code)})`),
+    ...findings.filter(({ severity }) => severity === "blocker").map(describeFinding),
+  ];
+  const warnings = others("warning");
+  const pauses = [...new Set(view.findings.flatMap(({ pauses = [] }) => pauses))];
+  const describeAdvisory = (finding: Finding): Markdown =>
+    gfm`${plain(finding.severity)}: ${code(finding.message)} ${link(
+      gfm`Source`,
+      sources.get(finding.code) ?? "",
+    )}`;
+  const drift = view.plan.hops.length === 0 ? view.drift : [];
+  const render = (limit: number): Markdown => {
+    const few = Math.min(limit, glance);
+    const section = <Item>(
+      title: Markdown,
+      items: readonly Item[],
+      describe: (item: Item) => Markdown,
+    ): Markdown => folded(gfm`${title} (${items.length})`, list(items, limit, describe));
+    return blocks(
+      verdict(view, context, findings),
+      list(reasons.slice(0, glance), limit, (reason) => reason),
+      section(gfm`More reasons`, reasons.slice(glance), (reason) => reason),
+      hopTable(view.plan.hops, context.pace),
+      view.plan.hops.length > 0 &&
+        joined(
+          [
+            gfm`- **Workloads that pause:** ${describePauses(view, context, pauses, few)}`,
+            gfm`- **Hazards:** ${describeHazards(view)}`,
+            gfm`- **Advisories:** ${
+              advisories.length === 0 ? gfm`none` : gfm`${advisories.length}`
+            }`,
+            ...advisories.slice(0, few).map((each) => gfm`  - ${describeAdvisory(each)}`),
+            gfm`- **Other warnings:** ${firstOf([...new Set(warnings.map((each) => each.code))], few)}`,
+          ],
+          "\n",
+        ),
+      section(gfm`Advisories and remedies`, advisories, describeFinding),
+      section(gfm`Warnings`, warnings, describeFinding),
+      pauses.length > few && section(gfm`Workloads that pause`, pauses, code),
+      section(gfm`Steps`, view.plan.lines.slice(view.plan.hops.length > 0 ? 1 : 0), code),
+      section(gfm`Drift`, drift, ({ name, text }) => code(`${name} ${text}`)),
+      section(gfm`Notes`, others("note"), describeFinding),
+    );
+  };
+  return fitDocument(render, gfm`For all findings, run ${code("pulumi-talos-upgrade plan")}.`);
+}
+
+function verdict(view: PlanView, context: ReviewContext, findings: readonly Finding[]): Markdown {
+  const say = (title: Markdown, ...text: readonly Markdown[]): Markdown =>
+    blocks(heading(title, context.stack), ...text);
+  const { hops, hazards } = view.plan;
+  const summary = hops.length === 0 ? gfm`` : summaryOf(hops, context.pace);
+  if (verdictOf(view) === "refused")
+    return say(gfm`⛔ Upgrade refused`, gfm`${code("pulumi up")} would fail before any change:`);
+  if (isUpgradeInProgress(findings))
+    return say(
+      gfm`⏳ Another upgrade is running`,
+      gfm`**What is pending is not known** until it ends. Plan again then.`,
+    );
+  if (verdictOf(view) === "nothing")
+    return say(
+      gfm`➖ No upgrade planned`,
+      gfm`${code("pulumi up")} would **change nothing**. The nodes run ${running(context)}. If you expected an upgrade, check the stack's versions. The cluster's health was not checked.`,
+    );
+  if (hops.length === 0)
+    return say(
+      gfm`🔧 No version change`,
+      gfm`${code("pulumi up")} would run only the steps below.`,
+    );
+  const warnings = findings.filter(({ severity }) => severity === "warning").length;
+  const risks = [
+    ...(hazards.length > 0 ? [counted(hazards.length, "hazard")] : []),
+    ...(warnings > 0 ? [counted(warnings, "warning")] : []),
+  ];
+  return say(
+    risks.length === 0
+      ? gfm`✅ Ready to upgrade`
+      : gfm`⚠️ Upgrade with ${plain(risks.join(" and "))}`,
+    summary,
+  );
+}
+
+function running({ nodes }: ReviewContext): Markdown {
+  const versions = (name: "talosVersion" | "kubeletVersion"): Markdown =>
+    plain([...new Set(nodes.map((node) => node[name]))].sort().join(", "));
+  return gfm`Talos ${versions("talosVersion")} and Kubernetes ${versions("kubeletVersion")}`;
+}
+
+const components = {
+  talos: gfm`Talos`,
+  kubernetes: gfm`Kubernetes`,
+};
+
+function summaryOf(hops: readonly Hop[], pace: Pace): Markdown {
+  const moves = (["talos", "kubernetes"] as const).flatMap((kind) => {
+    const ofKind = hops.filter((hop) => hop.kind === kind);
+    const [first, last] = [ofKind[0], ofKind.at(-1)];
+    return first && last ? describeMove({ kind, from: first.from, to: last.to }) : [];
+  });
+  const reboots = hops.flatMap(rebootsOf);
+  const nodes = new Set(reboots).size;
+  const totals = [
+    counted(hops.length, "hop"),
+    `${counted(reboots.length, "reboot")}${nodes === reboots.length ? "" : ` of ${counted(nodes, "node")}`}`,
+  ];
+  const ms = hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
+  return gfm`**${joined(moves)}**: ${joined(totals.map(plain))}, about ${duration(ms)}.`;
+}
+
+function rebootsOf({ changes }: Hop): readonly string[] {
+  return changes.flatMap((change) => ("node" in change ? change.node : []));
+}
+
+/** Without the tilde, which starts a label reference in GitLab. */
+function duration(ms: number): Markdown {
+  return plain(approximately(ms).replace("~", ""));
+}
+
+function describeMove({ kind, from, to }: Pick<Hop, "kind" | "from" | "to">): Markdown {
+  return from === to
+    ? gfm`${components[kind]} ${plain(to)} with a new image`
+    : gfm`${components[kind]} ${plain(from)} → ${plain(to)}`;
+}
+
+function hopTable(hops: readonly Hop[], pace: Pace): Markdown {
+  return table(
+    [gfm`Hop`, gfm`Upgrade`, gfm`Reboots`, gfm`Duration`, gfm`Release notes`],
+    hops.map((hop, index) => [
+      gfm`${index + 1}`,
+      describeMove(hop),
+      gfm`${rebootsOf(hop).length}`,
+      duration(hopDuration(hop, pace)),
+      notesOf(hop),
+    ]),
+  );
+}
+
+/** The notes of a Talos patch do not repeat the breaking changes of its minor. */
+function notesOf({ kind, from, to }: Hop): Markdown {
+  const minor = minorOf(to);
+  if (kind === "kubernetes") return link(plain(minor), kubernetesNotes(minor));
+  const versions = new Set([...(minorOf(from) === minor ? [] : [`${minor}.0`]), to]);
+  return joined([...versions].map((version) => link(plain(version), talosNotes(version))));
+}
+
+function describePauses(
+  { plan }: PlanView,
+  { nodes }: ReviewContext,
+  pauses: readonly string[],
+  limit: number,
+): Markdown {
+  if (plan.hops.flatMap(rebootsOf).length === 0) return gfm`none, because no node reboots`;
+  if (nodes.length === 1) return gfm`all, because the only node reboots`;
+  return pauses.length === 0 ? gfm`none found` : firstOf(pauses, limit);
+}
+
+function describeHazards({ plan }: PlanView): Markdown {
+  if (plan.hazards.length === 0) return gfm`none`;
+  return joined(
+    [
+      gfm`${plan.hazards.length}`,
+      // The meanings are our own constants.
+      ...plan.hazards.map(
+        (each) => gfm`  - ${code(each)}: ${hazardMeanings[each].means as Markdown}`,
+      ),
+    ],
+    "\n",
+  );
+}
+
+function firstOf(names: readonly string[], limit: number): Markdown {
+  if (names.length === 0) return gfm`none`;
+  const shown = joined(names.slice(0, limit).map(code));
+  return names.length > limit ? gfm`${shown} and ${names.length - limit} more` : shown;
+}
+
+function describeFinding({ code: name, node, message, remedy }: Finding): Markdown {
+  const where = node === undefined ? gfm`` : gfm` on ${code(node)}`;
+  return gfm`**${code(name)}**${where}: ${code(message)}<br>Remedy: ${code(remedy)}`;
+}

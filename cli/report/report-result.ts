@@ -1,0 +1,18 @@
+import type { UpgradeReport } from "../../provider/model/state";
+
+/** `incomplete`: the last run recorded no end, because it is still running or was killed. */
+export const results = ["succeeded", "failed", "stopped", "incomplete"] as const;
+
+export type Result = (typeof results)[number];
+
+/** How the last run of an upgrade ended. */
+export function resultOf({ runs }: Pick<UpgradeReport, "runs">): Result {
+  const { ended, problem } = runs.at(-1) ?? {};
+  if (problem !== undefined) return /\nCode: RUN_STOPPED\s*$/.test(problem) ? "stopped" : "failed";
+  return ended === undefined ? "incomplete" : "succeeded";
+}
+
+/** Whether a run of the upgrade began at or after this time. Reports record whole seconds. */
+export function hasRunSince({ runs }: Pick<UpgradeReport, "runs">, ms: number): boolean {
+  return runs.some(({ began }) => Date.parse(began) >= Math.floor(ms / 1000) * 1000);
+}

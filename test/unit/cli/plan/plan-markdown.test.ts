@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { maxDocumentBytes } from "../../../../cli/command-line/markdown";
+import { planAsMarkdown, type ReviewContext } from "../../../../cli/plan/plan-markdown";
+import type { PlanView } from "../../../../cli/plan/view";
+import type { Finding } from "../../../../provider/model/plan";
+import { defaultDurations } from "../../../../provider/plan/lines/estimate";
+import { lastReplicas } from "../../../../provider/preflight/rules/pods";
+import { buildFacts } from "../../../support/facts-builder";
+import { buildPlacedPod } from "../../../support/preflight-cluster";
+import { assertInert, hostile, nodesOf } from "../command-line/parse-markdown";
+import { blocker, idle, note, view } from "./example-view";
+
+const node = { talosVersion: "1.12.0", kubeletVersion: "1.34.1" };
+const context: ReviewContext = {
+  stack: "prod",
+  nodes: [node, node],
+  pace: { durations: defaultDurations, workerConcurrency: 1 },
+  advisories: [{ code: "known-bug", source: "https://example.org/bug" }],
+};
+const safe: PlanView = { ...view, plan: { ...view.plan, hazards: [] } };
+const warning: Finding = { ...blocker, code: "last-replica", severity: "warning" };
+const refusal = { code: "NO_PATH", message: "There is no path.", hazard: undefined };
+
+/** What a reviewer sees without unfolding anything. */
+function visible(given: PlanView, changes: Partial<ReviewContext> = {}): string {
+  return planAsMarkdown(given, { ...context, ...changes }).split("<details>")[0] ?? "";
+}
+
+describe("planAsMarkdown", () => {
+  const verdicts: readonly [string, PlanView, icon: string, shown: string][] = [
+    ["a plan with only notes", { ...safe, findings: [note] }, "✅", "1.34.1 → 1.35.1"],
+    ["a warning", { ...safe, findings: [warning] }, "⚠️", warning.code],
+    ["a hazard", { ...view, plan: { ...view.plan, hazards: ["downgrade"] } }, "⚠️", "downgrade"],
+    ["a blocker", { ...safe, findings: [blocker] }, "⛔", blocker.remedy],
+    ["a refusal", { ...idle, refusals: [refusal] }, "⛔", refusal.message],
+    ["nothing pending", idle, "➖", "1.12.0"],
+    ["another run", { ...idle, findings: [{ ...warning, code: "upgrade-under-way" }] }, "⏳", ""],
+    ["no hops", { ...safe, plan: { ...safe.plan, hops: [] } }, "🔧", ""],
+  ];
+  for (const [name, given, icon, shown] of verdicts) {
+    it(`begins with the verdict for ${name}`, () => {
+      const text = visible(given);
+      assert.ok(text.startsWith(`### ${icon} `) && text.includes(shown), text);
+    });
+  }
+
+  it("links to the release notes and to the advisories that apply", async () => {
+    const text = visible({ ...view, findings: [{ ...warning, code: "known-bug" }] });
+    assert.deepEqual(
+      (await nodesOf(text)).flatMap(({ url }) => url?.replace(/^.*\/|#.*/g, "") ?? []),
+      ["CHANGELOG-1.35.md", "v1.13.0", "bug"],
+    );
+  });
+
+  it("lists every workload that pauses, although the finding names only three", () => {
+    const names = ["a", "b", "c", "d", "e", "f", "g"];
+    const pods = names.map((name) =>
+      buildPlacedPod(name, { controller: { kind: "StatefulSet", name } }),
+    );
+    const findings = lastReplicas(buildFacts({ pods, budgets: [] }));
+    const text = planAsMarkdown({ ...view, findings }, context);
+    for (const name of names) assert.ok(text.includes(`\`StatefulSet default/${name}\``), name);
+  });
+
+  it("says that everything pauses on a single node", () => {
+    assert.match(visible(view, { nodes: [node] }), /pause:\*\* all/);
+  });
+
+  it("keeps cluster text inert", async () => {
+    const text = { code: hostile, node: hostile, message: hostile, remedy: hostile };
+    const findings = [blocker, warning, note].map((each) => ({
+      ...each,
+      ...text,
+      pauses: [hostile],
+    }));
+    const given = {
+      findings: [...findings, { ...warning, ...text, code: "known-bug" }],
+      refusals: [{ ...refusal, message: hostile }],
+      drift: [{ name: hostile, address: hostile, text: hostile }],
+    };
+    const nodes = [{ talosVersion: hostile, kubeletVersion: hostile }];
+    for (const each of [
+      { ...view, ...given, plan: { ...view.plan, lines: [hostile, hostile] } },
+      { ...idle, drift: given.drift },
+    ])
+      await assertInert(planAsMarkdown(each, { ...context, stack: hostile, nodes }));
+  });
+
+  for (const [name, filler] of [
+    ["ordinary", "x".repeat(200)],
+    ["very long", "€".repeat(3_000)],
+  ]) {
+    it(`fits a comment at 500 nodes with ${name} messages, and counts what it omits`, () => {
+      const findings = Array.from({ length: 500 }, (_, index) => ({
+        ...(index % 2 === 0 ? warning : blocker),
+        node: `worker-${index}`,
+        message: `${index} ${filler}`,
+        pauses: Array.from({ length: 10 }, (_, each) => `Deployment shop/${index}-${each}`),
+      }));
+      const text = planAsMarkdown({ ...view, findings }, context);
+      assert.ok(Buffer.byteLength(text) <= maxDocumentBytes);
+      const section = text.split("Workloads that pause (5000)")[1]?.split("</details>")[0] ?? "";
+      const omitted = Number(/(\d+) more/.exec(section)?.[1]);
+      assert.equal(section.split("Deployment").length - 1 + omitted, 5_000);
+      assert.match(text, /pulumi-talos-upgrade plan.*\n$/);
+    });
+  }
+});
