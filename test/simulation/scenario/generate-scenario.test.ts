@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { projectRoot } from "../../../scripts/project-root";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { generateScenario } from "./generate-scenario";
 import type { Move } from "./generate-cluster";
-import { rareCases, type RareCase } from "./rare-cases";
+import { logTexts, rareCases, type RareCase } from "./rare-cases";
 
 const seeds = Array.from({ length: 100 }, (_, index) => index + 1);
 
@@ -36,6 +39,17 @@ const move: Move = {
 };
 
 describe("rare cases", () => {
+  it("wait only for texts that the product has", () => {
+    const provider = join(projectRoot(), "provider");
+    const sources = readdirSync(provider, { recursive: true, encoding: "utf8" })
+      .filter((path) => path.endsWith(".ts"))
+      .map((path) => readFileSync(join(provider, path), "utf8"));
+    const missing = Object.values(logTexts).filter(
+      (text) => !sources.some((source) => source.includes(text)),
+    );
+    assert.deepEqual(missing, []);
+  });
+
   for (const [name, draw] of Object.entries<RareCase>(rareCases)) {
     it(`${name} applies to a 3+2 cluster and is serialisable`, () => {
       const plain = generateScenario(1);

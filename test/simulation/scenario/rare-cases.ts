@@ -134,6 +134,16 @@ export const rareCases = {
   "worker-leaves": workerGoesFirst,
 } as const satisfies Readonly<Record<string, RareCase>>;
 
+/** The log output that rare cases wait for. A case never begins if the product stops printing its text. */
+export const logTexts = {
+  resolveImages: "Resolve the installer images",
+  upgradeWorkers: "Upgrade the workers",
+  leaseAbandoned: "which seems abandoned",
+  leaderHandOff: "transferring leadership",
+  uncordoned: "schedulable again",
+  nodeUpgraded: ": runs Talos",
+};
+
 function afterWords(words: string): Trigger {
   return { kind: "words", words, times: 1 };
 }
@@ -167,7 +177,7 @@ function growingPool({
   return {
     request: { ...scenario.request, workers: { parallel: 1 } },
     faults: [],
-    deeds: [{ deed, begins: afterWords("Work out the installer image") }],
+    deeds: [{ deed, begins: afterWords(logTexts.resolveImages) }],
     kills: [],
   };
 }
@@ -178,7 +188,7 @@ function otherNodesCordoned(input: RareCaseInput): Partial<Scenario> | undefined
   const workers = namesOf(sim, "worker");
   if (workers.length === 0 || sim.nodes.size > 8 || !movesTalos(move, scenario)) return undefined;
   const last = oneOf(random, workers);
-  const begins = afterWords("Upgrade the workers");
+  const begins = afterWords(logTexts.upgradeWorkers);
   const others = [...sim.nodes.keys()].filter((node) => node !== last);
   const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
   return {
@@ -232,7 +242,7 @@ function reelectedLeader({
 /** A node goes down and stays down while we check whether the lease of a killed run is abandoned. */
 function nodeDownAfterKill({ random, sim }: RareCaseInput): Partial<Scenario> {
   const node = oneOf(random, [...sim.nodes.keys()]);
-  const begins = afterWords("which seems abandoned");
+  const begins = afterWords(logTexts.leaseAbandoned);
   const lastsMs = 30 * minute;
   return {
     kills: [{ run: 1, event: 200 + random.integer(2_000), pauseMs: 1_000 }],
@@ -255,7 +265,7 @@ function leaseExpiresDuringHandOff({
 }: RareCaseInput): Partial<Scenario> | undefined {
   const node = leaderOf(sim);
   if (node === undefined || !movesTalos(move, scenario)) return undefined;
-  const begins = afterWords("hands its leadership to another member");
+  const begins = afterWords(logTexts.leaderHandOff);
   const lastsMs = minute * (12 + random.integer(30));
   return {
     request: { ...scenario.request, lease: { durationSeconds: 15 } },
@@ -288,8 +298,8 @@ function workerGoesFirst({ random, sim }: RareCaseInput): Partial<Scenario> | un
   if (workers.length === 0) return undefined;
   const node = oneOf(random, workers);
   const begins = choose<Trigger>(random, [
-    [1, afterWords("Upgrade the workers")],
-    [1, { kind: "words", words: "schedulable again", times: 1 + random.integer(5) }],
+    [1, afterWords(logTexts.upgradeWorkers)],
+    [1, { kind: "words", words: logTexts.uncordoned, times: 1 + random.integer(5) }],
   ]);
   return { faults: [{ fault: { kind: "operator-removes-worker", node }, begins }] };
 }
@@ -303,7 +313,7 @@ function stuckAnnotation({
 }: RareCaseInput): Partial<Scenario> | undefined {
   if (!movesTalos(move, scenario)) return undefined;
   const node = oneOf(random, [...sim.nodes.keys()]);
-  const begins = afterWords(`${node}: runs Talos`);
+  const begins = afterWords(node + logTexts.nodeUpgraded);
   const lastsMs = minute * (3 + random.integer(5));
   return { faults: [{ fault: { kind: "patch-conflicts", node }, begins, lastsMs }] };
 }

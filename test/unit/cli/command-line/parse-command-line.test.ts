@@ -115,7 +115,7 @@ describe("parseCommandLine", () => {
     assert.deepEqual(textOf("path --version"), ["1.2.3", ""]);
   });
 
-  it("lists the commands in its help", () => {
+  it("matches the golden output of the program's help", () => {
     assert.deepEqual(textOf("--help"), [
       "pulumi-talos-upgrade <command> [flags]",
       "",
@@ -131,7 +131,7 @@ describe("parseCommandLine", () => {
     ]);
   });
 
-  it("shows flags, examples and exit codes in the help of a command", () => {
+  it("matches the golden output of a command's help", () => {
     assert.deepEqual(textOf("path --help"), [
       "pulumi-talos-upgrade path [flags]",
       "",

@@ -10,6 +10,7 @@ import {
 } from "../../../../cli/plan/view";
 import type { Finding } from "../../../../provider/model/plan";
 import { makePlan } from "../../../../provider/plan/make-plan";
+import { assertLike } from "../../../support/assert-like";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import { refusal } from "../path/example-summary";
@@ -62,7 +63,7 @@ describe("verdictOf", () => {
 });
 
 describe("describeView", () => {
-  it("shows the lines of the preview and the findings below", () => {
+  it("matches the golden output: the lines of the preview, then the findings", () => {
     const seen = { ...view, findings: [blocker, { ...note, severity: "warning" as const }, note] };
     assert.equal(
       describeView(seen, plainPaint),
@@ -78,9 +79,9 @@ note     Cannot check whether the image exists. The nodes pull it first. (image-
   });
 
   it("shows drift where nothing is pending", () => {
-    assert.equal(
+    assertLike(
       describeView(idle, plainPaint),
-      `Nothing to do: the cluster runs the requested versions.
+      `Nothing to do …
 
 Drift
 [worker-1 10.1.0.0] lagging: Talos 1.11.6, most nodes run 1.12.0

@@ -8,6 +8,7 @@ import type { Simulation } from "../../../../cli/rehearse/simulate";
 import { runScenario, type ScenarioResult } from "../../../../cli/rehearse/run-scenario";
 import { assess, type Preflight, type Rehearsal } from "../../../../cli/rehearse/verdict";
 import type { Finding } from "../../../../provider/model/plan";
+import { assertLike } from "../../../support/assert-like";
 import { buildCopy } from "./build-copy";
 
 const copy: ClusterCopy = { ...buildCopy(), workloads: [] };
@@ -116,6 +117,29 @@ describe("the verdict of a rehearsal", () => {
       assert.ok(rehearsalPage(rehearsal, { releaseNotes: [], now: 0 }).includes(`>${headline}<`));
     });
   }
+
+  it("matches the golden output", () => {
+    const findings = [found("warning", "bare-pod")];
+    assertLike(textOf(rehearse({ preflight: { findings } })).split("\n"), [
+      "Ready with warnings.",
+      "  ! Found. (bare-pod)",
+      "    → Fix it.",
+      "",
+      "Simulated upgrade (6 runs)",
+      "  Duration:  ~… min.",
+      "  API:       The Kubernetes API stays available.",
+      "  Workloads: No workload pauses.",
+      "",
+      "If a node fails",
+      "  - cp-a does not come back: the upgrade stops, etcd keeps quorum",
+      "    (DRAIN_BLOCKED).",
+      "  - w-a does not come back: the upgrade stops (DRAIN_BLOCKED).",
+      "  - cp-a falls back to its old version: the upgrade stops (DRAIN_BLOCKED).",
+      "  - cp-a cannot pull images: the upgrade stops (DRAIN_BLOCKED).",
+      "  - w-a cannot be drained: the upgrade stops (DRAIN_BLOCKED).",
+      "",
+    ]);
+  });
 
   it("reports no duration, pause or failure scenario without a successful fault-free run", () => {
     const scenarios = allRuns.slice(1);

@@ -49,7 +49,7 @@ describe("versions --from", () => {
 
   const offline = (line: string): string => `--offline --matrix matrix.json --from ${line}`;
 
-  it("prints the rows, and each advisory once", async () => {
+  it("matches the golden output: the rows, then each advisory once", async () => {
     const { stdout, stderr } = await runVersions(directory, offline("1.13.4/1.35.2 --nodes 3+2"));
     assert.equal(stderr, "");
     assert.equal(

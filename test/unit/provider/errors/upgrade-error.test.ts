@@ -4,7 +4,7 @@ import { reasonOf, renderError, UpgradeError } from "../../../../provider/errors
 const values = { directory: "/srv/backups", reason: "permission denied" };
 
 describe("UpgradeError", () => {
-  it("renders the title, cause, changes, advice and code", () => {
+  it("matches the golden output: title, cause, changes, advice and code", () => {
     const error = new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values });
     assert.deepEqual(error.message.split("\n"), [
       "Cannot write to the backup directory.",

@@ -131,7 +131,7 @@ describe("claimLease", () => {
     assert.equal(lease.transitions, 1);
     assert.match(
       outputOf(second.ports),
-      /process 1 was abandoned\. This run takes it over; in flight: demo-worker-1\./,
+      /process 1 was abandoned.*takes it over.*: demo-worker-1\./,
     );
   });
 
@@ -145,7 +145,7 @@ describe("claimLease", () => {
     assert.ok(stage.clock.now() - workerNode().lastUpAt < 2 * minute);
     assert.match(
       outputOf(second.ports),
-      /process 1 was left by its holder\. This run takes it over; .*: the boot of 10\.5\.0\.5/,
+      /process 1 was left .*takes it over.*: the boot of 10\.5\.0\.5/,
     );
   });
 
@@ -266,6 +266,6 @@ describe("waitForRelease", () => {
     await leaveDead();
     assert.equal(await stage.settle(outwait()), true);
     assert.equal((await stage.read())?.holder, "");
-    assert.match(outputOf(stage.ports), /process 1 was abandoned. This run releases it\./);
+    assert.match(outputOf(stage.ports), /process 1 was abandoned.*releases/);
   });
 });

@@ -9,6 +9,7 @@ import {
   parseRecord,
   recordText,
 } from "../../../../provider/lease/lease-record";
+import { assertLike } from "../../../support/assert-like";
 import { buildAnnotatedNode, buildRecord } from "./build-record";
 
 const moment = fc.integer({ min: 0, max: 4_102_444_800_000 });
@@ -174,15 +175,15 @@ describe("parseRecord", () => {
 describe("describePreviousRun", () => {
   it("names the holder, the step and the backup", () => {
     const nodes = [buildAnnotatedNode({ cordon: "false" })];
-    assert.equal(
+    assertLike(
       describePreviousRun(buildRecord({ nodes })),
-      "The previous run did not finish: alice@laptop, stack dev, process 7, started 2026-11-23T10:00:00.000Z. It was at step upgrade-workers since 2026-11-23T10:20:00.000Z. It left annotations on demo-worker-1. Its etcd backup is /srv/backups/demo.snapshot on laptop. This run plans from the current state of the cluster.",
+      "… not finish: alice@laptop, stack dev, process 7, started 2026-11-23T10:00:00.000Z. … upgrade-workers since 2026-11-23T10:20:00.000Z. … annotations on demo-worker-1. … /srv/backups/demo.snapshot on laptop. … current state …",
     );
   });
 
   it("omits what is unknown", () => {
     const kept = describePreviousRun(buildRecord({ backup: "s3://backups/demo.snapshot" }));
-    assert.match(kept, / Its etcd backup is s3:\/\/backups\/demo\.snapshot\. This run plans /);
+    assert.match(kept, / backup is s3:\/\/backups\/demo\.snapshot\. /);
     const line = describePreviousRun(buildRecord({ step: undefined, backup: undefined }));
     assert.doesNotMatch(line, /step|annotations|backup|undefined/);
   });

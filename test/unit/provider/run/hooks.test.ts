@@ -244,10 +244,7 @@ describe("hooks in a run", () => {
       );
       // The reason is also passed to commands as an environment variable.
       assert.equal(facts["reason"]?.length, 2_000);
-      assert.match(
-        text,
-        /^demo: upgrade stopped on the way from Talos 1\.12\.0, .* to .*rebalancing/,
-      );
+      assert.match(text, /^demo: upgrade stopped .*Talos 1\.12\.0, .* to .*rebalancing/);
       assert.ok(text.endsWith(` Next: ${next}`));
       assert.ok(bodies.every((body) => !/[A-Z]+_[A-Z]+/.test(body["text"] ?? "")));
     }

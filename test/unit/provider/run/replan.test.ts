@@ -16,7 +16,10 @@ describe("replan", () => {
     await settle(replan(run));
     const seen = run.snapshot.nodes.find(({ name }) => name === "demo-worker-1");
     assert.equal(seen?.talosVersion, "1.13.0");
-    assert.ok(!run.planned.plan.lines.some((line) => line.includes("worker demo-worker-1")));
+    const pending = run.planned.plan.changes.flatMap((change) =>
+      change.kind === "upgrade-worker" ? [change.node] : [],
+    );
+    assert.deepEqual(pending, ["demo-worker-2"]);
     assert.equal(run.before.nodes.find(({ name }) => name === seen.name)?.talosVersion, "1.12.0");
   });
 

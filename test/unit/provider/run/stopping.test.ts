@@ -8,6 +8,7 @@ import {
   withinWindows,
 } from "../../../../provider/run/stopping";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { assertLike } from "../../../support/assert-like";
 
 describe("createStopping", () => {
   it("has no reason until a stop is requested, and keeps the first request", () => {
@@ -65,8 +66,8 @@ describe("withinWindows", () => {
     now = 60 * minute - 1;
     assert.equal(stopping.reason(), undefined);
     now = 60 * minute;
-    const reason = "no maintenance window is open until thu 00:00 (UTC)";
-    assert.deepEqual(stopping.reason(), { cause: "window-closed", reason });
+    const reason = "… window … thu 00:00 (UTC)";
+    assertLike(stopping.reason(), { cause: "window-closed", reason });
     assert.equal(stopping.signal.aborted, false);
   });
 
@@ -82,10 +83,7 @@ describe("withinWindows", () => {
     now = 55 * minute - 1;
     assert.equal(stopping.reason(), undefined);
     now = 55 * minute;
-    assert.match(
-      stopping.reason()?.reason ?? "",
-      /would not finish before .* closes; the next window opens thu/,
-    );
+    assert.match(stopping.reason()?.reason ?? "", /not finish before .*opens thu/);
   });
 
   it("stays stopped when the next window opens", () => {

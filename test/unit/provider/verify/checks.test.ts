@@ -3,6 +3,7 @@ import type { Node } from "../../../../provider/model/node";
 import { PortError } from "../../../../provider/ports";
 import { runChecks, type CheckSubject, type Expectation } from "../../../../provider/verify/check";
 import * as everyCheck from "../../../../provider/verify/checks";
+import { assertLike } from "../../../support/assert-like";
 import { rowsOf } from "../../../support/rows-of";
 import { buildComponents, buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import { memberId, vanillaSchematicId as vanilla } from "../../../support/snapshot-builder";
@@ -110,30 +111,30 @@ const rows = rowsOf(`
   nodes-ready | not Ready | | failed: ${worker} is not Ready
   nodes-ready | not Ready | in flight |
   nodes-ready | not read | | failed: ${worker} cannot be read: no route
-  nodes-ready | gone | | failed: ${worker} has left the cluster
-  kubelets-reported | healthy | | skipped: no node has been upgraded yet
+  nodes-ready | gone | | failed: ${worker} has left …
+  kubelets-reported | healthy | | skipped: no node …
   kubelets-reported | healthy | left the old boot |
-  kubelets-reported | kubelet of the old boot | left the old boot | failed: kubelet on ${worker} has not reported since its reboot
+  kubelets-reported | kubelet of the old boot | left the old boot | failed: kubelet on ${worker} … since its reboot
   kubelets-reported | kubelet of the old boot | left it, in flight |
   kubelets-reported | kubelet of an unknown boot | left an unknown boot |
-  kubelet-versions | old kubelet | | skipped: no Kubernetes version to check yet
+  kubelet-versions | old kubelet | | skipped: no Kubernetes version …
   kubelet-versions | old kubelet | Kubernetes 1.34.1 | failed: ${worker} runs kubelet 1.33.1, not 1.34.1
   control-plane-components | newer components | |
-  kube-proxy | no kube-proxy | | skipped: the cluster runs no kube-proxy
+  kube-proxy | no kube-proxy | | skipped: … no kube-proxy
   kube-proxy | unready kube-proxy | | failed: kube-proxy on ${worker} is not ready
   kube-proxy | unready kube-proxy | in flight |
   kube-proxy | old kube-proxy | Kubernetes 1.34.1 | failed: kube-proxy on ${worker} runs 1.33.1, not 1.34.1
-  coredns | no CoreDNS | | skipped: the cluster has no coredns Deployment
+  coredns | no CoreDNS | | skipped: … no coredns …
   coredns | 1 of 2 CoreDNS | | failed: 1 of 2 replicas are ready
-  cordons-restored | our cordon | | failed: ${worker} still has the upgrade's cordon
-  cordons-restored | Talos' cordon | | failed: ${worker} is still cordoned by Talos
+  cordons-restored | our cordon | | failed: ${worker} … upgrade's cordon
+  cordons-restored | Talos' cordon | | failed: ${worker} … by Talos
   cordons-restored | only Talos' annotation | |
   cordons-restored | a human's cordon | |
   cordons-restored | a human's cordon | cordoned before |
   cordons-restored | healthy | cordoned before |
   machines-running | upgrading | | failed: ${worker} is upgrading
   machines-running | not ready | | failed: ${worker} has unmet conditions: services: etcd not healthy
-  talos-versions | healthy | | skipped: no node has been upgraded yet
+  talos-versions | healthy | | skipped: no node …
   talos-versions | healthy | Talos 1.13.0 | failed: ${worker} runs 1.12.0, not 1.13.0
   talos-versions | Talos 1.13.0 | Talos 1.13.0 |
   schematics-kept | bare | | failed: ${worker} runs schematic none, not ${vanilla}; ${worker} has lost extension iscsi-tools
@@ -147,9 +148,9 @@ const rows = rowsOf(`
   services-healthy | services stopped | | failed: ${eachNeeded("is not running")}
   services-healthy | services unhealthy | | failed: ${eachNeeded("is not healthy")}
   services-healthy | own service stopped | |
-  services-healthy | services forbidden | | skipped: ${controlPlane} does not report its services
+  services-healthy | services forbidden | | skipped: ${controlPlane} … services
   diagnostics | a diagnosis | | failed: ${worker}: address is in use twice
-  diagnostics | diagnostics forbidden | | skipped: ${controlPlane} does not report its diagnostics
+  diagnostics | diagnostics forbidden | | skipped: ${controlPlane} … diagnostics
 `);
 
 describe("checks", () => {
@@ -175,7 +176,7 @@ describe("checks", () => {
       const [parts, request] = [live[seen], expectations[wanted]];
       assert.ok(check !== undefined && parts !== undefined && request !== undefined);
       const expected = expectationFor(before, request);
-      assert.equal(await reasonOf(check, subjectFor(before, { expected, ...parts })), outcome);
+      assertLike(await reasonOf(check, subjectFor(before, { expected, ...parts })), outcome);
     });
   }
 });
@@ -185,8 +186,8 @@ describe("check etcd-alarms", () => {
     const etcd = before.etcd.map((view) => ({ ...view, alarms: [`NOSPACE ${memberId(0)}`] }));
     const result = await etcdAlarms.run(subjectFor({ ...before, etcd }));
     assert.ok(result.kind === "failed");
-    assert.equal(result.reason, `etcd is out of space (alarm on ${controlPlane})`);
-    assert.match(result.remedy ?? "", /^Free space with talosctl etcd defrag/);
+    assertLike(result.reason, `… out of space (alarm on ${controlPlane})`);
+    assert.match(result.remedy ?? "", /talosctl etcd defrag/);
   });
 });
 

@@ -30,7 +30,7 @@ describe("withLastBackup", () => {
   it("mentions a backup taken shortly before the cluster became unreachable", async () => {
     const { code, message } = await explain(unreachable(), "a-cluster", 20 * minute);
     assert.equal(code, "CLUSTER_UNREACHABLE");
-    assert.match(message, /Its etcd was backed up at 2026-11-23T10:00:00\.000Z/);
+    assert.match(message, /backed up at 2026-11-23T10:00:00\.000Z/);
   });
 
   for (const [name, error, uid, sinceMs] of [

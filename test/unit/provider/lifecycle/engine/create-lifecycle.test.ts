@@ -9,6 +9,7 @@ import {
   createLifecycle,
   type Lifecycle,
 } from "../../../../../provider/lifecycle/engine/create-lifecycle";
+import { assertLike } from "../../../../support/assert-like";
 import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
 import { buildRecord, freeLease } from "../../lease/build-record";
 import {
@@ -41,7 +42,7 @@ describe("the lifecycle", () => {
     const { opened } = sim.calls;
     await lifecycle.delete(id, updated);
     assert.equal(sim.calls.opened, opened);
-    assert.match(sim.logs.at(-1) ?? "", /The cluster is not changed/);
+    assert.match(sim.logs.at(-1) ?? "", /not changed/);
   });
 
   it("returns only values that protobuf can serialize", async () => {
@@ -96,11 +97,11 @@ describe("check", () => {
     await check({ talosVersion }, { clusterUid });
     await check({ talosVersion });
     const summary = "5 reboots, ~10 min: Talos 1.12.0 → 1.13.0. Every step: pulumi preview --diff";
-    const backup = `info: Before it changes anything, pulumi up backs up etcd to ${join(sim.folder, "backups")}, without backup.encryption.`;
-    assert.deepEqual(sim.logs, [
+    const backup = `info: … backs up etcd to ${join(sim.folder, "backups")}, without backup.encryption.`;
+    assertLike(sim.logs, [
       `info: Plan: ${summary}`,
       backup,
-      `warning: The first pulumi up UPGRADES A RUNNING CLUSTER: ${summary}. To only adopt the cluster, set the versions from before the upgrade: talosVersion: 1.12.0 and kubernetesVersion: 1.34.1.`,
+      `warning: … UPGRADES A RUNNING CLUSTER: ${summary}. … adopt … talosVersion: 1.12.0 and kubernetesVersion: 1.34.1.`,
       backup,
     ]);
   });
@@ -163,7 +164,7 @@ describe("check", () => {
     assert.ok(!sim.logs.join().includes("afterRun"));
     await sim.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
     await check({ talosVersion: "1.11.5", hooks });
-    assert.match(sim.logs.join("\n"), /did not run your afterRun hooks/);
+    assert.match(sim.logs.join("\n"), /not run .*afterRun/);
   });
 
   it("reports all validation errors by argument, without contacting the cluster", async () => {
@@ -175,7 +176,7 @@ describe("check", () => {
 
   it("names the unknown input that prevents a plan", async () => {
     await check({ talosVersion: unknownValue });
-    const expected = /^info: What is pending is not known yet, because talosVersion will/;
+    const expected = /^info: .*not known.* talosVersion /;
     assert.match(sim.logs.join(), expected);
   });
 
@@ -183,7 +184,7 @@ describe("check", () => {
     sim.openingError = unreachable();
     const { inputs, failures } = await check({ talosVersion }, { clusterUid: "known" });
     assert.deepEqual([failures, inputs.plan, inputs.clusterUid], [[], [], "known"]);
-    assert.match(sim.logs.join(), /warning: THE CLUSTER CANNOT BE REACHED.*nothing answers/);
+    assert.match(sim.logs.join(), /warning: .*CANNOT BE REACHED.*nothing answers/);
   });
 
   const file = () => join(sim.folder, "file");

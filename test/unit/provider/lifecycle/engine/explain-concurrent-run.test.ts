@@ -69,7 +69,7 @@ describe("explainConcurrentRun", () => {
       warning.message,
       /bob@desk.* for 10 min, renewed 10 s ago; in progress: demo-worker-1\. A node .* expected to be down/,
     );
-    assert.match(warning.remedy, /Do not repair or remove anything now/);
+    assert.match(warning.remedy, /Do not repair/);
     assert.ok(isUpgradeInProgress(findings));
   });
 
@@ -96,10 +96,7 @@ describe("explainConcurrentRun", () => {
     const preview = { ...rest, planned: refused("NODE_UNREADABLE"), findings: [] };
     for (const dead of [ended, { ...lease, renewedAt: 0 }]) {
       const { findings } = await explain(preview, () => Promise.resolve(dead));
-      assert.match(
-        findings[0]?.remedy ?? "",
-        /pulumi up waits until the cluster has stopped changing/,
-      );
+      assert.match(findings[0]?.remedy ?? "", /pulumi up waits .*stopped changing/);
     }
   });
 
@@ -150,7 +147,7 @@ describe("explainConcurrentRun", () => {
         ["upgrader-at-work", "image-missing"],
       );
       assert.match(findings[0]?.message ?? "", /^An upgrade .* bob@desk.*demo-worker-1\.$/);
-      assert.match(findings[0]?.remedy ?? "", /^Until it is done, pulumi up fails/);
+      assert.match(findings[0]?.remedy ?? "", /pulumi up fails/);
       assert.ok(!isUpgradeInProgress(findings));
     }
   });

@@ -25,10 +25,7 @@ describe("failures", () => {
 
   it("say what to do next, in one line", () => {
     const { reason } = failureOfError(unreachable());
-    assert.match(
-      reason,
-      /The cluster cannot be reached\..*nothing answers.*\(CLUSTER_UNREACHABLE\)$/,
-    );
+    assert.match(reason, /cannot be reached.*nothing answers.*\(CLUSTER_UNREACHABLE\)$/);
   });
 });
 

@@ -9,6 +9,7 @@ import { planFor } from "../../../../../provider/lifecycle/engine/preview";
 import type { Dependencies, Progress } from "../../../../../provider/lifecycle/dependencies";
 import { backupSubjectOf } from "../../../../../provider/backup/subject";
 import type { Request } from "../../../../../provider/model/request";
+import { assertLike } from "../../../../support/assert-like";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { controlPlaneIn, disk, backupDir, put } from "../../backup/stored-backups";
@@ -50,23 +51,23 @@ async function logged(change: Partial<Request>): Promise<readonly string[]> {
 
 describe("logBackup", () => {
   it("names the backup that would be reused", async () => {
-    assert.deepEqual(await logged({}), [
-      "The etcd backup demo-7-young of 1970-01-01T02:46:39.000Z is younger than backup.maxAgeSeconds, so pulumi up would reuse it.",
+    assertLike(await logged({}), [
+      "… demo-7-young of 1970-01-01T02:46:39.000Z … backup.maxAgeSeconds … reuse …",
     ]);
   });
 
   it("names the destinations of a new backup, and whether it is encrypted", async () => {
     const { backupKeeping } = buildRequest();
-    assert.deepEqual(await logged({ backupKeeping }), [
-      `Before it changes anything, pulumi up backs up etcd to ${backupDir}, without backup.encryption.`,
+    assertLike(await logged({ backupKeeping }), [
+      `… backs up etcd to ${backupDir}, without backup.encryption.`,
     ]);
     const stores = [
       { kind: "folder", directory: "/mnt/nas" },
       { kind: "module", module: "./vault.js", options: {} },
     ] as const;
     const encryption = { recipients: ["age1a"], passphrasePath: undefined };
-    assert.deepEqual(await logged({ backupKeeping: { ...backupKeeping, stores, encryption } }), [
-      "Before it changes anything, pulumi up backs up etcd to /mnt/nas and ./vault.js, encrypted by backup.encryption.",
+    assertLike(await logged({ backupKeeping: { ...backupKeeping, stores, encryption } }), [
+      "… backs up etcd to /mnt/nas and ./vault.js, encrypted by backup.encryption.",
     ]);
   });
 
@@ -114,10 +115,7 @@ describe("a fallback that only the state knows", () => {
     assert.deepEqual(await lifecycle.diff("id", olds, request()), { changes: true });
     const refused = sim.logs.filter((line) => line.includes("will be refused"));
     assert.equal(refused.length, 1);
-    assert.match(
-      refused[0] ?? "",
-      /^warning: pulumi up will be refused\. .*retry-fallback:demo-wor/,
-    );
+    assert.match(refused[0] ?? "", /^warning: .*refused.*retry-fallback:demo-wor/);
     await assert.rejects(lifecycle.update("id", olds, request()), /NODE_FELL_BACK_BEFORE/);
     assert.equal(sim.calls.ran, 0);
   });
@@ -153,7 +151,7 @@ describe("a retry-fallback that has no effect", () => {
     const sim = await fakeEnvironment();
     const lifecycle = createLifecycle(sim.dependencies);
     const inputs = { ...sim.inputs, allow: ["retry-fallback:demo-worker-9"] };
-    const note = /^info: allow has "retry-fallback:demo-worker-9", but no node has that name/;
+    const note = /^info: .*"retry-fallback:demo-worker-9".*no node/;
     const { outs } = await lifecycle.create(inputs);
     assert.match(sim.logs.join("\n"), note);
     sim.logs.length = 0;

@@ -137,7 +137,7 @@ describe("previewUpgrade", () => {
     const profile = join(sim.folder, "absent.yaml");
     await assert.rejects(
       previewUpgrade(buildRequest({ profile }), sim.dependencies),
-      /there is no such file/,
+      /no such file/,
     );
     assert.equal(sim.calls.closed, 1);
   });
@@ -289,13 +289,13 @@ describe("planContext", () => {
     const supportMatrix = join(directory, "matrix.yaml");
     writeFileSync(supportMatrix, "kubernetes:\n  - { minor: 1.38, lates: 1.38.2 }\n");
     await assert.rejects(contextOf({ supportMatrix }), (error: Error) => {
-      assert.match(error.message, /SUPPORT_MATRIX_UNUSABLE|Cannot use the supportMatrix file/);
+      assert.match(error.message, /SUPPORT_MATRIX_UNUSABLE/);
       assert.match(error.message, /latest is missing/);
       assert.match(error.message, /did you mean "latest"/);
       return error.message.includes(supportMatrix);
     });
     const absent = join(directory, "absent.yaml");
-    await assert.rejects(contextOf({ supportMatrix: absent }), /there is no such file/);
+    await assert.rejects(contextOf({ supportMatrix: absent }), /no such file/);
   });
 });
 

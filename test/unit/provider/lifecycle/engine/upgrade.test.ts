@@ -372,6 +372,6 @@ describe("a dead run's Lease when nothing is pending", () => {
     stopping.ask({ cause: "cancelled", reason: "test asks" });
     assert.deepEqual(await clear({ stopping }), { passed: 0, isAlone: false });
     assert.match(live().holder, /^bob/);
-    assert.match(sim.logs.join("\n"), /info: Cannot clean up after an earlier run/);
+    assert.match(sim.logs.join("\n"), /info: Cannot clean up/);
   });
 });

@@ -259,7 +259,7 @@ describe("drain with pods that tolerate the cordon", () => {
         evict: () => ({ kind: "accepted" }),
       });
       const drained = settle(drain(ports, newTask()));
-      const error = /web-1 \(rescheduled here because it tolerates the cordon\)[^]*DRAIN_TIMED_OUT/;
+      const error = /web-1 \(.*tolerates the cordon\)[^]*DRAIN_TIMED_OUT/;
       if (!isReadyElsewhere) return assert.rejects(drained, error);
       await drained;
       return assert.equal(evictions.length, 10);

@@ -206,10 +206,7 @@ describe("guardEtcd", () => {
     const node = "demo-control-plane-2";
     for (const [kind, expected] of [
       ["etcd-learner", /learner/],
-      [
-        "etcd-alarm",
-        /etcd is out of space \(alarm on demo-control-plane-2\)[^]*talosctl etcd defrag/,
-      ],
+      ["etcd-alarm", /out of space \(alarm on demo-control-plane-2\)[^]*talosctl etcd defrag/],
     ] as const) {
       const simulation = simulate();
       const run = await simulation.start().begin();

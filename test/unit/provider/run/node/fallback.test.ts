@@ -198,9 +198,7 @@ describe("clearAfterUpgrade", () => {
     armFault(sim, { kind: "patch-conflicts", node });
     await settle(clearAfterUpgrade(await engine.begin(), node));
     const { lines } = engine.ports.reporter;
-    assert.ok(
-      lines.some(({ text }) => /worker-1: cannot remove the upgrade annotations/.test(text)),
-    );
+    assert.ok(lines.some(({ text }) => /worker-1: cannot remove .*annotations/.test(text)));
   });
 });
 

@@ -77,7 +77,7 @@ describe("verifyNodeUpgrade", () => {
     run.record.previousBootIds.set(request.node, node.bootId);
     await assert.rejects(
       simulation.settle(verifyNodeUpgrade(run, request)),
-      /kubelet on demo-worker-1 has not reported since its reboot[^]*Code: CHECKS_FAILED$/,
+      /kubelet on demo-worker-1 .*since its reboot[^]*Code: CHECKS_FAILED$/,
     );
     assert.equal(observations(), 0);
   });

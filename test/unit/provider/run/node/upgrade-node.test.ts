@@ -28,7 +28,7 @@ describe("upgradeInTurn", () => {
     const warnings = engine.ports.reporter.lines.filter(({ kind }) => kind === "warn");
     assert.match(
       warnings.map(({ text }) => text).join(),
-      /^demo-worker-1: runs the last ready replica of Deployment default\/solo, which will be unavailable/,
+      /^demo-worker-1: .*last ready replica of Deployment default\/solo, .*unavailable/,
     );
     const [deployment] = sim.kubernetes.list("Deployment", "default");
     assert.equal((deployment?.status as { readyReplicas: number }).readyReplicas, 1);

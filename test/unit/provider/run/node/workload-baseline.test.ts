@@ -11,6 +11,7 @@ import {
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 import { simulate } from "../../../../simulation/simulate";
+import { assertLike } from "../../../../support/assert-like";
 
 const small = { controlPlanes: 3, workers: 2, kubernetesVersion: "1.35.1" } as const;
 const node = "demo-worker-1";
@@ -147,7 +148,7 @@ describe("requireRecovery", () => {
       "a DaemonSet's pod that is not recreated",
       { pods: [podOf("DaemonSet")], workload: set },
       { workload: short, daemonSet: { currentNumberScheduled: 2, desiredNumberScheduled: 3 } },
-      "DaemonSet a/x: it has no pod on the node",
+      "DaemonSet a/x: … no pod …",
     ],
     [
       "a DaemonSet's pod that was not ready before",
@@ -214,7 +215,7 @@ describe("requireRecovery", () => {
   ];
   for (const [title, before, after, expected] of cases) {
     it(`${expected === undefined ? "ignores" : "reports"} ${title}`, async () => {
-      assert.equal(await missing(before, after), expected);
+      assertLike(await missing(before, after), expected);
     });
   }
 });

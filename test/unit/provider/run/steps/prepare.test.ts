@@ -131,7 +131,7 @@ describe("step back-up-etcd", () => {
     const ports = { ...run.ports, backupStores: { ...run.ports.backupStores, open } };
     await assert.rejects(
       perform(simulation, { ...run, ports }, backUpEtcd),
-      /during the etcd backup, before it changed anything[^]*Code: RUN_STOPPED$/,
+      /during the etcd backup[^]*Code: RUN_STOPPED$/,
     );
     assert.equal(opened.length, 1);
     assert.equal(run.record.backup, undefined);

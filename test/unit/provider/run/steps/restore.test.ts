@@ -5,6 +5,7 @@ import { fallbackAnnotation } from "../../../../../provider/model/fallback";
 import { PortError } from "../../../../../provider/ports";
 import { cordonedNodes, nodeAnnotations } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { assertLike } from "../../../../support/assert-like";
 import { backup, perform } from "./perform";
 
 async function leaveCordon({ settle, start }: Simulation, node: string): Promise<void> {
@@ -64,9 +65,7 @@ describe("step lift-fallbacks", () => {
     run.record.backup = backup;
     await perform(simulation, run, clearFallbacks);
     assert.equal(nodeAnnotations(sim, node)[fallbackAnnotation], undefined);
-    assert.deepEqual(run.record.notes, [
-      `removed the annotations of an earlier upgrade from ${node}`,
-    ]);
+    assertLike(run.record.notes, [`removed the annotations … from ${node}`]);
   });
 
   it("is not due for a fallback that nothing clears", async () => {

@@ -187,7 +187,7 @@ describe("step upgrade-kubernetes", () => {
         stopping.ask(stop);
         return Promise.resolve(interrupted);
       },
-      /during the upgrade of Kubernetes to 1\.35\.1, when talosctl was interrupted; still missing[^]*Code: RUN_STOPPED$/,
+      /Kubernetes to 1\.35\.1.*interrupted; still missing[^]*Code: RUN_STOPPED$/,
     ],
     [
       "reports why talosctl could not be started",

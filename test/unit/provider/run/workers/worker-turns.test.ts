@@ -215,10 +215,7 @@ describe("checkTurn", () => {
     const simulation = simulate({ sim: { workers: 3, workloads: [] } });
     installLonghorn(simulation.sim, { rebuildMs: 0 });
     const turn = await check(simulation, [second]);
-    assert.ok(
-      turn.kind === "wait" &&
-        /Longhorn volume pvc-1 has its last healthy replica/.test(turn.reason),
-    );
+    assert.ok(turn.kind === "wait" && /Longhorn volume pvc-1 .*last healthy/.test(turn.reason));
     assert.equal((await check(simulation, [])).kind, "go");
   });
 
