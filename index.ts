@@ -39,3 +39,4 @@ export const nodes = live(upgrade.nodes);
 // Pulumi waits for exports, so this also makes it wait for the warning.
 export const plan = live(pulumi.all([upgrade.plan, checked]).apply(([lines]) => lines));
 export const lastUpgrade = live(upgrade.lastUpgrade);
+export const gate = live(upgrade.gate);

@@ -13,6 +13,8 @@ import { type EarlierRuns, observeAfterRuns } from "../provider/lease/earlier-ru
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { planFor } from "../provider/lifecycle/engine/preview";
 import type { Dependencies } from "../provider/lifecycle/dependencies";
+import { readGate } from "../provider/lifecycle/engine/read-gate";
+import { describeGate, type Gate } from "../provider/model/gate";
 import type { Planned } from "../provider/model/plan";
 import type { Request } from "../provider/model/request";
 import type { LeaseFacts } from "../provider/ports/leases";
@@ -32,6 +34,7 @@ export function describeStatus(status: Status, now: number): string {
     runningText(status),
     upgradeText(status, now),
     pendingText(status, now),
+    gateText(status),
     backupText(status, now),
     describeFailures(status.unread),
   ].join("");
@@ -80,6 +83,10 @@ function pendingText(status: Status, now: number): string {
   return summary === undefined ? "Nothing is pending.\n" : `Pending: ${summary}.\n`;
 }
 
+function gateText({ gate }: Status): string {
+  return gate === undefined || gate.state === "open" ? "" : `${describeGate(gate)}\n`;
+}
+
 function backupText({ backup, unread }: Status, now: number): string {
   if (backup === undefined)
     return unread.length > 0
@@ -104,6 +111,7 @@ export function statusAsJson(status: Status, now: number): object {
     clusterUid: snapshot.clusterUid,
     verdict,
     pending: planned?.kind === "refused" ? null : (planned?.plan.lines[0] ?? null),
+    gate: status.gate ?? null,
     refusals: refusals.map(({ code, message }) => ({ code, message })),
     backup:
       backup === undefined
@@ -133,6 +141,8 @@ export interface Status {
   readonly unfinished: readonly LeaseRecord[];
   /** Undefined where the wanted versions are not given. */
   readonly planned: Planned | undefined;
+  /** Undefined without `after`. */
+  readonly gate?: Gate | undefined;
   /** The newest of this cluster. */
   readonly backup: LocatedBackup | undefined;
   /** Stores and manifests that cannot be read: a newer one may lie there. */
@@ -143,7 +153,8 @@ export interface Status {
 export async function readStatus(
   request: Request,
   hasVersions: boolean,
-  dependencies: Pick<Dependencies, "openCluster" | "files" | "backupStores"> & PatchDependencies,
+  dependencies: Pick<Dependencies, "openCluster" | "files" | "backupStores" | "clock"> &
+    PatchDependencies,
 ): Promise<Status> {
   const cluster = await dependencies.openCluster(request);
   try {
@@ -153,13 +164,18 @@ export async function readStatus(
       observeAfterRuns(request, { leases, journals, files }, () => cluster.observe()),
       leases.read(request.lease),
     ]);
+    const planned = hasVersions
+      ? await planOffline({ snapshot, request, earlier }, dependencies)
+      : undefined;
+    const { records } = earlier;
     return {
       snapshot,
       lease: isHeld(lease) ? lease : undefined,
-      unfinished: earlier.records,
-      planned: hasVersions
-        ? await planOffline({ snapshot, request, earlier }, dependencies)
-        : undefined,
+      unfinished: records,
+      planned,
+      gate:
+        planned &&
+        (await readGate({ request, snapshot, plan: planned.plan, records }, dependencies)),
       ...(await newestBackup(request, snapshot, dependencies)),
     };
   } finally {

@@ -8,6 +8,7 @@ import {
   TalosClusterVersion,
   type TalosClusterVersionArgs,
 } from "../provider";
+import type { Gate } from "../provider/model/gate";
 
 /** The arguments of TalosClusterVersion, and optionally the stack that provisioned the cluster. */
 export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {
@@ -40,6 +41,8 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
   public readonly lastUpgrade: pulumi.Output<LastUpgrade | null>;
   /** Nodes that did not come back with their new image and are not retried. */
   public readonly fallbacks: pulumi.Output<FallbackState[]>;
+  /** Whether `after` made the last `pulumi up` wait, and why. Its `state` is `open` if not. */
+  public readonly gate: pulumi.Output<Gate>;
 
   constructor(name: string, args: ClusterUpgradeArgs, opts?: pulumi.ComponentResourceOptions) {
     super("talos:index:ClusterUpgrade", name, {}, opts);
@@ -57,6 +60,9 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
     this.plan = this.cluster.plan;
     this.lastUpgrade = this.cluster.lastUpgrade;
     this.fallbacks = this.cluster.fallbacks;
+    this.gate = this.cluster.gate.apply(
+      (gate): Gate => gate ?? { state: "open", opensAt: null, waitingFor: [] },
+    );
     if (provisioned !== undefined) warnOfOlderDeclarations(this, provisioned.declared);
     // Not registered as outputs: after an upgrade they would differ from a saved plan (`pulumi up --plan`).
     this.registerOutputs({});

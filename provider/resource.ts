@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import type { Gate, VersionHistory } from "./model/gate";
 import type { DrainPolicy, Hazard, RebootMode, UpgradeType, Weekday } from "./model/request";
 import type { VerificationLevel } from "./backup/settings";
 import type {
@@ -276,6 +277,17 @@ export interface MaintenanceWindowArgs {
   timeZone?: pulumi.Input<string>;
 }
 
+/** The stacks that upgrade first. */
+export interface AfterArgs {
+  /**
+   * Up to 100 stacks with clusters of this package: `organization/project/stack`, or only the stack for one of this
+   * project. Their state is read with `pulumi stack export`, which needs none of their secrets.
+   */
+  stacks: pulumi.Input<pulumi.Input<string>[]>;
+  /** How long they must have run the new versions, such as `"7d"`, `"1d12h"` or `"0s"`. At most 365 days. */
+  soak: pulumi.Input<string>;
+}
+
 /** The Kubernetes Lease that prevents concurrent upgrades of a cluster. */
 export interface LeaseArgs {
   /** Default `pulumi-talos-upgrade`. All stacks that upgrade a cluster must use the same name. */
@@ -409,6 +421,12 @@ export interface TalosClusterVersionArgs {
   maintenanceWindows?: pulumi.Input<pulumi.Input<MaintenanceWindowArgs>[]>;
   /** Do not start a change that is expected to finish after the window closes. Default false. */
   finishInWindow?: pulumi.Input<boolean>;
+  /**
+   * Upgrade only to versions that these stacks have run, or newer ones, on all nodes for the soak time, with no failed
+   * run or fallback since. Until then `pulumi up` succeeds without changing the cluster, and the output `gate` says
+   * why. An upgrade that has begun, a rollback and a change of schematic do not wait. Default: none.
+   */
+  after?: pulumi.Input<AfterArgs>;
   /** Checks that must pass before the first change and before each node. Stored as a secret. Default: none. */
   healthChecks?: pulumi.Input<pulumi.Input<HealthCheckArgs>[]>;
   /** Commands and webhooks to run during an upgrade. Stored as a secret. Default: none. */
@@ -465,6 +483,10 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
   declare public readonly fallbacks: pulumi.Output<FallbackState[]>;
   /** Step-by-step report of the last upgrade; undefined before the first. View it with `pulumi-talos-upgrade report`. */
   declare public readonly report: pulumi.Output<UpgradeReport | undefined>;
+  /** Since when the cluster has run its versions, and how its last run ended; undefined in state of earlier releases. */
+  declare public readonly versionHistory: pulumi.Output<VersionHistory | undefined>;
+  /** Why `after` made the last `pulumi up` wait; undefined if it did not. */
+  declare public readonly gate: pulumi.Output<Gate | undefined>;
   /** UID of the kube-system namespace, which identifies the cluster. */
   declare public readonly clusterUid: pulumi.Output<string>;
 
@@ -547,6 +569,8 @@ const outputPlaceholders = {
   talosctl: undefined,
   fallbacks: undefined,
   report: undefined,
+  versionHistory: undefined,
+  gate: undefined,
   clusterUid: undefined,
 };
 
@@ -607,6 +631,7 @@ const nonSecretArguments: ReadonlySet<string> = new Set<keyof TalosClusterVersio
   "timeouts",
   "maintenanceWindows",
   "finishInWindow",
+  "after",
   "storage",
   "lease",
   "allow",

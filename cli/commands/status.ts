@@ -26,6 +26,10 @@ export const statusCommand: Command = {
     ...(kubeconfig && { kubeconfig }),
     ...(talos && { talos }),
     ...(kubernetes && { kubernetes }),
+    "all-stacks": {
+      kind: "switch",
+      description: "one table for all stacks of the project, from their state; contacts no cluster",
+    },
     watch: { kind: "switch", description: "show the progress of each node until the upgrade ends" },
     json: {
       kind: "switch",
@@ -35,15 +39,17 @@ export const statusCommand: Command = {
   examples: [
     ["status", "for the selected stack"],
     ["status --stack prod --watch", "during an upgrade, in another terminal"],
+    ["status --all-stacks", "versions, rings and last results of all clusters"],
     ["status --talosconfig talosconfig", "without a stack: everything except pending changes"],
   ],
   exitCodes:
-    "0 if nothing is known to be pending, 2 if an upgrade is, 1 if it is refused or on failure. With --watch: 1 if the run died, failed or was stopped, otherwise 0.",
+    "0 if nothing is known to be pending, 2 if an upgrade is, 1 if it is refused or on failure. With --watch: 1 if the run died, failed or was stopped, otherwise 0. With --all-stacks: 1 if a stack is unreadable or its last run failed.",
   prepare,
   failureAsJson,
 };
 
 async function prepare(given: ParsedArguments, terminal: Terminal): Promise<PreparedCommand> {
+  if (given.switches.has("all-stacks")) return prepareAllStacks(given, terminal);
   // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
   const { findStack } = await import("../plan/find-stack.js");
   const { readRequestFrom } = await import("../plan/plan-request.js");
@@ -64,6 +70,18 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
   if (given.switches.has("watch"))
     return { kind: "ready", run: () => watch(request, asJson, terminal) };
   return { kind: "ready", run: () => runStatus(request, isComplete, asJson) };
+}
+
+async function prepareAllStacks(
+  { texts, switches }: ParsedArguments,
+  terminal: Terminal,
+): Promise<PreparedCommand> {
+  const others = [...texts.keys(), ...(switches.has("watch") ? ["watch"] : [])];
+  const reason = "cannot be combined with --all-stacks: pass only one of them";
+  const validationErrors = others.map((flag) => ({ property: `--${flag}`, reason }));
+  if (validationErrors.length > 0) return { kind: "invalid", validationErrors };
+  const { runAllStacks } = await import("../all-stacks/run-all-stacks.js");
+  return { kind: "ready", run: () => runAllStacks(switches.has("json"), terminal) };
 }
 
 async function watch(
@@ -108,6 +126,7 @@ function failureAsJson({ code, message }: Failure): object {
     clusterUid: null,
     verdict: "refused",
     pending: null,
+    gate: null,
     refusals: [{ code, message }],
     backup: null,
     problem: message,

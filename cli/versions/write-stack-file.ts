@@ -87,7 +87,7 @@ export function describeSettings(versions: StackVersions): string {
 }
 
 /** Pulumi, sdk/go/common/workspace/paths.go, ProjectStackPath. `config` is the former name of `stackConfigDir`. */
-function stackFilePath(stack: string, projectPath: string, project: Fields): string {
+export function stackFilePath(stack: string, projectPath: string, project: Fields): string {
   const directory = [project["stackConfigDir"], project["config"]].find(
     (each) => typeof each === "string",
   );

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { parseImageReference } from "../model/images";
 import { parseLabelSelector } from "../model/kubernetes-objects";
 import { backupArguments } from "../backup/arguments";
+import { afterArguments } from "./after";
 import { coerce } from "./coerce";
 import { isContent, path, positiveSeconds, readParallelism, text } from "./fields";
 import {
@@ -174,6 +175,7 @@ export const argumentsSchema = z.strictObject({
     .optional(),
   maintenanceWindows: maintenanceWindows.optional(),
   finishInWindow: flag.optional(),
+  after: afterArguments.optional(),
   lease: z
     .strictObject(
       {
@@ -204,7 +206,7 @@ export function coerceArguments(given: Known): Known {
 export const argumentNames: Readonly<Record<string, readonly string[]>> = {
   "": Object.keys(argumentsSchema.shape),
   ...Object.fromEntries(
-    (["backup", "workers", "drain", "timeouts", "lease"] as const).map((name) => [
+    (["backup", "workers", "drain", "timeouts", "after", "lease"] as const).map((name) => [
       name,
       Object.keys(argumentsSchema.shape[name].unwrap().shape),
     ]),

@@ -5,7 +5,7 @@ import { path } from "./fields";
 import { isObject, unknownValue } from "./unknown-values";
 
 /** Lists of names that never contain a comma, so `a,b` means two items, as it does on the command line. */
-const nameLists = new Set(["allow", "nodes", "varyingResources", "days", "recipients"]);
+const nameLists = new Set(["allow", "nodes", "varyingResources", "days", "recipients", "stacks"]);
 
 /**
  * Converts a value to the types that the schema expects, wherever the meaning is unambiguous. Stack configuration

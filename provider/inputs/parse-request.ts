@@ -2,6 +2,7 @@ import { expandHome } from "../model/home-directory";
 import { isDeeperThan } from "../model/parse-yaml";
 import type { Credential, Request } from "../model/request";
 import { parseVersion, type Version } from "../model/version";
+import { afterOf } from "./after";
 import {
   argumentNames,
   type Arguments,
@@ -154,6 +155,7 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     },
     maintenanceWindows: data.maintenanceWindows ?? [],
     finishInWindow: data.finishInWindow ?? false,
+    ...(data.after && { after: afterOf(data.after) }),
     lease: {
       namespace: data.lease?.namespace ?? defaultLease.namespace,
       name: data.lease?.name ?? defaultLease.name,

@@ -1,5 +1,6 @@
 import { isAbsolute } from "node:path";
-import { type Fields, fieldsOf, parseJson } from "../model/fields";
+import { type Fields, fieldsOf, isFields, parseJson, textIn } from "../model/fields";
+import { components, type TargetVersions } from "../model/gate";
 import { parseVersion, type Version } from "../model/version";
 import { type Holder, holderIdentity, holderOf, lineOf } from "./lease";
 
@@ -19,7 +20,8 @@ const maxPatches = 16;
 
 /**
  * What a run was doing, as far as neither the cluster nor Pulumi's state would show it after the run is gone. It is
- * stored on the lease. Its only effects on a later plan are to block it and to pin its patch versions.
+ * stored on the lease. Its only effects on a later plan are to block it, to pin its patch versions,
+ * and to let it pass the gate of `after`.
  */
 export interface LeaseRecord {
   /** UID of the cluster's namespace `kube-system`. */
@@ -45,6 +47,8 @@ export interface LeaseRecord {
   readonly nodes: readonly AnnotatedNode[];
   /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
   readonly patches?: readonly Version[];
+  /** The versions that it, or a run that it resumed, has begun to install. Absent in records of earlier releases. */
+  readonly target?: TargetVersions | undefined;
 }
 
 /** A node that a run has annotated, with the value of each annotation; undefined if it is not set. */
@@ -109,7 +113,13 @@ export function parseRecord(text: string | undefined): LeaseRecord | undefined {
     unread: textsOf(fields["unread"], maxUnread),
     nodes: nodesOf(fields["nodes"]),
     ...(patches.length === 0 ? {} : { patches }),
+    ...(isFields(fields["target"]) ? { target: targetOf(fields["target"]) } : {}),
   };
+}
+
+function targetOf(fields: Fields): TargetVersions {
+  const versions = components.map((name) => [name, parseVersion(textIn(fields[name]) ?? "")]);
+  return Object.fromEntries(versions.filter(([, version]) => version)) as TargetVersions;
 }
 
 function render(record: LeaseRecord): string {
@@ -130,6 +140,7 @@ function render(record: LeaseRecord): string {
     unread: unread.slice(0, maxUnread).map(cut),
     nodes: nodes.map((node) => ({ ...node, since: timeText(node.since) })),
     patches: patches.length === 0 ? undefined : patches.slice(0, maxPatches).map(cut),
+    target: record.target,
   };
   return JSON.stringify(fields);
 }

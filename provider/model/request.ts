@@ -1,3 +1,4 @@
+import type { After } from "./gate";
 import type { BackupStorage, VerificationLevel } from "../backup/settings";
 import type { LabelSelector } from "./kubernetes-objects";
 import type { Version } from "./version";
@@ -111,6 +112,8 @@ export interface Request {
   readonly maintenanceWindows: readonly MaintenanceWindow[];
   /** Do not start a change that is expected to finish after the window closes. */
   readonly finishInWindow: boolean;
+  /** Absent if the upgrade waits for no other stack. */
+  readonly after?: After | undefined;
   readonly lease: LeaseRequest;
   /** User-defined checks, in addition to the built-in ones. */
   readonly healthChecks: readonly HealthCheck[];

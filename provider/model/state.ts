@@ -1,5 +1,6 @@
 import type { FallbackKind } from "./fallback";
 import type { VerificationLevel } from "../backup/settings";
+import type { Gate, VersionHistory } from "./gate";
 import type { Role } from "./node";
 import type { Track } from "./timeline";
 import type { Version } from "./version";
@@ -170,4 +171,8 @@ export interface LiveState {
   fallbacks?: FallbackState[];
   /** The report of the last upgrade; absent before the first, and in state of older releases. */
   report?: UpgradeReport;
+  /** What later stacks evaluate `after` on; absent in state of older releases. */
+  versionHistory?: VersionHistory;
+  /** Why the last `pulumi up` left the plan pending; absent if it did not wait. */
+  gate?: Gate;
 }

@@ -24,6 +24,20 @@ export const lifecycleErrors = {
     why: () => "Pulumi started the upgrade before every argument was known.",
     next: () => "Run pulumi preview: it shows which argument is unknown.",
   },
+  GATE_UNREADABLE: {
+    title: "Cannot determine whether the stacks in after.stacks have run the new versions.",
+    why: ({ stacks = "a stack that cannot be read" }) => `The upgrade waits for ${stacks}.`,
+    next: ({ stack = "<name>" }) =>
+      `Correct after.stacks: each must be another stack, in which pulumi up has adopted a cluster. To check that this machine can read it: pulumi stack export --stack ${stack}`,
+  },
+  GATE_CLOSED: {
+    title: "An earlier run is unfinished, and the requested versions may not be installed yet.",
+    why: ({ stacks = "the stacks in after.stacks" }) => `The upgrade waits for ${stacks}.`,
+    next: ({ begun = "" }) =>
+      begun === ""
+        ? "Run pulumi up again later. For an urgent upgrade, remove after."
+        : `To finish the upgrade that has begun, request ${begun} again and run pulumi up. For an urgent upgrade to the new versions, remove after.`,
+  },
   STATE_TOO_NEW: {
     title: "The state was written by a newer version of pulumi-talos-upgrade.",
     why: ({ found = "a newer one", known = 1 }) =>

@@ -5,10 +5,12 @@ import {
 } from "../../backup/directory/persistent-directory";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { historyAfterObservation, isHistoryBehind } from "../../gate/version-history";
 import { mistakesError } from "../../inputs/validation-error";
 import { parseRequest } from "../../inputs/parse-request";
 import { unknownValue } from "../../inputs/unknown-values";
-import { textIn } from "../../model/fields";
+import { unresolvedFallbacks } from "../../lease/fallbacks";
+import { isFields, textIn } from "../../model/fields";
 import type { Request } from "../../model/request";
 import { assertKnownCluster } from "../../observe/identity";
 import { toLiveState } from "../../observe/summary";
@@ -248,23 +250,32 @@ async function diff(
     takingNoBackup(context.dependencies.inputContext()),
   );
   if (parsed.kind !== "request") return { changes: true };
-  return { changes: await hasPendingChanges(parsed.request, state, context) };
+  return { changes: await hasPendingChanges(parsed.request, { state, olds }, context) };
 }
 
 async function hasPendingChanges(
   request: Request,
-  state: StoredState,
+  { state, olds }: { readonly state: StoredState; readonly olds: Properties },
   { dependencies, cache }: LifecycleContext,
 ): Promise<boolean> {
   try {
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
     await logFallbacks(preview, { request, stored: state, dependencies });
-    return isPending(preview, state) || isOutdated(request, state, toLiveState(preview.snapshot));
+    return (
+      isPending(preview, state) ||
+      isOutdated(request, state, toLiveState(preview.snapshot)) ||
+      hasStaleGateOutputs(olds, preview)
+    );
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
     // `check` has reported any other error. A refresh calls `diff` without `check`.
     return isUnreachable(error) ? differsFromState(request, state) : true;
   }
+}
+
+/** With nothing pending: a gate that no longer applies, or versions that later stacks cannot count yet. */
+function hasStaleGateOutputs(olds: Properties, { snapshot }: Preview): boolean {
+  return isFields(olds["gate"]) || (snapshot.unreadable.length === 0 && isHistoryBehind(olds));
 }
 
 function isPending({ snapshot, planned, findings }: Preview, { clusterUid }: StoredState): boolean {
@@ -303,12 +314,32 @@ async function liveOutputs(outputs: Properties, dependencies: Dependencies): Pro
   const parsed = parseRequest(inputs, takingNoBackup(dependencies.inputContext()));
   if (parsed.kind === "invalid") throw mistakesError(parsed.validationErrors);
   if (parsed.kind === "unknown") throw new UpgradeError("INPUTS_UNKNOWN");
-  const { snapshot, planned } = await previewUpgrade(parsed.request, dependencies);
+  const ungated = { ...parsed.request, after: undefined };
+  const {
+    snapshot,
+    planned,
+    recorded,
+    unfinished = [],
+  } = await previewUpgrade(ungated, dependencies);
   const { lastUpgrade, talosctl, fallbacks, report } = stored;
   const liveUid = snapshot.clusterUid;
   assertKnownCluster({ storedUid: stored.clusterUid, liveUid, allow: parsed.request.allow });
   const plan = planned.plan.lines;
-  return outputsFor(inputs, { snapshot, plan, lastUpgrade, talosctl, fallbacks, report });
+  const hasFallbacks = unresolvedFallbacks(snapshot, { stored: fallbacks, recorded }).length > 0;
+  const context = { unfinished, hasFallbacks, now: timeOfDay(dependencies.clock) };
+  // In state of an earlier release, a history that starts now would restart the soak time.
+  const versionHistory = isFields(outputs["versionHistory"])
+    ? historyAfterObservation(stored.versionHistory, snapshot, context)
+    : undefined;
+  return outputsFor(inputs, {
+    snapshot,
+    plan,
+    lastUpgrade,
+    talosctl,
+    fallbacks,
+    report,
+    versionHistory,
+  });
 }
 
 async function logDeletion(outputs: Properties, dependencies: Dependencies): Promise<void> {

@@ -5,6 +5,7 @@ import { backupSubjectOf } from "../../backup/subject";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { containsUnknown } from "../../inputs/unknown-values";
 import { textIn } from "../../model/fields";
+import { gateClosed } from "../../model/gate";
 import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
@@ -39,7 +40,8 @@ export function logPending(
   const [summary = ""] = planned.plan.lines;
   const all = "Every step: pulumi preview --diff";
   // The engine shows these again when the run is over, so they must still be true then.
-  if (storedUid !== undefined || findings.some(({ code }) => code === windowsClosed)) {
+  const mustWait = findings.some(({ code }) => code === windowsClosed || code === gateClosed);
+  if (storedUid !== undefined || mustWait) {
     progress.info(`Plan: ${summary}. ${all}`);
     return;
   }

@@ -1,5 +1,7 @@
 import { z } from "zod";
 import type { Fallback } from "../../model/fallback";
+import { readHistory } from "../../gate/version-history";
+import type { Gate, VersionHistory } from "../../model/gate";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { LastUpgrade, LiveState, NodeState, UpgradeReport } from "../../model/state";
 import { lowestVersion, parseVersion } from "../../model/version";
@@ -25,6 +27,9 @@ interface ObservedCluster {
   /** Recorded fallbacks, in addition to those in the nodes' annotations. */
   readonly fallbacks: readonly Fallback[];
   readonly report?: UpgradeReport | undefined;
+  readonly versionHistory?: VersionHistory | undefined;
+  /** The closed gate that left the plan pending. */
+  readonly gate?: Gate | undefined;
 }
 
 /** The outputs: the inputs with live versions instead of the requested ones, which move to `requested`. */
@@ -37,6 +42,8 @@ export function outputsFor(inputs: Properties, observed: ObservedCluster): Recor
     talosctl: observed.talosctl,
     fallbacks: [...unresolvedFallbacks(observed.snapshot, { stored: observed.fallbacks })],
     ...(observed.report && { report: observed.report }),
+    ...(observed.versionHistory && { versionHistory: observed.versionHistory }),
+    ...(observed.gate && { gate: observed.gate }),
   };
   const outputs = { ...withoutComputed(inputs), requested: requestedOf(inputs), ...live };
   return toWire(outputs) as Record<string, unknown>;
@@ -45,7 +52,7 @@ export function outputsFor(inputs: Properties, observed: ObservedCluster): Recor
 /** The outputs after a run, successful or not. `unfinished` lists the runs that it resumed. */
 export function outputsAfterRun(
   inputs: Properties,
-  facts: RunFacts & Pick<ObservedCluster, "report">,
+  facts: RunFacts & Pick<ObservedCluster, "report" | "versionHistory">,
   stored: StoredState | undefined,
   unfinished: readonly Pick<LeaseRecord, "startedAt">[] = [],
 ): Record<string, unknown> {
@@ -59,10 +66,11 @@ export function outputsAfterRun(
     talosctl: facts.talosctl ?? stored?.talosctl ?? null,
     fallbacks: fallbacksAfter(facts, stored?.fallbacks ?? []),
     report: facts.report ?? stored?.report,
+    versionHistory: facts.versionHistory,
   });
 }
 
-function fallbacksAfter(
+export function fallbacksAfter(
   { fallbacks, cleared }: RunFacts,
   before: readonly Fallback[],
 ): readonly Fallback[] {
@@ -185,6 +193,7 @@ export interface StoredState {
   /** Nodes that fell back; none in state that an older version wrote. */
   readonly fallbacks: readonly Fallback[];
   readonly report: UpgradeReport | undefined;
+  readonly versionHistory?: VersionHistory | undefined;
 }
 
 /**
@@ -206,6 +215,7 @@ export function readStoredState(outputs: Properties): StoredState {
     talosctl: (validRecord(talosctl, outputs["talosctl"]) ?? null) as LiveState["talosctl"],
     fallbacks: fallbacksIn(outputs["fallbacks"]),
     report: readReport(outputs["report"]),
+    versionHistory: readHistory(outputs),
   };
 }
 

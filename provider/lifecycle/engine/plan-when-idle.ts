@@ -21,7 +21,7 @@ interface Planning extends WaitingRun {
 }
 
 /** What a run knows when it begins. */
-interface InitialPlan extends Pick<PatchChoice, "matrix" | "patches"> {
+export interface InitialPlan extends Pick<PatchChoice, "matrix" | "patches"> {
   readonly snapshot: ClusterSnapshot;
   readonly earlier: EarlierRuns;
   /** Also undefined if the state belongs to another cluster. */

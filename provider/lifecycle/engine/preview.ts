@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import type { Gate } from "../../model/gate";
 import type { Finding, Planned } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
 import type { Request } from "../../model/request";
@@ -12,10 +13,11 @@ import { readMatrix } from "../connect/matrix-file";
 import { checkProfileSchematic, readProfileVersions } from "../connect/profile-file";
 import { observeAfterRuns } from "../../lease/earlier-runs";
 import { type FallbackSources, unresolvedFallbacks } from "../../lease/fallbacks";
-import type { AnnotatedNode } from "../../lease/lease-record";
+import type { AnnotatedNode, LeaseRecord } from "../../lease/lease-record";
 import type { Dependencies, OpenCluster } from "../dependencies";
 import { previewPatches } from "./choose-patches";
 import { explainConcurrentRun } from "./explain-concurrent-run";
+import { gateFindings, readGate } from "./read-gate";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
@@ -25,6 +27,10 @@ export interface Preview {
   readonly matrix?: SupportMatrix;
   /** Nodes in the records of runs. */
   readonly recorded: readonly AnnotatedNode[];
+  /** The records of unfinished runs. */
+  readonly unfinished?: readonly LeaseRecord[];
+  /** Absent without `after`. */
+  readonly gate?: Gate;
   readonly findings: readonly Finding[];
 }
 
@@ -76,13 +82,23 @@ async function previewOn(
   });
   const { plan } = planned;
   const ignored = await checkProfileSchematic(request, snapshot.nodes, files);
+  const pending = { request, snapshot, plan, records: earlier.records };
+  const gate = await readGate(pending, dependencies);
+  const seen = {
+    snapshot,
+    planned,
+    matrix,
+    recorded,
+    unfinished: earlier.records,
+    ...(gate && { gate }),
+  };
   // A plan that does not change the cluster needs no preflight checks.
-  if (plan.hops.length === 0) return { snapshot, planned, matrix, recorded, findings: ignored };
+  if (plan.hops.length === 0) return { ...seen, findings: ignored };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const prefetching = { ...cluster, inspection };
   const input = { cluster: prefetching, snapshot, plan, request, matrix, ahead, questions };
   const findings = [...(await dependencies.rehearse(input)), ...choice.findings, ...ignored];
-  return { snapshot, planned, matrix, recorded, findings };
+  return { ...seen, findings: [...gateFindings(gate, pending), ...findings] };
 }
 
 /** A guess from the Node object, used only for prefetching. */

@@ -1,6 +1,9 @@
 import { UpgradeError } from "../../errors/upgrade-error";
+import { targetOf } from "../../gate/target-versions";
+import { historyAfterObservation, historyAfterRun } from "../../gate/version-history";
 import { mistakesError } from "../../inputs/validation-error";
 import { parseRequest } from "../../inputs/parse-request";
+import type { Gate } from "../../model/gate";
 import type { Plan, ProfileVersions } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
@@ -14,8 +17,8 @@ import {
 import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { refusalError } from "../../plan/refusal";
 import { rowNames } from "../../plan/lines/row-names";
-import { PortError, type Reporter } from "../../ports";
-import type { Stopping } from "../../ports/external";
+import { PortError, type Reporter, timeOfDay } from "../../ports";
+import type { Stopping, StopReason } from "../../ports/external";
 import { hasClusterChanges } from "../../run/progress";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import { throwIfStopped, withinWindows } from "../../run/stopping";
@@ -37,15 +40,22 @@ import type { PatchChoice } from "./choose-patches";
 import { planFor } from "./preview";
 import {
   failureAfter,
+  fallbacksAfter,
   outputsAfterRun,
   outputsFor,
   type Properties,
   type StoredState,
   withoutComputed,
 } from "./outputs";
+import { gateError, readGate } from "./read-gate";
 import { recordReport } from "./record-report";
 import { describeSuccess } from "./summary";
-import { type WaitingRun, waitForOtherRuns, planWhenIdle } from "./plan-when-idle";
+import {
+  type InitialPlan,
+  type WaitingRun,
+  waitForOtherRuns,
+  planWhenIdle,
+} from "./plan-when-idle";
 
 interface UpgradeCall {
   readonly inputs: Properties;
@@ -126,10 +136,8 @@ interface OpenUpgrade extends UpgradeCall {
 
 async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Promise<Upgraded> {
   const { inputs, request } = call;
-  const { snapshot, earlier, stored, planned, matrix, patches } = await planWhenIdle(
-    call,
-    dependencies,
-  );
+  const initial = await planWhenIdle(call, dependencies);
+  const { snapshot, earlier, stored, planned } = initial;
   const open = { ...call, stored };
   // For an update, `diff` has already logged this.
   if (stored === undefined) {
@@ -137,27 +145,73 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     for (const line of unusedRetryWarnings(snapshot, standing, request)) open.progress.info(line);
   }
   if (planned.kind === "refused") throw refusalError(planned.refusals);
-  const fallbacks = stored?.fallbacks ?? [];
   const id = open.id ?? snapshot.clusterUid;
   if (planned.plan.changes.length === 0) {
     const isAlone = await clearDeadLease(open, dependencies);
     // The result of an unfinished run was never verified, so a run is needed even if nothing is pending.
-    if (!isAlone || earlier.records.length === 0) {
-      const { lastUpgrade = null, talosctl = null, report } = stored ?? {};
-      const seen = { snapshot, plan: [], lastUpgrade, talosctl, fallbacks, report };
-      return { id, outputs: outputsFor(inputs, seen) };
-    }
+    if (!isAlone || earlier.records.length === 0)
+      return { id, outputs: outputsWithoutRun(inputs, initial, dependencies) };
   }
+  const pending = { request, snapshot, plan: planned.plan, records: earlier.records };
+  const gate = await readGate(pending, dependencies);
+  if (gate === undefined || gate.state === "open")
+    return runAndStore({ ...open, id }, initial, dependencies);
+  const refusal = gateError(gate, pending);
+  if (refusal === undefined) {
+    open.progress.info(`Nothing was changed: the gate is closed (${gate.state}).`);
+    return { id, outputs: outputsWithoutRun(inputs, { ...initial, gate }, dependencies) };
+  }
+  if (!hasHooksLeft(planned.plan)) throw refusal;
+  return runAndStore({ ...open, id }, { ...initial, refusal }, dependencies);
+}
+
+function outputsWithoutRun(
+  inputs: Properties,
+  { snapshot, earlier, stored, planned, gate }: InitialPlan & { readonly gate?: Gate },
+  { clock }: Dependencies,
+): Record<string, unknown> {
+  const { lastUpgrade = null, talosctl = null, fallbacks = [], report } = stored ?? {};
+  const versionHistory = historyAfterObservation(stored?.versionHistory, snapshot, {
+    unfinished: earlier.records,
+    hasFallbacks:
+      unresolvedFallbacks(snapshot, { stored: fallbacks, recorded: earlier.nodes }).length > 0,
+    now: timeOfDay(clock),
+    isDone: gate === undefined && earlier.records.length === 0,
+  });
+  const plan = gate === undefined ? [] : planned.plan.lines;
+  const kept = { lastUpgrade, talosctl, fallbacks, report };
+  return outputsFor(inputs, { ...kept, snapshot, plan, versionHistory, gate });
+}
+
+/** Even a run that may not start must run the afterRun hooks of a killed one. */
+function hasHooksLeft({ changes }: Plan): boolean {
+  return changes.some(({ kind }) => kind === "finish-hooks");
+}
+
+/** With a `refusal`, the run only finishes the hooks of a killed one, and then fails with that error. */
+async function runAndStore(
+  open: OpenUpgrade & { readonly id: string },
+  {
+    snapshot,
+    earlier,
+    planned,
+    matrix,
+    patches,
+    refusal,
+  }: InitialPlan & { readonly refusal?: UpgradeError },
+  dependencies: Dependencies,
+): Promise<Upgraded> {
+  const { id, inputs, request, stored } = open;
   const { clock, files } = dependencies;
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const measured = await readDurations(location, files);
   const longest = Math.max(...Object.values({ ...defaultDurations, ...measured }));
   const changeMs = request.finishInWindow ? longest : 0;
-  const stopping = withinWindows(open.stopping, request.maintenanceWindows, { clock, changeMs });
+  const stopping = refusal
+    ? { ...open.stopping, reason: () => open.stopping.reason() ?? closedGate }
+    : withinWindows(open.stopping, request.maintenanceWindows, { clock, changeMs });
   if (hasClusterChanges(planned.plan)) {
-    // Even a run that may not start must run the afterRun hooks of a killed one.
-    const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
-    if (!areHooksLeft) throwIfStopped({ stopping }, "before it changed anything");
+    if (!hasHooksLeft(planned.plan)) throwIfStopped({ stopping }, "before it changed anything");
     await requirePersistentBackup(request, dependencies);
   }
   const result = await runUpgrade(
@@ -166,16 +220,25 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     dependencies,
   );
   await saveDurations({ location, progress: open.progress }, result, dependencies);
-  const outputs = outputsAfterRun(inputs, result, stored, earlier.records);
+  const fallbacks = fallbacksAfter(result, stored?.fallbacks ?? []);
+  const versionHistory = historyAfterRun(stored?.versionHistory, result, {
+    unfinished: earlier.records,
+    hasFallbacks: unresolvedFallbacks(result.snapshot, { stored: fallbacks }).length > 0,
+    now: timeOfDay(clock),
+  });
+  const outputs = outputsAfterRun(inputs, { ...result, versionHistory }, stored, earlier.records);
   if (result.kind === "failed") {
+    const cause = refusal ?? result.error;
     // The failure copies the message, and must know its final size.
-    result.error.message = engineText(result.error.message);
-    throw failureAfter({ id, outputs, provider: inputs["__provider"], cause: result.error });
+    cause.message = engineText(cause.message);
+    throw failureAfter({ id, outputs, provider: inputs["__provider"], cause });
   }
   if (result.changed.length > 0 || earlier.records.length > 0)
     open.progress.info(describeSuccess(result));
   return { id, outputs };
 }
+
+const closedGate: StopReason = { cause: "stop-requested", reason: "the gate of after is closed" };
 
 // A failure here must not lose the run's result.
 async function saveDurations(
@@ -216,7 +279,7 @@ async function runUpgrade(
   const log = dependencies.openRunLog?.(talosctlLogPath(location));
   const running = dependencies.withTalosctl({ request, snapshot }, (talosctl) =>
     withLease(
-      { request, snapshot, cluster, progress, stopping, patches },
+      { request, snapshot, cluster, progress, stopping, patches, target: targetOf(plan) },
       dependencies,
       async (recorded) => {
         const { guard, onStep, onHooks, nodes, earlier, holder } = recorded;

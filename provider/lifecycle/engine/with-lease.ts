@@ -1,3 +1,5 @@
+import { begunTarget, hasVersions, mergeTargets, upgradeSteps } from "../../gate/target-versions";
+import type { TargetVersions } from "../../model/gate";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
@@ -31,6 +33,8 @@ interface ExclusiveRun {
   readonly stopping: Stopping;
   /** The Talos patches of its intermediate hops. */
   readonly patches?: readonly Version[];
+  /** The versions that it upgrades to. */
+  readonly target?: TargetVersions;
 }
 
 /** What `work` receives while the run holds the Lease. */
@@ -132,7 +136,11 @@ async function withRecord(
 ): Promise<RunResult> {
   const { holding, earlier, progress } = run;
   for (const each of earlier.records) progress.info(describePreviousRun(each));
-  let record = firstRecord(run, clock.now());
+  const begun = begunTarget(earlier.records, run.snapshot);
+  let record: LeaseRecord = {
+    ...firstRecord(run, clock.now()),
+    ...(hasVersions(begun) && { target: begun }),
+  };
   const note = (changed: LeaseRecord): void => {
     if (changed === record) return;
     record = changed;
@@ -146,7 +154,8 @@ async function withRecord(
     onStep: (name, { backup }) => {
       if (backup === undefined) return;
       const step = record.step?.name === name ? record.step : { name, since: clock.now() };
-      note({ ...record, backup: backup.path, step });
+      const started = upgradeSteps.has(name) && { target: mergeTargets([begun, run.target ?? {}]) };
+      note({ ...record, backup: backup.path, step, ...started });
     },
     onHooks: async (areHooksOpen) => {
       note({ ...record, areHooksOpen });
@@ -158,7 +167,12 @@ async function withRecord(
     holder: holderIdentity(run.holder),
     publishProgress: (progress) => holding.publishProgress(progress),
   });
-  if (result.kind === "failed") return result;
+  if (result.kind === "failed") {
+    // An upgrade that has changed nothing has not begun, so it must pass the gate again.
+    if (result.changed.length === 0 && record.target !== undefined)
+      note({ ...record, target: begun });
+    return result;
+  }
   const nodes = record.nodes.filter((node) => isOpen(node, result.snapshot));
   holding.setRecord(nodes.length === 0 ? "" : recordText(successRecord(record, nodes)));
   await removeEarlier(earlier, holding, clock);
@@ -193,6 +207,7 @@ function successRecord(record: LeaseRecord, nodes: LeaseRecord["nodes"]): LeaseR
     neededBackups: [],
     unread: [],
     patches: [],
+    target: undefined,
   };
   return { ...record, ...nothing, hasEndedWell: true, nodes };
 }

@@ -227,6 +227,8 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   CLUSTER_WITHOUT_KUBERNETES: "Talos without Kubernetes",
   CLUSTER_MISMATCH: "a kubeconfig of another cluster",
   CLUSTER_CHANGED: "the state of another cluster",
+  GATE_UNREADABLE: "the argument after",
+  GATE_CLOSED: "the argument after",
   STATE_TOO_NEW: "the state of a newer version",
   // The user's own programs: test/unit/provider/run/checks.test.ts and care.test.ts cover them.
   HOOK_FAILED: "a hook that fails",

@@ -43,6 +43,7 @@ describe("status", () => {
   ): Promise<Status> => {
     const { clock, files, openCluster } = sim.dependencies;
     const dependencies = {
+      clock,
       files,
       backupStores: backupStores({ clock, files }),
       openCluster: async (opened: typeof request) => ({ ...(await openCluster(opened)), leases }),

@@ -129,6 +129,8 @@ const rows = rowsOf(`
   KUBECONFIG_UNREADABLE    | reason
   SUPPORT_MATRIX_UNUSABLE  | path problem
   INPUTS_UNKNOWN           |
+  GATE_UNREADABLE          | stacks stack
+  GATE_CLOSED              | stacks begun
   STATE_TOO_NEW            | found known
   COMMAND_LINE_WRONG       | list help
   STACK_FILE_UNUSABLE      | path problem

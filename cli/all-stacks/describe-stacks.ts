@@ -1,0 +1,69 @@
+import type { Gate } from "../../provider/model/gate";
+import { groupBy, listed, printable } from "../../provider/model/text";
+import type { CommandResult } from "../command-line/command";
+import type { StackRow } from "./read-all-stacks";
+
+const heading = ["STACK", "TALOS", "KUBERNETES", "PENDING", "WAITING FOR", "LAST RESULT"];
+
+/** One line for each cluster, followed by the reasons that would not fit in a column. */
+export function describeStacks(rows: readonly StackRow[]): string {
+  if (rows.length === 0) return "This project has no stacks.\n";
+  const byStack = groupBy(rows, ({ stack }) => stack);
+  const nameOf = ({ stack, cluster }: StackRow): string =>
+    byStack.get(stack)?.length === 1 ? stack : `${stack} (${cluster ?? ""})`;
+  const table = [heading, ...rows.map((row) => [nameOf(row), ...cellsOf(row)])].map((cells) =>
+    cells.map((cell) => printable(cell)),
+  );
+  const widths = heading.map((_, column) =>
+    table.reduce((widest, cells) => Math.max(widest, cells[column]?.length ?? 0), 0),
+  );
+  const lines = table.map((cells) =>
+    cells
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join("  ")
+      .trimEnd(),
+  );
+  const notes = [...new Set(rows.flatMap(notesOf))].map((note) => printable(note));
+  return `${[...lines, ...(notes.length === 0 ? [] : ["", ...notes])].join("\n")}\n`;
+}
+
+function cellsOf(row: StackRow): readonly string[] {
+  const { talosVersion, kubernetesVersion, pending, gate } = row;
+  const cells = [talosVersion, kubernetesVersion, pending, gate && describeWait(gate)];
+  return [...cells.map((cell) => cell ?? "-"), describeResult(row)];
+}
+
+function describeWait({ state, opensAt, waitingFor }: Gate): string | null {
+  if (state === "open") return null;
+  const stacks = listed(waitingFor.map(({ stack }) => stack));
+  if (state !== "waiting") return `${stacks} (${state})`;
+  return opensAt === null ? stacks : `${stacks} until ${opensAt}`;
+}
+
+function describeResult({ cluster, lastRun, problem }: StackRow): string {
+  if (problem !== null) return "unreadable";
+  if (cluster === null) return "no cluster";
+  if (lastRun === null) return "-";
+  if (lastRun.result === "unfinished") return "running or killed";
+  const code = lastRun.code === undefined ? "" : ` (${lastRun.code})`;
+  return `${lastRun.result} ${lastRun.time.slice(0, 10)}${code}`;
+}
+
+function notesOf({ stack, problem, gate }: StackRow): readonly string[] {
+  return [
+    ...(problem === null ? [] : [`${stack}: ${problem}.`]),
+    ...(gate?.waitingFor ?? []).map((awaited) => `${awaited.stack}: ${awaited.reason}.`),
+  ];
+}
+
+export function exitCodeOf(rows: readonly StackRow[]): CommandResult["exitCode"] {
+  const needsAttention = ({ problem, gate, lastRun }: StackRow): boolean =>
+    problem !== null ||
+    gate?.state === "unreadable" ||
+    lastRun?.result === "failed" ||
+    lastRun?.result === "refused";
+  if (rows.some(needsAttention)) return 1;
+  return rows.some(({ pending, lastRun }) => pending !== null || lastRun?.result === "unfinished")
+    ? 2
+    : 0;
+}

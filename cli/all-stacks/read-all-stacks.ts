@@ -1,0 +1,206 @@
+import { basename } from "node:path";
+import { reasonOf, UpgradeError } from "../../provider/errors/upgrade-error";
+import { evaluateGate, type GateQuery } from "../../provider/gate/evaluate-gate";
+import {
+  readStacks,
+  readStackState,
+  type StackState,
+  type StoredCluster,
+} from "../../provider/gate/stack-state";
+import { describeTarget, newerThan } from "../../provider/gate/target-versions";
+import { afterArguments, afterOf } from "../../provider/inputs/after";
+import { coerce } from "../../provider/inputs/coerce";
+import { type Fields, fieldsOf, listOf, parseJson, textIn } from "../../provider/model/fields";
+import {
+  type After,
+  type Component,
+  components,
+  type Gate,
+  type LastRun,
+  type TargetVersions,
+} from "../../provider/model/gate";
+import { fromYaml, maxFileLength, yamlValue } from "../../provider/model/parse-yaml";
+import { groupBy } from "../../provider/model/text";
+import { parseVersion } from "../../provider/model/version";
+import type { Files } from "../../provider/ports";
+import type { ExportStack } from "../../provider/ports/stacks";
+import { nearestProjectFile, readStackSettings } from "../plan/stack-file";
+import { stackFilePath } from "../versions/write-stack-file";
+
+/** A cluster in `status --all-stacks`, or a stack without one. Versions are those in the state. */
+export interface StackRow {
+  readonly stack: string;
+  /** The name of the resource. */
+  readonly cluster: string | null;
+  readonly talosVersion: string | null;
+  readonly kubernetesVersion: string | null;
+  /** The requested versions that it does not run yet, or else the summary of the stored plan. */
+  readonly pending: string | null;
+  /** Null without `after`, and while a run is unfinished: only the cluster records whether its upgrade has begun. */
+  readonly gate: Gate | null;
+  /** `unfinished`: a `pulumi up` is running or was killed, or an earlier release stored an error. */
+  readonly lastRun: LastRun | { readonly result: "unfinished" } | null;
+  /** Why the stack's state or file cannot be read. */
+  readonly problem: string | null;
+}
+
+export interface StackSources {
+  readonly directory: string;
+  readonly files: Pick<Files, "readText">;
+  /** The output of `pulumi stack ls --json`, with fully qualified names. */
+  readonly listStacks: () => Promise<string>;
+  readonly exportStack: ExportStack;
+  readonly now: () => number;
+}
+
+/** Reads every stack of the project, and those that they name in `after`, once each. Throws STACK_FILE_UNUSABLE. */
+export async function readAllStacks(sources: StackSources): Promise<readonly StackRow[]> {
+  const project = await readProject(sources);
+  const names = listOf(parseJson(await sources.listStacks()))
+    .flatMap(({ name }) => textIn(name) ?? [])
+    .toSorted(new Intl.Collator("en", { numeric: true }).compare);
+  const read = async (stack: string) =>
+    readStackState(await sources.exportStack(stack, sources.directory));
+  const own = await readStacks(names, read);
+  const files = await readStacks(names, (stack) => readStackFile(stack, project, sources.files));
+  const entries = names.flatMap((stack) => entriesOf(stack, own.get(stack), files.get(stack)));
+  const aliases = aliasesOf(names);
+  const qualified = (stack: string): string => aliases.get(stack) ?? stack;
+  const named = entries.flatMap(({ waiting }) => waiting?.after.stacks.map(qualified) ?? []);
+  const others = await readStacks(
+    named.filter((stack) => !own.has(stack)),
+    read,
+  );
+  const stateOf = (stack: string) => own.get(qualified(stack)) ?? others.get(qualified(stack));
+  const now = sources.now();
+  return entries.map(({ row, waiting }) => ({
+    ...row,
+    stack: aliases.has(shortName(row.stack)) ? shortName(row.stack) : row.stack,
+    gate: waiting === undefined ? null : evaluateGate({ ...waiting, stateOf, now }),
+  }));
+}
+
+function shortName(stack: string): string {
+  return stack.replace(/^.*\//, "");
+}
+
+/** Maps `stack` and `organization/stack` to the full name, unless two organizations have such a stack. */
+function aliasesOf(names: readonly string[]): ReadonlyMap<string, string> {
+  const pairs = names.flatMap((name) =>
+    [...new Set([shortName(name), name.replace(/\/.*\//, "/")])].map((alias) => ({ alias, name })),
+  );
+  return new Map(
+    [...groupBy(pairs, ({ alias }) => alias)].flatMap(([alias, [first, second]]) =>
+      first === undefined || second !== undefined ? [] : [[alias, first.name] as const],
+    ),
+  );
+}
+
+interface Project {
+  readonly name: string;
+  readonly fileOf: (stack: string) => string;
+}
+
+async function readProject({ directory, files }: StackSources): Promise<Project> {
+  const found = await nearestProjectFile(directory, files);
+  if (found === undefined) {
+    const problem = "there is no Pulumi.yaml in this directory or any parent directory";
+    throw new UpgradeError("STACK_FILE_UNUSABLE", { values: { path: "the project", problem } });
+  }
+  const read = fromYaml(found.text, maxFileLength, (yaml) => yamlValue(yaml));
+  const fields = fieldsOf(read.kind === "value" ? read.value : undefined);
+  return {
+    name: textIn(fields["name"]) ?? "",
+    fileOf: (stack) => stackFilePath(stack, found.path, fields),
+  };
+}
+
+interface StackFile {
+  /** The settings that are not secret; empty if there is no file. */
+  readonly settings: Fields;
+  readonly problem?: string;
+}
+
+async function readStackFile(
+  stack: string,
+  project: Project,
+  files: StackSources["files"],
+): Promise<StackFile> {
+  const path = project.fileOf(stack);
+  const name = basename(path);
+  try {
+    const text = await files.readText(path);
+    // A program that sets its arguments in code has a file without settings, or none.
+    if (text === undefined || !/^config:\s/m.test(text)) return { settings: {} };
+    const read = readStackSettings(text, project.name);
+    if (read.kind === "unusable") return { settings: {}, problem: `${name}: ${read.problem}` };
+    const plain = [...read.settings].flatMap(([key, setting]) =>
+      setting.kind === "plain" ? [[key, setting.value] as const] : [],
+    );
+    return { settings: Object.fromEntries(plain) };
+  } catch (error) {
+    return { settings: {}, problem: `${name}: ${reasonOf(error)}` };
+  }
+}
+
+interface Entry {
+  readonly row: StackRow;
+  /** Undefined if there is no gate to evaluate. */
+  readonly waiting?: Pick<GateQuery, "after" | "target" | "isSelf">;
+}
+
+function entriesOf(
+  stack: string,
+  state: StackState | undefined,
+  file: StackFile | undefined,
+): readonly Entry[] {
+  const row: StackRow = {
+    ...{ stack, cluster: null, talosVersion: null, kubernetesVersion: null },
+    ...{ pending: null, gate: null, lastRun: null },
+    problem: (state?.kind === "unreadable" ? state.reason : file?.problem) ?? null,
+  };
+  const clusters = state?.kind === "clusters" ? state.clusters : [];
+  if (clusters.length === 0) return [{ row }];
+  // The settings of a stack with several clusters may belong to any of them.
+  const settings = clusters.length === 1 ? file?.settings : undefined;
+  return clusters.map((cluster) => entryOf(row, cluster, { ...cluster.inputs, ...settings }));
+}
+
+function entryOf(base: StackRow, cluster: StoredCluster, settings: Fields): Entry {
+  const { name, running, outputs, history, isUpdating, hasErrors } = cluster;
+  const summary = Array.isArray(outputs["plan"]) ? textIn(outputs["plan"][0]) : undefined;
+  const requested = requestedIn(settings);
+  const applied = requestedIn(cluster.inputs);
+  // With `nodes` or `overrides`, the lowest version may stay below one that has been applied.
+  const isApplied = (each: Component) => summary === undefined && requested[each] === applied[each];
+  const pending = Object.fromEntries(
+    components
+      .filter((each) => requested[each] && requested[each] !== running[each] && !isApplied(each))
+      .map((each) => [each, requested[each]]),
+  ) as TargetVersions;
+  const isUnfinished = isUpdating || (hasErrors && history === undefined);
+  const row: StackRow = {
+    ...base,
+    cluster: name,
+    talosVersion: running.talos ?? null,
+    kubernetesVersion: running.kubernetes ?? null,
+    pending: describeTarget(pending) || (summary ?? null),
+    lastRun: isUnfinished ? { result: "unfinished" } : (history?.lastRun ?? null),
+  };
+  const after = afterIn(settings);
+  const mayHaveBegun = isUpdating || (hasErrors && row.lastRun?.result !== "refused");
+  if (after === undefined || mayHaveBegun) return { row };
+  const isSelf = (other: StoredCluster) => other === cluster;
+  return { row, waiting: { after, target: newerThan(pending, running), isSelf } };
+}
+
+function requestedIn({ upgradeType, talosVersion, kubernetesVersion }: Fields): TargetVersions {
+  const talos = upgradeType !== "k8s" && parseVersion(textIn(talosVersion) ?? "");
+  const kubernetes = upgradeType !== "os" && parseVersion(textIn(kubernetesVersion) ?? "");
+  return { ...(talos && { talos }), ...(kubernetes && { kubernetes }) };
+}
+
+function afterIn({ after }: Fields): After | undefined {
+  const { data } = afterArguments.safeParse(coerce(afterArguments, after));
+  return data && afterOf(data);
+}

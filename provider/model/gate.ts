@@ -1,0 +1,88 @@
+import type { Version } from "./version";
+
+/** The stacks that must have run new versions before this one installs them. */
+export interface After {
+  readonly stacks: readonly string[];
+  readonly soakMs: number;
+}
+
+/** The newest version of each component that an upgrade installs; absent if it does not upgrade that component. */
+export interface TargetVersions {
+  readonly talos?: Version;
+  readonly kubernetes?: Version;
+}
+
+/** Whether `after` lets the pending upgrade start. */
+export interface Gate {
+  /**
+   * `waiting`: an earlier stack has not run the versions for long enough. `blocked`: its upgrade failed, or a node fell
+   * back. `unreadable`: its state cannot be used.
+   */
+  state: "open" | "waiting" | "blocked" | "unreadable";
+  /** ISO 8601; null if the gate is open, or if more than time is missing. */
+  opensAt: string | null;
+  /** The stacks that keep the gate closed. */
+  waitingFor: AwaitedStack[];
+}
+
+export interface AwaitedStack {
+  stack: string;
+  state: Exclude<Gate["state"], "open">;
+  /** A clause without a full stop. */
+  reason: string;
+  /** ISO 8601; null if more than time is missing. */
+  opensAt: string | null;
+}
+
+/** Since when a cluster has run its versions without a failed run, fallback or downgrade. */
+export interface VersionHistory {
+  /** Oldest first. */
+  talos: VersionSince[];
+  kubernetes: VersionSince[];
+  /** Null before the first run. */
+  lastRun: LastRun | null;
+}
+
+export interface VersionSince {
+  version: Version;
+  /** ISO 8601. Every node has run this version or a newer one since then. */
+  since: string;
+}
+
+export interface LastRun {
+  /** `refused`: it failed before its first change. `stopped`: it was cancelled, or ran out of time. */
+  result: "succeeded" | "stopped" | "refused" | "failed";
+  /** ISO 8601. */
+  time: string;
+  /** The error code; absent if the run succeeded or was killed. */
+  code?: string;
+}
+
+export const components = ["talos", "kubernetes"] as const;
+
+export type Component = (typeof components)[number];
+
+export const componentNames = { talos: "Talos", kubernetes: "Kubernetes" } as const;
+
+export function openGate(): Gate {
+  return { state: "open", opensAt: null, waitingFor: [] };
+}
+
+/** Code of the finding for a closed gate. */
+export const gateClosed = "gate-closed";
+
+const maxReasons = 5;
+
+/** One sentence: whom the upgrade waits for, why, and until when. */
+export function describeGate(gate: Gate): string {
+  if (gate.state === "open") return "The upgrade waits for no other stack.";
+  const until = gate.opensAt === null ? "" : ` until ${gate.opensAt}`;
+  return `The upgrade waits${until} for ${describeAwaited(gate)}.`;
+}
+
+/** `canary (reason), eu (reason) and 3 more`. */
+export function describeAwaited({ waitingFor }: Gate): string {
+  const shown = waitingFor.slice(0, maxReasons).map(({ stack, reason }) => `${stack} (${reason})`);
+  const rest = waitingFor.length - shown.length;
+  return `${shown.join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
+}

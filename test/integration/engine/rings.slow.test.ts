@@ -1,0 +1,117 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import type { StackRow } from "../../../cli/all-stacks/read-all-stacks";
+import type { Gate } from "../../../provider/model/gate";
+import { findPulumi } from "../../../scripts/find-tools";
+import { projectRoot } from "../../../scripts/project-root";
+import { armFault } from "../../../simulator/cluster/faults";
+import { runProgram } from "../../unit/cli/run-program";
+import { fail, succeed } from "./support/engine";
+import { mutationsOf, openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+import { endLanguageHostsOf, signalProvider, whenProviderExits } from "./support/traces";
+
+describe("engine: rings whose stacks have different passphrases", () => {
+  const folder = join(projectRoot(), "scratch", "engine", randomUUID());
+  const stages = new Map<string, Stage>();
+  const gated = { after: { stacks: ["canary"], soak: "7d" } };
+
+  const stageOf = (stack: string): Stage => stages.get(stack) ?? assert.fail(stack);
+  const start = (stack: string, ...argv: string[]) => stageOf(stack).engine.start(stack, ...argv);
+  const up = (stack: string) => start(stack, "up", "--yes", "--skip-preview");
+  const gate = async () => (await stageOf("prod").engine.outputs("prod"))["gate"] as Gate;
+
+  function configure(stack: string, change: object): void {
+    const { engine, settings } = stageOf(stack);
+    engine.configure(stack, { ...settings, upgradeType: "os", ...change });
+  }
+
+  async function status(): Promise<Record<string, StackRow | undefined>> {
+    const env = {
+      PATH: [(await findPulumi()).directory, process.env["PATH"]].join(delimiter),
+      PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
+      PULUMI_HOME: join(folder, "home"),
+    };
+    const options = { cwd: join(folder, "config"), env };
+    const { stdout } = await runProgram(options, "status", "--all-stacks", "--json");
+    const { stacks } = JSON.parse(stdout) as { stacks: StackRow[] };
+    return Object.fromEntries(stacks.map((row) => [row.stack, row]));
+  }
+
+  async function letSoakPass(): Promise<void> {
+    const { engine } = stageOf("canary");
+    const { stdout } = succeed(await engine.runPlain("canary", "stack", "export"));
+    const file = join(folder, "canary.json");
+    writeFileSync(file, stdout.replace(/(?<="since": ")\d{4}/g, "2020"));
+    succeed(await engine.runPlain("canary", "stack", "import", "--file", file));
+  }
+
+  before(async () => {
+    for (const [seed, stack] of ["canary", "prod"].entries()) {
+      const sim = { seed, workers: 0, talosVersion: "1.13.0", kubernetesVersion: "1.35.0" };
+      const environment = { PULUMI_CONFIG_PASSPHRASE: `passphrase of ${stack}` };
+      stages.set(stack, await openStage({ sim, engine: { folder, environment } }));
+      await stageOf(stack).openStack(stack);
+    }
+  });
+
+  after(() => {
+    for (const stage of stages.values()) stage.close();
+  });
+
+  it("adopts a cluster although the earlier stack is missing, and refuses to upgrade it", async () => {
+    const missing = { after: { stacks: ["missing"], soak: "7d" } };
+    configure("prod", missing);
+    succeed(await up("prod").ended);
+    configure("prod", { ...missing, talosVersion: "1.13.9" });
+    assert.match(fail(await start("prod", "up", "--yes").ended), /Code: GATE_UNREADABLE/);
+  });
+
+  it("shows the plan and the date during the soak, and applies a saved plan without a change", async () => {
+    configure("canary", { talosVersion: "1.13.9" });
+    succeed(await up("canary").ended);
+    configure("prod", { ...gated, talosVersion: "1.13.9" });
+    const plan = join(folder, "plan.json");
+    const preview = succeed(await start("prod", "preview", "--save-plan", plan).ended);
+    succeed(await start("prod", "up", "--yes", "--skip-preview", "--plan", plan).ended);
+    const { state, opensAt } = await gate();
+    assert.equal(state, "waiting");
+    assert.ok(opensAt !== null && preview.output.includes(opensAt), preview.output);
+    assert.deepEqual(mutationsOf(stageOf("prod")), []);
+    const { prod } = await status();
+    assert.deepEqual([prod?.pending, prod?.gate?.opensAt], ["Talos 1.13.9", opensAt]);
+  });
+
+  it("upgrades after the soak without an edit, and then shows no diff", async () => {
+    await letSoakPass();
+    succeed(await up("prod").ended);
+    assert.match(runningOn(stageOf("prod")).join(), / 1\.13\.9 /);
+    assert.equal((await gate()).state, "open");
+    succeed(await start("prod", "preview", "--expect-no-changes").ended);
+  });
+
+  it("sees a running and a killed up, which change no stack output, also after a refresh", async () => {
+    const canary = stageOf("canary");
+    const { sim } = canary.simulator;
+    configure("canary", { talosVersion: "1.13.10" });
+    configure("prod", { ...gated, talosVersion: "1.13.10" });
+    const letBoot = armFault(sim, { kind: "node-stays-down", node: "demo-control-plane-1" });
+    const earlier = new Set(sim.log);
+    const run = up("canary");
+    await whenLogged(canary, (entry) => entry.action === "down" && !earlier.has(entry));
+    assert.equal((await status())["canary"]?.lastRun?.result, "unfinished");
+    run.signal("SIGKILL");
+    // It would otherwise finish and verify the only node.
+    signalProvider(canary, "SIGKILL");
+    letBoot();
+    await whenLogged(canary, (entry) => entry.action === "up" && !earlier.has(entry));
+    await whenProviderExits(canary);
+    endLanguageHostsOf(canary);
+    await canary.engine.cancel("canary");
+    assert.equal((await status())["canary"]?.lastRun?.result, "unfinished");
+    const refreshed = succeed(await start("canary", "refresh", "--yes", "--skip-preview").ended);
+    const { output } = succeed(await up("prod").ended);
+    assert.equal((await gate()).state, "blocked", refreshed.output + output);
+  });
+});

@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { evaluateGate } from "../../../../provider/gate/evaluate-gate";
+import { readStackState } from "../../../../provider/gate/stack-state";
+import type { Gate, TargetVersions } from "../../../../provider/model/gate";
+import { buildResource, buildState } from "../../../support/stack-builder";
+
+const day = (number: number): string => `2026-11-${String(number).padStart(2, "0")}T00:00:00Z`;
+const both = { talos: "1.13.0", kubernetes: "1.35.1" };
+
+/** On November 10, with a soak of seven days. */
+function gateOf(states: readonly string[], target: TargetVersions = both): Gate {
+  return evaluateGate({
+    after: { stacks: Object.keys(states), soakMs: 7 * 86_400_000 },
+    target,
+    stateOf: (stack) => readStackState({ kind: "state", text: states[Number(stack)] ?? "" }),
+    isSelf: ({ name }) => name === "self",
+    now: Date.parse(day(10)),
+  });
+}
+
+const stateOf = (outputs: object, resource?: object) =>
+  buildState([buildResource(outputs, resource)]);
+
+/** Outputs with this Talos history, each version since a day of November. */
+function ran(days: Record<string, number>): object {
+  const talos = Object.entries(days).map(([version, at]) => ({ version, since: day(at) }));
+  const kubernetes = [{ version: "1.35.1", since: day(1) }];
+  return { talosVersion: talos.at(-1)?.version, versionHistory: { talos, kubernetes } };
+}
+
+const earlier = { versionHistory: undefined };
+const upgradedOn = (at: number) => ({
+  ...earlier,
+  lastUpgrade: { to: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" }, finished: day(at) },
+});
+const operation = (type: string) => ({ type, resource: buildResource({}, { outputs: undefined }) });
+const other = (outputs: object) => buildResource(outputs, { urn: "urn:pulumi:a::b::c::other" });
+const oldKubernetes = { kubernetesVersion: "1.34.1" };
+
+describe("evaluateGate", () => {
+  const cases: readonly [string, string, Gate["state"], opensOn?: number][] = [
+    ["a soak that ends now", stateOf(ran({ "1.13.0": 3 })), "open"],
+    ["a soak in progress", stateOf(ran({ "1.12.0": 1, "1.13.0": 4 })), "waiting", 11],
+    ["a newer version", stateOf(ran({ "1.13.2": 1 })), "open"],
+    ["a stack that has moved on", stateOf(ran({ "1.13.0": 1, "1.13.2": 9 })), "open"],
+    ["an older version", stateOf(ran({ "1.12.0": 1 })), "waiting"],
+    ["one older node", stateOf({ nodes: [{ talosVersion: "1.12.0" }] }), "waiting"],
+    ["older Kubernetes", stateOf(oldKubernetes), "waiting"],
+    ["a malformed history", stateOf({ versionHistory: { talos: [{ since: 1 }] } }), "waiting"],
+    ["a fallback", stateOf({ fallbacks: [{ node: "worker" }] }), "blocked"],
+    ["the error of a stopped run", stateOf({}, { initErrors: ["RUN_STOPPED"] }), "open"],
+    ["a running or killed up", buildState([buildResource()], [operation("updating")]), "waiting"],
+    ["a running first up", buildState([], [operation("creating")]), "waiting"],
+    ["a first up killed long ago", buildState([buildResource()], [operation("creating")]), "open"],
+    [
+      "a second cluster that lags",
+      buildState([buildResource(), other(ran({ "1.13.0": 5 }))]),
+      "waiting",
+      12,
+    ],
+    [
+      "a cluster split by upgradeType",
+      buildState([
+        buildResource({ upgradeType: "k8s" }),
+        other({ upgradeType: "os", ...oldKubernetes }),
+      ]),
+      "open",
+    ],
+    ["an earlier release's upgrade", stateOf(upgradedOn(5), { modified: day(9) }), "waiting", 12],
+    ["an earlier release's adoption", stateOf(earlier, { modified: day(6) }), "waiting", 13],
+    ["an earlier release's error", stateOf(upgradedOn(1), { initErrors: ["…"] }), "blocked"],
+    ["an earlier release's pending plan", stateOf({ ...upgradedOn(1), plan: ["…"] }), "blocked"],
+    [
+      "an earlier release's failed report",
+      stateOf({ ...upgradedOn(1), report: { runs: [{ problem: "…" }] } }),
+      "blocked",
+    ],
+    ["a later release", stateOf({ schemaVersion: 2 }), "unreadable"],
+    ["its own stack", stateOf({}, { urn: "urn:pulumi:a::b::c::self" }), "unreadable"],
+    ["a stack without a cluster", stateOf({}, { type: "aws:s3:Bucket" }), "unreadable"],
+    ["output that is not JSON", "<html>", "unreadable"],
+  ];
+  for (const [what, text, expected, opensOn] of cases)
+    it(`is ${expected} after ${what}`, () => {
+      const { state, opensAt } = gateOf([text]);
+      assert.deepEqual([state, opensAt], [expected, opensOn ? day(opensOn) : null]);
+    });
+
+  it("ignores a component that is not upgraded", () => {
+    assert.equal(gateOf([stateOf(oldKubernetes)], { talos: "1.13.0" }).state, "open");
+  });
+
+  it("opens with the last of several stacks, and has no date while one lacks the version", () => {
+    const states = [1, 5, 6].map((at) => stateOf(ran({ "1.13.0": at })));
+    const { opensAt, waitingFor } = gateOf(states);
+    assert.deepEqual([opensAt, waitingFor.map(({ stack }) => stack)], [day(13), ["2", "1"]]);
+    assert.equal(gateOf([...states, stateOf(oldKubernetes)]).opensAt, null);
+  });
+});

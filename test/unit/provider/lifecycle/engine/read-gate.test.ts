@@ -1,0 +1,168 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { createLifecycle } from "../../../../../provider/lifecycle/engine/create-lifecycle";
+import { PartialFailure, type Properties } from "../../../../../provider/lifecycle/engine/outputs";
+import type { Gate, VersionHistory } from "../../../../../provider/model/gate";
+import type { StackExport } from "../../../../../provider/ports/stacks";
+import { newRecord } from "../../../../../provider/run/run-state";
+import { stopError } from "../../../../../provider/run/stopping";
+import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
+import { buildResource, buildState } from "../../../../support/stack-builder";
+import { buildRecord, freeLease } from "../../lease/build-record";
+import { fakeEnvironment, type FakeEnvironment, resultOf } from "../support/fake-dependencies";
+
+describe("the gate of after, in the lifecycle", () => {
+  const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 };
+  const missing = { kind: "unreadable", reason: "no such stack" } as const;
+  const bump = { talosVersion: "1.13.0" };
+  let sim: FakeEnvironment;
+  let canary: StackExport;
+  let reads: number;
+
+  beforeEach(async () => {
+    sim = await fakeEnvironment();
+    // The soak of 30 days ends on December 1.
+    canary = { kind: "state", text: buildState([buildResource()]) };
+    reads = 0;
+  });
+
+  afterEach(() => {
+    sim.remove();
+  });
+
+  const lifecycle = () =>
+    createLifecycle({
+      ...{
+        ...sim.dependencies,
+        exportStack: () => {
+          reads += 1;
+          return Promise.resolve(canary);
+        },
+      },
+    });
+  const inputs = (change: object) => ({
+    ...sim.inputs,
+    after: { stacks: ["canary"], soak: "30d" },
+    ...change,
+  });
+  const up = async (change: object, olds: Properties = {}) =>
+    (await lifecycle().update("id", olds, inputs(change))).outs;
+  const differs = async (change: object, olds: Properties) =>
+    (await lifecycle().diff("id", olds, inputs(change))).changes;
+  const endSoak = () => (sim.now = Date.parse("2026-12-01T00:00:00Z"));
+
+  /** A run that passes the gate and ends in its first upgrade step. The canary is unreadable afterwards. */
+  async function interrupt(how: "killed" | "stopped" | "refused"): Promise<void> {
+    const { run } = sim;
+    sim.run = async (upgrade) => {
+      upgrade.onStep?.("upgrade-workers", { ...newRecord(), backup });
+      if (how === "killed") throw new Error("killed");
+      const result = await resultOf(sim, upgrade, sim.snapshot);
+      const error = new UpgradeError("RUN_STOPPED");
+      return { ...result, kind: "failed", error, ...(how === "refused" && { changed: [] }) };
+    };
+    endSoak();
+    await assert.rejects(up(bump), how === "killed" ? /killed/ : PartialFailure);
+    [sim.run, canary] = [run, missing];
+  }
+
+  it("shows the plan and the date, changes nothing, and upgrades once the soak is over", async () => {
+    const checked = await lifecycle().check({}, inputs(bump));
+    assert.deepEqual(checked.failures, []);
+    assert.match(sim.logs.join("\n"), /^warning: .*2026-12-01T00:00:00Z.*\(gate-closed\)$/m);
+    const waiting = await up(bump);
+    assert.deepEqual(waiting["plan"], checked.inputs["plan"]);
+    assert.deepEqual(
+      [waiting["talosVersion"], (waiting["gate"] as Gate).state],
+      ["1.12.0", "waiting"],
+    );
+    assert.deepEqual([sim.calls.ran, sim.calls.talosctl, sim.published], [0, 0, []]);
+    endSoak();
+    assert.equal(await differs(bump, waiting), true);
+    const done = await up(bump, waiting);
+    assert.deepEqual([done["talosVersion"], done["gate"]], ["1.13.0", undefined]);
+    assert.equal(await differs(bump, done), false);
+  });
+
+  it("keeps its own history while it waits, and forgets the gate when the bump is reverted", async () => {
+    const adopted = await up({});
+    sim.now += 60_000;
+    const waiting = await up(bump, adopted);
+    assert.deepEqual(waiting["versionHistory"], adopted["versionHistory"]);
+    assert.equal(await differs({}, waiting), true);
+    assert.deepEqual(await up({}, waiting), adopted);
+  });
+
+  it("fails only the up, not the preview, if a stack is unreadable", async () => {
+    canary = missing;
+    assert.deepEqual((await lifecycle().check({}, inputs(bump))).failures, []);
+    await assert.rejects(up(bump), { code: "GATE_UNREADABLE" });
+  });
+
+  it("rejects its own stack", async () => {
+    const own = buildResource({ clusterUid }, { urn: sim.inputs["__urn"] });
+    canary = { kind: "state", text: buildState([own]) };
+    await assert.rejects(up(bump), { code: "GATE_UNREADABLE" });
+  });
+
+  for (const [what, change, runs] of [
+    ["nothing pending", {}, 0],
+    ["a rollback", { talosVersion: "1.11.6", allow: ["downgrade", "etcd-minor-crossing"] }, 1],
+    ["another schematic", { schematicId: "a".repeat(64) }, 1],
+  ] as const)
+    it(`reads no stack for ${what}`, async () => {
+      await up(change);
+      assert.deepEqual([reads, sim.calls.ran], [0, runs]);
+    });
+
+  for (const how of ["killed", "stopped"] as const)
+    it(`finishes an upgrade that was ${how}, without any state`, async () => {
+      await interrupt(how);
+      assert.equal((await up(bump))["talosVersion"], "1.13.0");
+    });
+
+  it("checks the gate again after a run that changed nothing", async () => {
+    await interrupt("refused");
+    await assert.rejects(up(bump), { code: "GATE_UNREADABLE" });
+  });
+
+  it("does not let a second bump pass as begun", async () => {
+    const soaked = canary;
+    await interrupt("stopped");
+    canary = soaked;
+    await assert.rejects(up({ talosVersion: "1.13.9" }), { code: "GATE_CLOSED" });
+    assert.equal(sim.calls.ran, 1);
+  });
+
+  it("finishes the hop that an earlier release began", async () => {
+    sim.snapshot = withNode(buildSnapshot(), "demo-control-plane-1", bump);
+    await sim.leases.create(freeLease(buildRecord({ clusterUid })));
+    assert.equal((await up(bump))["talosVersion"], "1.13.0");
+  });
+
+  it("lets a run finish only the hooks of a killed one while it is closed", async () => {
+    const record = buildRecord({ clusterUid, step: undefined, areHooksOpen: true });
+    await sim.leases.create(freeLease(record));
+    sim.run = async (upgrade) => {
+      const error = stopError(upgrade, "at once") ?? assert.fail("the run may change the cluster");
+      return { ...(await resultOf(sim, upgrade, sim.snapshot)), kind: "failed", error };
+    };
+    const hooks = { afterRun: [{ command: ["true"] }] };
+    await assert.rejects(up({ ...bump, hooks }), /Code: GATE_CLOSED/);
+    assert.equal(sim.calls.ran, 1);
+  });
+
+  it("verifies a killed upgrade that a refresh has already stored, so that later stacks can follow", async () => {
+    const adopted = await up({});
+    await interrupt("killed");
+    sim.snapshot = buildSnapshot(bump);
+    const { props } = await lifecycle().read("id", {
+      ...adopted,
+      requested: { ...(adopted["requested"] as object), ...bump },
+    });
+    assert.deepEqual((props["versionHistory"] as VersionHistory).talos, []);
+    assert.equal(await differs(bump, props), true);
+    const { talos } = (await up(bump, props))["versionHistory"] as VersionHistory;
+    assert.deepEqual(talos, [{ version: "1.13.0", since: "2026-12-01T00:00:00.000Z" }]);
+  });
+});
