@@ -8,6 +8,7 @@ export {
   type LeaseArgs,
   type MaintenanceWindowArgs,
   type ModuleStoreArgs,
+  type NodeOverrideArgs,
   type RetentionArgs,
   type S3StoreArgs,
   type TimeoutsArgs,

@@ -304,12 +304,36 @@ export interface LeaseArgs {
 }
 
 /**
+ * Settings for some of the nodes. Set `nodes` or `nodeSelector`, and at least one other field. Several overrides may
+ * match a node, unless they give it different values of the same setting.
+ */
+export interface NodeOverrideArgs {
+  /** Names or addresses of the nodes. */
+  nodes?: pulumi.Input<pulumi.Input<string>[]>;
+  /** Labels of the nodes: `"nvidia.com/gpu.present=true"`, or an object with `matchLabels`. */
+  nodeSelector?: pulumi.Input<string | LabelSelectorArgs>;
+  /** Talos version of these nodes. A version older than the running one requires the `downgrade` hazard. */
+  talosVersion?: pulumi.Input<string>;
+  /**
+   * Schematic of these nodes, as an object or YAML text. Set at most one of `schematic`, `schematicId` and
+   * `installerImage`; it replaces all three top-level arguments. Stored as a secret.
+   */
+  schematic?: pulumi.Input<string | Readonly<Record<string, unknown>>>;
+  /** Schematic ID of these nodes. */
+  schematicId?: pulumi.Input<string>;
+  /** Installer image of these nodes, without a tag. */
+  installerImage?: pulumi.Input<string>;
+  /** Reboot mode of these nodes. It also replaces `canaryRebootMode`. */
+  rebootMode?: pulumi.Input<RebootMode>;
+}
+
+/**
  * The arguments of the resource. All validation errors are reported together, before the cluster is changed. Unknown
  * arguments are rejected.
  */
 export interface TalosClusterVersionArgs {
   /**
-   * Target Talos version for every node, with or without `v`, such as `1.14.8`. Required for upgrade types `os` and
+   * Target Talos version for every node without an override, with or without `v`, such as `1.14.8`. Required for upgrade types `os` and
    * `both`, ignored for `k8s`. It may be several minor versions ahead: the upgrade proceeds hop by hop. A version
    * older than a running one requires the `downgrade` hazard. Pre-releases and build suffixes are rejected.
    */
@@ -366,6 +390,16 @@ export interface TalosClusterVersionArgs {
   factory?: pulumi.Input<string>;
   /** Names or addresses of the nodes on which to upgrade Talos. Default: every node of the cluster. */
   nodes?: pulumi.Input<pulumi.Input<string>[]>;
+  /**
+   * Labels of the nodes on which to upgrade Talos, instead of `nodes`: `"pool=batch"`, or an object with
+   * `matchLabels`. Default: every node of the cluster.
+   */
+  nodeSelector?: pulumi.Input<string | LabelSelectorArgs>;
+  /**
+   * Another Talos version, image or reboot mode for some nodes. At most 100 overrides, with at most 5 different
+   * versions. Ignored for upgrade type `k8s`. Default: none.
+   */
+  overrides?: pulumi.Input<pulumi.Input<NodeOverrideArgs>[]>;
   /**
    * Path of a file that contains the cluster's versions: a cluster profile (`talos.version`,
    * `talos.kubernetes_version`), talhelper's `talconfig.yaml` or `talenv.yaml`, an Omni cluster template, or any
@@ -618,6 +652,7 @@ const nonSecretArguments: ReadonlySet<string> = new Set<keyof TalosClusterVersio
   "installerImage",
   "factory",
   "nodes",
+  "nodeSelector",
   "profile",
   "profileSchematic",
   "profileCommit",
@@ -641,15 +676,29 @@ const nonSecretArguments: ReadonlySet<string> = new Set<keyof TalosClusterVersio
 /** Earlier releases stored these in clear text. `requested` repeats arguments that a program may have made secret. */
 const secretOutputs = [
   ...["talosconfig", "kubeconfig", "schematic", "backup", "healthChecks", "hooks", "silences"],
+  "overrides",
   "requested",
 ];
 
 function markSecrets(given: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const entries = Object.entries(given).map(([name, value]) => {
     if (value === undefined || value === null || nonSecretArguments.has(name)) return [name, value];
+    if (name === "overrides" && hasNoSchematic(value)) return [name, value];
     return [name, name === "backup" ? withSecretStores(value) : pulumi.secret(value)];
   });
   return Object.fromEntries(entries) as Record<string, unknown>;
+}
+
+/** Pulumi keeps a list secret only as a whole. An output or a misspelled field may hide a schematic. */
+function hasNoSchematic(overrides: unknown): boolean {
+  const isPlain = (item: unknown): item is object =>
+    item instanceof Object && Object.getPrototypeOf(item) === Object.prototype;
+  return (
+    Array.isArray(overrides) &&
+    overrides.every(
+      (item) => isPlain(item) && Object.keys(item).every((name) => nonSecretArguments.has(name)),
+    )
+  );
 }
 
 /** A preview shows where the backup is stored. Only store options can contain secrets. */

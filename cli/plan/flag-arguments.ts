@@ -50,6 +50,7 @@ export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
     kind: "list",
     description: "upgrade Talos only on these nodes (names or addresses), repeatable",
     argument: "nodes",
+    replaces: ["nodeSelector"],
   },
   allow: {
     kind: "list",

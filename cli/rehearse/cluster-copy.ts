@@ -17,6 +17,7 @@ import {
 } from "./copy/copy-workloads";
 import { describeGaps } from "./copy/not-simulated";
 import type { ClusterCopy, CopiedNode } from "./copy/schema";
+import { selectionArguments } from "./copy/copy-selection";
 
 export type { ClusterCopy };
 
@@ -125,15 +126,13 @@ const shapingNames = [
 
 function shapingArguments({ given, request, snapshot }: PendingUpgrade): Arguments {
   const { talosVersion, kubernetesVersion, schematicId } = request;
-  const nodes = request.nodes?.map(
-    (node) => snapshot.nodes.find(({ address }) => address === node)?.name ?? node,
-  );
   // Pod labels are not copied: `isLeft` marks the workloads that `drain.leave` selects.
   const { leave: _, ...drain } = fieldsOf(given["drain"]);
   return Object.fromEntries(
     [
       ...Object.entries(given).filter(([name]) => shapingNames.includes(name)),
-      ...Object.entries({ talosVersion, kubernetesVersion, schematicId, nodes, drain }),
+      ...Object.entries({ talosVersion, kubernetesVersion, schematicId, drain }),
+      ...Object.entries(selectionArguments(request, snapshot.nodes)),
     ].filter(([, value]) => value !== undefined),
   );
 }

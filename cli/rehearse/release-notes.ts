@@ -1,8 +1,15 @@
-import { isAtLeastMinor, minorOf, parseVersion } from "../../provider/model/version";
+import {
+  highestVersion,
+  isAtLeastMinor,
+  minorOf,
+  parseVersion,
+} from "../../provider/model/version";
 import type { ClusterCopy } from "./cluster-copy";
+import { requestedVersions } from "./copy/copy-request";
 
 /** Links to the release notes of every minor version that the upgrade reaches. */
-export function releaseNotes({ nodes, arguments: wanted }: ClusterCopy): readonly string[] {
+export function releaseNotes(copy: ClusterCopy): readonly string[] {
+  const { nodes, arguments: wanted } = copy;
   const lowest = (versions: readonly string[]): number =>
     Math.min(...versions.map((each) => Number(minorOf(each).split(".")[1])));
   const passed = (from: number, to: unknown): readonly number[] =>
@@ -11,7 +18,10 @@ export function releaseNotes({ nodes, arguments: wanted }: ClusterCopy): readonl
       : Array.from({ length: 20 }, (_, index) => from + 1 + index).filter((minor) =>
           isAtLeastMinor(to, minor),
         );
-  const talos = passed(lowest(nodes.map((node) => node.talosVersion)), wanted["talosVersion"]);
+  const talos = passed(
+    lowest(nodes.map((node) => node.talosVersion)),
+    highestVersion(requestedVersions(copy)),
+  );
   const kubernetes = passed(
     lowest(nodes.map((node) => node.kubernetesVersion)),
     wanted["kubernetesVersion"],

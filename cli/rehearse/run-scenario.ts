@@ -24,6 +24,8 @@ import { type ClusterCopy, describeChange } from "./cluster-copy";
 import { buildSimulated } from "./copy/build-cluster";
 import { requestOf } from "./copy/copy-request";
 import { leftLabels } from "./copy/install-workloads";
+import { highestVersion } from "../../provider/model/version";
+import { requestedVersions } from "./copy/copy-request";
 
 /** The seed and injected faults of one simulation run. */
 export interface Scenario {
@@ -110,7 +112,7 @@ function setUpSimulation(copy: ClusterCopy, seed: number): Simulation {
   const { matrix, releases } = restoreReleases(copy);
   const sim = buildSimulated(copy, { request, releases, seed, clock });
   const simulated = inProcessPorts(sim, {
-    talosctlVersion: request.talosVersion ?? sim.options.talosVersion,
+    talosctlVersion: highestVersion(requestedVersions(copy)) ?? sim.options.talosVersion,
   });
   const pace = readPace(readEnvironment().variables["PULUMI_TALOS_UPGRADE_PACE"]);
   const cached = cacheUntilChanged(sim);

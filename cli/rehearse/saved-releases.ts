@@ -62,7 +62,7 @@ export function restoreReleases({ releases, plan, nodes }: SavedCluster): {
     talos: plan.filter((line) => !isKubernetes(line)).flatMap(targetOf),
     kubernetes: plan.filter(isKubernetes).flatMap(targetOf),
   };
-  const matrix = withPatches(releases === undefined ? builtInMatrix : matrixOf(releases), targets);
+  const matrix = releases === undefined ? withPatches(builtInMatrix, targets) : matrixOf(releases);
   const talos = [...targets.talos, ...nodes.flatMap((node) => releaseOf(node.talosVersion))];
   const kubernetes = [
     ...targets.kubernetes,

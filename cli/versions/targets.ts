@@ -23,6 +23,7 @@ import {
   intermediateVersion,
   talosMinorOf,
 } from "../../provider/releases/matrix";
+import { desiredSystem } from "../../provider/model/desired-system";
 
 export const levels = ["patch", "minor", "newest"] as const;
 
@@ -145,11 +146,15 @@ function isMoved(component: Component, { request }: Cluster): boolean {
   return request[`${component}Version`] !== undefined;
 }
 
-/** The versions on the nodes that the request moves, or on all nodes if it moves none. */
+/** The versions on the nodes that follow the requested version, or on all nodes if none does. */
 export function runningVersions(component: Component, cluster: Cluster): readonly Version[] {
   const { snapshot, request } = cluster;
   if (component === "kubernetes") return kubernetesVersionsOf(snapshot);
-  const nodes = isMoved("talos", cluster) ? requestedNodes(snapshot, request) : [];
+  const nodes = isMoved("talos", cluster)
+    ? requestedNodes(snapshot, request).filter(
+        (node) => desiredSystem(node, request).from.talosVersion === undefined,
+      )
+    : [];
   return talosVersionsOf(nodes.length > 0 ? { nodes } : snapshot);
 }
 

@@ -29,6 +29,20 @@ export function withAllowCommand(advice: string, allowed: readonly string[]): st
   return `${advice} To allow it: ${allowCommand(allowed, hazard)}`;
 }
 
+/** The name of an override in messages, which is also its path in the stack's configuration. */
+export function overrideName(index: number): string {
+  return `overrides[${index}]`;
+}
+
+/** Redirects the commands that set a version or an image to the override from which the value comes. */
+export function inOverride(advice: string, index: number): string {
+  return advice.replace(
+    /pulumi config (set|rm) (talosVersion|schematicId|schematic|installerImage)\b/g,
+    (_all, verb: string, name: string) =>
+      `pulumi config ${verb} --path ${shellQuote(`${overrideName(index)}.${name}`)}`,
+  );
+}
+
 /** Quotes the text as one POSIX shell word, if necessary. */
 export function shellQuote(text: string): string {
   return /^[\w./:@%+,-][\w./:@%+=,-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

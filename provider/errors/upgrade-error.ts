@@ -41,6 +41,12 @@ export class UpgradeError extends Error {
     return new UpgradeError(this.code, { values, changed: this.changed, cause: this.cause });
   }
 
+  /** A copy whose advice ends with this text, if there is any. */
+  withAdvice(moreAdvice: string | undefined): UpgradeError {
+    const values = { ...this.values, ...(moreAdvice && { moreAdvice }) };
+    return new UpgradeError(this.code, { values, changed: this.changed, cause: this.cause });
+  }
+
   /** A copy that lists what the run changed before it failed. */
   withChanged(changed: readonly string[], nodes: readonly NodeAddress[] = []): UpgradeError {
     return new UpgradeError(this.code, { values: this.values, changed, nodes, cause: this.cause });
@@ -66,9 +72,12 @@ export function renderError(
 /** What to do next. After `withAllowed`, advice that names a hazard ends with the command that allows it. */
 export function adviceOf(code: ErrorCode, values: ErrorValues): string {
   const { next }: ErrorEntry = catalogue[code];
-  const { allowed } = values;
-  if (allowed === undefined) return next(values);
-  return withAllowCommand(next(values), String(allowed).match(/\S+/g) ?? []);
+  const { allowed, moreAdvice } = values;
+  const advice =
+    allowed === undefined
+      ? next(values)
+      : withAllowCommand(next(values), String(allowed).match(/\S+/g) ?? []);
+  return moreAdvice === undefined ? advice : `${advice}\n${moreAdvice}`;
 }
 
 /** The message without "Changed so far", for warnings: the changes are known only when the run ends. */

@@ -104,6 +104,22 @@ const workerGroups = z
 
 const group = { error: "must be an object" };
 
+const nodeNames = z.array(text, { error: "must be a list of node names or addresses" });
+
+/** How its fields combine is validated in override-errors.ts. */
+const override = z.strictObject(
+  {
+    nodes: nodeNames.min(1, "is empty: name a node, or remove the override").optional(),
+    nodeSelector: labelSelectorArgument.optional(),
+    talosVersion: z.unknown().optional(),
+    schematic: schematic.optional(),
+    schematicId: schematicId.optional(),
+    installerImage: installerImage.optional(),
+    rebootMode: rebootMode.optional(),
+  },
+  group,
+);
+
 /** Validates the arguments after unknown and absent values are removed. Unrecognized names are errors. */
 export const argumentsSchema = z.strictObject({
   talosVersion: z.unknown().optional(),
@@ -121,10 +137,9 @@ export const argumentsSchema = z.strictObject({
   schematicId: schematicId.optional(),
   installerImage: installerImage.optional(),
   factory: factory.optional(),
-  nodes: z
-    .array(text, { error: "must be a list of node names or addresses" })
-    .min(1, "is empty: omit it to upgrade every discovered node")
-    .optional(),
+  nodes: nodeNames.min(1, "is empty: omit it to upgrade every discovered node").optional(),
+  nodeSelector: labelSelectorArgument.optional(),
+  overrides: z.array(override, { error: "must be a list of overrides" }).optional(),
   profile: path.optional(),
   profileSchematic: flag.optional(),
   profileCommit: flag.optional(),
@@ -211,6 +226,7 @@ export const argumentNames: Readonly<Record<string, readonly string[]>> = {
       Object.keys(argumentsSchema.shape[name].unwrap().shape),
     ]),
   ),
+  overrides: Object.keys(override.shape),
   maintenanceWindows: Object.keys(maintenanceWindow.shape),
   healthChecks: Object.keys(healthCheck.shape),
   hooks: Object.keys(hooksArguments.shape),

@@ -1,6 +1,6 @@
 import { expandHome } from "../model/home-directory";
 import { isDeeperThan } from "../model/parse-yaml";
-import type { Credential, Request } from "../model/request";
+import type { Credential, ImageChoice, NodeOverride, Request } from "../model/request";
 import { parseVersion, type Version } from "../model/version";
 import { afterOf } from "./after";
 import {
@@ -32,6 +32,7 @@ import { type ValidationError, withInvisibleCharacter } from "./validation-error
 import type { Allowance } from "./run-arguments";
 import { containsUnknown, isObject, type Known, knownPart, mayBeUnknown } from "./unknown-values";
 import { isNeeded, versionErrors } from "./requested-versions";
+import { overrideErrors } from "./override-errors";
 
 type ParsedInputs =
   | { readonly kind: "request"; readonly request: Request }
@@ -65,6 +66,7 @@ export function parseRequest(
     ),
     ...findConflicts(known, isUnknown),
     ...versionErrors(known, isUnknown),
+    ...overrideErrors(given["overrides"]),
     ...backupErrors(known, { isUnknown: isUnknown("backup"), context }),
   ];
   if (validationErrors.length > 0)
@@ -114,11 +116,11 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     talosconfig: credential(data.talosconfig, data.talosconfigPath ?? ""),
     context: data.context,
     kubeconfig: optionalCredential(data.kubeconfig, data.kubeconfigPath),
-    schematic: data.schematic,
-    schematicId: data.schematic?.id ?? data.schematicId,
-    installerImage: data.installerImage?.trim(),
+    ...imageChoice(data),
     factory: data.factory,
     nodes: data.nodes === undefined ? undefined : [...new Set(data.nodes)],
+    ...(data.nodeSelector && { nodeSelector: data.nodeSelector }),
+    ...(data.overrides && { overrides: data.overrides.map(buildOverride) }),
     // Not expanded: the plan includes this path, and must be the same on every machine.
     profile: data.profile,
     profileCommit: data.profileCommit ?? false,
@@ -170,6 +172,25 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     ...allowances(data.allow ?? []),
     onUnreachable: data.onUnreachable ?? defaultOnUnreachable,
     urn: typeof urn === "string" ? urn : undefined,
+  };
+}
+
+function imageChoice(data: Partial<ImageChoice>): ImageChoice {
+  return {
+    schematic: data.schematic,
+    schematicId: data.schematic?.id ?? data.schematicId,
+    installerImage: data.installerImage?.trim(),
+  };
+}
+
+function buildOverride(data: NonNullable<Arguments["overrides"]>[number]): NodeOverride {
+  const { nodes, nodeSelector, talosVersion, rebootMode } = data;
+  return {
+    nodes,
+    nodeSelector,
+    talosVersion: version(talosVersion),
+    ...imageChoice(data),
+    rebootMode,
   };
 }
 
@@ -226,6 +247,7 @@ const exclusions = [
   ["endpoints", "talosconfig", "a talosconfig has its own; omit them"],
   ["endpoints", "talosconfigPath", "a talosconfig has its own; omit them"],
   ["kubeconfig", "kubeconfigPath", "keep one of them"],
+  ["nodeSelector", "nodes", "select the nodes by labels or by names; keep one of them"],
   ["schematic", "schematicId", "the customization determines the id; keep one of them"],
   ["installerImage", "schematic", "an image already includes its schematic; keep one of them"],
   ["installerImage", "schematicId", "an image already includes its schematic; keep one of them"],

@@ -197,6 +197,8 @@ export interface StrayNode {
     /** As last reported by its kubelet. */
     readonly talosVersion: Version;
     readonly kubeletVersion: Version;
+    /** Of the Node object; present if `nodeSelector` is set. */
+    readonly labels?: Readonly<Record<string, string>>;
   };
   /** It is Ready and schedulable. */
   readonly takesPods: boolean;

@@ -1,5 +1,5 @@
 import type { ReplacedExtension } from "./images";
-import type { Hazard } from "./request";
+import type { Hazard, RebootMode } from "./request";
 import { isAtLeastMinor, type Version } from "./version";
 
 /** Upgrades Kubernetes by one hop on the whole cluster. */
@@ -23,6 +23,10 @@ export interface UpgradeNode {
   readonly image: string;
   /** Needs talosctl's `--legacy`: GRUB with extra kernel arguments (talos#13967). */
   readonly legacy: boolean;
+  /** The indexes of the overrides that match the node; absent if none does. */
+  readonly overrides?: readonly number[];
+  /** Absent unless an override sets it. */
+  readonly rebootMode?: RebootMode;
   /** The schematic that an earlier upgrade should have installed on the node, but did not. */
   readonly owedSchematic?: string;
   /** Names of the extensions that an earlier upgrade lost and this one must restore; absent if there are none. */

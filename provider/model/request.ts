@@ -64,8 +64,39 @@ export interface LeaseRequest {
   readonly waitMs: number;
 }
 
-/** The user's parsed arguments, with defaults applied. */
-export interface Request {
+/** The arguments that choose an installer image. Without any, a node keeps its own. */
+export interface ImageChoice {
+  /** The schematic given as a customization; `schematicId` is then its id. */
+  readonly schematic: SchematicCustomization | undefined;
+  readonly schematicId: string | undefined;
+  readonly installerImage: string | undefined;
+}
+
+/** Some of the nodes. At most one of the two is set. */
+export interface NodeSelection {
+  /** Names or addresses. */
+  readonly nodes: readonly string[] | undefined;
+  readonly nodeSelector?: LabelSelector | undefined;
+}
+
+/** What a `NodeSelection` is matched against. */
+export interface NodeIdentity {
+  readonly name: string;
+  readonly address: string;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+/** Settings that replace the request's on the selected nodes. */
+export interface NodeOverride extends NodeSelection, ImageChoice {
+  readonly talosVersion: Version | undefined;
+  readonly rebootMode: RebootMode | undefined;
+}
+
+/**
+ * The user's parsed arguments, with defaults applied. Its selection limits the nodes on which Talos is upgraded. What
+ * a node should run comes from `desiredSystem`, never from the version and image here.
+ */
+export interface Request extends NodeSelection, ImageChoice {
   readonly upgradeType: UpgradeType;
   /** Present exactly when the upgrade type needs it. */
   readonly talosVersion: Version | undefined;
@@ -73,13 +104,11 @@ export interface Request {
   readonly talosconfig: Credential;
   readonly context: string | undefined;
   readonly kubeconfig: Credential | undefined;
-  /** The schematic given as a customization; `schematicId` is then its id. */
-  readonly schematic: SchematicCustomization | undefined;
-  readonly schematicId: string | undefined;
-  readonly installerImage: string | undefined;
   readonly factory: string | undefined;
-  /** Names or addresses; undefined means every discovered node. */
-  readonly nodes: readonly string[] | undefined;
+  /** Absent if there are none. */
+  readonly overrides?: readonly NodeOverride[] | undefined;
+  /** By name. Only a run has them: see `withNodesAtStart`. */
+  readonly nodesAtStart?: ReadonlyMap<string, NodeIdentity> | undefined;
   /** Path of the cluster profile file. */
   readonly profile: string | undefined;
   /** Whether to commit the profile with git after a run updates it. */

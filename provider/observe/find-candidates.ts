@@ -9,6 +9,7 @@ import {
 } from "../model/node";
 import { parseBuildVersion, type Version } from "../model/version";
 import type { DiscoveredMember, KubernetesNodeFacts } from "../ports";
+import { isSelected, type LabelSelector } from "../model/kubernetes-objects";
 
 /** An expected node and the address to query it at. */
 export interface Candidate {
@@ -169,17 +170,29 @@ export function strayNodes(
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** An unreadable worker that can be skipped because `nodes` or a lock excludes it. Undefined for any other node. */
+/** An unreadable worker that can be skipped because `nodes`, `nodeSelector` or a lock excludes it. Undefined for any other node. */
 export function skippableWorker(
   { name, role, cause, reason, address }: UnreadableNode,
-  { kubernetesNodes, named }: Pick<KnownNodes, "kubernetesNodes" | "named">,
+  {
+    kubernetesNodes,
+    named,
+    selector,
+  }: Pick<KnownNodes, "kubernetesNodes" | "named"> & {
+    readonly selector?: LabelSelector | undefined;
+  },
 ): StrayNode | undefined {
   const node = kubernetesNodes.find((each) => each.name === name);
   if (node?.role !== "worker" || role !== "worker" || cause === "another-machine") return undefined;
   const isNamed = named?.some((text) => hasNameOrAddress(node, text)) ?? true;
-  if (isNamed && node.annotations[lockAnnotation] === undefined) return undefined;
+  const isMatched = selector === undefined || isSelected(selector, node.labels);
+  if (isNamed && isMatched && node.annotations[lockAnnotation] === undefined) return undefined;
   const { osImage, kubeletVersion } = node;
-  const spared = { reason, talosVersion: talosVersionIn(osImage) ?? "", kubeletVersion };
+  const spared = {
+    reason,
+    talosVersion: talosVersionIn(osImage) ?? "",
+    kubeletVersion,
+    ...(selector && { labels: node.labels }),
+  };
   return {
     name,
     address,

@@ -63,7 +63,7 @@ type Reading =
  */
 export async function observe(
   ports: ObservePorts,
-  request: Pick<Request, "nodes">,
+  request: Pick<Request, "nodes" | "nodeSelector">,
   { onCandidates, whole = startClusterReads(ports) }: ObserveOptions = {},
 ): Promise<ClusterSnapshot> {
   const { candidates, kubernetesNodes, strays, gone } = await findNodes(ports, request, whole);
@@ -84,7 +84,12 @@ export async function observe(
   const unread = joined.filter((node) => "reason" in node).sort(byName);
   if (nodes.length === 0) throw emptyCluster(unread);
   const skipped = unread.flatMap(
-    (node) => skippableWorker(node, { kubernetesNodes, named: request.nodes }) ?? [],
+    (node) =>
+      skippableWorker(node, {
+        kubernetesNodes,
+        named: request.nodes,
+        selector: request.nodeSelector,
+      }) ?? [],
   );
   const isSkipped = (name: string) => skipped.some((node) => node.name === name);
   const etcd = nodes.flatMap((node) => viewsOf(node, views));

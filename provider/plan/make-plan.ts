@@ -12,10 +12,10 @@ import type {
   RestoreCordon,
   UpdateProfile,
 } from "../model/plan";
-import type { Hazard, Request } from "../model/request";
+import type { Hazard, NodeIdentity, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { StepDurations } from "../model/state";
-import type { Version } from "../model/version";
+import { isOlder, type Version } from "../model/version";
 import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
 import { mergeByNode } from "../model/text";
@@ -35,7 +35,9 @@ import {
 } from "./fallbacks";
 import { allowLine, hazardRefusals, sortHazards, missingHazards, refuse } from "./refusal";
 import { describePlan } from "./lines/describe";
-import { isNamed, pathRequest } from "./requested";
+import { conflictRefusals } from "./overrides";
+import { pathRequest } from "./requested";
+import { desiredSystem, selects } from "../model/desired-system";
 import { findPath } from "./path/find-path";
 import { planHops } from "./plan-hops";
 
@@ -71,6 +73,7 @@ export function makePlan(
   const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
   const permanent = [
     ...unreadableRefusals(snapshot),
+    ...conflictRefusals(snapshot, request),
     ...containerRefusals(snapshot, request, path.hops),
     ...strayRefusals(snapshot, hops),
     ...(path.kind === "refused" ? path.refusals.filter(isNotOf(hazards)) : []),
@@ -161,17 +164,22 @@ function planHooks(
   return areHooksLeft && hooks.afterRun.length > 0 ? [{ kind: "finish-hooks" }] : [];
 }
 
-/** The profile has one Talos version for all nodes, so it is not updated while excluded nodes run a different one. */
+/**
+ * The profile has one Talos version for all nodes. It is not updated while excluded nodes run a different one, or
+ * while an override keeps a node on an older one.
+ */
 export function planProfile(
   request: Request,
   profile: ProfileVersions | undefined,
-  nodes: readonly Pick<Node, "name" | "address" | "talosVersion">[],
+  nodes: readonly (NodeIdentity & Pick<Node, "talosVersion">)[],
 ): readonly UpdateProfile[] {
   if (request.profile === undefined || profile === undefined) return [];
   const { talosVersion } = request;
-  const isForAll = nodes.every(
-    (node) => isNamed(node, request) || node.talosVersion === talosVersion,
-  );
+  const isForAll = nodes.every((node) => {
+    if (!selects(request, node, request)) return node.talosVersion === talosVersion;
+    const desired = desiredSystem(node, request).talosVersion;
+    return !desired || !talosVersion || !isOlder(desired, talosVersion);
+  });
   const moves = [
     ...(isForAll ? moveOf("Talos", profile.talosVersion, talosVersion) : []),
     ...moveOf("Kubernetes", profile.kubernetesVersion, request.kubernetesVersion),
@@ -180,7 +188,10 @@ export function planProfile(
 }
 
 function everyVersion({ nodes, strays = [] }: Pick<ClusterSnapshot, "nodes" | "strays">) {
-  return [...nodes, ...strays.flatMap((node) => (node.spared ? { ...node, ...node.spared } : []))];
+  return [
+    ...nodes,
+    ...strays.flatMap((node) => (node.spared ? { labels: {}, ...node, ...node.spared } : [])),
+  ];
 }
 
 function moveOf(

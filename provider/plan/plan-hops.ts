@@ -3,7 +3,7 @@ import type { Hop, Refusal, UpgradeKubernetes, UpgradeNode } from "../model/plan
 import type { SupportMatrix } from "../model/releases";
 import type { Hazard, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import { compareVersions, minorDistance, type Version } from "../model/version";
+import { compareVersions, type Version } from "../model/version";
 import { builtInMatrix } from "../releases/matrix";
 import { hasControlPlaneDowntime } from "./etcd-refusals";
 import { owedExtensions, owedSchematic } from "./fallbacks";
@@ -16,7 +16,7 @@ import {
   readImage,
 } from "./images/lost-extensions";
 import type { PathHop } from "./path/search-space";
-import { type HopUp, includesMinor } from "./path/moves";
+import { desiredSystem } from "../model/desired-system";
 import { needsLegacyPath, requestedNodes, waitsForImage } from "./requested";
 
 interface PlannedHops {
@@ -57,11 +57,11 @@ function addKubernetesHop(state: PlanState, path: PathHop, context: PlanInput): 
   return { ...state, hops: [...state.hops, { ...path, hazards, changes }] };
 }
 
-function addTalosHop(state: PlanState, hop: PathHop, context: PlanInput): PlanState {
+function addTalosHop(state: PlanState, path: PathHop, context: PlanInput): PlanState {
   const { request, matrix = builtInMatrix } = context;
-  const isDowngrade = hop.hazards.includes("downgrade");
+  const { moving: _, ...hop } = path;
   const eligible = state.nodes.filter(({ name }) => !state.refusals.has(name));
-  const planned = planNodes(eligible, request, { to: hop.to, isDowngrade });
+  const planned = planNodes(eligible.filter(takesPartIn(path, request)), request, hop.to);
   const refusals = new Map([...state.refusals, ...planned.refusals]);
   if (planned.changes.length === 0) return { ...state, refusals };
   const before = new Map(eligible.map((node) => [node.name, node]));
@@ -142,15 +142,10 @@ function mayLoseExtensions(
   request: Request,
 ): boolean {
   if (node === undefined || node.extensions.length === 0) return false;
-  const isNamed = request.installerImage !== undefined || node.buildSuffix !== undefined;
+  const isNamed =
+    desiredSystem(node, request).installerImage !== undefined || node.buildSuffix !== undefined;
   const isUnknown = !isNamed && readImage(image).schematic === undefined;
   return isUnknown || lostExtensions(node, image, request).length > 0;
-}
-
-/** The properties of a Talos move that decide which nodes take part. */
-interface HopTarget {
-  readonly to: Version;
-  readonly isDowngrade: boolean;
 }
 
 interface PlannedNodes {
@@ -160,18 +155,28 @@ interface PlannedNodes {
 }
 
 /**
- * Plans the nodes that take part in a move. A new schematic is installed with a node's first upgrade, to save a reboot.
- * A node that already runs the requested version gets it in the move to that version.
+ * Whether a node takes part in a hop. A new schematic is installed with a node's first upgrade, to save a reboot. A
+ * node that already runs its version gets it in the hop to that version.
  */
-export function planNodes(nodes: readonly Node[], request: Request, move: HopTarget): PlannedNodes {
+function takesPartIn({ to, moving = [] }: PathHop, request: Request): (node: Node) => boolean {
+  return (node) => {
+    const desired = desiredSystem(node, request);
+    return (
+      moving.some(
+        ({ from, target }) => from === node.talosVersion && target === desired.talosVersion,
+      ) &&
+      (node.talosVersion !== to || waitsForImage(node, desired))
+    );
+  };
+}
+
+/** Plans the upgrade of these nodes to one version. */
+export function planNodes(nodes: readonly Node[], request: Request, to: Version): PlannedNodes {
   const changes: UpgradeNode[] = [];
   const refusals = new Map<string, Refusal>();
-  const orders = compareWithTarget(nodes, move.to);
-  const hop = hopUp(orders, move.to, request);
   for (const node of nodes) {
-    if (!takesPart(node, orders.get(node.talosVersion), { request, move, hop })) continue;
-    const image = installerImage(node, request, move.to);
-    if (typeof image === "string") changes.push(planNode(node, image, move.to));
+    const image = installerImage(node, request, to);
+    if (typeof image === "string") changes.push(planNode(node, { image, to }, request));
     if (typeof image !== "string") refusals.set(node.name, image);
   }
   return { changes, refusals };
@@ -197,33 +202,12 @@ function nodeAfter(
   };
 }
 
-/** Compares each distinct version with the target: negative if older, zero if equal, positive if newer. */
-function compareWithTarget(nodes: readonly Node[], to: Version): ReadonlyMap<Version, number> {
-  const versions = new Set(nodes.map(({ talosVersion }) => talosVersion));
-  return new Map([...versions].map((version) => [version, compareVersions(version, to)]));
-}
-
-function hopUp(orders: ReadonlyMap<Version, number>, to: Version, request: Request): HopUp {
-  const below = [...orders].flatMap(([version, order]) => (order < 0 ? [minor(version)] : []));
-  const isLast = to === request.talosVersion;
-  return { minor: minor(to), lowestMinor: Math.min(...below), isLast };
-}
-
-function minor(version: Version): number {
-  return minorDistance("1.0.0", version);
-}
-
-function takesPart(
+function planNode(
   node: Node,
-  order = 0,
-  { request, move, hop }: { request: Request; move: HopTarget; hop: HopUp },
-): boolean {
-  if (move.isDowngrade) return order > 0;
-  if (order !== 0) return order < 0 && includesMinor(minor(node.talosVersion), hop);
-  return move.to === request.talosVersion && waitsForImage(node, request);
-}
-
-function planNode(node: Node, image: string, to: Version): UpgradeNode {
+  { image, to }: Pick<UpgradeNode, "image" | "to">,
+  request: Request,
+): UpgradeNode {
+  const { overrides, rebootMode } = desiredSystem(node, request);
   const expected = owedSchematic(node);
   const lost = owedExtensions(node);
   return {
@@ -234,6 +218,8 @@ function planNode(node: Node, image: string, to: Version): UpgradeNode {
     to,
     image,
     legacy: needsLegacyPath(node),
+    ...(overrides.length === 0 ? {} : { overrides }),
+    ...(rebootMode === undefined ? {} : { rebootMode }),
     ...(expected === undefined ? {} : { owedSchematic: expected }),
     ...(lost === undefined ? {} : { owedExtensions: lost }),
   };

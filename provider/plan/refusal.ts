@@ -1,5 +1,5 @@
 import { catalogue, type ErrorCode } from "../errors/catalogue";
-import { allowCommand } from "../errors/config-command";
+import { allowCommand, inOverride, overrideName } from "../errors/config-command";
 import type { ErrorEntry, ErrorValues } from "../errors/error-entry";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Hazard, hazards } from "../model/request";
@@ -24,6 +24,12 @@ export function refuse({ code, values, hazard, retry }: RefusalParts): Refusal {
     ...(typeof node === "string" ? { node } : {}),
     ...(retry === undefined ? {} : { retry }),
   };
+}
+
+/** The refusal of a value that comes from an override, whose advice then changes that override. */
+export function forOverride(refusal: Refusal, index: number | undefined): Refusal {
+  if (index === undefined) return refusal;
+  return { ...refusal, message: `${overrideName(index)}: ${inOverride(refusal.message, index)}` };
 }
 
 /** All refusals of a plan as one error: PLAN_REFUSED. */

@@ -1,11 +1,17 @@
 import { parseImageReference } from "../model/images";
 import { isSelected, type LabelSelector, parseLabelSelector } from "../model/kubernetes-objects";
 import type { Node } from "../model/node";
-import type { Request } from "../model/request";
+import type { ImageChoice, NodeSelection, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
 import { owedExtensions, owedSchematic } from "./fallbacks";
-import { requestedSchematic } from "./images/installer-image";
+import {
+  type DesiredSystem,
+  desiredSystem,
+  isImageChosen,
+  requestedSchematic,
+  selects,
+} from "../model/desired-system";
 import type { NodeTrait } from "../model/releases";
 import type { PathNode, PathRequest } from "./path/search-space";
 
@@ -21,13 +27,19 @@ export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRe
 
 function pathNode(node: Node, request: Request, proxies: readonly Version[]): PathNode {
   const isRequested = isRequestedNode(node, request);
+  const desired = desiredSystem(node, request);
+  const {
+    talosVersion: version,
+    from: { talosVersion: index },
+  } = desired;
   return {
     role: node.role,
     talos: node.talosVersion,
     kubernetes: [node.kubeletVersion, ...node.components.map(({ version }) => version), ...proxies],
     isRequested,
-    waitsForImage: isRequested && waitsForImage(node, request),
-    traits: traitsOf(node, request),
+    ...(isRequested && version && index !== undefined && { override: { version, index } }),
+    waitsForImage: isRequested && waitsForImage(node, desired),
+    traits: traitsOf(node, desired),
   };
 }
 
@@ -40,13 +52,9 @@ function proxyVersions(snapshot: ClusterSnapshot): ReadonlyMap<string, readonly 
 }
 
 /** The traits of a node that known bad edges depend on, sorted. */
-export function traitsOf(
-  node: Node,
-  request: Pick<Request, "installerImage" | "schematicId">,
-): readonly NodeTrait[] {
-  const isGivenImage = (request.installerImage ?? request.schematicId) !== undefined;
+export function traitsOf(node: Node, desired: ImageChoice): readonly NodeTrait[] {
   const traits: readonly (readonly [NodeTrait, boolean])[] = [
-    ["ghcr-installer", !isGivenImage && runsGhcrInstaller(node)],
+    ["ghcr-installer", !isImageChosen(desired) && runsGhcrInstaller(node)],
     ["install-extensions", node.configuration?.installsExtensions === true],
     ["legacy-path", needsLegacyPath(node)],
     ["writes-meta", isLinkedToOmni(node)],
@@ -69,35 +77,27 @@ function isLinkedToOmni({ configuration }: Node): boolean {
   return configuration?.documentKinds.includes("SideroLinkConfig") === true;
 }
 
-/** Whether the request upgrades the node: it is not locked, and `nodes` lists it or is unset. */
-export function isRequestedNode(node: Node, request: Pick<Request, "nodes">): boolean {
-  return node.lock === undefined && isNamed(node, request);
+type Selection = NodeSelection & Pick<Request, "nodesAtStart">;
+
+/** Whether the request upgrades the node: it is selected and not locked. */
+export function isRequestedNode(node: Node, request: Selection): boolean {
+  return node.lock === undefined && selects(request, node, request);
 }
 
 /** The nodes that are excluded only because they are locked, sorted by name. */
 export function lockedNodes(
   { nodes }: Pick<ClusterSnapshot, "nodes">,
-  request: Pick<Request, "nodes">,
+  request: Selection,
 ): readonly Node[] {
-  return nodes.filter((node) => node.lock !== undefined && isNamed(node, request)).toSorted(byName);
-}
-
-/** Whether `nodes` names the node or is absent, locked or not. */
-export function isNamed(
-  node: Pick<Node, "name" | "address">,
-  request: Pick<Request, "nodes">,
-): boolean {
-  return (
-    request.nodes === undefined ||
-    request.nodes.includes(node.name) ||
-    request.nodes.includes(node.address)
-  );
+  return nodes
+    .filter((node) => node.lock !== undefined && selects(request, node, request))
+    .toSorted(byName);
 }
 
 /** The requested nodes in upgrade order: control-plane nodes, then workers by group, each sorted by name. */
 export function requestedNodes(
   snapshot: ClusterSnapshot,
-  request: Pick<Request, "nodes" | "workerGroups">,
+  request: Selection & Pick<Request, "workerGroups">,
 ): readonly Node[] {
   const sorted = snapshot.nodes.filter((node) => isRequestedNode(node, request)).toSorted(byName);
   const workers = sorted.filter(({ role }) => role === "worker");
@@ -125,16 +125,16 @@ function byName(left: Node, right: Node): number {
  */
 export function waitsForImage(
   node: Node,
-  request: Pick<Request, "schematicId" | "installerImage">,
+  desired: Pick<DesiredSystem, "schematicId" | "installerImage">,
 ): boolean {
-  const requested = requestedSchematic(request) ?? givenSchematic(node, request);
+  const requested = requestedSchematic(desired) ?? givenSchematic(node, desired);
   const hasOther = requested !== undefined && node.schematic?.id !== requested;
   return hasOther || owedExtensions(node) !== undefined;
 }
 
 function givenSchematic(
   node: Node,
-  { installerImage }: Pick<Request, "installerImage">,
+  { installerImage }: Pick<DesiredSystem, "installerImage">,
 ): string | undefined {
   return installerImage === undefined ? owedSchematic(node) : undefined;
 }

@@ -23,6 +23,7 @@ import { oneAtATime } from "./checks";
 import { newRecord, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps } from "./steps";
 import { warnOfLeftManifests } from "./steps/upgrade-kubernetes";
+import { rollbackAdvice } from "./rollback-advice";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -155,7 +156,10 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await observeAfterFailure(run);
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
-  const described = error.withAllowed(run.request.allow).withChanged(facts.changed, nodes);
+  const described = error
+    .withAllowed(run.request.allow)
+    .withAdvice(rollbackAdvice(run, error))
+    .withChanged(facts.changed, nodes);
   return { kind: "failed", error: described, ...facts };
 }
 

@@ -1,4 +1,4 @@
-import type { Request } from "../../provider/model/request";
+import type { NodeOverride, Request } from "../../provider/model/request";
 
 /** A complete request with all defaults. It upgrades Talos and Kubernetes of `buildSnapshot` by one minor each. */
 export function buildRequest(request: Partial<Request> = {}): Request {
@@ -64,5 +64,18 @@ export function buildRequest(request: Partial<Request> = {}): Request {
     onUnreachable: "warn",
     urn: undefined,
     ...request,
+  };
+}
+
+/** An override that selects and sets only what is given. */
+export function buildOverride(override: Partial<NodeOverride>): NodeOverride {
+  return {
+    nodes: undefined,
+    talosVersion: undefined,
+    schematic: undefined,
+    schematicId: undefined,
+    installerImage: undefined,
+    rebootMode: undefined,
+    ...override,
   };
 }

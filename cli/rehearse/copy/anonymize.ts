@@ -10,6 +10,7 @@ import { requestOf } from "./copy-request";
 import { isCoreDns } from "./install-workloads";
 import { withoutNames } from "./not-simulated";
 import type { ClusterCopy, CopiedNode, CopiedWorkload } from "./schema";
+import { selectionArguments } from "./copy-selection";
 
 type Rename = (name: string) => string;
 
@@ -26,7 +27,14 @@ export function anonymized(copy: ClusterCopy): ClusterCopy {
   const anonymous: ClusterCopy = {
     version: copy.version,
     cluster: "cluster",
-    arguments: anonymousArguments(request, names),
+    arguments: {
+      ...anonymousArguments(request, names),
+      ...selectionArguments(
+        request,
+        copy.nodes.map((node) => ({ ...node, address: "" })),
+        names,
+      ),
+    },
     nodes: copy.nodes.map((node) => anonymousNode(node, request, names)),
     workloads: copy.workloads.map((workload) => anonymousWorkload(workload, names)),
     pdbs: copy.pdbs?.map((pdb) => ({
@@ -106,7 +114,6 @@ function anonymousArguments(request: Request, names: Names): ClusterCopy["argume
     talosVersion: request.talosVersion && release(request.talosVersion),
     kubernetesVersion: request.kubernetesVersion && release(request.kubernetesVersion),
     schematicId: request.schematicId && names.schematic(request.schematicId),
-    nodes: request.nodes?.map(names.node),
     workers: {
       parallel: parallel.kind === "count" ? parallel.count : `${parallel.percent}%`,
       groups:

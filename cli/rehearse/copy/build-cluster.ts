@@ -46,8 +46,8 @@ export function buildSimulated(
     },
     clock,
   );
-  if (request.schematicId !== undefined && !sim.schematics.has(request.schematicId))
-    sim.schematics.set(request.schematicId, []);
+  for (const { schematicId: id } of [request, ...(request.overrides ?? [])])
+    if (id !== undefined && !sim.schematics.has(id)) sim.schematics.set(id, []);
   const leader = copy.nodes.find(({ leadsEtcd }) => leadsEtcd)?.name;
   sim.etcd.leader = sim.etcd.members.find(({ node }) => node === leader)?.id ?? sim.etcd.leader;
   if (copy.version > 1 && !copy.workloads.some(isCoreDns)) disableComponent(sim, "coredns");

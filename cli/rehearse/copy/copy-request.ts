@@ -2,6 +2,8 @@ import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { schematicIn } from "../../../provider/model/images";
 import type { Request } from "../../../provider/model/request";
+import { listOf, textIn } from "../../../provider/model/fields";
+import { parseVersion, type Version } from "../../../provider/model/version";
 
 interface Saved {
   readonly arguments: Readonly<Record<string, unknown>>;
@@ -11,6 +13,13 @@ function parseArguments({ arguments: given }: Saved): ReturnType<typeof parseReq
   return parseRequest(
     { ...given, talosconfig: "none", backup: { directory: "/rehearsal" } },
     { environment: {}, programDirectory: "/", temporaryDirectories: [] },
+  );
+}
+
+/** The Talos versions that the arguments request, including those of overrides. */
+export function requestedVersions({ arguments: given }: Saved): readonly Version[] {
+  return [given, ...listOf(given["overrides"])].flatMap(
+    ({ talosVersion }) => parseVersion(textIn(talosVersion) ?? "") ?? [],
   );
 }
 

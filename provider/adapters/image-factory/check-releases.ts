@@ -27,6 +27,8 @@ import {
   type ImageQueries,
   imageQueries,
 } from "./http";
+import { inOverride } from "../../errors/config-command";
+import { customSchematics, desiredSystem } from "../../model/desired-system";
 
 interface ReleaseCheck extends ReleaseQuery {
   /** Queries that were made while planning. Their results are reused. */
@@ -49,7 +51,10 @@ export async function checkReleases(
   const images = plannedImages(check);
   const results = await Promise.all([
     ...images.map((image) => checkImage(image, check, queries)),
-    ...images.slice(-1).map((image) => checkPatches(image, check, queries)),
+    ...images
+      .filter((image) => overrideOf(image, check) === undefined)
+      .slice(-1)
+      .map((image) => checkPatches(image, check, queries)),
     checkKubernetesImages(check, queries),
     checkSchematicChanges(images, check.request, queries),
   ]);
@@ -94,13 +99,12 @@ async function checkFactory(
   if (versions.kind === "answer" && !versions.value.listed.includes(version)) {
     const { listed, broken } = versions.value;
     const describe = broken.includes(version) ? versionBroken : versionMissing;
-    const isRequested = version === check.plan.hops.findLast(({ kind }) => kind === "talos")?.to;
     const finding = describe(factory, version, goodVersions(listed, check));
-    return { findings: [isRequested ? finding : asIntermediate(finding, version)], unknown: [] };
+    return { findings: [withRemedyFor(image, finding, check)], unknown: [] };
   }
   const reasons = [versions, schematic, extensions].flatMap(reasonOf);
   const unknown = [...new Set(reasons)].map((reason) => ({ what: `Talos ${version}`, reason }));
-  const own = request.schematic?.id === id ? request.schematic : undefined;
+  const own = customSchematics(request).find((each) => each.id === id);
   const isUnknown = schematic.kind === "answer" && schematic.value === undefined;
   const wanted = own?.extensions ?? schematicExtensions(contentOf(schematic));
   const available =
@@ -112,6 +116,23 @@ async function checkFactory(
     ...(missing.length > 0 ? [extensionMissing(image, missing)] : []),
   ];
   return { findings, unknown };
+}
+
+/** The index of the override that sets the version of all nodes that install the image. */
+function overrideOf({ nodes }: PlannedImage, { request }: ReleaseCheck): number | undefined {
+  const indexes = nodes.map((node) => desiredSystem(node, request).from.talosVersion);
+  return indexes.includes(undefined) ? undefined : indexes[0];
+}
+
+/** The remedy for a missing version depends on where it comes from: talosVersion, an override, or the path. */
+function withRemedyFor(image: PlannedImage, finding: Finding, { request }: ReleaseCheck): Finding {
+  const { nodes, version } = image;
+  const desired = nodes
+    .map((node) => desiredSystem(node, request))
+    .find(({ talosVersion }) => talosVersion === version);
+  if (desired === undefined) return asIntermediate(finding, version);
+  const index = desired.from.talosVersion;
+  return index === undefined ? finding : { ...finding, remedy: inOverride(finding.remedy, index) };
 }
 
 /** Notes a newer patch release. Called for the last image, which has the requested version. */

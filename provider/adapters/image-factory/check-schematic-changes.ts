@@ -10,6 +10,7 @@ import type { ImageFactory } from "../../ports/images";
 import { listed, onlyName, overlayLost, shortId } from "./image-findings";
 import { type PlannedImage, type ReleaseQuery, schematicFactories } from "./planned-images";
 import type { ImageCheckResult, ImageQueries } from "./http";
+import { customSchematics } from "../../model/desired-system";
 
 /** Nodes with the same current schematic, extensions and target schematic. */
 interface SchematicChange {
@@ -67,10 +68,11 @@ function changeOf(
 /** The new schematic as YAML, or undefined if it is unknown. */
 async function nextContent(
   { to, factory }: SchematicChange,
-  { schematic }: Request,
+  request: Request,
   queries: ImageQueries,
 ): Promise<string | undefined> {
-  return schematic?.id === to ? schematic.canonicalYaml : contentAt(factory, to, queries);
+  const custom = customSchematics(request).find(({ id }) => id === to);
+  return custom?.canonicalYaml ?? contentAt(factory, to, queries);
 }
 
 async function contentAt(
@@ -163,13 +165,13 @@ function readSchematic(yaml: string): Readonly<Record<string, unknown>> {
 }
 
 /**
- * Uploads the request's schematic, if it has one, to every factory that builds an image from it. Must run before a
+ * Uploads each of the request's schematics to every factory that builds an image from it. Must run before a
  * node pulls that image. Throws SCHEMATIC_NOT_POSTED or SCHEMATIC_ID_DIFFERS.
  */
 export async function publishSchematic(query: ReleaseQuery, factory: ImageFactory): Promise<void> {
-  const { schematic } = query.request;
-  if (schematic === undefined) return;
-  for (const host of schematicFactories(query)) await ensureSchematic(factory, host, schematic);
+  for (const schematic of customSchematics(query.request))
+    for (const host of schematicFactories(query, schematic.id))
+      await ensureSchematic(factory, host, schematic);
 }
 
 /**

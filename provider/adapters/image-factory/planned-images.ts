@@ -38,12 +38,9 @@ export function plannedImages({ plan, request, snapshot }: ReleaseQuery): Planne
   });
 }
 
-/** The factories that build images from the request's own schematic. They need it before a node pulls. */
-export function schematicFactories(query: ReleaseQuery): readonly string[] {
-  const id = query.request.schematic?.id;
-  const own = plannedImages(query).filter(
-    ({ built }) => id !== undefined && built?.schematic === id,
-  );
+/** The factories that build images from a schematic. They need it before a node pulls. */
+export function schematicFactories(query: ReleaseQuery, id: string): readonly string[] {
+  const own = plannedImages(query).filter(({ built }) => built?.schematic === id);
   return [...new Set(own.flatMap(({ built }) => built?.factory ?? []))].sort();
 }
 

@@ -91,9 +91,23 @@ const supportErrors = {
   NODES_LEFT_OUT: {
     title: "Excluded nodes block the upgrade of the others.",
     why: ({ nodes = "a node", talos = "another version", to = "the requested versions" }) =>
-      `The nodes argument or a lock excludes ${nodes} with Talos ${talos}. The other nodes cannot reach ${to} without them.`,
+      `nodes, nodeSelector or a lock excludes ${nodes} with Talos ${talos}. The other nodes cannot reach ${to} without them.`,
     next: ({ advice = "Set versions that they support" }) =>
       `${advice}. Or add them to nodes, omit nodes, or unlock them.`,
+  },
+  OVERRIDES_CONFLICT: {
+    title: "Two overrides conflict on a node.",
+    why: ({ first = "One override", second = "another", setting = "setting", nodes = "a node" }) =>
+      `${first} and ${second} each set a different ${setting} for ${nodes}.`,
+    next: () =>
+      "Narrow the nodes or nodeSelector of one of them, or remove the setting from it, then run pulumi preview.",
+  },
+  OVERRIDE_UNREACHABLE: {
+    title: "The requested versions cannot be reached with this override.",
+    why: ({ to = "its version" }) =>
+      `No supported path brings its nodes to Talos ${to} and the others to theirs. Every node must support the running Kubernetes at every hop, and etcd members may be at most one minor apart.`,
+    next: () =>
+      "Give the override a version closer to talosVersion, or remove it, then run pulumi preview.",
   },
   CLUSTER_STRANDED: {
     title:

@@ -11,9 +11,14 @@ import { isNeeded } from "../../inputs/requested-versions";
 import { expandHome } from "../../model/home-directory";
 import type { Finding, ProfileVersions } from "../../model/plan";
 import type { Node } from "../../model/node";
-import type { Request, UpgradeType } from "../../model/request";
+import type { NodeIdentity, Request, UpgradeType } from "../../model/request";
 import { vanillaSchematic } from "../../model/images";
-import { requestedSchematic } from "../../plan/images/installer-image";
+import {
+  desiredSystem,
+  isImageChosen,
+  requestedSchematic,
+  type SystemRequest,
+} from "../../model/desired-system";
 import { namesOrCount, shortSchematic } from "../../plan/lines/fit-line";
 import type { Files } from "../../ports";
 import { withTimeout } from "../../ports/waiting";
@@ -64,8 +69,8 @@ export async function applyProfile(
  * Throws PROFILE_UNUSABLE.
  */
 export async function checkProfileSchematic(
-  { profile: path, ...request }: Pick<Request, "profile" | "schematicId" | "installerImage">,
-  nodes: readonly Pick<Node, "name" | "schematic">[],
+  { profile: path, ...request }: SystemRequest & Pick<Request, "profile">,
+  nodes: readonly (NodeIdentity & Pick<Node, "schematic">)[],
   files: Pick<Files, "readText">,
 ): Promise<readonly Finding[]> {
   const named = path && readProfileSchematic(await profileText(path, files), path);
@@ -76,7 +81,7 @@ export async function checkProfileSchematic(
     node: undefined,
   } as const;
   const message = `The profile ${path} names the schematic ${shortSchematic(named)}, which is ignored`;
-  if (request.schematicId !== undefined || request.installerImage !== undefined) {
+  if (isImageChosen(request)) {
     if (requestedSchematic(request) === named) return [];
     const remedy =
       "Set the same schematic in both, or replace your argument with profileSchematic: true.";
@@ -84,7 +89,11 @@ export async function checkProfileSchematic(
       { ...found, message: `${message}, because your arguments name another image.`, remedy },
     ];
   }
-  const others = nodes.filter(({ schematic }) => (schematic?.id ?? vanillaSchematic) !== named);
+  const others = nodes.filter(
+    (node) =>
+      (node.schematic?.id ?? vanillaSchematic) !== named &&
+      !isImageChosen(desiredSystem(node, request)),
+  );
   if (others.length === 0) return [];
   const names = namesOrCount(others.map(({ name }) => name));
   const remedy = `To install the profile's schematic on all nodes, set profileSchematic: true (${configSetCommand("profileSchematic", true)}).`;

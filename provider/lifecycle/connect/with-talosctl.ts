@@ -1,6 +1,6 @@
 import type { Request } from "../../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import { isOlder } from "../../model/version";
+import { highestVersion, isOlder, type Version } from "../../model/version";
 import type { Clock, Files, Talosctl } from "../../ports";
 import { printLine } from "../../adapters/system/engine-log";
 import type { Environment } from "../../adapters/system/environment";
@@ -12,6 +12,7 @@ import type {
 } from "../../adapters/talosctl/find-talosctl";
 import { readMatrix } from "./matrix-file";
 import { readTalosconfig } from "./read-access";
+import { desiredVersions } from "../../model/desired-system";
 
 interface TalosctlPorts {
   readonly files: Files;
@@ -22,7 +23,7 @@ interface TalosctlPorts {
 /** What determines the talosctl to use. */
 export interface TalosctlSelection {
   readonly request: Pick<Request, "talosVersion" | "talosconfig" | "context"> &
-    Partial<Pick<Request, "kubernetesVersion" | "supportMatrix">>;
+    Partial<Pick<Request, "kubernetesVersion" | "supportMatrix" | "overrides">>;
   /** A backup knows only the Talos versions. */
   readonly snapshot: ClusterSnapshot | Parameters<typeof talosVersionsOf>[0];
   /** The versions that `prepareTalosctl` prefetched. */
@@ -46,7 +47,7 @@ export async function withTalosctl<T>(
   const environment = ports.environment();
   const found = await getTalosctl(
     {
-      target: request.talosVersion,
+      target: highestTarget(options),
       running: talosVersionsOf(snapshot),
       ahead,
       defective: await defectiveClients(options, ports),
@@ -75,6 +76,13 @@ export async function withTalosctl<T>(
       }),
     ),
   );
+}
+
+/** A client must be as new as the newest version that it installs. */
+function highestTarget({ request, snapshot }: TalosctlSelection): Version | undefined {
+  const keptImage = { schematic: undefined, schematicId: undefined, installerImage: undefined };
+  const nodes = "kubeProxy" in snapshot ? snapshot.nodes : [];
+  return highestVersion(desiredVersions(nodes, { ...keptImage, ...request }));
 }
 
 /** The known defects are in `upgrade-k8s`, so any client will do while Kubernetes stays. */

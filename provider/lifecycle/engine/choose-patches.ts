@@ -25,6 +25,7 @@ import { readReleaseData } from "../connect/matrix-file";
 import type { CachedPatches, PatchKey } from "../connect/patch-cache";
 import type { Dependencies } from "../dependencies";
 import { patchDropped, patchesFromData, patchKept, patchOlder } from "./patch-findings";
+import { desiredSystem } from "../../model/desired-system";
 
 /** An upgrade whose intermediate hops need a Talos patch each. */
 interface Upgrade {
@@ -156,10 +157,10 @@ interface Offer {
 
 async function offerOf({ latest }: TalosMinor, context: Context): Promise<Offer> {
   const { snapshot, request, matrix, questions } = context;
-  const target = minorOf(request.talosVersion ?? latest);
-  const nodes = requestedNodes(snapshot, request).filter(
-    ({ talosVersion }) => minorOf(talosVersion) !== target,
-  );
+  const nodes = requestedNodes(snapshot, request).filter((node) => {
+    const target = minorOf(desiredSystem(node, request).talosVersion ?? latest);
+    return target !== minorOf(node.talosVersion) && target !== minorOf(latest);
+  });
   const kubernetes = [...new Set(nodes.map(({ kubeletVersion }) => kubeletVersion))];
   const sources = installerSources(nodes, request, latest);
   const lists = questions === undefined ? [] : await factoryLists(sources, questions);

@@ -29,9 +29,11 @@ export async function clusterAdvisories({
       if (error instanceof PortError) return undefined;
       throw error;
     });
-    const planned = imageExtensions(node, finalImages.get(name) ?? "", {
-      schematic: request?.schematic,
-    });
+    const planned = imageExtensions(
+      node,
+      finalImages.get(name) ?? "",
+      request ?? { schematic: undefined },
+    );
     const extensions = planned?.map(withoutPublisher) ?? node.extensions.map((each) => each.name);
     return { name, role, address, extensions, documents };
   });

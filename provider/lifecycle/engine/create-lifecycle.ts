@@ -56,6 +56,7 @@ import {
   warnUnreachable,
 } from "./log-preview";
 import { upgrade } from "./upgrade";
+import { withNodesAtStart } from "../../model/desired-system";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {
@@ -261,9 +262,10 @@ async function hasPendingChanges(
   try {
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
     await logFallbacks(preview, { request, stored: state, dependencies });
+    const matched = withNodesAtStart(request, preview.snapshot.nodes);
     return (
       isPending(preview, state) ||
-      isOutdated(request, state, toLiveState(preview.snapshot)) ||
+      isOutdated(matched, state, toLiveState(preview.snapshot)) ||
       hasStaleGateOutputs(olds, preview)
     );
   } catch (error) {

@@ -17,6 +17,7 @@ import { textIn } from "../../model/fields";
 import { isDeeperThan } from "../../model/parse-yaml";
 import type { Request } from "../../model/request";
 import { readFallback, unresolvedFallbacks } from "../../lease/fallbacks";
+import { desiredSystem, selects } from "../../model/desired-system";
 
 interface ObservedCluster {
   readonly snapshot: ClusterSnapshot;
@@ -263,18 +264,34 @@ function fallbacksIn(value: unknown): readonly Fallback[] {
 
 /** Whether the request differs from the state. Used when the cluster is unreachable. */
 export function differsFromState(request: Request, state: StoredState): boolean {
-  const { talosVersion, kubernetesVersion, schematicId } = request;
+  const { kubernetesVersion } = request;
   if (state.nodes === undefined || state.plan === undefined || state.plan.length > 0) return true;
-  const hasNodeDifference = state.nodes
-    .filter((node) => isRequested(node, request))
-    .some(
-      (node) =>
-        (talosVersion !== undefined && node.talosVersion !== talosVersion) ||
-        (schematicId !== undefined && node.schematic !== schematicId),
-    );
   return (
-    hasNodeDifference ||
+    hasNodeDifference(request, state.nodes) ||
     (kubernetesVersion !== undefined && state.kubernetesVersion !== kubernetesVersion)
+  );
+}
+
+/**
+ * The state has no labels. Without those of the live nodes, any node may be the one that a selector matches, so only
+ * what no assignment explains is a difference.
+ */
+function hasNodeDifference(request: Request, nodes: readonly NodeState[]): boolean {
+  const { overrides = [], nodesAtStart } = request;
+  const runs = (node: NodeState, wanted: Pick<Request, "talosVersion" | "schematicId">): boolean =>
+    [undefined, node.talosVersion].includes(request.talosVersion && wanted.talosVersion) &&
+    [undefined, node.schematic].includes(wanted.schematicId);
+  const selected = nodes
+    .map((node) => ({ ...node, labels: {} }))
+    .filter((node) => selects(nodesAtStart ? request : { nodes: request.nodes }, node, request));
+  if (nodesAtStart !== undefined || [request, ...overrides].every((each) => !each.nodeSelector))
+    return selected.some((node) => !runs(node, desiredSystem(node, request)));
+  const versions = [request, ...overrides].map(({ talosVersion }) => talosVersion);
+  const isUnrequested = ({ talosVersion }: NodeState): boolean =>
+    !request.nodeSelector && request.talosVersion !== undefined && !versions.includes(talosVersion);
+  return (
+    selected.some(isUnrequested) ||
+    [request, ...overrides].some((wanted) => !selected.some((node) => runs(node, wanted)))
   );
 }
 
@@ -301,10 +318,6 @@ function runsTheSame(node: NodeState, stored: NodeState | undefined): boolean {
     node.kubeletVersion === stored.kubeletVersion &&
     node.schematic === stored.schematic
   );
-}
-
-function isRequested(node: NodeState, { nodes }: Request): boolean {
-  return nodes === undefined || nodes.includes(node.name) || nodes.includes(node.address);
 }
 
 /** Inputs or outputs of the resource as they come from the engine. */

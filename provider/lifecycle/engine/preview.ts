@@ -18,6 +18,8 @@ import type { Dependencies, OpenCluster } from "../dependencies";
 import { previewPatches } from "./choose-patches";
 import { explainConcurrentRun } from "./explain-concurrent-run";
 import { gateFindings, readGate } from "./read-gate";
+import { desiredSystem } from "../../model/desired-system";
+import { overrideFindings } from "../../plan/overrides";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
@@ -81,7 +83,10 @@ async function previewOn(
     areHooksLeft: earlier.records.some(({ areHooksOpen }) => areHooksOpen),
   });
   const { plan } = planned;
-  const ignored = await checkProfileSchematic(request, snapshot.nodes, files);
+  const ofRequest = [
+    ...overrideFindings(snapshot, request, matrix),
+    ...(await checkProfileSchematic(request, snapshot.nodes, files)),
+  ];
   const pending = { request, snapshot, plan, records: earlier.records };
   const gate = await readGate(pending, dependencies);
   const seen = {
@@ -93,11 +98,11 @@ async function previewOn(
     ...(gate && { gate }),
   };
   // A plan that does not change the cluster needs no preflight checks.
-  if (plan.hops.length === 0) return { ...seen, findings: ignored };
+  if (plan.hops.length === 0) return { ...seen, findings: ofRequest };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const prefetching = { ...cluster, inspection };
   const input = { cluster: prefetching, snapshot, plan, request, matrix, ahead, questions };
-  const findings = [...(await dependencies.rehearse(input)), ...choice.findings, ...ignored];
+  const findings = [...(await dependencies.rehearse(input)), ...choice.findings, ...ofRequest];
   return { ...seen, findings: [...gateFindings(gate, pending), ...findings] };
 }
 
@@ -117,8 +122,9 @@ function isToBeRebooted({ kubernetes: node, problem }: Candidate, request: Reque
   return node !== undefined && problem === undefined && runsOtherTalos(node, request);
 }
 
-function runsOtherTalos({ osImage }: KubernetesNodeFacts, { talosVersion }: Request): boolean {
-  return talosVersion !== undefined && talosVersionIn(osImage) !== talosVersion;
+function runsOtherTalos(node: KubernetesNodeFacts, request: Request): boolean {
+  const { talosVersion } = desiredSystem({ ...node, address: node.addresses[0] ?? "" }, request);
+  return talosVersion !== undefined && talosVersionIn(node.osImage) !== talosVersion;
 }
 
 /** What earlier runs have left in state and records. */

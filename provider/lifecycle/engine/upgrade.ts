@@ -56,6 +56,7 @@ import {
   waitForOtherRuns,
   planWhenIdle,
 } from "./plan-when-idle";
+import { withNodesAtStart } from "../../model/desired-system";
 
 interface UpgradeCall {
   readonly inputs: Properties;
@@ -215,7 +216,7 @@ async function runAndStore(
     await requirePersistentBackup(request, dependencies);
   }
   const result = await runUpgrade(
-    open,
+    { ...open, request: withNodesAtStart(request, snapshot.nodes) },
     { snapshot, plan: planned.plan, stopping, matrix, patches },
     dependencies,
   );

@@ -7,7 +7,6 @@ import {
   parseImageReference,
   parseInstallerName,
   parseInstallerPath,
-  schematicIn,
   vanillaSchematic,
 } from "../../model/images";
 import { lockAnnotation, type Node } from "../../model/node";
@@ -15,8 +14,8 @@ import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { isAtLeastMinor, parseBuildVersion, type Version } from "../../model/version";
 import { owedSchematic } from "../fallbacks";
-import { refuse } from "../refusal";
-
+import { forOverride, refuse } from "../refusal";
+import { type DesiredSystem, desiredSystem } from "../../model/desired-system";
 import { extensionsLost, checkExtensions } from "./lost-extensions";
 
 /** The public installer, not published from Talos 1.14 on (v1.14.0-rc.1 hack/release.toml). */
@@ -27,12 +26,8 @@ const publicInstaller: ImageReference = {
   digest: undefined,
 };
 
-/** The requested schematic, from `schematicId` or `installerImage`. Undefined means that each node keeps its own. */
-export function requestedSchematic(
-  request: Pick<Request, "schematicId" | "installerImage">,
-): string | undefined {
-  return request.schematicId ?? schematicIn(request.installerImage ?? "");
-}
+/** What decides the image of one node. */
+type ImageRequest = DesiredSystem & Pick<Request, "factory" | "allow">;
 
 /**
  * The installer image that upgrades a node to a Talos version. Unless the request overrides them, the node keeps its
@@ -41,11 +36,17 @@ export function requestedSchematic(
  * custom build with an official one.
  */
 export function installerImage(node: Node, request: Request, to: Version): string | Refusal {
-  const image = chooseImage(node, request, to);
-  return typeof image === "string" ? checkExtensions(node, image, request) : image;
+  const desired = desiredSystem(node, request);
+  const chosen = chooseImage(
+    node,
+    { ...desired, factory: request.factory, allow: request.allow },
+    to,
+  );
+  const image = typeof chosen === "string" ? checkExtensions(node, chosen, request) : chosen;
+  return typeof image === "string" ? image : forOverride(image, desired.from.image);
 }
 
-function chooseImage(node: Node, request: Request, to: Version): string | Refusal {
+function chooseImage(node: Node, request: ImageRequest, to: Version): string | Refusal {
   if (request.installerImage !== undefined) {
     const image = requestedImage(request.installerImage, request, to);
     return typeof image === "string" ? checkSecureBoot(node, image) : image;
@@ -66,7 +67,7 @@ function chooseImage(node: Node, request: Request, to: Version): string | Refusa
  * The next image of a custom build: from the factory that built it, or from the repository in the machine
  * configuration. An official image may lack the kernel or overlay that the machine needs to boot.
  */
-function customBuildImage(node: Node, request: Request, to: Version): string | Refusal {
+function customBuildImage(node: Node, request: ImageRequest, to: Version): string | Refusal {
   const schematic = request.schematicId ?? owedSchematic(node) ?? node.schematic?.id;
   const family = factoryFamily(node, request.factory, to);
   const hasOwnFactory = [node.schematic?.factory ?? publicFactory, family.registry].every(
@@ -83,7 +84,7 @@ function customBuildImage(node: Node, request: Request, to: Version): string | R
 
 function refuseCustomBuild(
   node: Node,
-  request: Request,
+  request: ImageRequest,
   { own, official }: { readonly own: ImageReference | undefined; readonly official: string },
 ): Refusal {
   const image =
@@ -123,11 +124,11 @@ function refuseCustomBuild(
  */
 function requestedImage(
   text: string,
-  { talosVersion }: Pick<Request, "talosVersion">,
+  { installerVersion }: ImageRequest,
   to: Version,
 ): string | Refusal {
   const reference = parseImageReference(text);
-  const last = talosVersion ?? to;
+  const last = installerVersion ?? to;
   const problem =
     reference === undefined ? "it is not an image reference" : tagProblem(reference, last);
   if (reference === undefined || problem !== undefined) {
@@ -169,7 +170,7 @@ function checkSecureBoot(node: Node, image: string): string | Refusal {
 }
 
 /** The image for a node without a schematic: from its own registry if it has one, otherwise the public installer. */
-function plainImage(node: Node, request: Request, to: Version): string | Refusal {
+function plainImage(node: Node, request: ImageRequest, to: Version): string | Refusal {
   const own = configuredInstaller(node);
   if (request.factory === undefined && own !== undefined && !isPublic(own)) {
     return formatImageReference(retag(own, to));

@@ -8,28 +8,27 @@ import type { Node } from "../../model/node";
 import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { allowLine, refuse } from "../refusal";
+import { customSchematics } from "../../model/desired-system";
 
-type Requested = Pick<Request, "schematic" | "allow">;
+type Schematics = Pick<Request, "schematic" | "overrides">;
+type Requested = Schematics & Pick<Request, "allow">;
 
 /** The names of the extensions that a node would have with an image, or undefined if unknown. */
 export function imageExtensions(
   node: Node,
   image: string,
-  { schematic }: Pick<Request, "schematic">,
+  request: Schematics,
 ): readonly string[] | undefined {
   const { family, schematic: id } = readImage(image);
   if (id === undefined) return family?.endsWith("siderolabs/installer") === true ? [] : undefined;
   if (id === node.schematic?.id) return node.extensions.map(({ name }) => name);
-  if (id === schematic?.id) return schematic.extensions;
+  const custom = customSchematics(request).find((each) => each.id === id);
+  if (custom !== undefined) return custom.extensions;
   return id === vanillaSchematic ? [] : undefined;
 }
 
 /** Names of the extensions that a node runs and that an image is known to lack. */
-export function lostExtensions(
-  node: Node,
-  image: string,
-  request: Pick<Request, "schematic">,
-): readonly string[] {
+export function lostExtensions(node: Node, image: string, request: Schematics): readonly string[] {
   // Fast path that avoids parsing the reference: this runs for every node on every hop.
   if (node.schematic !== undefined && image.includes(`/${node.schematic.id}:`)) return [];
   const held = imageExtensions(node, image, request);

@@ -7,6 +7,7 @@ import { approximately, hopDuration, nodesDuration, type Pace } from "./estimate
 import { fitClauses, fitLine, type FittedClauses, namesOrCount, nodeLabel } from "./fit-line";
 import type { ImageChange } from "./image-changes";
 import { counted } from "../../model/text";
+import { overrideName } from "../../errors/config-command";
 
 /** The level of detail of a plan: one line per node, counts of identical upgrades, or hops only. */
 export type Detail = "nodes" | "counts" | "hops";
@@ -110,9 +111,11 @@ function describeGroup(group: readonly UpgradeNode[], pace: Pace): readonly stri
   return [fitLine(`${scope}: ${move(first)}, ${order}, ${time}`)];
 }
 
-function move({ from, to, legacy, owedExtensions }: UpgradeNode): string {
+function move({ from, to, legacy, owedExtensions, overrides = [] }: UpgradeNode): string {
   const what = from === to ? describeReinstall(to, owedExtensions) : `Talos ${from} → ${to}`;
-  return `${what}, ${legacy ? "legacy path, " : ""}reboot`;
+  return [what, ...overrides.map(overrideName), ...(legacy ? ["legacy path"] : []), "reboot"].join(
+    ", ",
+  );
 }
 
 function describeReinstall(

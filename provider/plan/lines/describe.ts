@@ -7,7 +7,7 @@ import { describeDrift, describeLocks } from "./drift";
 import { approximately, hopDuration, type Pace, paceOf } from "./estimate";
 import { fitClauses, fitLine } from "./fit-line";
 import { extensionChanges, imageChanges } from "./image-changes";
-import { counted } from "../../model/text";
+import { counted, groupBy } from "../../model/text";
 
 /** Above this many lines, identical upgrades are summarized as counts. */
 const maxLines = 40;
@@ -167,8 +167,20 @@ function rebootsOf(hops: readonly Hop[]): string[] {
   return [`${counted(nodes.length, "reboot")} of ${counted(different, "node")}`];
 }
 
+/** If overrides send nodes to different versions: `Talos 1.14.8 on 4 nodes and 1.13.9 on 1 node`. */
+function describeTargets(hops: readonly Hop[]): string | undefined {
+  const changes = hops.flatMap((hop) => hop.changes).filter((change) => "node" in change);
+  const last = new Map(changes.map(({ node, to }) => [node, to]));
+  const targets = [...groupBy([...last.values()], (to) => to)];
+  if (targets.length < 2) return undefined;
+  const parts = targets.map(([to, nodes]) => `${to} on ${counted(nodes.length, "node")}`);
+  return `Talos ${parts.join(" and ")}`;
+}
+
 function moveOf(hops: readonly Hop[], kind: Hop["kind"]): string[] {
   const ofKind = hops.filter((hop) => hop.kind === kind);
+  const targets = describeTargets(ofKind);
+  if (targets !== undefined) return [targets];
   const from = ofKind[0]?.from;
   const to = ofKind.at(-1)?.to;
   if (from === undefined || to === undefined) return [];

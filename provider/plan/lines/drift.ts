@@ -5,7 +5,7 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
 import { unresolvedFallbacks } from "../../lease/fallbacks";
-import { requestedSchematic } from "../images/installer-image";
+import { desiredSystem, requestedSchematic, type SystemRequest } from "../../model/desired-system";
 import { lockedNodes, waitsForImage } from "../requested";
 import type { Detail } from "./describe-hop";
 
@@ -59,7 +59,8 @@ export function describeLocks(
 }
 
 function isBehind(node: Node, request: Request): boolean {
-  return node.talosVersion !== request.talosVersion || waitsForImage(node, request);
+  const desired = desiredSystem(node, request);
+  return node.talosVersion !== desired.talosVersion || waitsForImage(node, desired);
 }
 
 function describeLock({ name, address, lock, talosVersion }: Node): string {
@@ -78,27 +79,41 @@ export interface Drift {
 
 interface DriftContext {
   readonly snapshot: ClusterSnapshot;
-  readonly request: Pick<Request, "schematicId" | "installerImage">;
+  readonly request: SystemRequest;
   /** Defaults to the fallbacks in the snapshot. */
   readonly fallbacks?: readonly Fallback[] | undefined;
 }
 
 /**
  * Finds fallbacks and differences in version, schematic and extensions. A requested schematic disables the last two.
+ * A node that differs because of an override neither drifts nor counts as a peer.
  */
 export function findDrift(context: DriftContext): readonly Drift[] {
   const { snapshot, request, fallbacks = unresolvedFallbacks(snapshot) } = context;
   const fallen = new Map(fallbacks.map((fallback) => [fallback.node, fallback]));
-  const peers = countPeers(snapshot);
-  const isImageRequested = requestedSchematic(request) !== undefined;
+  const followsVersion = (node: Node): boolean =>
+    desiredSystem(node, request).from.talosVersion === undefined;
+  const keepsImage = (node: Node): boolean => {
+    const desired = desiredSystem(node, request);
+    return desired.from.image === undefined && requestedSchematic(desired) === undefined;
+  };
+  const peersAmong = (isPeer: (node: Node) => boolean): Peers =>
+    countPeers({ nodes: snapshot.nodes.filter(isPeer) });
+  const peers = {
+    ...peersAmong(keepsImage),
+    talosVersion: peersAmong(followsVersion).talosVersion,
+    kubeletVersion: mostCommon(snapshot.nodes.map(({ kubeletVersion }) => kubeletVersion)),
+  };
   return snapshot.nodes
     .toSorted((left, right) => (left.name < right.name ? -1 : 1))
     .flatMap((node) => {
       const texts = [
         ...fallbackDrift(fallen.get(node.name)),
-        ...versionDrift(node, peers),
-        ...(isImageRequested ? [] : imageDrift(node, peers)),
-        ...(isImageRequested ? [] : extensionDrift(node, peers)),
+        ...(followsVersion(node)
+          ? describeVersionDrift("Talos", node.talosVersion, peers.talosVersion)
+          : []),
+        ...describeVersionDrift("kubelet", node.kubeletVersion, peers.kubeletVersion),
+        ...(keepsImage(node) ? [...imageDrift(node, peers), ...extensionDrift(node, peers)] : []),
       ];
       return texts.map((text) => ({ name: node.name, address: node.address, text }));
     });
@@ -109,13 +124,6 @@ function fallbackDrift(fallback: Fallback | undefined): string[] {
   const { version } = installerContents(fallback.image);
   const from = version === undefined ? "its upgrade" : `Talos ${version}`;
   return [`fell back from ${from}: no retry until you request another image or add it to allow`];
-}
-
-function versionDrift(node: Node, peers: Peers): string[] {
-  return [
-    ...describeVersionDrift("Talos", node.talosVersion, peers.talosVersion),
-    ...describeVersionDrift("kubelet", node.kubeletVersion, peers.kubeletVersion),
-  ];
 }
 
 function describeVersionDrift(product: string, runs: string, usual: string | undefined): string[] {
@@ -158,7 +166,7 @@ interface Peers {
 
 const roles = ["controlplane", "worker"] as const;
 
-export function countPeers({ nodes }: ClusterSnapshot): Peers {
+export function countPeers({ nodes }: Pick<ClusterSnapshot, "nodes">): Peers {
   const ofRole = roles.map((role) => [role, nodes.filter((node) => node.role === role)] as const);
   return {
     talosVersion: mostCommon(nodes.map(({ talosVersion }) => talosVersion)),

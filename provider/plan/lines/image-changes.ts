@@ -1,6 +1,7 @@
 import { extensionsWithout, withoutPublisher } from "../../model/images";
 import type { Hop } from "../../model/plan";
-import type { Request } from "../../model/request";
+import { desiredSystem, type SystemRequest } from "../../model/desired-system";
+import type { Node } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { imageOf, imageReader, type InstalledImage } from "../images/lost-extensions";
 import { shortSchematic } from "./fit-line";
@@ -69,19 +70,16 @@ function byText(
 export function extensionChanges(
   hops: readonly Hop[],
   snapshot: ClusterSnapshot,
-  { schematic }: Pick<Request, "schematic">,
+  request: SystemRequest,
 ): readonly (readonly ImageChange[])[] {
-  if (schematic === undefined) return hops.map(() => []);
   const waiting = new Map(
-    snapshot.nodes
-      .filter((node) => node.schematic?.id !== schematic.id)
-      .map((node) => [node.name, node.extensions.map(({ name }) => name)]),
+    snapshot.nodes.map((node) => [node.name, describeExtensionChange(node, request)]),
   );
   return hops.map(({ changes }) => {
     const nodes = new Map<string, string[]>();
     for (const change of changes) {
       if (change.kind === "upgrade-kubernetes") continue;
-      const text = describeExtensionChange(waiting.get(change.node), schematic.extensions);
+      const text = waiting.get(change.node) ?? "";
       waiting.delete(change.node);
       if (text !== "") nodes.set(text, [...(nodes.get(text) ?? []), change.node]);
     }
@@ -89,11 +87,10 @@ export function extensionChanges(
   });
 }
 
-function describeExtensionChange(
-  has: readonly string[] | undefined,
-  requested: readonly string[],
-): string {
-  if (has === undefined) return "";
+function describeExtensionChange(node: Node, request: SystemRequest): string {
+  const { schematic } = desiredSystem(node, request);
+  if (schematic === undefined || schematic.id === node.schematic?.id) return "";
+  const [has, requested] = [node.extensions.map(({ name }) => name), schematic.extensions];
   const added = extensionsWithout(requested, has).toSorted();
   const removed = extensionsWithout(has, requested).toSorted();
   return [

@@ -2,12 +2,19 @@ import type { Refusal } from "../../model/plan";
 import { compareVersions, type Version } from "../../model/version";
 import type { SupportMatrix } from "../../model/releases";
 import { kubernetesMinorOf, talosMinorOf } from "../../releases/matrix";
-import { buildSearchSpace, type Path, type PathRequest, stateOf } from "./search-space";
+import {
+  buildSearchSpace,
+  type Path,
+  type PathRequest,
+  stateOf,
+  versionOverrides,
+} from "./search-space";
 import { hopsOf } from "./hop-reason";
 import { adviceFor, refuseWith } from "./nearest-pair";
 import { noPathRefusals } from "./no-path-refusals";
 import { requestRefusals } from "./request-refusals";
-import { hazardRefusals } from "../refusal";
+import { overrideRefusals } from "./override-refusals";
+import { forOverride, hazardRefusals, refuse } from "../refusal";
 import { search } from "./search";
 
 /**
@@ -22,10 +29,11 @@ export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
   if (unknown.length > 0) return { kind: "refused", refusals: unknown, hops: [] };
   const space = buildSearchSpace(request, matrix);
   const start = stateOf(request.nodes, space);
-  const refusals = requestRefusals({ request, matrix, space, start });
+  const context = { request, matrix, space, start };
+  const refusals = [...requestRefusals(context), ...overrideRefusals(context)];
   if (refusals.length > 0) return { kind: "refused", refusals, hops: [] };
   const stages = search(start, space);
-  if (stages === undefined) return noPathRefusals({ request, matrix, space, start });
+  if (stages === undefined) return noPathRefusals(context);
   const hops = hopsOf(stages, space);
   const missing = hazardRefusals(hops, request.allow);
   return missing.length === 0
@@ -37,7 +45,9 @@ export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
 function isReached({ nodes, talos, kubernetes }: PathRequest): boolean {
   return nodes.every(
     (node) =>
-      (talos === undefined || !node.isRequested || (node.talos === talos && !node.waitsForImage)) &&
+      (talos === undefined ||
+        !node.isRequested ||
+        (node.talos === (node.override?.version ?? talos) && !node.waitsForImage)) &&
       (kubernetes === undefined || node.kubernetes.every((version) => version === kubernetes)),
   );
 }
@@ -48,6 +58,12 @@ export function unknownRefusals(request: PathRequest, matrix: SupportMatrix): re
     ...unknown([request.talos], (version) => talosMinorOf(matrix, version)).map((version) =>
       refuseTalos(version, { request, matrix, otherwise: "Set a known talosVersion" }),
     ),
+    ...versionOverrides(request)
+      .filter(({ version }) => talosMinorOf(matrix, version) === undefined)
+      .map(({ version, index }) => {
+        const values = { version, known: span(matrix.talos) };
+        return forOverride(refuse({ code: "TALOS_UNKNOWN", values }), index);
+      }),
     ...unknown([request.kubernetes], (version) => kubernetesMinorOf(matrix, version)).map(
       (version) =>
         refuseKubernetes(version, {

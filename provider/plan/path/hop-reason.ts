@@ -8,6 +8,7 @@ import {
   type KubernetesPoint,
   type PathHop,
   type TalosPoint,
+  targetOf,
   violationOf,
 } from "./search-space";
 import type { KubernetesMove, TalosMove } from "./moves";
@@ -21,7 +22,21 @@ export function hopsOf(stages: readonly Stage[], space: SearchSpace): readonly P
     to: stage.move.to.version,
     reason: hopReason(stage, stages.slice(index + 1), space),
     hazards: sortHazards(stage.move.hazards),
+    ...(stage.move.kind === "talos" && { moving: movingOf(stage.move, space) }),
   }));
+}
+
+function movingOf({ moving, to }: TalosMove, space: SearchSpace): PathHop["moving"] {
+  return moving.map((group) => ({
+    from: group.talos.version,
+    target: (targetOf(group, space) ?? to).version,
+  }));
+}
+
+/** Where the nodes of a move are headed: the request's version, or if only overridden nodes move, the first of theirs. */
+function destinationOf({ moving, to }: TalosMove, space: SearchSpace): TalosPoint {
+  const group = moving.find(({ override }) => override === undefined) ?? moving[0];
+  return (group && targetOf(group, space)) ?? to;
 }
 
 /** The lowest running version among the components that the move upgrades. */
@@ -39,7 +54,7 @@ function hopReason(stage: Stage, rest: readonly Stage[], space: SearchSpace): st
     const requested = move.to === space.requestedKubernetes;
     return join([kubernetesCause(move, stage, rest), ...versionNotes(move.to, requested)]);
   }
-  const requested = move.to === space.requestedTalos;
+  const requested = move.moving.some((group) => targetOf(group, space) === move.to);
   return join([
     talosCause(move, before, space),
     ...(move.hazards.includes("skip-talos-minor") ? ["two minors at once, as allowed"] : []),
@@ -66,28 +81,31 @@ function kubernetesCause(move: KubernetesMove, { before }: Stage, rest: readonly
 
 function talosCause(move: TalosMove, before: Stage["before"], space: SearchSpace): string {
   const { to, moving, isDowngrade } = move;
+  const destination = destinationOf(move, space);
+  const version = moving.every(({ override }) => override)
+    ? "the version of an override"
+    : "the requested version";
   if (moving.every(({ talos }) => talos === to))
     return "the requested schematic; the version stays";
   if (violationOf(before) > 0) return unsupportedCause(to, before);
   if (isDowngrade) {
-    return to === space.requestedTalos
-      ? "the requested version, older than the running one"
-      : `one minor at a time down to ${space.request.talos ?? to.version}`;
+    return to === destination
+      ? `${version}, older than the running one`
+      : `one minor at a time down to ${destination.version}`;
   }
   const avoided = avoidedEdge(move, space);
   if (avoided !== undefined)
     return `the newest patch of ${to.entry.minor} first: ${avoided.problem}`;
   const blocked = blockedKubernetes(before, space);
   if (blocked !== undefined) return blocked;
-  if (to === space.requestedTalos) return "the requested version";
-  return `on the way to Talos ${space.request.talos ?? to.version}`;
+  return to === destination ? version : `on the way to Talos ${destination.version}`;
 }
 
 /** The edge that a move within a minor avoids. */
-function avoidedEdge({ to, moving }: TalosMove, space: SearchSpace): BadRelease | undefined {
-  const requested = space.requestedTalos;
-  if (requested === undefined || moving.some(({ talos }) => talos.minor !== to.minor))
-    return undefined;
+function avoidedEdge(move: TalosMove, space: SearchSpace): BadRelease | undefined {
+  const { to, moving } = move;
+  const requested = destinationOf(move, space);
+  if (moving.some(({ talos }) => talos.minor !== to.minor)) return undefined;
   return space.edges.find(
     (edge) =>
       edge.effect === "avoid" &&

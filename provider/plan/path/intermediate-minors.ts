@@ -14,14 +14,19 @@ export function intermediateMinors(
 ): readonly TalosMinor[] {
   const { talos } = request;
   if (talos === undefined) return [];
-  const running = [
-    ...new Set(request.nodes.flatMap((node) => (node.isRequested ? node.talos : []))),
-  ];
-  if (running.every((version) => minorOf(version) === minorOf(talos))) return [];
-  const hops = findPath(request, matrix).hops.filter(({ kind }) => kind === "talos");
-  const passed = new Set(hops.flatMap(({ to }) => (to === talos ? [] : minorOf(to))));
+  const moves = request.nodes
+    .map((node) => ({ ...node, target: node.override?.version ?? talos }))
+    .filter((node) => node.isRequested && minorOf(node.talos) !== minorOf(node.target));
+  if (moves.length === 0) return [];
+  const passed = new Set(
+    findPath(request, matrix).hops.flatMap(({ to, moving = [] }) =>
+      moving.some(({ target }) => target !== to) ? minorOf(to) : [],
+    ),
+  );
   const isBetween = ({ latest }: TalosMinor): boolean =>
-    minorDistance(latest, talos) > 0 && running.some((from) => minorDistance(from, latest) > 0);
+    moves.some(
+      (node) => minorDistance(node.talos, latest) > 0 && minorDistance(latest, node.target) > 0,
+    );
   return matrix.talos.filter(
     (entry) =>
       passed.has(entry.minor) || (intermediateVersion(entry) === undefined && isBetween(entry)),

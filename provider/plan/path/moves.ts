@@ -10,6 +10,7 @@ import {
   type KubernetesPoint,
   acceptsConfiguration,
   type TalosPoint,
+  targetOf,
   violationOf,
   withKubernetes,
   withTalos,
@@ -24,7 +25,7 @@ export function kubernetesMoves(
   state: ClusterState,
   space: SearchSpace,
 ): readonly KubernetesMove[] {
-  const to = targetOf(state, space);
+  const to = nextKubernetes(state, space);
   if (to === undefined) return [];
   const isLegal =
     state.talos.every((talos) => accepts(talos, to)) && state.groups.every(acceptsConfiguration);
@@ -41,7 +42,7 @@ export function kubernetesMoves(
   ];
 }
 
-function targetOf(state: ClusterState, space: SearchSpace): KubernetesPoint | undefined {
+function nextKubernetes(state: ClusterState, space: SearchSpace): KubernetesPoint | undefined {
   const requested = space.requestedKubernetes;
   const lowest = state.kubernetes[0];
   const highest = state.kubernetes.at(-1);
@@ -122,16 +123,15 @@ export function compareCosts(left: Cost, right: Cost): number {
 /**
  * The possible Talos moves. Requested nodes below a stop can move to it if its installer supports their version and no
  * running pair moves further from the support matrix. Skipping a minor requires `skip-talos-minor`. A downgrade
- * requires `downgrade`, goes one minor at a time and never crosses an etcd minor.
+ * requires `downgrade`, goes one minor at a time, and on a control-plane node never crosses an etcd minor.
  */
 export function talosMoves(state: ClusterState, space: SearchSpace): readonly TalosMove[] {
-  const requested = space.requestedTalos;
-  if (requested === undefined) return [];
+  if (space.requestedTalos === undefined) return [];
   const violation = violationOf(state);
   const legal: TalosMove[] = [];
   for (const to of space.talosStops) {
     const context = { to, state, space };
-    for (const moving of [upTo(to, requested, state), downTo(context, requested, violation)]) {
+    for (const moving of [upTo(context), downTo(context, violation)]) {
       if (moving === undefined || !isLegal(moving, context, violation)) continue;
       const move = buildMove(moving, context);
       if (move.edges.every(({ effect }) => effect !== "forbid")) legal.push(move);
@@ -151,34 +151,45 @@ interface Moving {
   readonly isDowngrade: boolean;
 }
 
-function upTo(to: TalosPoint, requested: TalosPoint, { groups }: ClusterState): Moving | undefined {
-  if (to.rank > requested.rank) return undefined;
-  const waiting = groups.filter(
-    ({ isRequested, talos, waitsForImage }) =>
-      isRequested &&
-      (talos.rank < to.rank || (talos === requested && to === requested && waitsForImage)),
+/** The groups whose route has this stop, each with the version that it should reach. */
+function groupsVia({ to, state, space }: MoveContext): readonly (readonly [Group, TalosPoint])[] {
+  const found: (readonly [Group, TalosPoint])[] = [];
+  for (const group of state.groups) {
+    const target = targetOf(group, space);
+    if (target && space.talosRoutes.get(target)?.has(to)) found.push([group, target]);
+  }
+  return found;
+}
+
+/**
+ * A node takes part in its last hop, and in a hop to a later minor. One that already runs the minor waits and saves a
+ * reboot, unless the hop exists only for such nodes: to avoid a bad edge.
+ */
+function upTo(context: MoveContext): Moving | undefined {
+  const { to } = context;
+  const waiting = groupsVia(context).filter(
+    ([{ talos, waitsForImage }, target]) =>
+      to.rank <= target.rank &&
+      (talos.rank < to.rank || (talos === target && to === target && waitsForImage)),
   );
-  const lowestMinor = Math.min(...waiting.map(({ talos }) => talos.minor));
-  const hop = { minor: to.minor, lowestMinor, isLast: to === requested };
-  const moving = waiting.filter(({ talos }) => includesMinor(talos.minor, hop));
-  return moving.length === 0 ? undefined : { groups: moving, isDowngrade: false };
+  const needing = waiting.filter(([{ talos }, target]) => to === target || talos.minor < to.minor);
+  const groups = (needing.length > 0 ? needing : waiting).map(([group]) => group);
+  return groups.length === 0 ? undefined : { groups, isDowngrade: false };
 }
 
 /** A downgrade to the request. An unsupported cluster may go lower if that moves it closer to the support matrix. */
-function downTo(
-  { to, state, space }: MoveContext,
-  requested: TalosPoint,
-  violation: number,
-): Moving | undefined {
+function downTo(context: MoveContext, violation: number): Moving | undefined {
+  const { to, state, space } = context;
   if (!space.request.allow.includes("downgrade")) return undefined;
-  const moving = state.groups.filter(
-    ({ isRequested, talos }) => isRequested && talos.rank > to.rank,
-  );
-  if (moving.length === 0) return undefined;
-  const isNearer = () => violationOf(withTalos(state, new Set(moving), to)) < violation;
-  return to.rank >= requested.rank || isNearer()
-    ? { groups: moving, isDowngrade: true }
-    : undefined;
+  const above = groupsVia(context).filter(([{ talos }]) => talos.rank > to.rank);
+  const all = above.map(([group]) => group);
+  const requested = above.flatMap(([group, target]) => (to.rank >= target.rank ? group : []));
+  const isNearer =
+    violation > 0 &&
+    requested.length < all.length &&
+    violationOf(withTalos(state, new Set(all), to)) < violation;
+  const groups = isNearer ? all : requested;
+  return groups.length === 0 ? undefined : { groups, isDowngrade: true };
 }
 
 function isLegal(
@@ -193,8 +204,28 @@ function isLegal(
         Math.abs(to.minor - group.talos.minor) <= maxDistance &&
         installsOver(to.entry, group.talos.version) &&
         bootsOn(to, group) &&
-        !(isDowngrade && to.entry.etcd !== group.talos.entry.etcd),
-    ) && violationOf({ talos: [...state.talos, to], kubernetes: state.kubernetes }) <= violation
+        !(isDowngrade && isControlPlane(group) && to.entry.etcd !== group.talos.entry.etcd),
+    ) &&
+    keepsEtcdCompatible(groups, { to, state }) &&
+    violationOf({ talos: [...state.talos, to], kubernetes: state.kubernetes }) <= violation
+  );
+}
+
+/**
+ * etcd is upgraded one minor at a time, on all members (etcd v3.6 documentation, "Upgrade etcd from v3.5 to v3.6").
+ * A member that stays behind must not end up two minors below another.
+ */
+function keepsEtcdCompatible(
+  moving: readonly Group[],
+  { to, state }: Omit<MoveContext, "space">,
+): boolean {
+  const minorOf = ({ entry }: TalosPoint): number => Number(entry.etcd.split(".")[1]);
+  return (
+    !moving.some((group) => isControlPlane(group) && minorOf(group.talos) < minorOf(to)) ||
+    state.groups.every(
+      (group) =>
+        !isControlPlane(group) || moving.includes(group) || minorOf(to) - minorOf(group.talos) <= 1,
+    )
   );
 }
 
@@ -266,21 +297,4 @@ function hasOneMember({ groups }: ClusterState): boolean {
 
 function isControlPlane({ role }: Group): boolean {
   return role === "controlplane";
-}
-
-/** The properties of an upgrade hop that decide which nodes take part. Minors are numbers: 13 for 1.13. */
-export interface HopUp {
-  readonly minor: number;
-  /** The lowest minor among the requested nodes below the hop's version. */
-  readonly lowestMinor: number;
-  /** It ends on the requested version. */
-  readonly isLast: boolean;
-}
-
-/**
- * Whether a node below the hop's version takes part. All do on the last hop and on a hop within one minor. Otherwise
- * only nodes on an older minor do; the others wait and save a reboot.
- */
-export function includesMinor(minor: number, hop: HopUp): boolean {
-  return hop.isLast || hop.lowestMinor === hop.minor || minor < hop.minor;
 }

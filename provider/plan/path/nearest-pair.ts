@@ -24,7 +24,7 @@ export function adviceFor(request: PathRequest, matrix: SupportMatrix, otherwise
   const nearest = nearestPair(request, matrix);
   if (nearest === undefined) return { text: otherwise, nearest };
   const isRunning =
-    request.nodes.every((node) => !node.isRequested || node.talos === nearest.talos) &&
+    request.nodes.every((node) => !followsRequest(node) || node.talos === nearest.talos) &&
     request.nodes.every((node) =>
       node.kubernetes.every((version) => version === nearest.kubernetes),
     );
@@ -34,6 +34,11 @@ export function adviceFor(request: PathRequest, matrix: SupportMatrix, otherwise
     text: `Set ${formatPair(nearest, request)}, ${qualifier}${commands === "" ? "" : ` (${commands})`}`,
     nearest,
   };
+}
+
+/** Whether `talosVersion` applies to the node. Advice never changes an override. */
+function followsRequest({ isRequested, override }: PathNode): boolean {
+  return isRequested && override === undefined;
 }
 
 /** The commands that turn the request into the pair. */
@@ -70,6 +75,7 @@ export function nearestPair(request: PathRequest, matrix: SupportMatrix): Versio
   const isKnown = request.nodes.every(
     (node) =>
       talosMinorOf(matrix, node.talos) !== undefined &&
+      talosMinorOf(matrix, node.override?.version ?? node.talos) !== undefined &&
       node.kubernetes.every((version) => kubernetesMinorOf(matrix, version) !== undefined),
   );
   if (!isKnown) return undefined;
@@ -88,7 +94,7 @@ function isPlausible(pair: VersionPair, { nodes, allow }: PathRequest, matrix: S
     acceptsKubernetes(entry, pair.kubernetes) &&
     nodes.every(
       (node) =>
-        (mayDowngrade || !node.isRequested || !isOlder(pair.talos, node.talos)) &&
+        (mayDowngrade || !followsRequest(node) || !isOlder(pair.talos, node.talos)) &&
         node.kubernetes.every(
           (version) =>
             !isOlder(pair.kubernetes, version) ||
@@ -114,7 +120,7 @@ function candidates(request: PathRequest, matrix: SupportMatrix): readonly Versi
     request.talos,
     matrix.talos,
     request.nodes
-      .filter(({ isRequested }) => isRequested || request.talos === undefined)
+      .filter((node) => followsRequest(node) || request.talos === undefined)
       .map((node) => node.talos),
   );
   const kubernetes = versionsToTry(

@@ -17,6 +17,7 @@ import { search, type Stage } from "./search";
 import { nodesAbove, rangeOf, type RequestContext } from "./request-refusals";
 import { counted } from "../../model/text";
 import { isInRange } from "../../model/version";
+import { blockingOverrides } from "./override-refusals";
 
 /** Explains why a valid request has no path, and includes the path that allowing a hazard would enable. */
 export function noPathRefusals(context: RequestContext): Extract<Path, { kind: "refused" }> {
@@ -24,7 +25,12 @@ export function noPathRefusals(context: RequestContext): Extract<Path, { kind: "
   const opened = bad === undefined ? withHazards(context) : undefined;
   if (opened !== undefined) return opened;
   const refusal =
-    bad ?? excludedNodes(context) ?? stranded(context, []) ?? downgrade(context) ?? noPath(context);
+    bad ??
+    blockingOverrides(context) ??
+    excludedNodes(context) ??
+    stranded(context, []) ??
+    downgrade(context) ??
+    noPath(context);
   return { kind: "refused", refusals: [refusal], hops: [] };
 }
 
@@ -146,7 +152,8 @@ function downgrade(context: RequestContext): Refusal | undefined {
   const { request, matrix } = context;
   const { count, newest } = nodesAbove(context);
   if (newest === undefined || request.talos === undefined) return undefined;
-  const advice = "Talos goes down one minor at a time, and never across an etcd minor";
+  const advice =
+    "Talos goes down one minor at a time, and on the control plane never across an etcd minor";
   return refuseWith(
     {
       code: "TALOS_DOWNGRADE",

@@ -35,12 +35,12 @@ export function requestRefusals(context: RequestContext): readonly Refusal[] {
   ];
 }
 
-/** How many requested nodes run a newer Talos than requested, and the newest of them. */
+/** How many nodes without an override run a newer Talos than requested, and the newest of them. */
 export function nodesAbove({ space, start }: RequestContext) {
   const requested = space.requestedTalos;
   const above = start.groups.filter(
-    ({ isRequested, talos }) =>
-      requested !== undefined && isRequested && talos.rank > requested.rank,
+    ({ isRequested, override, talos }) =>
+      requested !== undefined && isRequested && !override && talos.rank > requested.rank,
   );
   const count = above.reduce((sum, group) => sum + group.count, 0);
   const newest = above.map(({ talos }) => talos).toSorted((left, right) => right.rank - left.rank);
@@ -59,7 +59,7 @@ function talosDowngrade(context: RequestContext): Refusal[] {
   const canBeAllowed = search(stateOf(request.nodes, space), space) !== undefined;
   const advice = canBeAllowed
     ? `To downgrade anyway, set: ${allowLine(request.allow, ["downgrade"])}`
-    : "allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it supports the running Kubernetes";
+    : "allow cannot permit this downgrade: Talos goes down one minor at a time, on the control plane never across an etcd minor, and only if it supports the running Kubernetes";
   return [
     refuseWith(
       {
@@ -142,7 +142,7 @@ function refuseKubernetes(
           'upgradeType "k8s" does not change Talos',
           text + upgradeBothAdvice(other, request, matrix),
         ]
-      : ["Nodes that are locked or not listed in nodes keep their Talos version", text];
+      : ["Nodes that are locked or not selected keep their Talos version", text];
   const values = { talos: talos.version, to: to.version, ...rangeOf(talos.entry), stays, advice };
   return refuseWith({ code: "KUBERNETES_UNSUPPORTED", values }, nearest);
 }

@@ -39,7 +39,9 @@ export interface SearchSpace {
   /** Undefined if the request does not change it. */
   readonly requestedTalos: TalosPoint | undefined;
   readonly requestedKubernetes: KubernetesPoint | undefined;
-  /** Possible hop targets: the requested version in its own minor, and the newest patch in all others. */
+  /** By the version that nodes should reach, their possible hop targets: itself, and the newest patch of other minors. */
+  readonly talosRoutes: ReadonlyMap<TalosPoint, ReadonlySet<TalosPoint>>;
+  /** The hop targets of all routes, ascending. */
   readonly talosStops: readonly TalosPoint[];
   readonly kubernetesStops: ReadonlyMap<number, KubernetesPoint>;
   readonly edges: readonly BadRelease[];
@@ -57,10 +59,11 @@ export function buildSearchSpace(
   matrix: SupportMatrix,
   edges: readonly BadRelease[] = matrix.badReleases,
 ): SearchSpace {
+  const targets = [request.talos, ...versionOverrides(request).map(({ version }) => version)];
   const talos = pointsOf(
     [
       ...request.nodes.map((node) => node.talos),
-      request.talos,
+      ...targets,
       ...matrix.talos.map(intermediateVersion),
     ],
     (version) => talosMinorOf(matrix, version),
@@ -76,13 +79,19 @@ export function buildSearchSpace(
   const requestedTalos = request.talos === undefined ? undefined : talos.get(request.talos);
   const requestedKubernetes =
     request.kubernetes === undefined ? undefined : kubernetes.get(request.kubernetes);
+  const talosRoutes = new Map(
+    targets
+      .flatMap((version) => talos.get(version ?? "") ?? [])
+      .map((target) => [target, new Set(stopsOf(matrix.talos, talos, target).values())]),
+  );
   return {
     request,
     talos,
     kubernetes,
     requestedTalos,
     requestedKubernetes,
-    talosStops: [...stopsOf(matrix.talos, talos, requestedTalos).values()],
+    talosRoutes,
+    talosStops: ascending([...talosRoutes.values()].flatMap((stops) => [...stops])),
     kubernetesStops: stopsOf(matrix.kubernetes, kubernetes, requestedKubernetes),
     edges,
     takesEdge: memoizeEdges(),
@@ -136,12 +145,29 @@ export interface PathNode {
   readonly talos: Version;
   /** Kubelet, static pods and kube-proxy pod of this node. */
   readonly kubernetes: readonly Version[];
-  /** Whether the request upgrades its Talos. False for nodes that the `nodes` argument excludes. */
+  /** Whether the request upgrades its Talos. False for nodes that are locked or not selected. */
   readonly isRequested: boolean;
+  /** The version that it should reach instead of the request's. Only requested nodes have one. */
+  readonly override?: VersionOverride | undefined;
   /** It needs an image even at the requested version: for another schematic, or for lost extensions. */
   readonly waitsForImage: boolean;
   /** Traits that known bad edges depend on, sorted. */
   readonly traits: readonly NodeTrait[];
+}
+
+interface VersionOverride {
+  readonly version: Version;
+  /** In `overrides`, for messages. */
+  readonly index: number;
+}
+
+/** One override for each version that any of them requests, in the order of `overrides`. */
+export function versionOverrides({
+  nodes,
+}: Pick<PathRequest, "nodes">): readonly VersionOverride[] {
+  const all = nodes.flatMap(({ override }) => override ?? []).toSorted((a, b) => b.index - a.index);
+  const first = new Map(all.map((override) => [override.version, override]));
+  return [...first.values()].toSorted((a, b) => a.index - b.index);
 }
 
 /** The start, the target and the allowed hazards of a path. */
@@ -155,7 +181,10 @@ export interface PathRequest {
 }
 
 /** A hop without the nodes' images and names. */
-export type PathHop = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards">;
+export interface PathHop extends Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> {
+  /** The nodes of a Talos hop, by the version that they run and the one that they should reach. */
+  readonly moving?: readonly { readonly from: Version; readonly target: Version }[];
+}
 
 export type Path =
   | { readonly kind: "path"; readonly hops: readonly PathHop[] }
@@ -173,9 +202,18 @@ export interface Group {
   /** The distinct versions of its components, ascending. */
   readonly kubernetes: readonly KubernetesPoint[];
   readonly isRequested: boolean;
+  readonly override?: TalosPoint | undefined;
   readonly waitsForImage: boolean;
   readonly traits: readonly NodeTrait[];
   readonly count: number;
+}
+
+/** The Talos version that a group should reach; undefined if it keeps its own. */
+export function targetOf(
+  { isRequested, override }: Group,
+  { requestedTalos }: Pick<SearchSpace, "requestedTalos">,
+): TalosPoint | undefined {
+  return isRequested ? (override ?? requestedTalos) : undefined;
 }
 
 /** What all nodes run: a multiset. */
@@ -195,13 +233,14 @@ export function stateOf(nodes: readonly PathNode[], space: SearchSpace): Cluster
       const talos = space.talos.get(node.talos);
       if (talos === undefined) return [];
       const kubernetes = node.kubernetes.map((version) => space.kubernetes.get(version));
-      const { role, isRequested, waitsForImage, traits } = node;
+      const { role, isRequested, override, waitsForImage, traits } = node;
       return [
         {
           role,
           talos,
           kubernetes: ascending(kubernetes.filter((point) => point !== undefined)),
           isRequested,
+          ...(override && { override: space.talos.get(override.version) }),
           waitsForImage,
           traits,
           count: 1,
@@ -250,7 +289,7 @@ function buildState(groups: readonly Group[]): ClusterState {
 }
 
 function keyOf(group: Group): string {
-  const flags = [group.isRequested, group.waitsForImage].map(Number);
+  const flags = [Number(group.isRequested), Number(group.waitsForImage), group.override?.rank];
   const kubernetes = group.kubernetes.map(({ rank }) => rank).join("+");
   return `${group.role}@${String(group.talos.rank)}@${kubernetes}@${flags.join("")}@${group.traits.join("+")}`;
 }

@@ -1,4 +1,4 @@
-import { type ClusterState, type SearchSpace, violationOf } from "./search-space";
+import { type ClusterState, type SearchSpace, targetOf, violationOf } from "./search-space";
 import {
   addCosts,
   compareCosts,
@@ -73,25 +73,27 @@ function costOf(move: Move, remaining: Remaining): Cost | undefined {
   return rest === undefined ? undefined : addCosts(move.cost, rest);
 }
 
-/** Kubernetes first, then what is least hazardous, then the smallest step. */
+/** A rollback by override first, then Kubernetes, then what is least hazardous, then the smallest step. */
 function compareMoves(left: Move, right: Move): number {
+  if (isRollback(left) !== isRollback(right)) return isRollback(left) ? -1 : 1;
   if (left.kind !== right.kind) return left.kind === "kubernetes" ? -1 : 1;
   return left.hazards.length - right.hazards.length || left.to.rank - right.to.rank;
 }
 
+/** Its nodes are likely to be unhealthy on their version, which would stop any other hop. */
+function isRollback(move: Move): boolean {
+  return move.kind === "talos" && move.isDowngrade && move.moving.some(({ override }) => override);
+}
+
 /** Whether the state matches the request and is within the support matrix. */
-function isReached(
-  state: ClusterState,
-  { requestedTalos, requestedKubernetes }: SearchSpace,
-): boolean {
+function isReached(state: ClusterState, space: SearchSpace): boolean {
+  const { requestedKubernetes } = space;
   const hasKubernetes =
     requestedKubernetes === undefined ||
     state.kubernetes.every((point) => point === requestedKubernetes);
-  const hasTalos =
-    requestedTalos === undefined ||
-    state.groups.every(
-      ({ isRequested, talos, waitsForImage }) =>
-        !isRequested || (talos === requestedTalos && !waitsForImage),
-    );
+  const hasTalos = state.groups.every((group) => {
+    const target = targetOf(group, space);
+    return target === undefined || (group.talos === target && !group.waitsForImage);
+  });
   return hasKubernetes && hasTalos && violationOf(state) === 0;
 }

@@ -11,6 +11,7 @@ import { talosVersionsOf } from "../../model/snapshot";
 import { isAtLeastMinor, type Version } from "../../model/version";
 import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "../facts";
 import { groupBy, listed } from "../../model/text";
+import { desiredSystem, desiredVersions } from "../../model/desired-system";
 
 /**
  * Image settings in the machine configuration that `upgrade-k8s` would overwrite. It writes one repository for all
@@ -20,9 +21,10 @@ export function overriddenImages({ plan, snapshot, request }: Facts): readonly F
   if (kubernetesMoves(plan).length === 0) return [];
   const { nodes } = snapshot;
   // talosctl keeps -fat and -slim from 1.9.6 on (pkg/cluster/kubernetes/kubelet.go). Any patch of a minor may be used.
-  const isKubeletSuffixKept = [...talosVersionsOf(snapshot), request.talosVersion].some(
-    (version) => version !== undefined && isAtLeastMinor(version, 10),
-  );
+  const isKubeletSuffixKept = [
+    ...talosVersionsOf(snapshot),
+    ...desiredVersions(nodes, request),
+  ].some((version) => isAtLeastMinor(version, 10));
   const sources = groupBy(imageSources(nodes), ({ component }) => component);
   return [
     ...droppedTags(nodes, isKubeletSuffixKept),
@@ -150,21 +152,26 @@ function mebibytes(bytes: number): number {
  * `installerImage` can cause this.
  */
 export function otherPlatform({ snapshot, plan, request }: Facts): readonly Finding[] {
-  if (request.installerImage === undefined) return [];
   const moves = nodeMoves(plan).filter(({ to }) => isAtLeastMinor(to, 10));
-  return snapshot.nodes.flatMap(({ name, platform, bootedWithUki, install }) => {
-    // GRUB keeps the running platform, unless it takes the image's arguments (cmd/installer/cmd/installer/install.go).
-    const takesImageArguments = (to: Version): boolean =>
-      bootedWithUki ||
-      install.grubUseUkiCmdline ||
-      (install.impliesUkiCmdline === true && isAtLeastMinor(to, 14));
-    const image = moves.find(({ node, to }) => node === name && takesImageArguments(to))?.image;
-    const reference = parseImageReference(image ?? "");
-    const built = reference && installerNameIn(reference);
-    if (built === undefined) return [];
-    const imagePlatform = built.platform ?? "metal";
-    return imagePlatform === platform ? [] : [platformFinding(name, { platform, imagePlatform })];
-  });
+  return withInstallerImage(snapshot.nodes, request).flatMap(
+    ({ name, platform, bootedWithUki, install }) => {
+      // GRUB keeps the running platform, unless it takes the image's arguments (cmd/installer/cmd/installer/install.go).
+      const takesImageArguments = (to: Version): boolean =>
+        bootedWithUki ||
+        install.grubUseUkiCmdline ||
+        (install.impliesUkiCmdline === true && isAtLeastMinor(to, 14));
+      const image = moves.find(({ node, to }) => node === name && takesImageArguments(to))?.image;
+      const reference = parseImageReference(image ?? "");
+      const built = reference && installerNameIn(reference);
+      if (built === undefined) return [];
+      const imagePlatform = built.platform ?? "metal";
+      return imagePlatform === platform ? [] : [platformFinding(name, { platform, imagePlatform })];
+    },
+  );
+}
+
+function withInstallerImage(nodes: readonly Node[], request: Facts["request"]): readonly Node[] {
+  return nodes.filter((node) => desiredSystem(node, request).installerImage !== undefined);
 }
 
 function platformFinding(
@@ -186,22 +193,23 @@ function platformFinding(
  * `installerImage` can cause this. If the firmware enforces Secure Boot, the plan is refused instead.
  */
 export function unsignedImage({ snapshot, plan, request }: Facts): readonly Finding[] {
-  if (request.installerImage === undefined) return [];
-  return snapshot.nodes.flatMap(({ name, secureBoot, bootedSigned }) => {
-    const image = nodeMoves(plan).find(({ node }) => node === name)?.image;
-    const reference = parseImageReference(image ?? "");
-    const isUnsigned = reference && installerNameIn(reference)?.secureBoot === false;
-    if (secureBoot || !bootedSigned || isUnsigned !== true) return [];
-    return [
-      {
-        code: "unsigned-image",
-        severity: "warning",
-        node: name,
-        message:
-          "This node booted an image signed for Secure Boot, but installerImage is not signed. Disks sealed to the TPM would stay locked.",
-        remedy:
-          "Set installerImage to a <platform>-installer-secureboot image, or omit it so that each node keeps its own.",
-      },
-    ];
-  });
+  return withInstallerImage(snapshot.nodes, request).flatMap(
+    ({ name, secureBoot, bootedSigned }) => {
+      const image = nodeMoves(plan).find(({ node }) => node === name)?.image;
+      const reference = parseImageReference(image ?? "");
+      const isUnsigned = reference && installerNameIn(reference)?.secureBoot === false;
+      if (secureBoot || !bootedSigned || isUnsigned !== true) return [];
+      return [
+        {
+          code: "unsigned-image",
+          severity: "warning",
+          node: name,
+          message:
+            "This node booted an image signed for Secure Boot, but installerImage is not signed. Disks sealed to the TPM would stay locked.",
+          remedy:
+            "Set installerImage to a <platform>-installer-secureboot image, or omit it so that each node keeps its own.",
+        },
+      ];
+    },
+  );
 }

@@ -1,4 +1,4 @@
-import { configSetCommand } from "../../errors/config-command";
+import { configSetCommand, inOverride } from "../../errors/config-command";
 import type { Finding } from "../../model/plan";
 import { closedUntil } from "../../model/maintenance-window";
 import type { Node } from "../../model/node";
@@ -6,6 +6,7 @@ import { isOlder } from "../../model/version";
 import { bootRemedy, describeStage, isExtensionService } from "../../ports/pending-services";
 import type { Facts, LeaseFacts, FailedRead } from "../facts";
 import { groupBy, listed } from "../../model/text";
+import { desiredSystem, selects } from "../../model/desired-system";
 
 /**
  * A lease is renewed every quarter of its 40 s (Kubernetes: pkg/kubelet/apis/config/v1beta1/defaults.go,
@@ -82,23 +83,26 @@ function seconds(ms: number): string {
 
 /** Nodes that run a newer Talos than requested: they were upgraded manually, or the requested version was lowered. */
 export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
-  const { talosVersion: target, nodes: named } = request;
-  if (target === undefined) return [];
   const isDowngrade = request.allow.includes("downgrade");
-  return snapshot.nodes
-    .filter(
-      ({ name, address }) => named === undefined || named.includes(name) || named.includes(address),
-    )
-    .filter(({ talosVersion }) => isOlder(target, talosVersion))
-    .map(({ name, talosVersion }) => ({
-      code: "node-ahead",
-      severity: isDowngrade ? "note" : "warning",
-      node: name,
-      message: `It runs Talos ${talosVersion}, which is newer than the requested ${target}.`,
-      remedy: isDowngrade
-        ? "To keep its version, remove downgrade from allow."
-        : `Set talosVersion: "${talosVersion}" or newer, so that all nodes run the same version: ${configSetCommand("talosVersion", talosVersion)}.`,
-    }));
+  return snapshot.nodes.flatMap((node): Finding[] => {
+    const { name, talosVersion } = node;
+    const { talosVersion: target, from } = desiredSystem(node, request);
+    if (!target || !selects(request, node, request) || !isOlder(target, talosVersion)) return [];
+    const command = configSetCommand("talosVersion", talosVersion);
+    const remedy =
+      from.talosVersion === undefined
+        ? `Set talosVersion: "${talosVersion}" or newer, so that all nodes run the same version: ${command}.`
+        : `Change its override: ${inOverride(command, from.talosVersion)}.`;
+    return [
+      {
+        code: "node-ahead",
+        severity: isDowngrade ? "note" : "warning",
+        node: name,
+        message: `It runs Talos ${talosVersion}, which is newer than the requested ${target}.`,
+        remedy: isDowngrade ? "To keep its version, remove downgrade from allow." : remedy,
+      },
+    ];
+  });
 }
 
 /** A service without a new event for this long is stuck rather than slow. */

@@ -6,6 +6,7 @@ import type { DeprecatedCalls } from "../../ports/inspection";
 import { minorNumber } from "../../releases/matrix";
 import { drainedNodes, type Facts, kubernetesMoves, reachesKubernetesMinor } from "../facts";
 import { listed, nameOf } from "../../model/text";
+import { desiredVersions } from "../../model/desired-system";
 
 /**
  * API versions that are in use and that a Kubernetes version in the plan no longer serves. The API server has counted
@@ -73,7 +74,7 @@ export function staleObjects(facts: Facts): readonly Finding[] {
 export function prunes({ plan, request, snapshot }: Facts): boolean {
   const client = highestVersion([
     ...talosVersionsOf(snapshot),
-    ...(request.talosVersion === undefined ? [] : [request.talosVersion]),
+    ...desiredVersions(snapshot.nodes, request),
   ]);
   if (client === undefined || !isAtLeastMinor(client, 13)) return false;
   return kubernetesMoves(plan).some(({ prune }) => prune);

@@ -159,7 +159,7 @@ async function upgrade(
   );
 }
 
-/** The first node of each role to boot a new system uses `canaryRebootMode`, and all others `rebootMode`. */
+/** The first node of each role to boot a new system uses `canaryRebootMode`, and all others `rebootMode`. An override replaces both. */
 export function rebootModeFor(
   change: UpgradeNode,
   {
@@ -170,6 +170,7 @@ export function rebootModeFor(
     readonly snapshot: Pick<ClusterSnapshot, "nodes">;
   },
 ): RebootMode {
+  if (change.rebootMode !== undefined) return change.rebootMode;
   const role = change.kind === "upgrade-worker" ? "worker" : "controlplane";
   const requested = schematicIn(change.image);
   const hasCanaryBooted = snapshot.nodes.some(

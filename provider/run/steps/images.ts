@@ -6,6 +6,7 @@ import { notPulled, pullImage } from "../node/pull-image";
 import { listed } from "../../model/text";
 import { schematicIn } from "../../model/images";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { desiredSystem, isImageChosen } from "../../model/desired-system";
 
 /** Limits the load on the registry or image factory. */
 export const pullsAtOnce = 16;
@@ -35,12 +36,11 @@ function reportImages(run: RunState): Promise<void> {
 
 /** Each image must have its node's schematic, unless the user chose an image or schematic, or allowed a generic one. */
 function requireKeptSchematics(run: RunState): Promise<void> {
-  const { installerImage, schematicId, allow } = run.request;
-  const isChosen = installerImage !== undefined || schematicId !== undefined;
-  if (isChosen || allow.includes("generic-image")) return Promise.resolve();
+  if (run.request.allow.includes("generic-image")) return Promise.resolve();
   for (const { node, image, owedSchematic } of pendingImages(run)) {
-    const runs = run.snapshot.nodes.find(({ name }) => name === node)?.schematic?.id;
-    const schematic = owedSchematic ?? runs;
+    const observed = run.snapshot.nodes.find(({ name }) => name === node);
+    if (observed === undefined || isImageChosen(desiredSystem(observed, run.request))) continue;
+    const schematic = owedSchematic ?? observed.schematic?.id;
     if (schematic === undefined || schematic === schematicIn(image)) continue;
     throw new UpgradeError("SCHEMATIC_NOT_KEPT", { values: { node, image, schematic } });
   }

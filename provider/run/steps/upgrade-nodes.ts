@@ -8,6 +8,7 @@ import { soak } from "../workers/worker-turns";
 import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
 import { requireRecovery } from "../node/workload-baseline";
+import { isOlder } from "../../model/version";
 
 /** One node at a time. The loop plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {
@@ -97,9 +98,15 @@ export const awaitRecovery: Step = {
   proof: () => Promise.resolve(),
 };
 
-/** Excludes nodes that fell back: they are upgraded again, which may restore what they are missing. */
-function unverifiedNodes({ snapshot }: RunState): readonly string[] {
+/** Excludes nodes that fell back or are rolled back: their next image may restore what they are missing. */
+function unverifiedNodes({ snapshot, planned }: RunState): readonly string[] {
+  const rolledBack = new Set(
+    planned.plan.changes.flatMap((change) =>
+      "image" in change && !isOlder(change.from, change.to) ? change.node : [],
+    ),
+  );
   return snapshot.nodes
     .filter(({ attempt, fallback }) => attempt !== undefined && fallback === undefined)
+    .filter(({ name }) => !rolledBack.has(name))
     .map(({ name }) => name);
 }

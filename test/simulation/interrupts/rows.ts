@@ -1,6 +1,11 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
+import {
+  createCluster,
+  type CreateClusterOptions,
+} from "../../../simulator/cluster/create-cluster";
 import { scenarioOf, type Scenario } from "../scenario/scenario";
+import { virtualClock } from "../../../simulator/cluster/clocks";
+import { withOverrides } from "../scenario/generate-overrides";
 
 /** A cluster and its request: one row of the tables. */
 export interface Row {
@@ -14,6 +19,8 @@ export interface Row {
   readonly upgradeType: "k8s" | "os" | "both";
   /** Minor versions to cross, on one side or on both. */
   readonly hops: "one hop" | "two hops";
+  /** The seed from which overrides are drawn. Default: the request has none. */
+  readonly overrides?: number;
 }
 
 /**
@@ -25,13 +32,13 @@ export const rows: readonly Row[] = [
   { nodes: "1+0", api: "lifecycle", upgradeType: "os", hops: "one hop" },
   { nodes: "1+0", api: "legacy", upgradeType: "both", hops: "two hops" },
   { nodes: "1+1", api: "lifecycle", upgradeType: "k8s", hops: "one hop" },
-  { nodes: "1+1", api: "legacy", upgradeType: "os", hops: "two hops" },
+  { nodes: "1+1", api: "legacy", upgradeType: "os", hops: "two hops", overrides: 3 },
   { nodes: "1+1", api: "lifecycle", upgradeType: "both", hops: "two hops" },
   { nodes: "3+2", api: "legacy", upgradeType: "k8s", hops: "two hops" },
-  { nodes: "3+2", api: "lifecycle", upgradeType: "os", hops: "one hop" },
+  { nodes: "3+2", api: "lifecycle", upgradeType: "os", hops: "one hop", overrides: 4 },
   { nodes: "3+2", api: "legacy", upgradeType: "both", hops: "one hop" },
   { nodes: "5+3", api: "lifecycle", upgradeType: "k8s", hops: "two hops" },
-  { nodes: "5+3", api: "legacy", upgradeType: "os", hops: "one hop" },
+  { nodes: "5+3", api: "legacy", upgradeType: "os", hops: "one hop", overrides: 2 },
   { nodes: "5+3", api: "lifecycle", upgradeType: "both", hops: "one hop" },
 ];
 
@@ -82,7 +89,7 @@ const shortDurations: CreateClusterOptions["durations"] = {
 };
 
 /** The row as a scenario in which nothing else happens. */
-export function scenarioOfRow({ nodes, api, upgradeType, hops }: Row): Scenario {
+export function scenarioOfRow({ nodes, api, upgradeType, hops, overrides }: Row): Scenario {
   const [controlPlanes = 0, workers = 0] = nodes.split("+").map(Number);
   const { talos, kubernetes } = versions[api][hops];
   const workload = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
@@ -94,16 +101,18 @@ export function scenarioOfRow({ nodes, api, upgradeType, hops }: Row): Scenario 
     // Talos 1.11 introduced etcd 3.6 (constants.go, DefaultEtcdVersion).
     allow: ["control-plane-downtime", "etcd-minor-crossing"],
   };
-  return scenarioOf({
-    seed: 7,
-    sim: {
-      controlPlanes,
-      workers,
-      talosVersion: talos[0],
-      kubernetesVersion: kubernetes[0],
-      workloads: workers > 1 ? [workload] : [],
-      durations: shortDurations,
-    },
-    request,
+  const sim = {
+    controlPlanes,
+    workers,
+    talosVersion: talos[0],
+    kubernetesVersion: kubernetes[0],
+    workloads: workers > 1 ? [workload] : [],
+    durations: shortDurations,
+  };
+  if (overrides === undefined) return scenarioOf({ seed: 7, sim, request });
+  const drawn = withOverrides(request, createCluster(sim, virtualClock()), {
+    seed: overrides,
+    percent: 100,
   });
+  return scenarioOf({ seed: 7, sim, request: drawn });
 }

@@ -212,6 +212,8 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   TALOSCONFIG_UNUSABLE: "a talosconfig that cannot be read",
   KUBECONFIG_UNREADABLE: "a kubeconfig that cannot be read",
   INSTALLER_IMAGE_WRONG: "a malformed installerImage",
+  OVERRIDES_CONFLICT: "two overrides for one node",
+  OVERRIDE_UNREACHABLE: "an override that leaves no path",
   SCHEMATIC_NOT_KEPT: "an installerImage without the schematic",
   INSTALLER_UNKNOWN: "Secure Boot without a schematic",
   INSTALLER_CUSTOM_BUILD: "a custom build whose installer is not named",

@@ -14,6 +14,7 @@ import { platformOf } from "../../../simulator/cluster/node/hardware";
 import type { InstalledSystem, SimulatedCluster } from "../../../simulator/cluster/types";
 import { invariants } from "../../../simulator/invariants";
 import type { Invariant, InvariantOptions } from "../../../simulator/invariants/invariant";
+import { addedExtension, overrideFor } from "../scenario/generate-overrides";
 
 /** The requested versions. Undefined: that component is not upgraded. */
 interface Goal {
@@ -31,7 +32,8 @@ export function assertReached(
   for (const { name, running, kubelet, staticPods } of sim.nodes.values()) {
     if (!nodes.includes(name)) continue;
     if (talos !== undefined) {
-      assert.equal(`${name} ${running.talosVersion}`, `${name} ${talos}`);
+      const { talosVersion = talos } = overrideFor(request, name);
+      assert.equal(`${name} ${running.talosVersion}`, `${name} ${talosVersion}`);
       assertKeepsSystem(sim, request, { name, running });
     }
     const images = [kubelet.image, ...[...staticPods.values()].map(({ image }) => image)];
@@ -60,7 +62,14 @@ function assertKeepsSystem(
   }
   const created = options.schematic?.id;
   if (mayLoseExtensions(request)) return;
-  if (created !== undefined && request["schematic"] === undefined) {
+  const { schematic } = overrideFor(request, name);
+  const hasAdded = running.extensions.some((extension) => extension.name === addedExtension);
+  assert.equal(
+    `${name} ${hasAdded}`,
+    `${name} ${schematic !== undefined}`,
+    `${name}: ${addedExtension}`,
+  );
+  if (created !== undefined && (schematic ?? request["schematic"]) === undefined) {
     assert.equal(`${name} ${running.schematicId ?? "none"}`, `${name} ${created}`);
   }
   const held = schematics.get(running.schematicId ?? "") ?? [];

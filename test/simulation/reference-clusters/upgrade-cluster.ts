@@ -12,6 +12,7 @@ import { choose } from "../scenario/choose";
 import { invariantOptions } from "../oracle/check-success";
 import { type Pick, type ReferenceCluster, referenceClusters } from "./clusters";
 import { applyRemedy } from "./remedies";
+import { withOverrides } from "../scenario/generate-overrides";
 
 /** A cluster with the request for its upgrade. */
 export interface Scenario {
@@ -45,7 +46,7 @@ export function scenarioOf(
   return { title, cluster, request: { talosVersion, kubernetesVersion, allow } };
 }
 
-/** Seeds take the clusters in turn, and draw the versions and the options of the add-ons. */
+/** Seeds take the clusters in turn, and draw the versions, overrides and the options of the add-ons. */
 export function drawScenario(seed: number): Scenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) >>> 0);
   const pick: Pick = (...choices) => choose(random, choices);
@@ -53,7 +54,9 @@ export function drawScenario(seed: number): Scenario {
     referenceClusters[seed % referenceClusters.length] ?? assert.fail();
   const { legacy, lifecycle, patch, twoMinors } = upgrades;
   const upgrade = pick<Upgrade>([4, legacy], [3, lifecycle], [3, patch], [1, twoMinors]);
-  return scenarioOf({ ...reference, options: { ...options, seed } }, upgrade, pick);
+  const scenario = scenarioOf({ ...reference, options: { ...options, seed } }, upgrade, pick);
+  const request = withOverrides(scenario.request, scenario.cluster.sim, { seed, percent: 40 });
+  return { ...scenario, request };
 }
 
 /** The run stopped after its first change. */

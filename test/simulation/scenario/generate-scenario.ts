@@ -7,6 +7,7 @@ import { drawCluster, drawDefects, drawMove, drawRequest } from "./generate-clus
 import { drawActions, drawFaults, drawSlowDrains } from "./generate-faults";
 import { withRareCases } from "./rare-cases";
 import type { Kill, Scenario } from "./scenario";
+import { withOverrides } from "./generate-overrides";
 
 /** The same seed always gives the same scenario. */
 export function generateScenario(seed: number): Scenario {
@@ -28,7 +29,7 @@ export function generateScenario(seed: number): Scenario {
     seed,
     sim: options,
     defects,
-    request,
+    request: withOverrides(request, sim, { seed, percent: 20 }),
     faults: [...drawFaults(random, sim, move.to.talos), ...slowDrains.faults],
     deeds: drawActions(random, sim, options),
     kills: [1, 2, 3].flatMap((run) =>

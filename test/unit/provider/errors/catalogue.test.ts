@@ -60,6 +60,8 @@ const rows = rowsOf(`
   TALOS_RELEASE_BAD        | to means remedy advice
   NODES_LEFT_OUT           | nodes talos to advice
   CLUSTER_STRANDED         | talos kubernetes lowest highest because advice
+  OVERRIDES_CONFLICT       | first second setting nodes
+  OVERRIDE_UNREACHABLE     | to
   NO_SUPPORTED_PATH        | from to because advice
   EXTENSIONS_WOULD_BE_LOST | node runs image holds lost line
   INSTALLER_IMAGE_WRONG    | image problem right

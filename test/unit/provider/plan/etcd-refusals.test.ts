@@ -17,8 +17,7 @@ function changesFor(snapshot: ClusterSnapshot, overrides: Partial<Request>) {
   const request = buildRequest(overrides);
   const to = request.talosVersion;
   if (to === undefined) return [];
-  const move = { to, isDowngrade: false };
-  return planNodes(requestedNodes(snapshot, request), request, move).changes;
+  return planNodes(requestedNodes(snapshot, request), request, to).changes;
 }
 
 function refusalsOf(

@@ -8,6 +8,9 @@ import { planHops } from "../../../../provider/plan/plan-hops";
 import { buildRequest } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { buildSnapshot, vanillaSchematicId, withNode } from "../../../support/snapshot-builder";
+import { findPath } from "../../../../provider/plan/path/find-path";
+import { pathRequest } from "../../../../provider/plan/requested";
+import { fixedMatrix } from "../../../support/releases";
 
 const kubernetes: PathHop = {
   kind: "kubernetes",
@@ -16,8 +19,15 @@ const kubernetes: PathHop = {
   reason: "it may",
   hazards: [],
 };
-const toLatest: PathHop = { ...kubernetes, kind: "talos", from: "1.11.0", to: "1.12.11" };
-const toRequested: PathHop = { ...kubernetes, kind: "talos", from: "1.12.11", to: "1.13.0" };
+const moving = (...versions: string[]) => versions.map((from) => ({ from, target: "1.13.0" }));
+const talos = { ...kubernetes, kind: "talos" } as const;
+const toLatest: PathHop = { ...talos, from: "1.11.0", to: "1.12.11", moving: moving("1.11.0") };
+const toRequested: PathHop = {
+  ...talos,
+  from: "1.12.11",
+  to: "1.13.0",
+  moving: moving("1.11.0", "1.12.0", "1.12.11", "1.13.0"),
+};
 
 function plan(path: readonly PathHop[], snapshot: ClusterSnapshot, request: Partial<Request> = {}) {
   return planHops(path, { snapshot, request: buildRequest(request) });
@@ -115,37 +125,39 @@ describe("planHops", () => {
     assert.deepEqual(plan([kubernetes], cluster).hops[0]?.hazards, []);
   });
 
-  // The versions of two workers, the hop's target, the request, and the nodes that take part.
+  // The versions of two workers, the request, and the workers that take part in each hop.
   const parts = rowsOf(`
-    a node below         | 1.12.0 1.13.0  | 1.13.0      | 1.13.0         | 1
-    no node above        | 1.13.4 1.13.0  | 1.13.0      | 1.13.0         |
-    down: a node above   | 1.13.4 1.12.0  | 1.13.0 down | 1.13.0         | 1
-    on the way a later patch of the lowest minor | 1.12.0 1.12.11 | 1.12.11 | 1.13.0 | 1
-    but not if a lower minor exists | 1.12.0 1.11.0 | 1.12.11 | 1.13.0      | 2
-    another schematic with the requested version | 1.13.0 1.13.4 | 1.13.0 | 1.13.0 other | 1
-    not before           | 1.13.0 1.12.0  | 1.13.0      | 1.14.0 other   | 2
-    not on the way down  | 1.13.0 1.13.4  | 1.13.0 down | 1.13.0 other   | 2
+    only a node below                            | 1.12.0 1.13.0  | 1.13.0       | 1.13.0: 1
+    on the way down only a node above            | 1.13.4 1.13.0  | 1.13.0       | 1.13.0: 1
+    no node that already runs the minor passed   | 1.12.0 1.11.0  | 1.13.0       | 1.12.11: 2; 1.13.0: 1 2
+    another schematic at the requested version   | 1.13.0 1.12.0  | 1.13.0 other | 1.13.0: 1 2
+    another schematic no earlier than that       | 1.13.0 1.11.0  | 1.13.0 other | 1.12.11: 2; 1.13.0: 1 2
+    another schematic not on the way down        | 1.13.0 1.13.4  | 1.13.0 other | 1.13.0: 1; 1.13.0: 2
   `);
-  for (const [title = "", run = "", hop = "", overrides = "", expected = ""] of parts) {
+  for (const [title = "", run = "", requested = "", expected = ""] of parts) {
     it(`includes ${title}`, () => {
       const [first = "", second = ""] = run.split(" ");
-      const [to = "", down] = hop.split(" ");
-      const [talosVersion = "", other] = overrides.split(" ");
+      const [talosVersion = "", other] = requested.split(" ");
       const snapshot = withNode(
         withNode(buildSnapshot({ controlPlaneNodes: 0 }), "demo-worker-1", { talosVersion: first }),
         "demo-worker-2",
         { talosVersion: second },
       );
-      const hazards: readonly Hazard[] = down === undefined ? [] : ["downgrade"];
       const schematicId = other === undefined ? undefined : otherSchematic;
-      const { hops } = plan([{ ...toRequested, to, hazards }], snapshot, {
+      const request = buildRequest({
         talosVersion,
+        kubernetesVersion: undefined,
         schematicId,
+        allow: ["downgrade"],
       });
-      const names = hops.flatMap(({ changes }) =>
-        changes.flatMap((change) => ("node" in change ? change.node : [])),
-      );
-      assert.equal(names.map((name) => name.replace("demo-worker-", "")).join(" "), expected);
+      const path = findPath(pathRequest(snapshot, request), fixedMatrix);
+      const hops = plan(path.hops, snapshot, request).hops.map(({ to, changes }) => {
+        const numbers = changes.flatMap((change) =>
+          "node" in change ? change.node.slice(-1) : [],
+        );
+        return `${to}: ${numbers.join(" ")}`;
+      });
+      assert.equal(hops.join("; "), expected);
     });
   }
 });

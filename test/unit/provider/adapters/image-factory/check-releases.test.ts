@@ -27,6 +27,7 @@ import { serveCluster } from "../../../simulator/image-factory/serve-cluster";
 import { smallCluster } from "../../../simulator/cluster/fixtures/small-cluster";
 import { recordingClock } from "./fake-web";
 import { builtImage, type QueryOptions, releaseQuery } from "./release-query";
+import { buildOverride } from "../../../../support/request-builder";
 
 interface Fixture {
   readonly sim: SimulatedCluster;
@@ -95,6 +96,7 @@ describe("checkReleases", () => {
     const findings = await check({
       talos: [vanilla("1.13.14"), vanilla("1.13.99")],
       kubernetes: ["1.35.99"],
+      request: { talosVersion: "1.13.99" },
     });
     assertLike(summarize(findings), [
       `blocker image-missing: Image ${missing} for demo-control-plane-1, demo-control-plane-2, demo-control-plane-3, demo-worker-1, demo-worker-2 …`,
@@ -105,6 +107,13 @@ describe("checkReleases", () => {
       findings.at(-1)?.remedy,
       'Set talosVersion: "1.13.14", the latest good 1.13 release at the factory: pulumi config set talosVersion 1.13.14.',
     );
+  });
+
+  it("points the remedy for an override's missing version at that override", async () => {
+    const overrides = [buildOverride({ nodes: ["demo-worker-1"], talosVersion: "1.13.99" })];
+    const query = { talos: [vanilla("1.13.99")], request: { overrides } };
+    const [finding] = await createFixture().check(query);
+    assert.match(finding?.remedy ?? "", /--path 'overrides\[0\]\.talosVersion' 1\.13\.\d+/);
   });
 
   it("notes a newer patch release of the target version", async () => {

@@ -55,11 +55,8 @@ describe("plannedImages", () => {
 describe("schematicFactories", () => {
   it("lists the factories that need the requested schematic", () => {
     const talos = [{ to: "1.13.0", image: builtImage(id, "1.13.0") }];
-    const schematic = { id, canonicalYaml: "", extensions: [] };
-    const query = (request: object) => releaseQuery({ talos, request });
-    assert.deepEqual(schematicFactories(query({ schematic })), ["factory.talos.dev"]);
-    assert.deepEqual(schematicFactories(query({ schematicId: id })), []);
-    const other = { ...schematic, id: "cd".repeat(32) };
-    assert.deepEqual(schematicFactories(query({ schematic: other })), []);
+    const query = releaseQuery({ talos, request: {} });
+    assert.deepEqual(schematicFactories(query, id), ["factory.talos.dev"]);
+    assert.deepEqual(schematicFactories(query, "cd".repeat(32)), []);
   });
 });

@@ -20,6 +20,7 @@ import {
 import { unknownValue } from "../../../../../provider/inputs/unknown-values";
 import type { Request } from "../../../../../provider/model/request";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { buildOverride, buildRequest } from "../../../../support/request-builder";
 
 const text = "# ours\ntalos:\n  version: v1.12.0\n  kubernetes_version: '1.34.1'\n";
 
@@ -76,27 +77,35 @@ describe("the profile file", () => {
   it("warns that its schematic is ignored if another one applies", async () => {
     const [named, other] = ["61".repeat(32), "0".repeat(64)];
     const withSchematic = `${text}  factory: { schematic_id: "${named}" }\n`;
-    const node = (name: string, id: string) => ({ name, schematic: { id, factory: undefined } });
+    const node = (name: string, id?: string) => ({
+      name,
+      address: "",
+      labels: {},
+      schematic: id === undefined ? undefined : { id, factory: undefined },
+    });
     const check = async (
-      request: Pick<Request, "schematicId" | "installerImage">,
+      request: Partial<Request>,
       ...nodes: Parameters<typeof checkProfileSchematic>[1]
     ) => {
-      const findings = await checkProfileSchematic({ profile, ...request }, nodes, systemFiles);
+      const findings = await checkProfileSchematic(
+        buildRequest({ profile, ...request }),
+        nodes,
+        systemFiles,
+      );
       return findings.map(({ message }) => message.replace(/^.*ignored/, "ignored")).join();
     };
     const kept = { schematicId: undefined, installerImage: undefined };
-    const nodes = [node("a", named), node("b", other), { name: "c", schematic: undefined }];
+    const nodes = [node("a", named), node("b", other), node("c")];
     assert.equal(await check(kept, ...nodes), "");
     writeFileSync(profile, withSchematic);
     assert.equal(await check(kept, ...nodes), "ignored: b, c keep their own.");
     assert.equal(await check(kept, node("a", named)), "");
+    const overrides = [buildOverride({ nodes: ["b", "c"], schematicId: other })];
+    assert.equal(await check({ overrides }, ...nodes), "");
     assert.equal(await check({ ...kept, schematicId: named }, ...nodes), "");
     for (const args of [{ schematicId: other }, { installerImage: "ghcr.io/siderolabs/installer" }])
       assert.match(await check({ ...kept, ...args }, ...nodes), /^ignored, because your arguments/);
-    assert.deepEqual(
-      await checkProfileSchematic({ ...kept, profile: undefined }, nodes, systemFiles),
-      [],
-    );
+    assert.deepEqual(await checkProfileSchematic(buildRequest(), nodes, systemFiles), []);
   });
 
   it("provides its schematic only with profileSchematic", async () => {

@@ -13,7 +13,7 @@ import {
 import type { LastUpgrade } from "../../../../../provider/model/state";
 import { toLiveState } from "../../../../../provider/observe/summary";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { buildRequest } from "../../../../support/request-builder";
+import { buildOverride, buildRequest } from "../../../../support/request-builder";
 import { fallbackOf } from "../../plan/fallbacks/fallbacks-builder";
 
 const inputs = { talosVersion: "1.13.0", nodes: ["demo-worker-1"], plan: ["old"], context: "demo" };
@@ -123,6 +123,26 @@ describe("stored state", () => {
     const request = { talosVersion: "1.13.0", nodes: ["demo-worker-1"] };
     assert.equal(differs(request, { nodes }), false);
     assert.equal(differs({ ...request, nodes: ["demo-worker-2"] }, { nodes }), true);
+  });
+
+  it("accounts for overrides, although it has no labels", () => {
+    const nodes = outputs.nodes.map((node) =>
+      node.name === "demo-worker-1" ? { ...node, talosVersion: "1.13.0" } : node,
+    );
+    const nodeSelector = { matchLabels: { canary: "true" } };
+    const override = (selection: object) => ({
+      overrides: [buildOverride({ ...selection, talosVersion: "1.13.0" })],
+    });
+    assert.equal(differs(override({ nodes: ["demo-worker-1"] }), { nodes }), false);
+    assert.equal(differs(override({ nodes: ["demo-worker-2"] }), { nodes }), true);
+    assert.equal(differs(override({ nodeSelector }), { nodes }), false);
+    assert.equal(differs(override({ nodeSelector })), true);
+    assert.equal(
+      differs({ ...override({ nodeSelector }), talosVersion: "1.13.0" }, { nodes }),
+      true,
+    );
+    assert.equal(differs({ nodeSelector, talosVersion: "1.13.0" }, { nodes }), false);
+    assert.equal(differs({ nodeSelector, talosVersion: "1.13.0" }), true);
   });
 
   it("treats malformed values as absent", () => {

@@ -9,7 +9,6 @@ import {
 } from "../../../../../provider/model/images";
 import {
   installerImage,
-  requestedSchematic,
   retag,
   tagProblem,
 } from "../../../../../provider/plan/images/installer-image";
@@ -250,17 +249,6 @@ describe("the vanilla schematic", () => {
     // image-factory pkg/schematic/schematic.go: the id is the hash of the canonical YAML.
     const hash = createHash("sha256").update("customization: {}\n").digest("hex");
     assert.equal(vanillaSchematic, hash);
-  });
-});
-
-describe("requestedSchematic", () => {
-  it("comes from schematicId or from the image", () => {
-    const request = (schematicId?: string, image?: string) =>
-      requestedSchematic({ schematicId, installerImage: image });
-    assert.equal(request(own), own);
-    assert.equal(request(undefined, `factory.local/metal-installer/${own}:v1.13.0`), own);
-    assert.equal(request(undefined, "registry.local/installer"), undefined);
-    assert.equal(request(), undefined);
   });
 });
 

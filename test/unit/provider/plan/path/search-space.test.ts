@@ -111,7 +111,7 @@ function read(nodes: Parameters<typeof buildRequest>[0]) {
 
 function stop(minor: number) {
   const { space } = read(buildNodes("1.12.0", "1.34.1"));
-  const found = space.talosStops.find((point) => point.minor === minor);
+  const found = [...space.talos.values()].findLast((point) => point.minor === minor);
   assert.ok(found);
   return found;
 }

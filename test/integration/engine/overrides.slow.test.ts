@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { openStage, runningOn, type Stage } from "./support/stage";
+
+describe("engine: three schematics and one pinned node", () => {
+  let stage: Stage;
+  const kernelArgument = "console=ttyS7";
+  const schematic = (extension: string, extraKernelArgs: readonly string[] = []) => {
+    const names = ["iscsi-tools", "util-linux-tools", extension];
+    const officialExtensions = names.map((name) => `siderolabs/${name}`);
+    return { customization: { extraKernelArgs, systemExtensions: { officialExtensions } } };
+  };
+  const overrides = [
+    {
+      nodeSelector: "kubernetes.io/hostname=demo-worker-1",
+      schematic: schematic("amd-ucode", [kernelArgument]),
+    },
+    { nodes: ["demo-worker-2"], schematic: schematic("qemu-guest-agent") },
+    { nodes: ["demo-worker-3"], talosVersion: "1.11.6" },
+  ];
+
+  before(async () => {
+    const sim = { workers: 3, talosVersion: "1.11.6", kubernetesVersion: "1.34.1" };
+    stage = await openStage({ sim });
+    await stage.openStack("dev");
+    stage.configure({ talosVersion: "1.13.0", overrides });
+  });
+
+  after(() => stage.close());
+
+  it("go through two hops, keep the schematics secret, and leave nothing pending", async () => {
+    const preview = await stage.succeeds("preview --diff");
+    assert.match(preview.output, /hop 2 of 2/);
+    assert.match(preview.output, /\[demo-worker-1 .*overrides\[0\]/);
+    assert.match(preview.output, /overrides\[2\] .*1\.11\.6.*demo-worker-3/);
+    const up = await stage.succeeds("up");
+    assert.deepEqual(runningOn(stage), [
+      "demo-control-plane-1 1.13.0 1.34.1",
+      "demo-worker-1 1.13.0 1.34.1",
+      "demo-worker-2 1.13.0 1.34.1",
+      "demo-worker-3 1.11.6 1.34.1",
+    ]);
+    const { nodes, log } = stage.simulator.sim;
+    const systems = [...nodes.values()].map(({ running }) => running);
+    assert.equal(new Set(systems.map(({ schematicId }) => schematicId)).size, 3);
+    assert.deepEqual(
+      systems.map(
+        ({ extensions }) => extensions.find(({ name }) => !/-tools$/.test(name))?.name ?? "",
+      ),
+      ["", "amd-ucode", "qemu-guest-agent", ""],
+    );
+    assert.ok(!log.some(({ action, node }) => action === "down" && node === "demo-worker-3"));
+    await stage.succeeds("refresh --expect-no-changes");
+    await stage.succeeds("preview --expect-no-changes");
+    const state = await stage.succeeds("stack export");
+    for (const { output } of [preview, up, state]) assert.ok(!output.includes(kernelArgument));
+  });
+});
