@@ -30,14 +30,14 @@ const columns = {
   api: ["legacy", "lifecycle"],
   upgradeType: ["k8s", "os", "both"],
   hops: ["one hop", "two hops"],
-} as const satisfies { readonly [Column in keyof Row]: readonly Row[Column][] };
+} as const satisfies { readonly [Column in Exclude<keyof Row, "overrides">]: readonly Row[Column][] };
 
 /** Talos has no second minor with this API yet. */
 const impossible = new Set(["lifecycle os two hops"]);
 
 describe("the rows of the interruption tables", () => {
   it("cover every pair of column values", () => {
-    const names = Object.keys(columns) as (keyof Row)[];
+    const names = Object.keys(columns) as (keyof typeof columns)[];
     const missing = names.flatMap((left, index) =>
       names
         .slice(index + 1)

@@ -49,8 +49,8 @@ export function withOverrides(
       running.schematicId === sim.options.schematic?.id && running.extensions.length > 0;
     const setting = oneOf<DrawnOverride>(random, [
       { rebootMode: "powercycle" },
-      // Not the next patch: 1.13.1 was withdrawn.
-      { talosVersion: `1.${semver.minor(to)}.${semver.patch(to) + 2}` },
+      // The first patches of 1.13 are known to be bad.
+      { talosVersion: `1.${semver.minor(to)}.${semver.patch(to) + 4}` },
       ...(canStay ? [{ talosVersion: from }] : []),
       ...(isPlain
         ? [{ schematic: { customization: { systemExtensions: { officialExtensions } } } }]
