@@ -187,19 +187,19 @@ describe("a cluster whose Talos discovery is unavailable", () => {
 });
 
 describe("a cluster endpoint that only its nodes can resolve", () => {
-  let folder: string;
+  let directory: string;
   let simulator: Simulator;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "api-name-test-"));
-    // The empty label makes the name invalid, so no DNS server is asked.
+    directory = mkdtempSync(join(tmpdir(), "api-name-test-"));
+    // The empty label makes the name invalid, so no DNS server is queried.
     const sim = { controlPlanes: 1, workers: 0, namedEndpoint: "https://kube..local:6443" };
-    simulator = await startSimulator({ sim, directory: folder });
+    simulator = await startSimulator({ sim, directory });
   });
 
   after(() => {
     simulator.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const open = (settings: object = {}) =>

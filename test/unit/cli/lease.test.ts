@@ -40,12 +40,12 @@ describe("breakLease", () => {
     const annotations = { [inFlightAnnotation]: "demo-worker-1", [recordAnnotation]: "kept" };
     const access = await heldLease({ annotations });
     let prompt = "";
-    const answer = await breakLease(access, (question) => {
+    const result = await breakLease(access, (question) => {
       prompt = question;
       return yes();
     });
     assert.match(prompt, /held by alice@laptop[^]*In flight: demo-worker-1[^]*Break the lease\?$/);
-    assert.equal(answer.exitCode, 0);
+    assert.equal(result.exitCode, 0);
     const left = await access.leases.read(access.request);
     assert.deepEqual([left?.holder, left?.annotations], ["", { [recordAnnotation]: "kept" }]);
   });

@@ -97,11 +97,11 @@ function commandWith(prepare: () => Promise<PreparedCommand>): Command {
   };
 }
 
-const returning = (answer: Partial<CommandResult>) =>
+const returning = (result: Partial<CommandResult>) =>
   commandWith(() =>
     Promise.resolve({
       kind: "ready",
-      run: () => Promise.resolve({ exitCode: 0, stdout: "", stderr: "", ...answer }),
+      run: () => Promise.resolve({ exitCode: 0, stdout: "", stderr: "", ...result }),
     }),
   );
 
@@ -172,11 +172,11 @@ Code: COMMAND_LINE_WRONG
   ];
   for (const [title, command, line, exitCode, stdout, stderr] of cases) {
     it(title, async () => {
-      const answer = await run(command, line);
-      assert.equal(answer.exitCode, exitCode);
+      const result = await run(command, line);
+      assert.equal(result.exitCode, exitCode);
       for (const [actual, expected] of [
-        [answer.stdout, stdout],
-        [answer.stderr, stderr],
+        [result.stdout, stdout],
+        [result.stderr, stderr],
       ] as const) {
         if (typeof expected === "string") assertLike(actual, expected);
         else assert.match(actual, expected);

@@ -86,10 +86,10 @@ Release data of 2099-01-01. Run plan for the full preflight checks.
   `);
   for (const [line = "", exitCode, pattern = ""] of cases) {
     it(`exits with ${exitCode} for ${line}, within 80 columns`, async () => {
-      const answer = await runVersions(directory, offline(line));
-      assert.equal(String(answer.exitCode), exitCode);
-      assert.match(answer.stdout, new RegExp(pattern, "s"));
-      assert.doesNotMatch(answer.stdout, /.{81}/);
+      const result = await runVersions(directory, offline(line));
+      assert.equal(String(result.exitCode), exitCode);
+      assert.match(result.stdout, new RegExp(pattern, "s"));
+      assert.doesNotMatch(result.stdout, /.{81}/);
     });
   }
 

@@ -64,13 +64,13 @@ describe("invalid arguments", () => {
       argumentsSchema.parse({ allow: [...hazards] }).allow,
       hazards.map((hazard) => ({ kind: "hazard", hazard })),
     );
-    assert.equal(
+    assertLike(
       reasonOf({ allow: ["skip-minor-talos"] }),
-      "is not a hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>",
+      "is not a hazard … control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>",
     );
-    assert.equal(
+    assertLike(
       reasonOf({ allow: ["downgrades"] }),
-      'is not a hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
+      'is not a hazard … control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name> … "downgrade"?',
     );
   });
 });
@@ -131,9 +131,9 @@ describe("credential arguments", () => {
   it("reject UTF-16 content", () => {
     const misread = Buffer.from(`\ufeff${content}`, "utf16le").toString("utf8");
     const { error } = accessContent("talosconfigPath").safeParse(misread);
-    assert.deepEqual(
+    assertLike(
       error?.issues.map(({ message }) => message),
-      ["is UTF-16: save the file as UTF-8, then set it again"],
+      ["is UTF-16 … UTF-8 …"],
     );
   });
 

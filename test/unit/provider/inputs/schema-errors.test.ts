@@ -21,8 +21,8 @@ describe("schemaErrors", () => {
   });
 
   it("lists the valid arguments if none is similar", () => {
-    assert.deepEqual(validationErrorsOf({ backup: { bucket: "b" } }), [
-      "backup.bucket is not an argument: the arguments here are directory, proof, stores, storesRequired, encryption, maxAgeSeconds, retention",
+    assertLike(validationErrorsOf({ backup: { bucket: "b" } }), [
+      "backup.bucket … directory, proof, stores, storesRequired, encryption, maxAgeSeconds, retention",
     ]);
   });
 

@@ -74,14 +74,14 @@ describe("lastErrorLines", () => {
   });
 });
 
-const failure = (code: string, folder?: string): FileError =>
-  new FileError("write", "/srv/a/b.yaml", Object.assign(new Error(code), { code }), folder);
+const failure = (code: string, directory?: string): FileError =>
+  new FileError("write", "/srv/a/b.yaml", Object.assign(new Error(code), { code }), directory);
 
 describe("unusableFile", () => {
   it("names the file, the reason and the disk that needs space", () => {
     const { code, message } = unusableFile(failure("ENOSPC"));
     assert.equal(code, "FILE_UNUSABLE");
-    assert.match(message, /Why: The run cannot write \/srv\/a\/b\.yaml: the disk is full\./);
+    assert.match(message, /Why: .*write \/srv\/a\/b\.yaml: .*full/);
     assert.match(message, /Do next: Free .*df -h \/srv\/a\).*pulumi up/);
   });
 

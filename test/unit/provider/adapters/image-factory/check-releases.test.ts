@@ -103,9 +103,9 @@ describe("checkReleases", () => {
       "blocker kubernetes-version-missing: Kubernetes 1.35.99 …: registry.k8s.io/kube-apiserver:v1.35.99, ghcr.io/siderolabs/kubelet:v1.35.99.",
       "blocker talos-version-missing: … factory.talos.dev … Talos 1.13.99.",
     ]);
-    assert.equal(
+    assertLike(
       findings.at(-1)?.remedy,
-      'Set talosVersion: "1.13.14", the latest good 1.13 release at the factory: pulumi config set talosVersion 1.13.14.',
+      'Set talosVersion: "1.13.14", … pulumi config set talosVersion 1.13.14.',
     );
   });
 

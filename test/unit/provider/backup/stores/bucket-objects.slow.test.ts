@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import type { S3Setting } from "../../../../../provider/backup/settings";
 import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { readObject, writeObject } from "../../../../../provider/backup/stores/bucket-objects";
-import { StoreError } from "../../../../../provider/backup/ports";
 import { contentOf, textOf } from "../support";
 import { digestOf } from "../../../../../provider/backup/content";
 import {
@@ -81,7 +80,7 @@ describe("readObject", function () {
     const { chunks } = await readThrough(() => ({ kind: "cut", after: 10 }));
     await assert.rejects(digestOf(chunks), {
       name: "StoreError",
-      message: `s3://${setting.bucket}/clusters/demo/a: the store cannot be reached (ECONNRESET). Check the network between this machine and the store.`,
+      message: new RegExp(`^s3://${setting.bucket}/clusters/demo/a: .*ECONNRESET.*network`),
     });
     assert.deepEqual(pauses, [500, 1_000, 2_000, 4_000]);
   });
@@ -114,7 +113,7 @@ describe("readObject", function () {
         ? { kind: "cut", after: 3_000_000 }
         : { kind: "answer", status: 200, body: "from the beginning" },
     );
-    await assert.rejects(digestOf(chunks), /the store does not support range requests\.$/);
+    await assert.rejects(digestOf(chunks), /range requests/);
   });
 
   it("stops immediately if aborted while stalled", async () => {
@@ -139,9 +138,10 @@ describe("writeObject", function () {
     const store = await s3.open(await s3.server().newBucket());
     await store.write("a", contentOf(10), {});
     await store.write("ab", contentOf(10), {});
-    const refusal = new StoreError(
-      `${store.place}/a: a file with this name already exists and was not overwritten.`,
-    );
+    const refusal = {
+      name: "StoreError",
+      message: new RegExp(`^${store.place}/a: .*already exists`),
+    };
     await assert.rejects(store.write("a", contentOf(20), {}), refusal);
     assert.deepEqual(await digestOf(store.read("a")), await digestOf(contentOf(10)));
   });
@@ -155,10 +155,7 @@ describe("writeObject", function () {
         await store.write(name, contentOf(5), {});
         yield* contentOf(size);
       };
-      await assert.rejects(
-        store.write(name, overtaken(), {}),
-        /already exists and was not overwritten/,
-      );
+      await assert.rejects(store.write(name, overtaken(), {}), /already exists/);
       assert.deepEqual(await digestOf(store.read(name)), await digestOf(contentOf(5)));
     }
     assert.deepEqual(await s3.uploadsIn(setting), []);

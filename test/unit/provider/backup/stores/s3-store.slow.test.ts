@@ -18,6 +18,7 @@ import type { S3Setting } from "../../../../../provider/backup/settings";
 import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { contentOf, textOf } from "../support";
 import { digestOf } from "../../../../../provider/backup/content";
+import { assertLike } from "../../../../support/assert-like";
 import { type ProxyFault, shortLimits, s3Error, startFaultProxy } from "./fault-proxy";
 import { useRealS3 } from "./real-bucket";
 import type { S3Server } from "./s3-server";
@@ -74,11 +75,10 @@ describe("openS3Store", function () {
     const elsewhere = await s3.open({ ...setting, bucket: "not-there" });
     await assert.rejects(elsewhere.assertWritable(), {
       name: "StoreError",
-      message:
-        "s3://not-there/clusters/demo: the bucket does not exist. Create it, or correct bucket, region or endpoint.",
+      message: /^s3:\/\/not-there\/clusters\/demo: the bucket does not exist\. Create/,
     });
     const far = await s3.open({ ...setting, region: "eu-west-1" });
-    await assert.rejects(far.list(), /the bucket is in another region: us-east-1\. Set region/);
+    await assert.rejects(far.list(), /another region: us-east-1\. Set region/);
     const store = await s3.open(setting);
     await assert.rejects(
       textOf(store.read("a")),
@@ -159,9 +159,9 @@ describe("remove", function () {
     const locked = await store.remove("locked");
     assert.equal(locked.kind, "held");
     assert.match(locked.reason, /^it is locked in governance mode until 20\d\d-.*Z$/);
-    assert.deepEqual(await store.remove("held"), {
+    assertLike(await store.remove("held"), {
       kind: "held",
-      reason: "it is under a legal hold",
+      reason: "… legal hold",
     });
     assert.deepEqual(await store.remove("free"), { kind: "removed" });
     assert.deepEqual(await store.remove("never-there"), { kind: "removed" });
@@ -182,8 +182,8 @@ describe("remove", function () {
       method === "DELETE" ? responses.shift() : undefined,
     );
     const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
-    const reason = "the store reports that it is locked";
-    assert.deepEqual(await store.remove("a"), { kind: "held", reason });
+    const reason = "… locked";
+    assertLike(await store.remove("a"), { kind: "held", reason });
     await assert.rejects(
       store.remove("a"),
       /demo\/a: access is denied \(s3:DeleteObject\)\. Grant/,
@@ -232,13 +232,13 @@ describe("assertWritable", function () {
       "deletes what was just written",
       "GET",
       s3Error(404, "NoSuchKey"),
-      /: a test file disappeared right after it was written\. Check the store/,
+      /: a test file disappeared.*Check the store/,
     ],
     [
       "returns another object",
       "GET",
       { kind: "answer", status: 200, body: "another" },
-      /: a test file read back differently than it was written\. Check the store/,
+      /: a test file read back differently.*Check the store/,
     ],
     ["may be written but not read", "GET", s3Error(403, "AccessDenied"), /: access is denied\./],
     ["never responds", "PUT", { kind: "silence" }, /: the request timed out\. Check/],

@@ -51,8 +51,8 @@ describe("getTalosctl", () => {
     return getTalosctl(wanted, locations, (line) => lines.push(line));
   };
 
-  async function serve(answers: Readonly<Record<string, Handler>>): Promise<string> {
-    server = await startReleaseServer(answers);
+  async function serve(handlers: Readonly<Record<string, Handler>>): Promise<string> {
+    server = await startReleaseServer(handlers);
     return server.address;
   }
 
@@ -134,9 +134,9 @@ describe("getTalosctl", () => {
       /Download failed: .* is talosctl 1\.12\.0/,
     ],
   };
-  for (const [what, [answers, expected]] of Object.entries(bad)) {
+  for (const [what, [handlers, expected]] of Object.entries(bad)) {
     it(`rejects a release that ${what}, with advice`, async () => {
-      const releases = await serve(answers);
+      const releases = await serve(handlers);
       await assert.rejects(get({ releases }), (error) => {
         assert.ok(error instanceof Error);
         assert.match(error.message, expected);

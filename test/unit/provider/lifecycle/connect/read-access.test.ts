@@ -25,21 +25,21 @@ import { talosconfigText } from "../support/talosconfig-text";
 const ports = { files: systemFiles, clock: { now: () => Date.parse("2030-01-01T00:00:00Z") } };
 
 describe("reading credentials", () => {
-  let folder: string;
+  let scratch: string;
   const content = (text: string) => ({ kind: "content", content: text }) as const;
-  const path = (name: string) => ({ kind: "path", path: join(folder, name) }) as const;
+  const path = (name: string) => ({ kind: "path", path: join(scratch, name) }) as const;
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "access-test-"));
+    scratch = mkdtempSync(join(tmpdir(), "access-test-"));
   });
 
   afterEach(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(scratch, { recursive: true });
   });
 
   it("accepts content and a path", async () => {
     const text = await talosconfigText();
-    writeFileSync(join(folder, "talosconfig"), text);
+    writeFileSync(join(scratch, "talosconfig"), text);
     for (const talosconfig of [content(text), path("talosconfig")]) {
       const read = await readTalosconfig({ talosconfig, context: undefined }, ports);
       assert.equal(read.text, text);
@@ -64,9 +64,9 @@ describe("reading credentials", () => {
 
   it("resolves the files in a kubeconfig relative to it", async () => {
     const kubeconfig = "clusters: [{ name: c, cluster: { certificate-authority: ca.crt } }]\n";
-    writeFileSync(join(folder, "kubeconfig"), kubeconfig);
+    writeFileSync(join(scratch, "kubeconfig"), kubeconfig);
     const read = await readKubeconfig({ kubeconfig: path("kubeconfig") }, systemFiles);
-    assert.ok(read?.includes(JSON.stringify(join(folder, "ca.crt"))), read);
+    assert.ok(read?.includes(JSON.stringify(join(scratch, "ca.crt"))), read);
     assert.equal(
       await readKubeconfig({ kubeconfig: content(kubeconfig) }, systemFiles),
       kubeconfig,
@@ -96,7 +96,7 @@ describe("reading credentials", () => {
   for (const [name, convert] of Object.entries(forms)) {
     it(`accepts ${name}, and passes on what talosctl and kubectl can read`, async () => {
       const [talos, kube] = [await talosconfigText(), kubeconfigText()];
-      writeFileSync(join(folder, "talosconfig"), convert(talos));
+      writeFileSync(join(scratch, "talosconfig"), convert(talos));
       for (const talosconfig of [content(convert(talos)), path("talosconfig")]) {
         const { text, usablePath } = await readTalosconfig(
           { talosconfig, context: undefined },
@@ -123,7 +123,7 @@ describe("reading credentials", () => {
       [text, /gen config.*config endpoint cp-1\.invalid\n.*set talosconfigPath/s, in2040],
     ];
     for (const [given, advice, now = ports.clock.now()] of cases) {
-      writeFileSync(join(folder, "t"), given);
+      writeFileSync(join(scratch, "t"), given);
       const request = { talosconfig: path("t"), context: undefined };
       await assert.rejects(
         readTalosconfig(request, { ...ports, clock: { now: () => now } }),

@@ -36,8 +36,8 @@ async function logged(change: Partial<Request>): Promise<readonly string[]> {
     ...change,
   });
   const planned = await planFor(snapshot, request, { files: ports.files });
-  const sealing = { assertRecipients: () => undefined };
-  const backupStores = { ...ports.backupStores, openCipher: () => Promise.resolve(sealing) };
+  const cipher = { assertRecipients: () => undefined };
+  const backupStores = { ...ports.backupStores, openCipher: () => Promise.resolve(cipher) };
   const dependencies = { ...ports, backupStores } as unknown as Dependencies;
   const progress: Progress = {
     ...ports.reporter,

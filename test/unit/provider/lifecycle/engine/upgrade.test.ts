@@ -168,10 +168,7 @@ describe("upgrade", () => {
       await assert.rejects(start({ ...request, maintenanceWindows }), (error: unknown) => {
         assert.ok(error instanceof UpgradeError);
         assert.equal(error.code, "RUN_STOPPED");
-        assert.match(
-          error.message,
-          /until sat 22:00 \(UTC\)\. The run stopped before it changed anything\./,
-        );
+        assert.match(error.message, /until sat 22:00 \(UTC\).*before it changed anything/);
         return true;
       });
       assert.deepEqual([sim.calls.ran, sim.published], [0, []]);

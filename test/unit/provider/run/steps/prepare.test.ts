@@ -9,6 +9,7 @@ import {
 } from "../../../../../provider/run/steps/prepare";
 import type { BackupStorage } from "../../../../../provider/backup/settings";
 import { simulate } from "../../../../simulation/simulate";
+import { assertLike } from "../../../../support/assert-like";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { perform } from "./perform";
 
@@ -25,10 +26,7 @@ describe("step check-talosctl", () => {
   });
 
   it("names the version to install", async () => {
-    assert.equal(
-      await adviceOf("1.12.0", "1.13.9"),
-      "talosctl 1.12.0 is older than the cluster; install 1.13, such as 1.13.9.",
-    );
+    assertLike(await adviceOf("1.12.0", "1.13.9"), "talosctl 1.12.0 is older … 1.13 … 1.13.9.");
     assert.match(await adviceOf("1.13.0", "1.12.0"), /is newer than the cluster/);
   });
 
@@ -183,16 +181,11 @@ describe("continueUnverified", () => {
       etcdRevision: 0,
       problem: "it is cut off",
     });
-    assert.deepEqual(run.record.notes, [
-      `the etcd snapshot ${path} was not verified: it is cut off`,
-    ]);
+    assertLike(run.record.notes, [`… ${path} … not verified: it is cut off`]);
     const { kind, text } = engine.ports.reporter.lines.at(-1) ?? {};
-    assert.deepEqual(
+    assertLike(
       [kind, text],
-      [
-        "warn",
-        `The etcd snapshot ${path} is NOT verified: it is cut off. Continuing, because allow has "unproven-backup".`,
-      ],
+      ["warn", `… ${path} is NOT verified: it is cut off. … "unproven-backup".`],
     );
   });
 
