@@ -102,6 +102,7 @@ describe("argumentNames", () => {
       "barePods",
       "localData",
       "leave",
+      "taintWaitingNodes",
     ]);
     for (const group of ["backup", "workers", "drain", "timeouts"])
       assert.ok(argumentNames[""]?.includes(group), group);
