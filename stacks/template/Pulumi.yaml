@@ -7,6 +7,15 @@ runtime:
     typescript: false
 # Defaults for all stacks. An object in Pulumi.<stack>.yaml replaces the whole object of the same name.
 config:
+  # In CI, nothing is upgraded until backups have a location that outlives the runner.
+  # backup:
+  #   value:
+  #     stores:
+  #       - { kind: s3, bucket: talos-backups, region: eu-central-1 }
+  #     encryption:
+  #       recipients: [age1…] # from age-keygen
+  #     maxAgeSeconds: 3600 # a retry reuses the backup
+
   # Otherwise the preview of an unreachable cluster succeeds.
   onUnreachable: fail
   # Outlasts the Lease of a run that was killed.
@@ -17,14 +26,6 @@ config:
   timeouts:
     value:
       runSeconds: 14400
-  # In CI, nothing is upgraded until backups have a location that outlives the runner.
-  # backup:
-  #   value:
-  #     stores:
-  #       - { kind: s3, bucket: talos-backups, region: eu-central-1 }
-  #     encryption:
-  #       recipients: [age1…] # from age-keygen
-  #     maxAgeSeconds: 3600 # a retry reuses the backup
 template:
   description: Upgrades of Talos Linux clusters, one stack per cluster
   quickstart: |
