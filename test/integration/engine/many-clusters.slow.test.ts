@@ -17,7 +17,9 @@ interface Workflow {
   readonly jobs: Record<string, { readonly steps: readonly { readonly run?: string }[] }>;
 }
 
-describe("engine: a project from the template upgrades a canary and three production clusters", () => {
+describe("engine: a project from the template upgrades a canary and three production clusters", function () {
+  // Each test continues where the previous one ended.
+  this.bail(true);
   const folder = join(projectRoot(), "scratch", "engine", randomUUID());
   const cwd = join(folder, "clusters");
   const stages = new Map<string, Stage>();
@@ -83,16 +85,24 @@ describe("engine: a project from the template upgrades a canary and three produc
     await pulumi("stack", "import", "--stack", "canary", "--file", join(folder, "state.json"));
   }
 
-  /** Replaces `npm install`, which needs a registry. test/integration/package runs the real one. */
-  function linkPackage(): string {
-    const bin = join(cwd, "node_modules", ".bin");
-    fs.mkdirSync(bin, { recursive: true });
+  function writeScript(directory: string, name: string, script: string): void {
+    fs.mkdirSync(directory, { recursive: true });
+    fs.writeFileSync(join(directory, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  }
+
+  /** Links this checkout instead of running `npm install`, which needs a registry. test/integration/package runs that. */
+  async function createProject(): Promise<void> {
+    const canary = stageOf("canary");
+    const { environment } = canary.engine;
+    writeScript(join(folder, "bin"), "npm", "mkdir -p node_modules");
+    const PATH = [join(folder, "bin"), environment["PATH"]].join(delimiter);
+    const template = join(projectRoot(), "stacks", "template");
+    await newProject(canary, { template, cwd, env: { ...environment, PATH } }, "1.12.0");
+    // Only now: `pulumi new` would download the plugins of the checkout's development dependencies.
+    const cli = 'exec node node_modules/pulumi-talos-upgrade/dist/cli/pulumi-talos-upgrade.js "$@"';
+    writeScript(join(cwd, "node_modules", ".bin"), "pulumi-talos-upgrade", cli);
     fs.symlinkSync(projectRoot(), join(cwd, "node_modules", "pulumi-talos-upgrade"));
     fs.symlinkSync(join(projectRoot(), "node_modules/@pulumi"), join(cwd, "node_modules/@pulumi"));
-    const cli = 'exec node node_modules/pulumi-talos-upgrade/dist/cli/pulumi-talos-upgrade.js "$@"';
-    for (const [name, script] of Object.entries({ npm: "", "pulumi-talos-upgrade": cli }))
-      fs.writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-    return bin;
   }
 
   before(async () => {
@@ -108,14 +118,10 @@ describe("engine: a project from the template upgrades a canary and three produc
   });
 
   it("creates the project, and lists its stacks for the matrix", async () => {
-    const canary = stageOf("canary");
-    const { environment } = canary.engine;
-    const env = { ...environment, PATH: [linkPackage(), environment["PATH"]].join(delimiter) };
-    const template = join(projectRoot(), "stacks", "template");
-    await newProject(canary, { template, cwd, env }, "1.12.0");
+    await createProject();
     configure("Pulumi.yaml", {
       allow: ["control-plane-downtime"],
-      backup: { value: canary.settings["backup"] },
+      backup: { value: stageOf("canary").settings["backup"] },
     });
     for (const stack of production) {
       await pulumi("stack", "init", stack);

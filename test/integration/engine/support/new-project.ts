@@ -18,6 +18,6 @@ export async function newProject(
   const answers = { talosconfigPath: simulator.talosconfigPath, talosVersion, kubernetesVersion };
   const config = Object.entries(answers).map(([name, value]) => `--config=${name}=${value}`);
   mkdirSync(cwd, { recursive: true });
-  const flags = ["--name=clusters", "--stack=canary", "--yes", "--offline", "--force"];
+  const flags = ["--name=clusters", "--stack=canary", "--yes", "--offline"];
   await execa("pulumi", ["new", template, ...flags, ...config], { cwd, env });
 }
