@@ -203,6 +203,24 @@ export interface KubernetesNodeFacts {
   readonly osImage: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
+  /** Present if it has `waitingTaint`. */
+  readonly hasWaitingTaint?: true;
+}
+
+/** A taint without a value. */
+export interface Taint {
+  readonly key: string;
+  readonly effect: string;
+}
+
+/** A Kubernetes Event about a Node. */
+export interface NodeEvent {
+  readonly node: string;
+  readonly type: "Normal" | "Warning";
+  readonly reason: string;
+  readonly message: string;
+  /** Milliseconds since 1970. */
+  readonly at: number;
 }
 
 export interface PodFacts {
@@ -294,6 +312,9 @@ export interface KubernetesApi {
   ): Promise<void>;
   /** Sets annotations in one patch and nothing else; null removes one. */
   annotateNode(node: string, annotations: Readonly<Record<string, string | null>>): Promise<void>;
+  /** Adds or removes one taint and keeps all others, also under concurrent changes. Succeeds if the Node is gone. */
+  setNodeTaint(node: string, taint: Taint, state: "present" | "absent"): Promise<void>;
+  createNodeEvent(event: NodeEvent): Promise<void>;
   evict(pod: { namespace: string; name: string; uid: string }): Promise<EvictionResult>;
   /** Deletes exactly this pod, bypassing its PDB. Succeeds if the pod is already gone. */
   deletePod(pod: { namespace: string; name: string; uid: string }): Promise<void>;
@@ -331,6 +352,8 @@ export interface Reporter {
   detail?(line: string): void;
   /** Records the start of a phase of the cluster, a node or a workload, for the timeline. */
   begins?(beginning: PhaseStart): void;
+  /** Counts the eviction or deletion of a pod, for the report. `workload` is such as `Deployment default/web`. */
+  evicted?(workload: string): void;
   /** Names a wait from its start, until the returned function is called. Nothing is printed for a short one. */
   waits?(wait: { readonly what: string; readonly node?: string | undefined }): () => void;
 }

@@ -15,6 +15,8 @@ import {
   type Rollout,
   rollingOut,
 } from "./copy/copy-workloads";
+import { unlessForbidden } from "../../provider/storage/attached-volumes";
+import { nodesThatRookWouldSkip } from "../../provider/storage/rook-taints";
 import { describeGaps } from "./copy/not-simulated";
 import type { ClusterCopy, CopiedNode } from "./copy/schema";
 import { selectionArguments } from "./copy/copy-selection";
@@ -41,6 +43,10 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
   const { workloads, pdbs, gaps } = copyWorkloads(live);
   const leader = snapshot.etcd.find(({ memberId, leaderId }) => memberId === leaderId)?.node;
   const tainted = new Set(live.nodes.filter(isTainted).map(({ node }) => node));
+  // A run that cannot read Rook's objects taints no node.
+  const untainted = await nodesThatRookWouldSkip(cluster.kubernetes, snapshot.nodes).catch(
+    unlessForbidden,
+  );
   return {
     version: 2,
     cluster: cluster.name,
@@ -48,6 +54,7 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
     nodes: snapshot.nodes.map((node) => ({
       ...copyNode(node, request),
       isTainted: tainted.has(node.name),
+      ...((untainted?.has(node.name) ?? true) && { staysUntainted: true }),
       ...(node.name === leader && { leadsEtcd: true }),
     })),
     workloads,

@@ -66,7 +66,11 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
   const recording = await settle(recordReport(upgrade, ports));
   const result = await settle(
     runUpgrade({
-      ports: { ...ports, reporter: recording.reporter },
+      ports: {
+        ...ports,
+        kubernetes: withRookExemptions(ports.kubernetes, copy),
+        reporter: recording.reporter,
+      },
       request,
       clusterName: copy.cluster,
       toolVersion: "",
@@ -85,6 +89,19 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
     report,
     problem: result.kind === "done" ? undefined : describeProblem(result.error),
     lostQuorum: sim.violations.length > 0,
+  };
+}
+
+/** A copy has no Rook objects, from which the run would learn which nodes to leave untainted. */
+function withRookExemptions(
+  kubernetes: InProcess["kubernetes"],
+  { nodes }: ClusterCopy,
+): InProcess["kubernetes"] {
+  const exempt = new Set(nodes.filter((node) => node.staysUntainted).map(({ name }) => name));
+  return {
+    ...kubernetes,
+    setNodeTaint: (node, ...change) =>
+      exempt.has(node) ? Promise.resolve() : kubernetes.setNodeTaint(node, ...change),
   };
 }
 

@@ -215,6 +215,7 @@ export function factsOf(report: UpgradeReport, { rows }: Chart): readonly Fact[]
       ]),
     ...(problem === undefined ? [] : [["Stopped", problem] as const]),
     ...waits,
+    ...evictionFacts(report),
     ...backupFacts(report),
     ...(passed.length === 0
       ? []
@@ -223,6 +224,22 @@ export function factsOf(report: UpgradeReport, { rows }: Chart): readonly Fact[]
       skipped === undefined ? [] : [["Not checked", `${name}, because ${skipped}`]],
     ),
     ...warnings.map((text): Fact => ["Warning", text]),
+  ];
+}
+
+/** A line for each workload, the most evictions first. */
+function evictionFacts({ evictions }: UpgradeReport): readonly Fact[] {
+  if (evictions === undefined || evictions.total === 0) return [];
+  const { total, workloads } = evictions;
+  const lines = workloads
+    .toSorted((left, right) => right.count - left.count || (left.name < right.name ? -1 : 1))
+    .map(({ name, count }) => `${name}: ${count}`);
+  const rest = workloads.reduce((left, { count }) => left - count, total);
+  return [
+    [
+      "Evictions",
+      [`${total} in total`, ...lines, ...(rest > 0 ? [`other workloads: ${rest}`] : [])].join("\n"),
+    ],
   ];
 }
 

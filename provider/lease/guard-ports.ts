@@ -19,7 +19,7 @@ export type RecordAnnotations = (node: string, changes: AnnotationChanges) => vo
 
 /**
  * Wraps the ports of a run that holds the lease. Before each mutation it verifies that the lease is still held and
- * carries the current run record. Reads are not affected.
+ * carries the current run record. Reads and Events are not affected.
  *
  * In addition to their own errors, mutations throw UpgradeError LEASE_LOST, and talosctl commands LEASE_UNPROVEN.
  */
@@ -37,6 +37,7 @@ function guardKubernetes(
   note: RecordAnnotations,
 ): KubernetesApi {
   const { inFlight } = holding;
+  const tainted = new Set<string>();
   // A request without a response may still take effect.
   const guarded = async <T>(
     what: string,
@@ -73,6 +74,15 @@ function guardKubernetes(
       withRecordedAnnotations(node, annotations, () =>
         guarded(`a change of ${node}`, freshMs, () => kubernetes.annotateNode(node, annotations)),
       ),
+    setNodeTaint: async (node, taint, state) => {
+      tainted.add(node);
+      note(node, { hasTaints: true });
+      await guarded(`a change of the taints of ${node}`, freshMs, () =>
+        kubernetes.setNodeTaint(node, taint, state),
+      );
+      if (state === "absent") tainted.delete(node);
+      note(node, { hasTaints: tainted.size > 0 });
+    },
     evict: (pod) =>
       guarded(`the eviction of ${pod.namespace}/${pod.name}`, freshMs, () => kubernetes.evict(pod)),
     deletePod: (pod) =>

@@ -1,6 +1,7 @@
 import { isAbsolute } from "node:path";
 import { type Fields, fieldsOf, isFields, parseJson, textIn } from "../model/fields";
 import { components, type TargetVersions } from "../model/gate";
+import { waitingTaint } from "../model/node";
 import { parseVersion, type Version } from "../model/version";
 import { type Holder, holderIdentity, holderOf, lineOf } from "./lease";
 
@@ -45,6 +46,8 @@ export interface LeaseRecord {
   /** One clause for each earlier record that was unreadable and has been overwritten. At most 4 are stored. */
   readonly unread: readonly string[];
   readonly nodes: readonly AnnotatedNode[];
+  /** Present while nodes may have the run's taint. They are not listed, since a hop taints nearly all. */
+  readonly hasTaints?: true;
   /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
   readonly patches?: readonly Version[];
   /** The versions that it, or a run that it resumed, has begun to install. Absent in records of earlier releases. */
@@ -62,8 +65,9 @@ export interface AnnotatedNode {
   readonly fallback: string | undefined;
 }
 
-/** Changes to a Node's annotations. An undefined value removes one. */
-export type AnnotationChanges = Partial<Pick<AnnotatedNode, "cordon" | "attempt" | "fallback">>;
+/** Changes to a Node's annotations. An undefined value removes one. `hasTaints` concerns the whole cluster. */
+export type AnnotationChanges =
+  Partial<Pick<AnnotatedNode, "cordon" | "attempt" | "fallback">> | { readonly hasTaints: boolean };
 
 /** Applies annotation changes to a node in the record. `since` is used if the node was not annotated before. */
 export function recordAnnotations(
@@ -71,6 +75,7 @@ export function recordAnnotations(
   node: string,
   { marks, since }: { readonly marks: AnnotationChanges; readonly since: number },
 ): LeaseRecord {
+  if ("hasTaints" in marks) return withTaints(record, marks.hasTaints);
   if (Object.keys(marks).length === 0) return record;
   const empty = { node, since, cordon: undefined, attempt: undefined, fallback: undefined };
   const known = record.nodes.find((each) => each.node === node) ?? empty;
@@ -78,6 +83,12 @@ export function recordAnnotations(
   const others = record.nodes.filter((each) => each.node !== node);
   const isAnnotated = (changed.cordon ?? changed.attempt ?? changed.fallback) !== undefined;
   return { ...record, nodes: isAnnotated ? [...others, changed] : others };
+}
+
+function withTaints(record: LeaseRecord, hasTaints: boolean): LeaseRecord {
+  const { hasTaints: hadTaints = false, ...rest } = record;
+  if (hasTaints === hadTaints) return record;
+  return hasTaints ? { ...rest, hasTaints } : rest;
 }
 
 /** Serializes a record to at most `maxRecordLength` characters. Nodes that do not fit are dropped, fallbacks last. */
@@ -112,6 +123,7 @@ export function parseRecord(text: string | undefined): LeaseRecord | undefined {
     neededBackups: textsOf(fields["neededBackups"], maxBackups),
     unread: textsOf(fields["unread"], maxUnread),
     nodes: nodesOf(fields["nodes"]),
+    ...(fields["hasTaints"] === true && { hasTaints: true }),
     ...(patches.length === 0 ? {} : { patches }),
     ...(isFields(fields["target"]) ? { target: targetOf(fields["target"]) } : {}),
   };
@@ -139,6 +151,7 @@ function render(record: LeaseRecord): string {
     neededBackups: neededBackups.slice(0, maxBackups).map(cut),
     unread: unread.slice(0, maxUnread).map(cut),
     nodes: nodes.map((node) => ({ ...node, since: timeText(node.since) })),
+    hasTaints: record.hasTaints,
     patches: patches.length === 0 ? undefined : patches.slice(0, maxPatches).map(cut),
     target: record.target,
   };
@@ -226,12 +239,14 @@ export function describeUnfinishedRun({
   step,
   backup,
   nodes,
+  hasTaints,
 }: LeaseRecord): string {
   const began = `The previous run did not finish: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
   const at = step === undefined ? "" : ` It was at step ${stepText(step)}.`;
   const left = nodes.length === 0 ? "" : ` It left annotations on ${namesOf(nodes)}.`;
   const saved = backup === undefined ? "" : ` ${backupText(backup, run)}`;
-  return `${began}${at}${left}${saved}`;
+  const tainted = hasTaints ? ` Nodes may still have its taint ${waitingTaint.key}.` : "";
+  return `${began}${at}${left}${tainted}${saved}`;
 }
 
 /** The holder's current step and backup, one line each. Empty if the record is another run's. */

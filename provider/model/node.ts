@@ -147,6 +147,8 @@ export interface Node {
   readonly cordonMark: string | undefined;
   /** Talos' own drain left its annotation `talos.dev/cordoned`. */
   readonly cordonedByTalos: boolean;
+  /** Present if the Node has `waitingTaint`. */
+  readonly hasWaitingTaint?: true;
   /** Of the Node object. */
   readonly labels: Readonly<Record<string, string>>;
   /** Why it is excluded from upgrades; undefined if it is not locked. */
@@ -232,6 +234,12 @@ export function isSameMachine(
  * so that any later run can restore what it found.
  */
 export const cordonAnnotation = "talos-upgrade.pulumi.com/cordoned";
+
+/** During a run, the taint of the nodes that the current hop will still reboot. */
+export const waitingTaint = {
+  key: "talos-upgrade.pulumi.com/waiting",
+  effect: "PreferNoSchedule",
+} as const;
 
 /** Annotation that Talos sets on a Node that its own drain cordoned (node_apply.go, v1.9 to v1.14). */
 export const talosCordonAnnotation = "talos.dev/cordoned";

@@ -56,6 +56,13 @@ export interface ClearFallback {
   readonly node: string;
 }
 
+/** Removes the taint that an interrupted run left on waiting nodes. */
+export interface RemoveTaints {
+  readonly kind: "remove-taints";
+  /** Node names, sorted. */
+  readonly nodes: readonly string[];
+}
+
 /** Runs the afterRun hooks that a killed run did not reach. */
 export interface FinishHooks {
   readonly kind: "finish-hooks";
@@ -77,7 +84,13 @@ export interface ProfileMove {
 }
 
 export type PendingChange =
-  RestoreCordon | ClearFallback | UpgradeKubernetes | UpgradeNode | FinishHooks | UpdateProfile;
+  | RestoreCordon
+  | RemoveTaints
+  | ClearFallback
+  | UpgradeKubernetes
+  | UpgradeNode
+  | FinishHooks
+  | UpdateProfile;
 
 /**
  * An upgrade of Kubernetes to one version, or of Talos to one version and image on every node that needs it. The

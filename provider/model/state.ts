@@ -2,7 +2,7 @@ import type { FallbackKind } from "./fallback";
 import type { VerificationLevel } from "../backup/settings";
 import type { Gate, VersionHistory } from "./gate";
 import type { Role } from "./node";
-import type { Track } from "./timeline";
+import type { Evictions, Track } from "./timeline";
 import type { Version } from "./version";
 
 /** A node in the outputs. */
@@ -111,6 +111,8 @@ export interface UpgradeReport {
   to: { talosVersion: Version | null; kubernetesVersion: Version | null };
   nodes: ReportedNode[];
   tracks: Track[];
+  /** Absent in reports of earlier releases. */
+  evictions?: Evictions;
   /** The results of the last verification of the whole cluster. */
   checks: ReportedCheck[];
   /** The newest backup. */

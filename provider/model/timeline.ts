@@ -17,6 +17,13 @@ export interface Stretch {
   why?: string;
 }
 
+/** How many pods an upgrade has evicted or deleted. */
+export interface Evictions {
+  total: number;
+  /** The 50 workloads with the most, in no order. A name is such as `Deployment default/web`. */
+  workloads: { name: string; count: number }[];
+}
+
 /** The start of a phase, which ends the previous phase of the same track. */
 export interface PhaseStart extends Pick<Track, "of" | "name"> {
   /** Undefined if the track is finished. */

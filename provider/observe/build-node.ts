@@ -62,6 +62,7 @@ export function buildNode(sources: NodeSources): Node {
     unschedulable: kubernetes.unschedulable,
     cordonMark: annotations[cordonAnnotation],
     cordonedByTalos: annotations[talosCordonAnnotation] === "true",
+    ...(kubernetes.hasWaitingTaint && { hasWaitingTaint: kubernetes.hasWaitingTaint }),
     labels: kubernetes.labels,
     lock: annotations[lockAnnotation],
   };

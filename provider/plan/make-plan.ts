@@ -129,6 +129,7 @@ function allowRefusals(
 function changesOf(hops: readonly Hop[], parts: PlanParts): readonly PendingChange[] {
   return [
     ...planCordons(parts.snapshot),
+    ...planTaints(parts.snapshot),
     ...planFallbackClearing(parts.snapshot, hops, parts.request),
     ...hops.flatMap((hop) => hop.changes),
     ...planHooks(parts.request, parts.context),
@@ -155,6 +156,11 @@ export function planCordons(snapshot: ClusterSnapshot): readonly RestoreCordon[]
       node: name,
       staysCordoned: unschedulable && cordonMark === "true",
     }));
+}
+
+function planTaints(snapshot: ClusterSnapshot): readonly PendingChange[] {
+  const nodes = snapshot.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
+  return nodes.length === 0 ? [] : [{ kind: "remove-taints", nodes: nodes.toSorted() }];
 }
 
 function planHooks(

@@ -63,6 +63,12 @@ const schema = z.looseObject({
       ),
     }),
   ),
+  evictions: z
+    .looseObject({
+      total: z.number(),
+      workloads: z.array(z.looseObject({ name: z.string(), count: z.number() })),
+    })
+    .optional(),
   checks: z.array(z.looseObject({ name: z.string(), skipped: z.string().optional() })),
   backup: backup.nullable(),
   backups: z

@@ -1,5 +1,5 @@
 import { redact } from "../errors/redact";
-import type { PhaseStart, Stretch, Track } from "../model/timeline";
+import type { Evictions, PhaseStart, Stretch, Track } from "../model/timeline";
 import type { Clock, Reporter } from "../ports";
 
 /** The recorded history of a run. */
@@ -9,6 +9,7 @@ export interface Timeline {
   /** Appended to during the run, like `warnings`. */
   readonly tracks: Track[];
   readonly warnings: string[];
+  readonly evictions: Evictions;
 }
 
 /** The current phase of a track, and what it is waiting for. */
@@ -20,15 +21,16 @@ interface ActivePhase {
 }
 
 /**
- * Records a run from what it reports, with secrets redacted. `earlier` holds the tracks of an interrupted run to
+ * Records a run from what it reports, with secrets redacted. `earlier` is the report of an interrupted run to
  * continue.
  */
 export function recordTimeline(
   reporter: Reporter,
   clock: Pick<Clock, "now">,
-  earlier: readonly Track[] = [],
+  earlier: { readonly tracks?: readonly Track[]; readonly evictions?: Evictions } = {},
 ): Timeline {
-  const tracks = structuredClone([...earlier]);
+  const tracks = structuredClone([...(earlier.tracks ?? [])]);
+  const evictions = structuredClone(earlier.evictions ?? { total: 0, workloads: [] });
   const byKey = new Map(tracks.map((track) => [keyOf(track), track]));
   const active = new Map<string, ActivePhase>();
   const warnings: string[] = [];
@@ -63,8 +65,10 @@ export function recordTimeline(
   return {
     tracks,
     warnings,
+    evictions,
     reporter: {
       ...reporter,
+      evicted: evictionCounter(evictions),
       status: (line) => {
         const { node = "", what, reason = what } = statusLine.exec(redact(line))?.groups ?? {};
         const key = keyOf({ of: node === "" ? "cluster" : "node", name: node });
@@ -81,6 +85,27 @@ export function recordTimeline(
         reporter.begins?.(beginning);
       },
     },
+  };
+}
+
+/** The report is stored in Pulumi's state, so it must not grow with the number of workloads. */
+const maxWorkloads = 50;
+
+/** Counts every workload, and keeps those with the most evictions in `evictions`. */
+function evictionCounter(evictions: Evictions): (workload: string) => void {
+  const { workloads } = evictions;
+  const counts = new Map(workloads.map(({ name, count }) => [name, count]));
+  return (name) => {
+    const count = (counts.get(name) ?? 0) + 1;
+    counts.set(name, count);
+    evictions.total += 1;
+    const known = workloads.find((each) => each.name === name);
+    if (known !== undefined) known.count = count;
+    else if (workloads.length < maxWorkloads) workloads.push({ name, count });
+    else {
+      const fewest = workloads.reduce((least, each) => (each.count < least.count ? each : least));
+      if (fewest.count < count) Object.assign(fewest, { name, count });
+    }
   };
 }
 

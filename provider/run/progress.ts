@@ -76,6 +76,7 @@ export function changeKey(change: PendingChange): string {
     case "restore-cordon":
     case "lift-fallback":
       return `${change.kind} ${change.node}`;
+    case "remove-taints":
     case "finish-hooks":
     case "update-profile":
       return change.kind;

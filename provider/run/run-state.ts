@@ -1,3 +1,4 @@
+import { createQueue } from "../lease/hold-lease";
 import type { WorkloadBaseline, Fallback } from "../model/fallback";
 import type { Hop, Planned, ProfileVersions, UpgradeKubernetes, UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
@@ -55,6 +56,19 @@ interface Baseline {
   readonly unreadyPods: ReadonlySet<string>;
 }
 
+/** What a run knows of its taints. */
+export interface Taints {
+  /** Nodes that may have the taint. A node is added before the request, whose response may be lost. */
+  readonly tainted: Set<string>;
+  /** Keys of the changes whose node was tainted or exempted. A taint that a user removes is not added again. */
+  readonly handled: Set<string>;
+  /** The run has taken responsibility for all taints, so they are no longer an interrupted run's. */
+  areOwned: boolean;
+  hasWarned: boolean;
+  /** Parallel workers take turns. */
+  readonly queue: ReturnType<typeof createQueue>;
+}
+
 /** What a run has done so far that a snapshot does not show. */
 interface RunRecord {
   backup: BackupState | undefined;
@@ -77,6 +91,7 @@ interface RunRecord {
   readonly workloadBaselines: Map<string, WorkloadBaseline>;
   /** Names of the nodes that are being upgraded right now. */
   readonly inFlight: Set<string>;
+  readonly taints: Taints;
   /** Workloads whose second replica did not become ready in time. They are not waited for again. */
   readonly withoutSecond: Set<string>;
   /** The cluster before the run's first change; undefined until it has been read. */
@@ -124,6 +139,13 @@ export function newRecord(): RunRecord {
     fallbacks: new Map(),
     cleared: new Set(),
     inFlight: new Set(),
+    taints: {
+      tainted: new Set(),
+      handled: new Set(),
+      areOwned: false,
+      hasWarned: false,
+      queue: createQueue(),
+    },
     withoutSecond: new Set(),
     baseline: undefined,
     kubernetesVersion: undefined,

@@ -8,6 +8,7 @@ import {
   toUpgradeError,
 } from "./run-result";
 import { withoutLeftPods } from "./drain/pods";
+import { removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, flushWebhooks, runHooks, notifyWebhooks } from "./hooks";
 import { replan } from "./replan";
 import {
@@ -44,6 +45,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
       await runStep(run, step);
     }
     await runHops(run);
+    await removeTaints(run);
     for (const step of steps.last) await runStep(run, step);
     await finishHooks(run);
     return { kind: "done", ...factsOf(run, started) };
@@ -60,15 +62,17 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const before = await observe();
   const planned = await upgrade.plan(before);
   const { kubernetes } = upgrade.ports;
+  const record = { ...newRecord(), areHooksOpen: upgrade.areHooksLeft === true };
   return {
     ...upgrade,
     ports: { ...upgrade.ports, kubernetes: withoutLeftPods(kubernetes, upgrade.request) },
     observe,
+    plan: (snapshot) => upgrade.plan(withoutOwnTaints(snapshot, record.taints)),
     before,
     snapshot: before,
     planned,
     hop: undefined,
-    record: { ...newRecord(), areHooksOpen: upgrade.areHooksLeft === true },
+    record,
   };
 }
 
@@ -148,6 +152,8 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 }
 
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
+  // A taint that stays is a pending change of the next run.
+  if (!(await removeTaints(run))) run.record.taints.areOwned = false;
   await finishHooks(run, error).catch((reason: unknown) => {
     run.ports.reporter.warn(
       `The afterRun hooks did not finish: ${withoutChanges(toUpgradeError(reason))}`,

@@ -10,7 +10,7 @@ import {
 import { prepareInstallerImages, pullInstallerImages } from "./steps/images";
 import { checkDrains } from "./steps/check-drains";
 import { checkHealth } from "./steps/check-health";
-import { clearFallbacks, restoreCordons } from "./steps/restore";
+import { clearFallbacks, removeLeftTaints, restoreCordons } from "./steps/restore";
 import { updateProfile, verifyCluster, verifyKubernetes, verifyTalos } from "./steps/finish";
 import { upgradeKubernetes } from "./steps/upgrade-kubernetes";
 
@@ -25,6 +25,7 @@ export const steps = {
     backUpEtcd,
     beginHooks,
     restoreCordons,
+    removeLeftTaints,
     awaitRecovery,
     clearFallbacks,
   ],

@@ -29,6 +29,10 @@ export function withCallLogging<Ports extends ActingPorts>(
         record(`annotates ${node}`);
         return kubernetes.annotateNode(node, annotations);
       },
+      setNodeTaint: (node, taint, state) => {
+        record(`${state === "present" ? "taints" : "untaints"} ${node}`);
+        return kubernetes.setNodeTaint(node, taint, state);
+      },
       evict: (pod) => {
         record(`evicts ${pod.namespace}/${pod.name}`);
         return kubernetes.evict(pod);

@@ -1,6 +1,6 @@
 import { findImage, withoutDigest } from "../cluster/factory/registry";
 import { internalsOf } from "../cluster/internals";
-import { isCordoned } from "../cluster/kubernetes/read-objects";
+import { isCordoned, taintsOf } from "../cluster/kubernetes/read-objects";
 import type { LogEntry, SimulatedCluster, SimulatedChange, SimulatedNode } from "../cluster/types";
 import {
   entryOf,
@@ -212,7 +212,7 @@ function trackExcludedNodes(sim: SimulatedCluster) {
 
 /**
  * After the run, every node is cordoned only if it was before, or if another actor cordoned it since. The same applies
- * to the autoscalers' opt-out annotations.
+ * to the autoscalers' opt-out annotations. No node has the upgrade's taint.
  */
 export const cordonStateRestored: Invariant = {
   name: "cordon-state-restored",
@@ -237,10 +237,20 @@ export const cordonStateRestored: Invariant = {
               `${name} was ${cordonState(was)} and is ${cordonState(after.get(name) ?? false)}`,
             );
         for (const difference of optOuts.differences()) report(difference);
+        for (const name of taintedNodes(sim)) report(`${name} still has the upgrade's taint`);
       },
     };
   },
 };
+
+/** Names of the nodes with a taint of the upgrade, sorted. */
+export function taintedNodes(sim: SimulatedCluster): readonly string[] {
+  return internalsOf(sim)
+    .store.peekAll("Node")
+    .filter((node) => taintsOf(node).some(({ key }) => key.startsWith("talos-upgrade.pulumi.com/")))
+    .map(({ metadata }) => metadata.name)
+    .toSorted();
+}
 
 const optOutAnnotations = [
   "cluster-autoscaler.kubernetes.io/scale-down-disabled",

@@ -154,7 +154,6 @@ const mergeKeys: ReadonlyMap<string, readonly string[]> = new Map([
   ["initContainers", ["name"]],
   ["ownerReferences", ["uid"]],
   ["ports", ["containerPort", "port", "protocol"]],
-  ["taints", ["key"]],
   ["volumeMounts", ["mountPath"]],
   ["volumes", ["name"]],
 ]);

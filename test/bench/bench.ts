@@ -1,6 +1,7 @@
 import { parseArgs } from "node:util";
 import { measureBackups } from "./measure-backups";
 import { measureChecks, measureObservations } from "./measure-observations";
+import { measureEvictions } from "./measure-evictions";
 import { measureLoading } from "./measure-loading";
 import { measurePlanning } from "./measure-planning";
 import { measurePreviews } from "./measure-previews";
@@ -23,6 +24,7 @@ const measurements = {
   preview: measurePreviews,
   simulation: measureSimulation,
   rehearse: measureRehearsals,
+  evictions: measureEvictions,
   rolls: measureRolls,
   backups: measureBackups,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;

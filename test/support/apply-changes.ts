@@ -23,6 +23,8 @@ function applyChange(snapshot: ClusterSnapshot, change: PendingChange): ClusterS
           node.name === change.node ? withoutUpgradeAnnotations(node) : node,
         ),
       };
+    case "remove-taints":
+      return { ...snapshot, nodes: snapshot.nodes.map(({ hasWaitingTaint: _, ...node }) => node) };
     case "restore-cordon":
       return {
         ...snapshot,

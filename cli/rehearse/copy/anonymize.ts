@@ -127,6 +127,7 @@ function anonymousArguments(request: Request, names: Names): ClusterCopy["argume
       waitSeconds: seconds(drain.waitMs),
       barePods: drain.barePods,
       localData: drain.localData,
+      taintWaitingNodes: request.taintWaitingNodes ? undefined : false,
     },
     timeouts: {
       healthSeconds: seconds(timeouts.healthMs),
@@ -160,6 +161,7 @@ function anonymousNode(node: CopiedNode, { workerGroups }: Request, names: Names
     labels: workerGroups.length === 0 ? {} : { group: String(groupReader(workerGroups)(node)) },
     unschedulable: node.unschedulable,
     isTainted: node.isTainted,
+    staysUntainted: node.staysUntainted,
     isLocked: node.isLocked,
     leadsEtcd: node.leadsEtcd,
   };

@@ -51,6 +51,8 @@ const node = z.object({
   unschedulable: z.boolean(),
   /** Only workloads that list it in `allowedNodes` run on it. By default the control plane is, if there are workers. */
   isTainted: flag,
+  /** A run does not taint it while it waits, because of its Rook OSDs. */
+  staysUntainted: flag,
   isLocked: flag,
   /** Of the control-plane nodes it is upgraded last. */
   leadsEtcd: flag,

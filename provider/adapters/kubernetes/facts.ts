@@ -7,8 +7,15 @@ import type {
   V1Toleration,
 } from "@kubernetes/client-node";
 import { claimsOf, isSelected, parseQuantity } from "../../model/kubernetes-objects";
+import { waitingTaint } from "../../model/node";
 import { parseVersion } from "../../model/version";
-import { type PdbFacts, type KubernetesNodeFacts, type PodFacts, PortError } from "../../ports";
+import {
+  type PdbFacts,
+  type KubernetesNodeFacts,
+  type PodFacts,
+  PortError,
+  type Taint,
+} from "../../ports";
 import {
   type Capacity,
   hasFinished,
@@ -50,7 +57,13 @@ export function nodeFacts(node: V1Node): KubernetesNodeFacts {
     osImage,
     labels: node.metadata?.labels ?? {},
     annotations: node.metadata?.annotations ?? {},
+    ...(node.spec?.taints?.some(isTaint(waitingTaint)) === true && { hasWaitingTaint: true }),
   };
+}
+
+/** Key and effect identify a taint (Kubernetes: staging/src/k8s.io/api/core/v1/taint.go, MatchTaint). */
+export function isTaint({ key, effect }: Taint): (other: Taint) => boolean {
+  return (other) => other.key === key && other.effect === effect;
 }
 
 /** Internal addresses first. Host names are omitted. */

@@ -8,7 +8,14 @@ import type {
   V1ReplicaSet,
   V1StatefulSet,
 } from "@kubernetes/client-node";
-import { type EvictionResult, type KubernetesApi, type PodFacts, PortError } from "../../ports";
+import {
+  type EvictionResult,
+  type KubernetesApi,
+  type NodeEvent,
+  type PodFacts,
+  PortError,
+  type Taint,
+} from "../../ports";
 import type { ServiceProxy } from "../../ports/services";
 import {
   type CountedResource,
@@ -25,7 +32,7 @@ import {
 } from "./api-failure";
 import { type KubernetesClient, listAll } from "./kubernetes-client";
 import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
-import { budgetFacts, nodeFacts, podFacts } from "./facts";
+import { budgetFacts, isTaint, nodeFacts, podFacts } from "./facts";
 import { objectLister } from "./kubernetes-inspection";
 import { serviceProxy } from "./service-proxy";
 
@@ -77,7 +84,72 @@ function nodeCalls(client: Client, read: ReadCluster) {
     patchNode: (node, { annotations, unschedulable }) =>
       patchNode(client, node, { metadata: { annotations }, spec: { unschedulable } }),
     annotateNode: (node, annotations) => patchNode(client, node, { metadata: { annotations } }),
+    setNodeTaint: async (node, taint, state) => {
+      await unlessAbsent(setNodeTaint({ client, read }, node, { taint, state }));
+    },
+    createNodeEvent: (event) => createNodeEvent(client, event),
   } satisfies Partial<KubernetesApi>;
+}
+
+const taintAttempts = 5;
+
+/**
+ * Every kind of patch replaces the whole list of taints, so the resource version is a precondition. Conflicts are
+ * usual: the node lifecycle controller adds its own taint just after a cordon.
+ */
+async function setNodeTaint(
+  { client, read }: { readonly client: Client; readonly read: ReadCluster },
+  node: string,
+  { taint, state }: { readonly taint: Taint; readonly state: "present" | "absent" },
+): Promise<void> {
+  const path = `/api/v1/nodes/${segment(node)}`;
+  const make = ({ metadata, spec }: V1Node) => {
+    const others = (spec?.taints ?? []).filter((each) => !isTaint(taint)(each));
+    const isPresent = others.length < (spec?.taints ?? []).length;
+    if (isPresent === (state === "present")) return undefined;
+    const taints = isPresent ? others : [...others, taint];
+    return {
+      metadata: { resourceVersion: metadata?.resourceVersion },
+      spec: { taints: taints.length === 0 ? null : taints },
+    };
+  };
+  for (let attempt = 1; ; attempt += 1) {
+    const patch = await readObject(read, { call: `read node ${node}`, path, make });
+    try {
+      if (patch !== undefined) await patchNode(client, node, patch);
+      return;
+    } catch (error) {
+      const isConflict = error instanceof PortError && error.kind === "conflict";
+      if (!isConflict || attempt === taintAttempts) throw error;
+    }
+  }
+}
+
+/**
+ * Events about cluster-scoped objects belong in the namespace `default`. Like the kubelet's, this one has the node's
+ * name as its UID, which `kubectl describe node` searches for (Kubernetes: pkg/apis/core/validation/events.go and
+ * staging/src/k8s.io/kubectl/pkg/describe/describe.go).
+ */
+async function createNodeEvent(client: Client, { node, at, ...event }: NodeEvent): Promise<void> {
+  const { write } = await client();
+  const time = new Date(at).toISOString().replace(/\.\d+/, "");
+  try {
+    await write({
+      method: "POST",
+      path: "/api/v1/namespaces/default/events",
+      contentType: "application/json",
+      body: {
+        apiVersion: "v1",
+        kind: "Event",
+        metadata: { namespace: "default", generateName: `${node}-` },
+        involvedObject: { apiVersion: "v1", kind: "Node", name: node, uid: node },
+        source: { component: "pulumi-talos-upgrade" },
+        ...{ ...event, count: 1, firstTimestamp: time, lastTimestamp: time },
+      },
+    });
+  } catch (error) {
+    throw toPortError(error, `create an Event for node ${node}`);
+  }
 }
 
 async function patchNode(client: Client, node: string, body: object): Promise<void> {

@@ -80,7 +80,7 @@ export async function recordReport(
     save();
     reporter.begins?.(beginning);
   };
-  const timeline = recordTimeline({ ...reporter, begins }, clock, earlier?.tracks);
+  const timeline = recordTimeline({ ...reporter, begins }, clock, earlier);
   const report: UpgradeReport = {
     version: 1,
     cluster: upgrade.cluster,
@@ -93,6 +93,7 @@ export async function recordReport(
     },
     nodes: nodesOf(snapshot, earlier?.nodes),
     tracks: timeline.tracks,
+    evictions: timeline.evictions,
     checks: [],
     backup: earlier?.backup ?? null,
     backups: earlierBackups(earlier, upgrade.unfinished ?? []),

@@ -66,6 +66,7 @@ function describeWith(
     ...describeLocks(context, detail),
     backupLine(context.request),
     ...cordonLines(changes, detail),
+    ...taintLines(changes),
     ...clearLines(changes, detail),
     ...leaderLines(hops),
     ...hops.flatMap((position) => describeHop(position, { ...context, pace }, detail)),
@@ -118,6 +119,14 @@ function describeCordon({ node, staysCordoned }: RestoreCordon): string {
     );
   }
   return fitLine(`uncordon node ${node}, which an interrupted run left cordoned`);
+}
+
+function taintLines(changes: readonly PendingChange[]): readonly string[] {
+  return changes
+    .filter((change) => change.kind === "remove-taints")
+    .map(
+      ({ nodes }) => `remove the taint of an interrupted run from ${counted(nodes.length, "node")}`,
+    );
 }
 
 function clearLines(changes: readonly PendingChange[], detail: Detail): readonly string[] {

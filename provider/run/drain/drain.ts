@@ -8,6 +8,7 @@ import {
   PortError,
   type Ports,
 } from "../../ports";
+import { workloadOf } from "../../ports/inspection";
 import { describeDuration, listed, nameOf } from "../../model/text";
 import { type PollResult, withRetry, waitFor } from "../../verify/wait-for";
 import {
@@ -223,6 +224,7 @@ async function evictOnce(
   const result = await requestEviction(ports.kubernetes, pod);
   if (result.kind !== "refused") {
     state.backoffs.delete(pod.uid);
+    if (result.kind === "accepted") countEviction(ports.reporter, pod);
     state.evicted.add(pod.uid);
     recordEviction(state.replaced, pod, state.pods);
     return;
@@ -234,6 +236,11 @@ async function evictOnce(
     until: now + Math.max(ownMs, retryAfterMs),
     nextMs: Math.min(ownMs * 2, maxBackoffMs),
   });
+}
+
+function countEviction(reporter: Ports["reporter"], pod: PodFacts): void {
+  const { kind, name } = workloadOf(pod) ?? { kind: "Pod", name: pod.name };
+  reporter.evicted?.(`${kind} ${pod.namespace}/${name}`);
 }
 
 /**
@@ -411,6 +418,7 @@ async function evictOrDelete(
 ): Promise<void> {
   const result = await requestEviction(kubernetes, pod);
   if (result.kind !== "refused") {
+    if (result.kind === "accepted" && !evicted.has(pod.uid)) countEviction(reporter, pod);
     evicted.add(pod.uid);
     recordEviction(replaced, pod, pods);
     return;
@@ -423,6 +431,7 @@ async function evictOrDelete(
     `${node}: deleting pod ${name} despite PodDisruptionBudget ${budget}, because allow has "force-drain"`,
   );
   await kubernetes.deletePod(pod);
+  countEviction(reporter, pod);
   deleted.add(name);
   recordEviction(replaced, pod, pods);
 }

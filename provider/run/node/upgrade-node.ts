@@ -19,6 +19,7 @@ import {
   type Workload,
 } from "../drain/last-replicas";
 import type { ReplacedPods } from "../drain/pods";
+import { taintWaitingNodes } from "../drain/taints";
 import { watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
 import { requireHealthChecks } from "../checks";
@@ -29,6 +30,7 @@ import { bootImage } from "./boot-image";
 import { requireImage } from "./pull-image";
 import { clearAfterUpgrade, recordingFallback, withAttempt } from "./fallback";
 import { expectedSystem } from "./follow-node";
+import { withNodeEvents } from "./node-events";
 import { awaitDetached, protectStorage } from "./protect-storage";
 import { requireSafety, verifyNodeUpgrade } from "./require-safety";
 
@@ -96,15 +98,26 @@ export async function upgradeNode(
   const { inFlight } = run.record;
   await requireDrainAllowed(run.ports, { node: node.name, settings, allow, inFlight });
   await recordBaseline(run, [node.name], { withReplicas: true, isRetry: true });
+  await withNodeEvents(run.ports, change, () => upgradeAndVerify(run, change, deadlineMs));
+  const kind = node.role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
+  run.record.timings.push({ kind, ms: run.ports.clock.now() - started });
+}
+
+async function upgradeAndVerify(
+  run: RunState,
+  change: UpgradeNode,
+  deadlineMs: number,
+): Promise<void> {
+  const { inFlight } = run.record;
   await withNodeHooks(run, change, async () => {
     // Talos removes an image that it has not used for an hour, and the waits may have taken longer (v1.13.0
     // controllers/cri/image_gc.go).
     await requireImage(run, change, deadlineMs);
-    run.record.inFlight.add(node.name);
+    run.record.inFlight.add(change.node);
     let booted: UpgradeNode;
     try {
       const upgrade = () => drainAndBoot(run, change, deadlineMs);
-      booted = await withCordon(run.ports, node.name, upgrade, {
+      booted = await withCordon(run.ports, change.node, upgrade, {
         apiTimeoutMs: run.request.timeouts.verifyMs,
         // Only while another worker is pending, so that after a kill the next run has a reason to release it.
         staysProtected: () =>
@@ -113,14 +126,12 @@ export async function upgradeNode(
           ),
       });
     } finally {
-      run.record.inFlight.delete(node.name);
+      run.record.inFlight.delete(change.node);
     }
     await recordingFallback(run, () => verifyNodeUpgrade(run, booted), { from: change.from });
   });
-  await requireRecovery(run, [node.name]);
+  await requireRecovery(run, [change.node]);
   await clearAfterUpgrade(run, change.node);
-  const kind = node.role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
-  run.record.timings.push({ kind, ms: run.ports.clock.now() - started });
 }
 
 /** Runs `work` between the beforeNode and afterNode hooks. The afterNode hooks also run after a failure. */
@@ -172,6 +183,7 @@ async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedP
     return new Map();
   }
   ports.reporter.begins?.({ of: "node", name: node, does: "drains" });
+  await taintWaitingNodes(run);
   await awaitDrainable(run, [node], "cordoned");
   const replaced = await drainNode(run, node);
   ports.reporter.status(`${node}: drained`);

@@ -1,7 +1,9 @@
 import type { ClearFallback, RestoreCordon } from "../../model/plan";
 import { cordonsRestored, coredns, machinesRunning, nodesReady } from "../../verify/checks";
+import { counted } from "../../model/text";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { restoreCordon } from "../drain/cordon";
+import { removeTaints } from "../drain/taints";
 import { runHooks } from "../hooks";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { waitForChecks } from "../checks";
@@ -35,6 +37,32 @@ async function restoreAll(run: RunState): Promise<void> {
     await restoreCordon(run.ports, node);
     await runHooks(run, { moment: "afterNode", node, outcome: "interrupted" });
   }
+}
+
+/** Also if this run will taint the same nodes again: its plan or its settings may differ. */
+export const removeLeftTaints: Step = {
+  name: "remove-taints",
+  title: "Remove the taints of an interrupted run",
+  repeats: "once",
+  changesCluster: true,
+  isDue: (run) => leftTaints(run).length > 0,
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.verifyMs,
+  action: async (run) => {
+    const nodes = leftTaints(run);
+    if (await removeTaints(run, nodes))
+      run.record.notes.push(
+        `removed the taint of an interrupted run from ${counted(nodes.length, "node")}`,
+      );
+  },
+  // A taint that stays has been reported, and is no reason to stop.
+  proof: () => Promise.resolve(),
+};
+
+function leftTaints({ planned }: RunState): readonly string[] {
+  return planned.plan.changes.flatMap((change) =>
+    change.kind === "remove-taints" ? change.nodes : [],
+  );
 }
 
 /** Removes the annotations of a killed run's attempts, and of fallbacks that are resolved or cleared by name. */

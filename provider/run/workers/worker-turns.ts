@@ -14,6 +14,7 @@ import { parallelStorageRisks } from "../node/protect-storage";
 import { withRetry } from "../../verify/wait-for";
 import { requireHealthChecks } from "../checks";
 import type { RunState } from "../run-state";
+import { removeTaints } from "../drain/taints";
 import { recordBaseline, requireRecovery } from "../node/workload-baseline";
 import { throwIfStopped } from "../stopping";
 
@@ -167,6 +168,8 @@ export async function soak(run: RunState, after: string): Promise<void> {
   const { ports, request, snapshot } = run;
   const { clock, reporter } = ports;
   const nodes = snapshot.nodes.map(({ name }) => name);
+  // Otherwise every pod that is created during the soak would go to the node that is not yet trusted.
+  await removeTaints(run);
   await recordBaseline(run, nodes, { withReplicas: true });
   const before = await readRestarts(run);
   const until = clock.now() + request.soakMs;

@@ -2,9 +2,11 @@
 import { simulationEpoch } from "../clocks";
 import { internalsOf } from "../internals";
 import { placeDeployment } from "../kubernetes/deployments";
+import { taintsOf } from "../kubernetes/read-objects";
+import { tolerates } from "../kubernetes/schedule";
 import type { KubernetesObject } from "../object-store";
 import { addOperator, changeAndConverge } from "../reconcile";
-import type { SimulatedCluster, SimulatedNode } from "../types";
+import type { SimulatedCluster, SimulatedNode, Toleration } from "../types";
 import {
   addController,
   applyObject,
@@ -26,6 +28,8 @@ export interface RookOptions {
   readonly recoveryMs?: number;
   /** One by default. */
   readonly osdsPerNode?: number;
+  /** Of the OSDs' placement. None by default. */
+  readonly tolerations?: readonly Toleration[];
 }
 
 const apiVersion = "ceph.rook.io/v1";
@@ -41,6 +45,9 @@ interface Ceph {
   readonly monitors: number;
   readonly osdsPerNode: number;
   readonly recoveryMs: number;
+  readonly tolerations: readonly Toleration[];
+  /** UID of the operator pod that last reconciled the OSDs. */
+  reconciledBy: string | undefined;
   /** Hosts with stale data, and the simulated time at which they recover: Infinity while an OSD is down. */
   readonly degraded: Map<string, number>;
   /** The failure domain that may be drained; empty while the default PDB applies. */
@@ -55,7 +62,7 @@ interface Ceph {
 
 /** Installs Rook with OSDs on all nodes that run workloads. The failure domain is the host. */
 export function installRook(sim: SimulatedCluster, options: RookOptions = {}): void {
-  const { recoveryMs = 120_000, osdsPerNode = 1 } = options;
+  const { recoveryMs = 120_000, osdsPerNode = 1, tolerations = [] } = options;
   const nodes = workloadNodes(sim);
   const ceph: Ceph = {
     sim,
@@ -63,6 +70,8 @@ export function installRook(sim: SimulatedCluster, options: RookOptions = {}): v
     monitors: nodes.length >= 3 ? 3 : 1,
     osdsPerNode,
     recoveryMs,
+    tolerations,
+    reconciledBy: undefined,
     degraded: new Map(),
     draining: "",
     hasQuorum: true,
@@ -87,7 +96,7 @@ export function installRook(sim: SimulatedCluster, options: RookOptions = {}): v
 }
 
 function createCluster(
-  { sim, monitors, osdsPerNode }: Ceph,
+  { sim, monitors, osdsPerNode, tolerations }: Ceph,
   nodes: readonly SimulatedNode[],
 ): void {
   const create = (kind: string, name: string, spec: object) => {
@@ -98,6 +107,7 @@ function createCluster(
   const cluster = create("CephCluster", namespace, {
     mon: { count: monitors },
     mgr: { count: 2 },
+    placement: { osd: { tolerations } },
     disruptionManagement: { managePodBudgets: true, osdMaintenanceTimeout: 30 },
   });
   const replicated = { size: Math.min(3, nodes.length) };
@@ -149,12 +159,38 @@ function reconcileCeph(ceph: Ceph, requeueAt: RequeueAt): void {
   const hasChanged = trackDaemons(ceph, requeueAt) || pods !== ceph.pods;
   ceph.pods = pods;
   if (isOperatorRunning(ceph)) {
+    updateOsds(ceph);
     if (ceph.hasQuorum) syncOsdPdbs(ceph);
     if (now >= (ceph.checkDueAt ?? Infinity)) checkStatus(ceph, now);
   }
   if (!hasChanged || now < (ceph.checkDueAt ?? 0)) return;
   ceph.checkDueAt = lastTick(ceph) + checkIntervalMs;
   requeueAt(ceph.checkDueAt);
+}
+
+/**
+ * An operator that starts reconciles all OSDs, except on nodes with an untolerated taint of any effect
+ * (pkg/operator/k8sutil/node.go, NodeIsTolerable; pkg/operator/ceph/cluster/osd/update.go). Kubernetes' own taints
+ * count too, but no upgrade can avoid them.
+ */
+function updateOsds(ceph: Ceph): void {
+  const { sim, hosts, tolerations } = ceph;
+  const { store } = internalsOf(sim);
+  const operator = ceph.pods.find(
+    (pod) => pod.metadata.labels?.["app"] === "rook-ceph-operator" && isRunning(sim, pod),
+  );
+  if (operator?.metadata.uid === ceph.reconciledBy) return;
+  ceph.reconciledBy = operator?.metadata.uid;
+  for (const node of hosts.flatMap((host) => store.peek("Node", undefined, host) ?? [])) {
+    const taint = taintsOf(node).find(
+      (each) => !each.key.startsWith("node.kubernetes.io/") && !tolerates(tolerations, each),
+    );
+    if (taint !== undefined)
+      reportHarm(
+        sim,
+        `Rook skipped the OSDs on ${node.metadata.name} because of the taint ${taint.key}`,
+      );
+  }
 }
 
 /** Ceph itself, which needs no operator. Returns whether its health has changed. */

@@ -27,7 +27,7 @@ export function reconcileScheduling(sim: SimulatedCluster): void {
     if (nodeNameOf(pod) !== undefined || !isActive(pod)) continue;
     const uid = controllerOf(pod)?.uid ?? "";
     const siblings = ownedBy(store.peekAll("Pod", pod.metadata.namespace), { metadata: { uid } });
-    const node = leastUsed(feasibleNodes(sim, pod), siblings.filter(isActive));
+    const node = bestNode(sim, pod, siblings.filter(isActive));
     if (node === undefined) store.write(asUnschedulable(sim, pod));
     else bindPod(sim, pod, node);
   }
@@ -49,7 +49,7 @@ function asUnschedulable(sim: SimulatedCluster, pod: KubernetesObject): Kubernet
 }
 
 /**
- * The node for the next pod of a workload: the feasible node with the fewest pods of that workload, or undefined.
+ * The node for the next pod of a workload: undefined if none is feasible.
  */
 export function chooseNode(
   sim: SimulatedCluster,
@@ -64,15 +64,74 @@ export function chooseNode(
     metadata: { ...metadata, name: "", namespace },
     spec,
   };
-  return leastUsed(feasibleNodes(sim, pod), pods);
+  return bestNode(sim, pod, pods);
 }
 
-function leastUsed(
-  nodes: SimulatedNode[],
-  pods: readonly KubernetesObject[],
+/**
+ * The feasible node with the highest score; of equals, the first. `siblings` are the pods of the same workload. The
+ * weights are the scheduler's defaults (Kubernetes v1.35.0: pkg/scheduler/apis/config/v1/default_plugins.go).
+ */
+function bestNode(
+  sim: SimulatedCluster,
+  pod: KubernetesObject,
+  siblings: readonly KubernetesObject[],
 ): SimulatedNode | undefined {
-  const count = (node: SimulatedNode) => pods.filter((pod) => nodeNameOf(pod) === node.name).length;
-  return nodes.sort((left, right) => count(left) - count(right))[0];
+  const { store } = internalsOf(sim);
+  const nodes = feasibleNodes(sim, pod);
+  const objects = nodes.flatMap(({ name }) => store.peek("Node", undefined, name) ?? []);
+  const taints = taintScores(objects, pod);
+  const spread = spreadScores(objects, siblings);
+  const room = roomScores(sim, objects, pod);
+  const scores = nodes.map(
+    (_, at) => 3 * (taints[at] ?? 0) + 2 * (spread[at] ?? 0) + (room[at] ?? 0),
+  );
+  return nodes[scores.indexOf(Math.max(...scores))];
+}
+
+/** TaintToleration, from 0 to 1: the fewer untolerated PreferNoSchedule taints, the better. */
+function taintScores(nodes: readonly KubernetesObject[], { spec }: KubernetesObject): number[] {
+  const { tolerations = [] } = (spec ?? {}) as SchedulingSpec;
+  const isAvoided = (taint: Taint) =>
+    taint.effect === "PreferNoSchedule" && !tolerates(tolerations, taint);
+  const counts = nodes.map((node) => taintsOf(node).filter(isAvoided).length);
+  const most = Math.max(1, ...counts);
+  return counts.map((count) => 1 - count / most);
+}
+
+/** PodTopologySpread with its default constraint, from 0 to 1: a maximum skew of 3 by hostname. */
+function spreadScores(
+  nodes: readonly KubernetesObject[],
+  siblings: readonly KubernetesObject[],
+): number[] {
+  const weight = Math.log(nodes.length + 2);
+  const costs = nodes.map(({ metadata }) =>
+    Math.round(siblings.filter((pod) => nodeNameOf(pod) === metadata.name).length * weight + 2),
+  );
+  const [least, most] = [Math.min(...costs), Math.max(...costs)];
+  return costs.map((cost) => (most + least - cost) / most);
+}
+
+/** NodeResourcesFit, from 0 to 1: the share of CPU and memory that stays free. Empty for a pod without requests. */
+function roomScores(
+  sim: SimulatedCluster,
+  nodes: readonly KubernetesObject[],
+  pod: KubernetesObject,
+): number[] {
+  const wanted = requestsOf(pod.spec as PodTemplate["spec"]);
+  if (wanted.cpuMillis === 0 && wanted.memoryBytes === 0) return [];
+  // CoreDNS stays on the control plane, where a cluster starts it before any worker has joined.
+  if (pod.metadata.namespace === "kube-system") return [];
+  const taken = new Map<string | undefined, Resources>();
+  for (const other of internalsOf(sim).store.peekAll("Pod")) {
+    if (isFinished(other)) continue;
+    const node = nodeNameOf(other);
+    taken.set(node, sum(taken.get(node) ?? wanted, requestsOf(other.spec as PodTemplate["spec"])));
+  }
+  return nodes.map((node) => {
+    const all = allocatableOf(node);
+    const { cpuMillis, memoryBytes } = taken.get(node.metadata.name) ?? wanted;
+    return 1 - (cpuMillis / (all.cpuMillis || 1) + memoryBytes / (all.memoryBytes || 1)) / 2;
+  });
 }
 
 /** The nodes that could run this pod now. */
@@ -294,7 +353,7 @@ export function toleratesCordon(tolerations: readonly Toleration[]): boolean {
   return tolerates(tolerations, unschedulableTaint);
 }
 
-function tolerates(tolerations: readonly Toleration[], taint: Taint): boolean {
+export function tolerates(tolerations: readonly Toleration[], taint: Taint): boolean {
   return tolerations.some(({ key, operator, value = "", effect }) => {
     if (effect && effect !== taint.effect) return false;
     if (operator === "Exists") return !key || key === taint.key;

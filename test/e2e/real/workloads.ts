@@ -16,6 +16,16 @@ function deployment(name: string, spec: object, pod: object): object {
   };
 }
 
+/** Its requests are zero, so that the scheduler's scores for free resources tie, as for a small pod on large nodes. */
+export function singleReplica(name: string): object {
+  const resources = { requests: { cpu: "0", memory: "0" } };
+  return deployment(
+    name,
+    {},
+    { containers: [{ name, image: "registry.k8s.io/pause:3.10", resources }] },
+  );
+}
+
 /** A Deployment and its PDB. Changing `release` starts a rollout that takes hours, since new pods are never available. */
 export function shop(release: number): readonly object[] {
   const env = [{ name: "RELEASE", value: String(release) }];

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { fieldsOf, listOf } from "../../../provider/model/fields";
+import { waitingTaint } from "../../../provider/model/node";
 import type { PodFacts } from "../../../provider/ports";
 import {
   bareNode,
@@ -136,6 +138,48 @@ function nodeContract(cluster: () => KubernetesUnderTest): void {
     await api.annotateNode(nodeName, { "a.test/note": "text" });
     assert.equal((await read()).unschedulable, true);
     await api.patchNode(nodeName, { unschedulable: false, annotations: { "a.test/note": null } });
+  });
+
+  it("keeps every taint that is added or removed concurrently", async () => {
+    const { api, send } = cluster();
+    const set = (key: string, state: "present" | "absent") =>
+      api.setNodeTaint(nodeName, { key, effect: "PreferNoSchedule" }, state);
+    const keys = async () => {
+      const { body } = await send({ method: "GET", path: `/api/v1/nodes/${nodeName}` });
+      const taints = listOf(fieldsOf(body["spec"])["taints"]);
+      return taints
+        .filter(({ effect }) => effect === "PreferNoSchedule")
+        .map(({ key }) => key)
+        .sort();
+    };
+    const ours = waitingTaint.key;
+    await Promise.all([set("a", "present"), set("b", "present"), set(ours, "present")]);
+    assert.deepEqual([await keys(), (await read()).hasWaitingTaint], [["a", "b", ours], true]);
+    await Promise.all([set("a", "absent"), set("c", "present"), set(ours, "absent")]);
+    assert.deepEqual([await keys(), (await read()).hasWaitingTaint], [["b", "c"], undefined]);
+    await Promise.all([set("b", "absent"), set("c", "absent")]);
+    assert.deepEqual(await keys(), []);
+  });
+
+  it("creates Events that the search of kubectl describe node finds", async () => {
+    const { api, send } = cluster();
+    const event = {
+      node: nodeName,
+      type: "Normal",
+      message: "text",
+      at: 1_700_000_000_123,
+    } as const;
+    for (const reason of ["First", "Second"]) await api.createNodeEvent({ ...event, reason });
+    const fields = { kind: "Node", namespace: "", name: nodeName, uid: nodeName };
+    const selector = Object.entries(fields).map(([key, value]) => `involvedObject.${key}=${value}`);
+    const path = `/api/v1/events?fieldSelector=${encodeURIComponent(selector.join())}`;
+    const { body } = await send({ method: "GET", path });
+    assert.deepEqual(
+      listOf(body["items"])
+        .map(({ reason }) => reason)
+        .sort(),
+      ["First", "Second"],
+    );
   });
 
   it("fails to patch a missing Node", async () => {

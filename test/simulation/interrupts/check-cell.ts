@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { entryOf } from "../../../simulator/invariants/invariant";
 import { attachChecker, invariants } from "../../../simulator/invariants";
 import { internalsOf } from "../../../simulator/cluster/internals";
@@ -47,7 +48,7 @@ export function watchScenario(stage: Stage): ScenarioWatch {
 
 /**
  * Apart from `mayStay`, nothing of ours may remain in the cluster: no holder or record on the lease, and no
- * annotation on a Node.
+ * annotation or taint on a Node.
  */
 export function assertNothingLeft(
   sim: SimulatedCluster,
@@ -59,6 +60,7 @@ export function assertNothingLeft(
     .flatMap(({ metadata }) => Object.keys(metadata.annotations ?? {}).filter(isOurs));
   if (!mayStay.includes("record")) assert.deepEqual(records, [], "a record is left");
   assert.deepEqual(annotationsIn(sim), [], "an annotation is left");
+  assert.deepEqual(taintedNodes(sim), [], "a taint is left");
 }
 
 /** Only we cordon nodes in these scenarios, so any cordon is ours. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { cordonedNodes } from "../node-objects";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { cordonAnnotation } from "../../../provider/model/node";
 import {
   attemptAnnotation,
@@ -83,13 +84,18 @@ function assertKeepsSystem(
 /** How long a problem must last for the final checks to have seen it, in milliseconds. */
 const seenMs = 60_000;
 
-/** After a successful run, the cluster must be healthy and our annotations must be gone. */
+/** After a successful run, the cluster must be healthy and our annotations and taints must be gone. */
 export function assertSound(
   sim: SimulatedCluster,
   degradations: Degradations,
   nodes: readonly string[],
 ): void {
   assert.deepEqual(degradations.lasting(seenMs), [], "a run succeeded on a degraded cluster");
+  assert.deepEqual(
+    taintedNodes(sim).filter((name) => nodes.includes(name)),
+    [],
+    "a taint is left",
+  );
   for (const { metadata } of internalsOf(sim).store.peekAll("Node")) {
     const left = ourAnnotations.filter((key) => metadata.annotations?.[key] !== undefined);
     if (nodes.includes(metadata.name))

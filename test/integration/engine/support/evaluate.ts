@@ -117,7 +117,8 @@ function stepOf(entry: LogEntry): string | undefined {
       return `${onNode} ${nameIn(detail)}`;
     case "kubernetes-create":
     case "kubernetes-delete":
-      return `${action} ${detail}`;
+      // An Event changes nothing, and has another name in every run.
+      return detail.startsWith("Event ") ? undefined : `${action} ${detail}`;
     case "kubernetes-update":
       // The Lease is renewed continuously, independently of steps.
       return detail.startsWith("Node ") ? `annotate ${detail}` : undefined;

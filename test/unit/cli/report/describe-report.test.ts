@@ -32,6 +32,16 @@ describe("describeReport", () => {
       assert.ok(text.includes(expected), `${expected}\n${text}`);
   });
 
+  it("lists evictions per workload, the most first, and nothing for a report without them", () => {
+    const workloads = [
+      { name: "Job ci/build", count: 1 },
+      { name: "Deployment shop/web", count: 4 },
+    ];
+    const text = describeIt({ evictions: { total: 7, workloads } });
+    assert.match(text, /Evictions: 7\D+shop\/web: 4\D+ci\/build: 1\D+: 2\n/);
+    assert.doesNotMatch(describeIt(), /Evictions/);
+  });
+
   for (const name of ["w-1", "worker-1.rack-12.frankfurt.production.example.org"])
     it(`fits into 80 columns with a node called ${name}`, () => {
       const report = JSON.stringify(buildReport({ warnings: ["a long warning ".repeat(20)] }));

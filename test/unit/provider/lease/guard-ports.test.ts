@@ -7,6 +7,7 @@ import { guardPorts } from "../../../../provider/lease/guard-ports";
 import type { HeldLease } from "../../../../provider/lease/hold-lease";
 import type { AnnotationChanges } from "../../../../provider/lease/lease-record";
 import { annotate } from "../../../../provider/run/node/fallback";
+import { waitingTaint } from "../../../../provider/model/node";
 import { withCordon } from "../../../../provider/run/drain/cordon";
 import { startCluster } from "../../simulator/in-process/start-cluster";
 
@@ -50,6 +51,7 @@ describe("guardPorts", () => {
     const changes: (() => Promise<unknown>)[] = [
       () => kubernetes.patchNode(node, { unschedulable: true, annotations: {} }),
       () => kubernetes.annotateNode(node, { a: "b" }),
+      () => kubernetes.setNodeTaint(node, waitingTaint, "present"),
       () => kubernetes.evict(pod),
       () => kubernetes.deletePod(pod),
       () => talosctl.pullImage(node, image, options),
@@ -169,6 +171,25 @@ describe("guardPorts", () => {
     await assert.rejects(annotate({ [attemptAnnotation]: "attempt" }), { kind: "unreachable" });
     await assert.rejects(annotate({ [fallbackAnnotation]: null }), { kind: "unreachable" });
     assert.deepEqual(takeRecorded(), [[node, { attempt: "attempt" }]]);
+  });
+
+  it("records that nodes have taints until the last is removed", async () => {
+    const { guard, recorded, settle } = guarded();
+    const other = "demo-control-plane-1";
+    const states = [];
+    for (const [name, state] of [
+      [node, "present"],
+      [other, "present"],
+      [node, "absent"],
+      [other, "absent"],
+    ] as const) {
+      await settle(guard.kubernetes.setNodeTaint(name, waitingTaint, state));
+      states.push(recorded.at(-1)?.[1]);
+    }
+    assert.deepEqual(
+      states,
+      [true, true, true, false].map((hasTaints) => ({ hasTaints })),
+    );
   });
 
   it("delays a command until the lease is verified, and fails if it never is", async () => {

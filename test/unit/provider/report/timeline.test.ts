@@ -19,6 +19,21 @@ describe("recordTimeline", () => {
     return { timeline, passed, after };
   }
 
+  it("keeps the 50 workloads with the most evictions, and continues an earlier run's counts", () => {
+    const { timeline } = setUp({ evictions: { total: 2, workloads: [{ name: "old", count: 2 }] } });
+    const names = Array.from({ length: 200 }, (_, index) => `app-${index}`);
+    for (const name of [...names, "old", "app-199"]) timeline.reporter.evicted?.(name);
+    const { total, workloads } = timeline.evictions;
+    assert.deepEqual([total, workloads.length], [204, 50]);
+    assert.deepEqual(
+      workloads.filter(({ count }) => count > 1),
+      [
+        { name: "old", count: 3 },
+        { name: "app-199", count: 2 },
+      ],
+    );
+  });
+
   it("records each phase with its longest wait reason", () => {
     const { timeline, passed, after } = setUp();
     after(0, ({ begins }) => begins?.(node("w-1", "drains")));
@@ -80,7 +95,7 @@ describe("recordTimeline", () => {
 
   it("continues the tracks of an interrupted run", () => {
     const killed = [{ does: "reboots", from: "2025-12-31T23:00:00Z" }];
-    const { timeline, after } = setUp([{ of: "node", name: "w-1", stretches: killed }]);
+    const { timeline, after } = setUp({ tracks: [{ of: "node", name: "w-1", stretches: killed }] });
     after(0, ({ begins }) => begins?.(node("w-1", "drains")));
     const [track] = timeline.tracks;
     assert.deepEqual(track?.stretches, [

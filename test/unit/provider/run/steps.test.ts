@@ -19,6 +19,7 @@ describe("steps", () => {
       "back-up-etcd",
       "begin-hooks",
       "restore-cordons",
+      "remove-taints",
       "await-belongings",
       "lift-fallbacks",
     ]);
@@ -73,6 +74,7 @@ describe("steps", () => {
       ["back-up-etcd", "NODE_UNREADABLE", ""],
       ["begin-hooks", "BACKUP_MISSING", "BACKUP_MISSING"],
       ["restore-cordons", "BACKUP_MISSING", "BACKUP_MISSING"],
+      ["remove-taints", "BACKUP_MISSING", "BACKUP_MISSING"],
       ["await-belongings", "BACKUP_MISSING", "BACKUP_MISSING"],
       ["lift-fallbacks", "BACKUP_MISSING", "BACKUP_MISSING"],
     ]);

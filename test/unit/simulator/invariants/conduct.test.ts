@@ -288,6 +288,13 @@ describeInvariant(cordonStateRestored, {
   "allows an autoscaler annotation that another actor sets": {
     act: (at) => actAs(at.sim, "operator", () => optOut(at, "true")),
   },
+  "fails if the upgrade's taint is left on a node": {
+    act: ({ sim }) => {
+      const taints = [{ key: "talos-upgrade.pulumi.com/waiting", effect: "PreferNoSchedule" }];
+      sim.kubernetes.update({ ...objectOf(sim, "Node", worker), spec: { taints } });
+    },
+    found: [/demo-worker-1 .* taint/],
+  },
   "allows a cordon that is reverted": {
     act: ({ sim }) => {
       for (const unschedulable of [true, false]) cordon(sim, worker, unschedulable);

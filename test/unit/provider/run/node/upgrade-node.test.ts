@@ -147,7 +147,7 @@ describe("upgradeNode", () => {
     assert.deepEqual(mutations(sim), []);
     clear();
     await upgradeUnprepared(simulation, run, "upgrade-worker");
-    const [first, second] = mutations(sim);
+    const [first, second] = mutations(sim).filter((line) => !line.includes(" Event "));
     assert.match(first ?? "", /^demo-worker-1 pull-image /);
     assert.match(second ?? "", /^demo-worker-1 cordon /);
   });
@@ -165,7 +165,7 @@ describe("upgradeNode", () => {
     await upgradeFirst(simulation, begun, "upgrade-worker");
     assert.match(
       mutations(sim).join("\n"),
-      /^demo-worker-1 pull-image [^\n]*\ndemo-worker-1 cordon /,
+      /^demo-worker-1 pull-image [^\n]*\ndemo-worker-1 cordon /m,
     );
   });
 

@@ -136,7 +136,7 @@ describe("rollWorkers", () => {
     assert.deepEqual(downs, [[worker(1)]]);
   });
 
-  it("touches no other worker if the canary fails", async () => {
+  it("disrupts no other worker if the canary fails", async () => {
     const simulation = simulateWorkers({});
     const { sim } = simulation;
     armFault(sim, { kind: "boot-fallback", node: worker(1) });
@@ -144,8 +144,11 @@ describe("rollWorkers", () => {
     assert.deepEqual(nodes, [worker(1)]);
     assert.match(reasons.join(), /Code: NODE_FELL_BACK$/);
     assert.ok(downs.every((down) => down.join() === worker(1)));
-    const touched = new Set(sim.log.filter(({ isMutation }) => isMutation).map(({ node }) => node));
-    assert.deepEqual([...touched], [worker(1)]);
+    // The others only get the taint.
+    const changes = sim.log.filter(
+      ({ isMutation, action }) => isMutation && !action.startsWith("kubernetes-"),
+    );
+    assert.deepEqual([...new Set(changes.map(({ node }) => node))], [worker(1)]);
   });
 
   it("finishes with three in parallel when two workloads with PDBs span all workers", async () => {

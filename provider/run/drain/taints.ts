@@ -1,0 +1,137 @@
+import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
+import { waitingTaint } from "../../model/node";
+import type { UpgradeNode } from "../../model/plan";
+import type { ClusterSnapshot } from "../../model/snapshot";
+import { listed } from "../../model/text";
+import { PortError } from "../../ports";
+import { nodesThatRookWouldSkip } from "../../storage/rook-taints";
+import { waitFor } from "../../verify/wait-for";
+import { changeKey, pendingNodes } from "../progress";
+import type { RunState, Taints } from "../run-state";
+
+const removeDeadlineMs = 60_000;
+const intervalMs = 2_000;
+const concurrentNodes = 8;
+const maxNames = 10;
+
+/** The snapshot to plan from: a run's own taints are not pending changes. */
+export function withoutOwnTaints(snapshot: ClusterSnapshot, taints: Taints): ClusterSnapshot {
+  if (!taints.areOwned) return snapshot;
+  return { ...snapshot, nodes: snapshot.nodes.map(({ hasWaitingTaint: _, ...node }) => node) };
+}
+
+/**
+ * Call after a cordon and before the drain. Taints the nodes that the current hop will still reboot, so that evicted
+ * pods prefer the others, and removes the taint from the rest. Each node is tainted once per hop. A failure is only a
+ * warning, and the next call tries again.
+ */
+export async function taintWaitingNodes(run: RunState): Promise<void> {
+  const { taints } = run.record;
+  if (!run.request.taintWaitingNodes) return;
+  try {
+    await taints.queue(async () => {
+      const waiting = waitingNodes(run);
+      const names = new Set(waiting.map(({ node }) => node));
+      await untaint(
+        run,
+        [...taints.tainted].filter((node) => !names.has(node)),
+      );
+      await taint(
+        run,
+        waiting.filter((change) => !taints.handled.has(changeKey(change))),
+      );
+    });
+  } catch (error) {
+    if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
+    if (taints.hasWarned || run.stopping.reason() !== undefined) return;
+    taints.hasWarned = true;
+    run.ports.reporter.warn(
+      `Cannot update the taint ${waitingTaint.key}, so pods may be evicted more than once: ${reasonOf(error)}`,
+    );
+  }
+}
+
+/** While workers run in parallel, the plan may predate the end of one. */
+function waitingNodes(run: RunState): readonly UpgradeNode[] {
+  const { inFlight, begun } = run.record;
+  const started = new Set(begun.map(changeKey));
+  return [
+    ...pendingNodes(run, "upgrade-control-plane-node"),
+    ...pendingNodes(run, "upgrade-worker"),
+  ].filter((change) => !inFlight.has(change.node) && !started.has(changeKey(change)));
+}
+
+async function taint(run: RunState, changes: readonly UpgradeNode[]): Promise<void> {
+  if (changes.length === 0) return;
+  const { kubernetes, reporter } = run.ports;
+  const { taints } = run.record;
+  const exempt = await nodesThatRookWouldSkip(kubernetes, run.snapshot.nodes);
+  const skipped = changes.filter(({ node }) => exempt.has(node));
+  for (const change of skipped) taints.handled.add(changeKey(change));
+  if (skipped.length > 0) {
+    const names = listed(skipped.map(({ node }) => node));
+    reporter.info(
+      `Not tainting ${names}: Rook does not update the OSDs of a tainted node. To evict fewer pods, tolerate ${waitingTaint.key} in spec.placement.osd of the CephCluster.`,
+      "progress",
+    );
+  }
+  const others = changes.filter(({ node }) => !exempt.has(node));
+  await inBatches(others, async (change) => {
+    if (run.stopping.reason() !== undefined) return;
+    taints.areOwned = true;
+    taints.tainted.add(change.node);
+    await kubernetes.setNodeTaint(change.node, waitingTaint, "present");
+    taints.handled.add(changeKey(change));
+  });
+}
+
+function untaint({ ports, record }: RunState, nodes: readonly string[]): Promise<void> {
+  return inBatches(nodes, async (node) => {
+    await ports.kubernetes.setNodeTaint(node, waitingTaint, "absent");
+    record.taints.tainted.delete(node);
+  });
+}
+
+/** Throws the first error. Stops after a batch that failed entirely, so that an API that hangs costs one timeout. */
+async function inBatches<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
+  const errors: unknown[] = [];
+  for (let from = 0; from < items.length; from += concurrentNodes) {
+    const results = await Promise.allSettled(items.slice(from, from + concurrentNodes).map(act));
+    const failed = results.filter((result) => result.status === "rejected");
+    errors.push(...failed.map(({ reason }): unknown => reason));
+    if (failed.length === results.length) break;
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+/**
+ * Removes this run's taints, and those that an interrupted run left on `leftOn`. Never throws: if a taint stays, it
+ * prints the command that removes it.
+ *
+ * @returns Whether all are gone.
+ */
+export async function removeTaints(
+  run: RunState,
+  leftOn: readonly string[] = [],
+): Promise<boolean> {
+  const { taints } = run.record;
+  const { tainted } = taints;
+  for (const node of leftOn) tainted.add(node);
+  taints.handled.clear();
+  if (tainted.size === 0) return true;
+  taints.areOwned = true;
+  const reason = await waitFor(run.ports, {
+    what: "the taints of this upgrade to be removed",
+    deadlineMs: removeDeadlineMs,
+    intervalMs,
+    poll: async () => ({ kind: "passed", value: await untaint(run, [...tainted]) }),
+  }).then((result) => (result.kind === "passed" ? undefined : result.lastReason), reasonOf);
+  if (reason === undefined) return true;
+  const names = [...tainted].toSorted();
+  const { key, effect } = waitingTaint;
+  const selection = names.length > maxNames ? "--all" : names.join(" ");
+  run.ports.reporter.warn(
+    `Cannot remove the taint ${key} from ${listed(names)}: ${reason}. The next pulumi up removes it. To remove it now: kubectl taint nodes ${selection} ${key}:${effect}-`,
+  );
+  return false;
+}

@@ -1,0 +1,46 @@
+import { withCordon } from "../../../provider/run/drain/cordon";
+import { drain } from "../../../provider/run/drain/drain";
+import { removeTaints, taintWaitingNodes } from "../../../provider/run/drain/taints";
+import { newRecord, type RunState } from "../../../provider/run/run-state";
+import { createStopping } from "../../../provider/run/stopping";
+import type { Ports } from "../../../provider/ports";
+import { buildRequest } from "../../support/request-builder";
+
+interface Roll {
+  readonly workers: readonly string[];
+  readonly isTainting: boolean;
+  /** Resolves once every evicted pod has a replacement. */
+  readonly recover: () => Promise<unknown>;
+}
+
+/** Cordons, taints and drains the workers in turn with the provider's code. Returns the number of evictions. */
+export async function rollWithoutReboots(
+  clients: Pick<Ports, "kubernetes" | "clock" | "reporter">,
+  { workers, isTainting, recover }: Roll,
+): Promise<number> {
+  const ports = clients as Ports;
+  const request = buildRequest({ taintWaitingNodes: isTainting });
+  const versions = { address: "", from: "1.12.0", to: "1.13.0", image: "", legacy: false } as const;
+  const changes = workers.map((node) => ({ kind: "upgrade-worker", node, ...versions }) as const);
+  const record = newRecord();
+  const stopping = createStopping({ clock: ports.clock, deadlineMs: undefined });
+  // Only what the taints read of a run.
+  const run = {
+    ...{ ports, request, record, stopping },
+    snapshot: { nodes: [] },
+    planned: { plan: { hops: [{ changes }] } },
+  } as unknown as RunState;
+  const evicted = new Set<string>();
+  for (const change of changes) {
+    const { node } = change;
+    record.begun.push(change);
+    await withCordon(ports, node, async () => {
+      await taintWaitingNodes(run);
+      const outputs = { evicted, deleted: new Set<string>(), replaced: new Map() };
+      await drain(ports, { node, settings: request.drain, allow: [], ...outputs });
+      await recover();
+    });
+  }
+  await removeTaints(run);
+  return evicted.size;
+}

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { type KubernetesApi, type NodeEvent, PortError } from "../../../../../provider/ports";
+import { withNodeEvents } from "../../../../../provider/run/node/node-events";
+
+const change = { node: "w-1", from: "1.12.0", to: "1.13.0" } as const;
+const secret = "s3cret";
+const values = { node: "w-1", image: secret, reason: secret, where: "", cause: "cancelled" };
+
+function setUp(respond: () => Promise<void> = () => Promise.resolve()) {
+  const events: NodeEvent[] = [];
+  const createNodeEvent = (event: NodeEvent) => {
+    events.push(event);
+    return respond();
+  };
+  const ports = {
+    kubernetes: { createNodeEvent } as KubernetesApi,
+    clock: { now: () => 0, sleep: () => assert.fail() },
+    reporter: { status: assert.fail, info: assert.fail, warn: assert.fail },
+  };
+  return { ports, events };
+}
+
+describe("withNodeEvents", () => {
+  for (const [error, type, reason] of [
+    [undefined, "Normal", "TalosUpgradeSucceeded"],
+    [new UpgradeError("RUN_STOPPED", { values }), "Normal", "TalosUpgradeStopped"],
+    [new UpgradeError("NODE_FELL_BACK", { values }), "Warning", "TalosUpgradeFellBack"],
+    [new UpgradeError("CLUSTER_CALL_FAILED", { values }), "Warning", "TalosUpgradeFailed"],
+    [new Error(secret), "Warning", "TalosUpgradeFailed"],
+  ] as const)
+    it(`ends with ${reason} after ${error?.name ?? "a success"}, without its text`, async () => {
+      const { ports, events } = setUp();
+      const upgrade = () => (error === undefined ? Promise.resolve() : Promise.reject(error));
+      const thrown = await withNodeEvents(ports, change, upgrade).catch((each: unknown) => each);
+      assert.equal(thrown, error);
+      assert.deepEqual(
+        events.map((event) => `${event.node} ${event.type} ${event.reason}`),
+        ["w-1 Normal TalosUpgradeStarted", `w-1 ${type} ${reason}`],
+      );
+      assert.ok(!JSON.stringify(events).includes(secret));
+    });
+
+  for (const [title, respond] of Object.entries({
+    forbids: () => Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" })),
+    "never responds to": () => new Promise<void>(() => undefined),
+  }))
+    it(`finishes if the API ${title} Events`, async () => {
+      const { ports, events } = setUp(respond);
+      await withNodeEvents(ports, change, () => Promise.resolve());
+      assert.equal(events.length, 2);
+    });
+});
