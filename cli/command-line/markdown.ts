@@ -89,18 +89,15 @@ export function folded(summary: Markdown, body: Markdown): Markdown {
   return body === "" ? body : gfm`<details><summary>${summary}</summary>\n\n${body}\n\n</details>`;
 }
 
-/** A message of several lines, such as an error, as a block quote. */
-export function quote(text: string, limit: number): Markdown {
+/** Untrusted text of several lines, as code spans with line breaks between them. */
+export function codeLines(text: string, limit: number): Markdown {
   // Redacted before it is split, because a key spans several lines.
   const lines = redact(text)
     .split("\n")
     .filter((line) => line.trim() !== "");
   const rest = lines.length - limit;
-  const shown = [
-    ...lines.slice(0, limit).map(code),
-    ...(rest > 0 ? [gfm`${rest} more lines not shown`] : []),
-  ];
-  return shown.map((line) => `> ${line}`).join("\n>\n") as Markdown;
+  const shown = lines.slice(0, limit).map(code);
+  return [...shown, ...(rest > 0 ? [`${rest} more lines not shown`] : [])].join("<br>") as Markdown;
 }
 
 /** GitHub accepts 65,536 characters in a comment. The rest is left for what a workflow adds. */
@@ -137,7 +134,7 @@ export function failureDocument(
   error: string,
 ): string {
   return fitDocument(
-    (limit) => blocks(heading(gfm`❌ ${title}`, stack), meaning, quote(error, limit)),
+    (limit) => blocks(heading(gfm`❌ ${title}`, stack), meaning, gfm`> ${codeLines(error, limit)}`),
     gfm`The job's log has the whole error.`,
   );
 }

@@ -107,7 +107,7 @@ function verdict(view: PlanView, context: ReviewContext, findings: readonly Find
   if (verdictOf(view) === "nothing")
     return say(
       gfm`➖ No upgrade planned`,
-      gfm`${code("pulumi up")} would **change nothing**. The nodes run ${running(context)}. If you expected an upgrade, check the stack's versions. The cluster's health was not checked.`,
+      gfm`${code("pulumi up")} would **change nothing**. The nodes run ${running(context)}. If you expected an upgrade, check the stack's versions. No preflight checks ran.`,
     );
   if (hops.length === 0)
     return say(

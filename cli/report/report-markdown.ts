@@ -4,6 +4,7 @@ import { isDone } from "../../provider/report/report";
 import {
   blocks,
   code,
+  codeLines,
   fitDocument,
   folded,
   joined,
@@ -11,7 +12,6 @@ import {
   type Markdown,
   gfm,
   plain,
-  quote,
   table,
   utcTime,
 } from "../command-line/markdown";
@@ -99,7 +99,7 @@ function sectionOf(report: UpgradeReport, isOfJob: boolean): (limit: number) => 
   return (limit) =>
     blocks(
       gfm`### ${icons[result]} ${upgrade} ${titles[result]}: ${code(report.cluster)}`,
-      problem !== undefined && quote(problem, limit),
+      problem !== undefined && gfm`> ${codeLines(problem, limit)}`,
       joined(
         [
           gfm`- **Requested:** ${requested(report)}`,
@@ -127,16 +127,12 @@ function sectionOf(report: UpgradeReport, isOfJob: boolean): (limit: number) => 
             .slice(0, limit)
             .flatMap(([name, group]) => [
               plain(name),
-              list(group, limit, ([, text]) => lines(text)),
+              list(group, limit, ([, text]) => codeLines(text, limit)),
             ]),
           factGroups.length > limit && gfm`${factGroups.length - limit} more not shown`,
         ),
       ),
     );
-}
-
-function lines(text: string): Markdown {
-  return code(text.replaceAll("\n", " "));
 }
 
 function requested({ to }: UpgradeReport): Markdown {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { code, link, gfm, plain, quote, table } from "../../../../cli/command-line/markdown";
+import { code, link, gfm, plain, codeLines, table } from "../../../../cli/command-line/markdown";
 import { assertInert, hostile } from "./parse-markdown";
 
 describe("Markdown", () => {
@@ -7,7 +7,7 @@ describe("Markdown", () => {
     for (const markdown of [
       gfm`${code(hostile)} and ${code(hostile)}`,
       plain(hostile),
-      quote(hostile, 10),
+      codeLines(hostile, 10),
       link(gfm`Source`, `https://a.example/)${hostile}`),
       table([gfm`A`, gfm`B`], [[code(hostile), code(hostile)]]),
     ])
@@ -23,7 +23,8 @@ describe("Markdown", () => {
 
   it("redacts a key that spans lines or would be truncated", () => {
     const key = `-----BEGIN KEY-----\n${"c2VjcmV0\n".repeat(400)}-----END KEY-----`;
-    for (const markdown of [quote(key, 5), code(key)]) assert.doesNotMatch(markdown, /c2VjcmV0/);
+    for (const markdown of [codeLines(key, 5), code(key)])
+      assert.doesNotMatch(markdown, /c2VjcmV0/);
   });
 
   it("links to an upstream thread without leaving a mention in it", () => {

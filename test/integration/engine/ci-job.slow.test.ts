@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { copyFileSync, existsSync } from "node:fs";
+import { join } from "node:path";
+import { projectRoot } from "../../../scripts/project-root";
+import { removeDirectory } from "../../support/remove-directory";
+import { runProgram } from "../../unit/cli/run-program";
+import { makeProgram, openEngine, succeed } from "./support/engine";
+import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
+
+const source = `
+const { stackSettings } = require("pulumi-talos-upgrade");
+const { ClusterUpgrade } = require("pulumi-talos-upgrade/components");
+new ClusterUpgrade("cluster", stackSettings());
+`;
+
+describe("engine: a CI job without a backup location, with credentials from clusterStack", function () {
+  const root = join(projectRoot(), "scratch", "ci-job", randomBytes(6).toString("hex"));
+  const program = join(root, "program");
+  const settings = { clusterStack: "organization/other/provisioning", backup: {} };
+  const upgrade = { ...settings, kubernetesVersion: "1.35.1" };
+  let stage: Stage;
+
+  before(async () => {
+    const environment = { CI: "true" };
+    stage = await openStage({ engine: { program: makeProgram(program, source), environment } });
+    const secret = `require("@pulumi/pulumi").secret(${JSON.stringify(stage.simulator.talosconfig)})`;
+    const provisioning = await openEngine({
+      folder: stage.engine.folder,
+      program: makeProgram(join(root, "provisioning"), `exports.talosconfig = ${secret};`),
+    });
+    await provisioning.init("provisioning");
+    provisioning.configure("provisioning", {});
+    succeed(await provisioning.runPlain("provisioning", "up", "--yes", "--skip-preview"));
+    await stage.engine.init("dev");
+  });
+
+  after(() => {
+    stage.close();
+    removeDirectory(root);
+  });
+
+  async function cli(...words: readonly string[]) {
+    const file = "Pulumi.dev.yaml";
+    copyFileSync(join(stage.engine.folder, "config", file), join(program, file));
+    const env = stage.engine.environment as Record<string, string>;
+    const result = await runProgram({ cwd: program, env }, ...words, "--stack", "dev");
+    for (const secret of secretsOf(stage)) assert.ok(!result.stdout.includes(secret));
+    return result;
+  }
+
+  it("runs up while nothing is pending", async () => {
+    stage.configure(settings);
+    await stage.succeeds("up");
+  });
+
+  it("previews and plans an upgrade with a warning, but refuses to run it", async () => {
+    stage.configure(upgrade);
+    const saved = join(root, "plan.json");
+    const { output } = await stage.succeeds(`preview --save-plan ${saved}`);
+    assert.match(output, /warning: .*backup\.directory/);
+    const { exitCode, stdout } = await cli("plan", "--markdown");
+    assert.equal(exitCode, 2, stdout);
+    assert.match(stdout, /backup-location-needed/);
+    for (const command of ["up", `up --yes --plan ${saved}`])
+      assert.match(await stage.fails(command), /backup\.directory[^]*INPUTS_WRONG/);
+    assert.deepEqual(mutationsOf(stage), []);
+    assert.ok(!existsSync(join(program, "talos-backups")));
+  });
+
+  it("reports the upgrade once it has a location", async () => {
+    const since = new Date().toISOString();
+    stage.configure({ ...upgrade, backup: stage.settings["backup"] });
+    await stage.succeeds("up");
+    assert.match((await cli("report", "--markdown", "--since", since)).stdout, /^### ✅/);
+    const { stdout } = await cli("report", "--prometheus");
+    assert.match(stdout, /^talos_upgrade_backup_timestamp_seconds\{project="other",stack="dev"/m);
+  });
+});
