@@ -1,5 +1,6 @@
 import { isUpgradeInProgress } from "../../provider/lifecycle/engine/explain-concurrent-run";
 import { mergeFindings } from "../../provider/lifecycle/engine/failures";
+import { type Gate, gateClosed } from "../../provider/model/gate";
 import type { Finding, Hop } from "../../provider/model/plan";
 import type { Advisory } from "../../provider/model/releases";
 import type { Node } from "../../provider/model/node";
@@ -20,6 +21,7 @@ import {
   gfm,
   plain,
   table,
+  utcTime,
 } from "../command-line/markdown";
 import { kubernetesNotes, talosNotes } from "../rehearse/release-notes";
 import { type PlanView, verdictOf } from "./view";
@@ -40,7 +42,11 @@ const glance = 5;
 /** The plan as a pull request comment: the verdict, what to weigh before merging, and then the details, folded. */
 export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
   const sources = new Map(context.advisories.map(({ code, source }) => [code, source]));
-  const findings = mergeFindings(view.findings);
+  // A closed gate is the verdict, unless the plan is refused anyway.
+  const isRefused = verdictOf(view) === "refused";
+  const findings = mergeFindings(view.findings).filter(
+    ({ code }) => isRefused || code !== gateClosed,
+  );
   const advisories = findings.filter(({ code }) => sources.has(code));
   const others = (severity: Finding["severity"]): readonly Finding[] =>
     findings.filter((each) => each.severity === severity && !sources.has(each.code));
@@ -109,6 +115,13 @@ function verdict(view: PlanView, context: ReviewContext, findings: readonly Find
       gfm`➖ No upgrade planned`,
       gfm`${code("pulumi up")} would **change nothing**. The nodes run ${running(context)}. If you expected an upgrade, check the stack's versions. No preflight checks ran.`,
     );
+  const closed = view.findings.find(({ code }) => code === gateClosed);
+  if (view.gate !== undefined && closed !== undefined)
+    return say(
+      gateTitle(view.gate),
+      gfm`${code(closed.message)}<br>${code(closed.remedy)}`,
+      summary,
+    );
   if (hops.length === 0)
     return say(
       gfm`🔧 No version change`,
@@ -125,6 +138,13 @@ function verdict(view: PlanView, context: ReviewContext, findings: readonly Find
       : gfm`⚠️ Upgrade with ${plain(risks.join(" and "))}`,
     summary,
   );
+}
+
+function gateTitle({ state, opensAt }: Gate): Markdown {
+  if (state === "blocked") return gfm`🛑 Upgrade held, because an earlier ring failed`;
+  if (state === "unreadable") return gfm`🛑 Upgrade held, because an earlier ring cannot be read`;
+  const until = opensAt === null ? gfm`` : gfm` until ${utcTime(Date.parse(opensAt))}`;
+  return gfm`⏳ Upgrade waits for an earlier ring${until}`;
 }
 
 function running({ nodes }: ReviewContext): Markdown {

@@ -1,3 +1,4 @@
+import type { Gate } from "../../provider/model/gate";
 import type { Finding, Hop, Plan, Refusal, Severity } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
 import { isUpgradeInProgress } from "../../provider/lifecycle/engine/explain-concurrent-run";
@@ -19,18 +20,21 @@ export interface PlanView {
   readonly drift: readonly Drift[];
   /** Blockers first, then warnings, then notes. */
   readonly findings: readonly Finding[];
+  /** Absent without `after`. */
+  readonly gate?: Gate;
 }
 
 export type Verdict = "nothing" | "pending" | "refused";
 
 const severities = ["blocker", "warning", "note"] as const;
 
-export function viewOf({ snapshot, planned, findings }: Preview, request: Request): PlanView {
+export function viewOf({ snapshot, planned, findings, gate }: Preview, request: Request): PlanView {
   return {
     clusterUid: snapshot.clusterUid,
     plan: planned.plan,
     refusals: planned.kind === "refused" ? planned.refusals : [],
     drift: findDrift({ snapshot, request }),
+    ...(gate && { gate }),
     findings: findings.toSorted(
       (left, right) => severities.indexOf(left.severity) - severities.indexOf(right.severity),
     ),
@@ -115,6 +119,8 @@ interface ViewAsJson {
   readonly refusals: readonly RefusalAsJson[];
   readonly drift: readonly { readonly node: string; readonly text: string }[];
   readonly findings: readonly FindingAsJson[];
+  /** Null without `after`. */
+  readonly gate: Gate | null;
 }
 
 type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
@@ -153,6 +159,7 @@ export function viewAsJson(view: PlanView): ViewAsJson {
       message,
       remedy,
     })),
+    gate: view.gate ?? null,
   };
 }
 
@@ -167,5 +174,6 @@ export function planFailureAsJson({ code, message }: Failure): ViewAsJson {
     refusals: [{ code, message, nearest: null }],
     drift: [],
     findings: [],
+    gate: null,
   };
 }

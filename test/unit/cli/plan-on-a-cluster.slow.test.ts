@@ -40,6 +40,7 @@ const planSchema = z.strictObject({
     }),
   ),
   hazards: z.array(z.string()),
+  gate: z.null(),
   refusals: z.array(refusal),
   drift: z.array(z.strictObject({ node: z.string(), text: z.string() })),
   findings: z.array(

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { maxDocumentBytes } from "../../../../cli/command-line/markdown";
 import { planAsMarkdown, type ReviewContext } from "../../../../cli/plan/plan-markdown";
 import type { PlanView } from "../../../../cli/plan/view";
+import { type Gate, gateClosed, openGate } from "../../../../provider/model/gate";
 import type { Finding } from "../../../../provider/model/plan";
 import { defaultDurations } from "../../../../provider/plan/lines/estimate";
 import { lastReplicas } from "../../../../provider/preflight/rules/pods";
@@ -21,6 +22,16 @@ const safe: PlanView = { ...view, plan: { ...view.plan, hazards: [] } };
 const warning: Finding = { ...blocker, code: "last-replica", severity: "warning" };
 const refusal = { code: "NO_PATH", message: "There is no path.", hazard: undefined };
 
+const gated = (
+  state: Gate["state"],
+  opensAt: string | null = null,
+  message = "canary",
+): PlanView => ({
+  ...safe,
+  gate: { state, opensAt, waitingFor: [] },
+  findings: [{ ...warning, code: gateClosed, message }],
+});
+
 /** What a reviewer sees without unfolding anything. */
 function visible(given: PlanView, changes: Partial<ReviewContext> = {}): string {
   return planAsMarkdown(given, { ...context, ...changes }).split("<details>")[0] ?? "";
@@ -35,6 +46,11 @@ describe("planAsMarkdown", () => {
     ["a refusal", { ...idle, refusals: [refusal] }, "⛔", refusal.message],
     ["nothing pending", idle, "➖", "1.12.0"],
     ["another run", { ...idle, findings: [{ ...warning, code: "upgrade-under-way" }] }, "⏳", ""],
+    ["a soak", gated("waiting", "2027-01-02T10:00:00Z"), "⏳", "2027-01-02 10:00 UTC"],
+    ["a failed ring", gated("blocked"), "🛑", "canary"],
+    ["an unreadable ring", gated("unreadable"), "🛑", "canary"],
+    ["a refusal behind a gate", { ...gated("waiting"), refusals: [refusal] }, "⛔", gateClosed],
+    ["an open gate", { ...safe, gate: openGate() }, "✅", ""],
     ["no hops", { ...safe, plan: { ...safe.plan, hops: [] } }, "🔧", ""],
   ];
   for (const [name, given, icon, shown] of verdicts) {
@@ -82,6 +98,7 @@ describe("planAsMarkdown", () => {
     for (const each of [
       { ...view, ...given, plan: { ...view.plan, lines: [hostile, hostile] } },
       { ...idle, drift: given.drift },
+      gated("waiting", null, hostile),
     ])
       await assertInert(planAsMarkdown(each, { ...context, stack: hostile, nodes }));
   });

@@ -125,6 +125,7 @@ describe("viewAsJson", () => {
     };
     assert.deepEqual(viewAsJson(seen), {
       verdict: "refused",
+      gate: null,
       clusterUid: "0b7c9c52-5d5e-4b63-9d8e-6a5f1f3f9d11",
       plan: ["2 hops, 1 reboot", "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1"],
       hops: [
