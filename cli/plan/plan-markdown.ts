@@ -1,10 +1,11 @@
+import { overrideName } from "../../provider/errors/config-command";
 import { isUpgradeInProgress } from "../../provider/lifecycle/engine/explain-concurrent-run";
 import { mergeFindings } from "../../provider/lifecycle/engine/failures";
 import { type Gate, gateClosed } from "../../provider/model/gate";
 import type { Finding, Hop } from "../../provider/model/plan";
 import type { Advisory } from "../../provider/model/releases";
 import type { Node } from "../../provider/model/node";
-import { counted } from "../../provider/model/text";
+import { counted, groupBy } from "../../provider/model/text";
 import { minorOf } from "../../provider/model/version";
 import { approximately, hopDuration, type Pace } from "../../provider/plan/lines/estimate";
 import { hazardMeanings } from "../../provider/plan/refusal";
@@ -56,6 +57,11 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
   ];
   const warnings = others("warning");
   const pauses = [...new Set(view.findings.flatMap(({ pauses = [] }) => pauses))];
+  const overrides = [
+    ...new Set(
+      view.plan.changes.flatMap((each) => ("overrides" in each ? (each.overrides ?? []) : [])),
+    ),
+  ].map(overrideName);
   const describeAdvisory = (finding: Finding): Markdown =>
     gfm`${plain(finding.severity)}: ${code(finding.message)} ${link(
       gfm`Source`,
@@ -78,12 +84,15 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
         joined(
           [
             gfm`- **Workloads that pause:** ${describePauses(view, context, pauses, few)}`,
+            ...(overrides.length > 0
+              ? [gfm`- **Overrides:** ${firstOf(overrides, few, code)}`]
+              : []),
             gfm`- **Hazards:** ${describeHazards(view)}`,
             gfm`- **Advisories:** ${
               advisories.length === 0 ? gfm`none` : gfm`${advisories.length}`
             }`,
             ...advisories.slice(0, few).map((each) => gfm`  - ${describeAdvisory(each)}`),
-            gfm`- **Other warnings:** ${firstOf([...new Set(warnings.map((each) => each.code))], few)}`,
+            gfm`- **Other warnings:** ${firstOf([...new Set(warnings.map((each) => each.code))], few, code)}`,
           ],
           "\n",
         ),
@@ -102,7 +111,7 @@ function verdict(view: PlanView, context: ReviewContext, findings: readonly Find
   const say = (title: Markdown, ...text: readonly Markdown[]): Markdown =>
     blocks(heading(title, context.stack), ...text);
   const { hops, hazards } = view.plan;
-  const summary = hops.length === 0 ? gfm`` : summaryOf(hops, context.pace);
+  const summary = hops.length === 0 ? gfm`` : summaryOf(hops, context);
   if (verdictOf(view) === "refused")
     return say(gfm`⛔ Upgrade refused`, gfm`${code("pulumi up")} would fail before any change:`);
   if (isUpgradeInProgress(findings))
@@ -158,12 +167,26 @@ const components = {
   kubernetes: gfm`Kubernetes`,
 };
 
-function summaryOf(hops: readonly Hop[], pace: Pace): Markdown {
-  const moves = (["talos", "kubernetes"] as const).flatMap((kind) => {
-    const ofKind = hops.filter((hop) => hop.kind === kind);
-    const [first, last] = [ofKind[0], ofKind.at(-1)];
-    return first && last ? describeMove({ kind, from: first.from, to: last.to }) : [];
+/** From start to end. Nodes may end on different versions, and some may stay as they are. */
+function netMoves(hops: readonly Hop[], nodeCount: number): readonly Markdown[] {
+  const moves = new Map<string | undefined, Pick<Hop, "kind" | "from" | "to">>();
+  for (const { kind, changes } of hops)
+    for (const change of changes) {
+      const node = "node" in change ? change.node : undefined;
+      moves.set(node, { kind, from: moves.get(node)?.from ?? change.from, to: change.to });
+    }
+  const groups = groupBy([...moves.values()], (move) => JSON.stringify(move));
+  return [...groups.values()].flatMap(([move, ...others]) => {
+    if (move === undefined) return [];
+    const count = others.length + 1;
+    return move.kind === "kubernetes" || count === nodeCount
+      ? describeMove(move)
+      : gfm`${describeMove(move)} on ${plain(counted(count, "node"))}`;
   });
+}
+
+function summaryOf(hops: readonly Hop[], { pace, nodes: all }: ReviewContext): Markdown {
+  const moves = netMoves(hops, all.length);
   const reboots = hops.flatMap(rebootsOf);
   const nodes = new Set(reboots).size;
   const totals = [
@@ -171,7 +194,7 @@ function summaryOf(hops: readonly Hop[], pace: Pace): Markdown {
     `${counted(reboots.length, "reboot")}${nodes === reboots.length ? "" : ` of ${counted(nodes, "node")}`}`,
   ];
   const ms = hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
-  return gfm`**${joined(moves)}**: ${joined(totals.map(plain))}, about ${duration(ms)}.`;
+  return gfm`**${firstOf(moves, glance, (move) => move)}**: ${joined(totals.map(plain))}, about ${duration(ms)}.`;
 }
 
 function rebootsOf({ changes }: Hop): readonly string[] {
@@ -218,7 +241,7 @@ function describePauses(
 ): Markdown {
   if (plan.hops.flatMap(rebootsOf).length === 0) return gfm`none, because no node reboots`;
   if (nodes.length === 1) return gfm`all, because the only node reboots`;
-  return pauses.length === 0 ? gfm`none found` : firstOf(pauses, limit);
+  return pauses.length === 0 ? gfm`none found` : firstOf(pauses, limit, code);
 }
 
 function describeHazards({ plan }: PlanView): Markdown {
@@ -235,10 +258,14 @@ function describeHazards({ plan }: PlanView): Markdown {
   );
 }
 
-function firstOf(names: readonly string[], limit: number): Markdown {
-  if (names.length === 0) return gfm`none`;
-  const shown = joined(names.slice(0, limit).map(code));
-  return names.length > limit ? gfm`${shown} and ${names.length - limit} more` : shown;
+function firstOf<Item>(
+  items: readonly Item[],
+  limit: number,
+  describe: (item: Item) => Markdown,
+): Markdown {
+  if (items.length === 0) return gfm`none`;
+  const shown = joined(items.slice(0, limit).map(describe));
+  return items.length > limit ? gfm`${shown} and ${items.length - limit} more` : shown;
 }
 
 function describeFinding({ code: name, node, message, remedy }: Finding): Markdown {

@@ -15,6 +15,8 @@ export const commandLineErrors = {
         return `Set ${String(versions)} where the stack gets its versions, in an editor or with pulumi config set.`;
       if (cause === "cluster-stack")
         return "Check that pulumi stack output --show-secrets works for that stack without prompts and has the talosconfig, or name its output in clusterStackOutputs.talosconfig. Or pass --talosconfig <file>.";
+      if (cause === "all-stacks")
+        return "Run the command in a Pulumi project, where pulumi stack ls works without prompts (pulumi login).";
       if (cause === "content") return "Correct the file, or pass the settings as flags.";
       if (cause === undefined)
         return "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.";

@@ -3,7 +3,7 @@ import { maxDocumentBytes } from "../../../../cli/command-line/markdown";
 import { planAsMarkdown, type ReviewContext } from "../../../../cli/plan/plan-markdown";
 import type { PlanView } from "../../../../cli/plan/view";
 import { type Gate, gateClosed, openGate } from "../../../../provider/model/gate";
-import type { Finding } from "../../../../provider/model/plan";
+import type { Finding, Hop } from "../../../../provider/model/plan";
 import { defaultDurations } from "../../../../provider/plan/lines/estimate";
 import { lastReplicas } from "../../../../provider/preflight/rules/pods";
 import { buildFacts } from "../../../support/facts-builder";
@@ -76,6 +76,25 @@ describe("planAsMarkdown", () => {
     const findings = lastReplicas(buildFacts({ pods, budgets: [] }));
     const text = planAsMarkdown({ ...view, findings }, context);
     for (const name of names) assert.ok(text.includes(`\`StatefulSet default/${name}\``), name);
+  });
+
+  it("sums up each group of nodes that ends on its own version", () => {
+    const hop = (from: string, to: string, nodes: readonly string[], more = {}): Hop => ({
+      ...{ kind: "talos", from, to, reason: "", hazards: [] },
+      changes: nodes.map((node) => ({
+        ...{ kind: "upgrade-worker", node, address: "", image: "", legacy: false },
+        ...{ from, to, ...more },
+      })),
+    });
+    const hops = [
+      hop("1.12.0", "1.13.0", ["a", "b"]),
+      hop("1.13.0", "1.14.0", ["b"], { overrides: [1] }),
+    ];
+    const plan = { ...view.plan, hops, changes: hops.flatMap(({ changes }) => changes) };
+    assert.match(
+      visible({ ...view, plan }),
+      /1\.12\.0 → 1\.13\.0 on 1 node, Talos 1\.12\.0 → 1\.14\.0 on 1 node.*3 reboots[^]*overrides\[1\]/,
+    );
   });
 
   it("says that everything pauses on a single node", () => {
