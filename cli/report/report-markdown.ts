@@ -113,6 +113,7 @@ function sectionOf(report: UpgradeReport, isOfJob: boolean): (limit: number) => 
               ? gfm`none recorded`
               : gfm`${pauses.length}, the longest ${describePause(pauses[0])}`
           }`,
+          gfm`- **Evictions:** ${report.evictions?.total ?? gfm`none recorded`}`,
           gfm`- **First backup:** ${backups[0] === undefined ? gfm`none` : code(backups[0].path)}`,
           gfm`- **Warnings:** ${report.warnings.length}`,
         ],
@@ -121,7 +122,7 @@ function sectionOf(report: UpgradeReport, isOfJob: boolean): (limit: number) => 
       folded(gfm`Nodes (${report.nodes.length})`, nodeTable(report, chart, limit)),
       folded(gfm`Workloads that paused (${pauses.length})`, list(pauses, limit, describePause)),
       folded(
-        gfm`Waits, backups, checks and warnings`,
+        gfm`Waits, evictions, backups, checks and warnings`,
         blocks(
           ...factGroups
             .slice(0, limit)

@@ -18,7 +18,7 @@ const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 /** A stack that gets its credentials from another one, whose `pulumi stack output` runs `outputs`. */
 const referring = (outputs: string, more = {}): string =>
   `case "$*" in *output*--stack=org/infra/prod) ${outputs};; *) ${settings({ ...versions, clusterStack: "org/infra/prod", ...more })};; esac`;
-const outputs = `echo '{"talosconfig":"of-output","admin":"of-admin","kubeconfig":"+kubeconfig"}'`;
+const outputs = `echo '{"talosconfig":"context: of-output","admin":"context: of-admin","kubeconfig":"kind: +kubeconfig"}'`;
 
 /** What `pulumi config` does; the messages are those of pulumi 3.259.0. */
 const pulumis = {
@@ -76,7 +76,7 @@ const cases: readonly Case[] = [
 ];
 
 const nameOf = (credential: Credential): string =>
-  credential.kind === "path" ? basename(credential.path) : credential.content;
+  credential.kind === "path" ? basename(credential.path) : credential.content.replace(/^.*: /, "");
 
 describe("the cluster of a command run in a Pulumi project", () => {
   let directory: string;

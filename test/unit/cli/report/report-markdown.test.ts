@@ -29,6 +29,14 @@ describe("reportsAsMarkdown", () => {
     assert.match(reportsAsMarkdown([succeeded], undefined), /^### .*2026-01-03 22:20 UTC/);
   });
 
+  it("lists evictions by workload", () => {
+    const evictions = { total: 9, workloads: [{ name: "shop/web", count: 7 }] };
+    assert.match(
+      reportsAsMarkdown([buildReport({ evictions })], start),
+      /Evictions:\*\* 9[^]*shop\/web: 7/,
+    );
+  });
+
   it("puts an unfinished cluster first", () => {
     assert.match(reportsAsMarkdown([succeeded, failed], start), /^### ❌[^]*\n### ✅/);
   });

@@ -69,8 +69,9 @@ const keepingOf = (given: unknown) => backupStorageOf(backupArguments.parse(give
 
 describe("backupStorageOf", () => {
   it("defaults to the backup directory", () => {
-    assert.deepEqual(backupStorageOf(undefined, inputContext), defaultBackupKeeping);
-    assert.deepEqual(keepingOf({ proof: "read" }), defaultBackupKeeping);
+    const expected = { ...defaultBackupKeeping, isDefaultLocation: true };
+    assert.deepEqual(backupStorageOf(undefined, inputContext), expected);
+    assert.deepEqual(keepingOf({ proof: "read" }), expected);
   });
 
   it("applies store defaults and resolves paths against the program's directory", () => {
