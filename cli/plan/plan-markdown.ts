@@ -56,6 +56,7 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
     ...findings.filter(({ severity }) => severity === "blocker").map(describeFinding),
   ];
   const warnings = others("warning");
+  const skipped = findings.filter(({ code }) => code === "not-rehearsed").length;
   const pauses = [...new Set(view.findings.flatMap(({ pauses = [] }) => pauses))];
   const overrides = [
     ...new Set(
@@ -93,6 +94,9 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
             }`,
             ...advisories.slice(0, few).map((each) => gfm`  - ${describeAdvisory(each)}`),
             gfm`- **Other warnings:** ${firstOf([...new Set(warnings.map((each) => each.code))], few, code)}`,
+            ...(skipped > 0
+              ? [gfm`- **Skipped checks:** ${skipped}, so this may be incomplete. See the notes.`]
+              : []),
           ],
           "\n",
         ),

@@ -40,6 +40,12 @@ function visible(given: PlanView, changes: Partial<ReviewContext> = {}): string 
 describe("planAsMarkdown", () => {
   const verdicts: readonly [string, PlanView, icon: string, shown: string][] = [
     ["a plan with only notes", { ...safe, findings: [note] }, "✅", "1.34.1 → 1.35.1"],
+    [
+      "a skipped check",
+      { ...safe, findings: [{ ...note, code: "not-rehearsed" }] },
+      "✅",
+      "Skipped",
+    ],
     ["a warning", { ...safe, findings: [warning] }, "⚠️", warning.code],
     ["a hazard", { ...view, plan: { ...view.plan, hazards: ["downgrade"] } }, "⚠️", "downgrade"],
     ["a blocker", { ...safe, findings: [blocker] }, "⛔", blocker.remedy],
