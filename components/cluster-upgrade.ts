@@ -60,13 +60,19 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
     this.plan = this.cluster.plan;
     this.lastUpgrade = this.cluster.lastUpgrade;
     this.fallbacks = this.cluster.fallbacks;
-    this.gate = this.cluster.gate.apply(
-      (gate): Gate => gate ?? { state: "open", opensAt: null, waitingFor: [] },
-    );
+    this.gate = gateOf(this.cluster);
     if (provisioned !== undefined) warnOfOlderDeclarations(this, provisioned.declared);
     // Not registered as outputs: after an upgrade they would differ from a saved plan (`pulumi up --plan`).
     this.registerOutputs({});
   }
+}
+
+/** An absent output is unknown in a preview, which would show as a change each time. So the plan decides first. */
+function gateOf({ plan, gate }: TalosClusterVersion): pulumi.Output<Gate> {
+  const open: Gate = { state: "open", opensAt: null, waitingFor: [] };
+  return plan.apply((lines) =>
+    lines.length === 0 ? pulumi.output(open) : gate.apply((stored) => stored ?? open),
+  );
 }
 
 interface Access {

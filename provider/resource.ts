@@ -84,9 +84,9 @@ export interface RetentionArgs {
 export interface BackupArgs {
   /**
    * Backup directory, absolute or relative to the program's directory. It contains every Secret of the cluster and
-   * has mode 0700. Default: `talos-backups` next to the program, ignored by git. Required in CI (when `CI`,
-   * `PULUMI_CI_SYSTEM`, `TF_BUILD` or a similar variable is set). Unwritable and ephemeral directories, such as /tmp,
-   * dist or an emptyDir volume, are rejected.
+   * has mode 0700. Default: `talos-backups` next to the program, ignored by git. In CI (when `CI`,
+   * `PULUMI_CI_SYSTEM`, `TF_BUILD` or a similar variable is set), an upgrade needs this or `stores`; a preview does not.
+   * Unwritable and ephemeral directories, such as /tmp, dist or an emptyDir volume, are rejected.
    */
   directory?: pulumi.Input<string>;
   /**

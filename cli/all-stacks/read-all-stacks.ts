@@ -105,7 +105,9 @@ async function readProject({ directory, files }: StackSources): Promise<Project>
   const found = await nearestProjectFile(directory, files);
   if (found === undefined) {
     const problem = "there is no Pulumi.yaml in this directory or any parent directory";
-    throw new UpgradeError("STACK_FILE_UNUSABLE", { values: { path: "the project", problem } });
+    throw new UpgradeError("STACK_FILE_UNUSABLE", {
+      values: { path: "the project", problem, cause: "all-stacks" },
+    });
   }
   const read = fromYaml(found.text, maxFileLength, (yaml) => yamlValue(yaml));
   const fields = fieldsOf(read.kind === "value" ? read.value : undefined);

@@ -32,8 +32,7 @@ async function listStacks(terminal: Terminal): Promise<string> {
   if (exitCode === 0) return stdout;
   const reason = notStarted === undefined ? stderr.trim() : "pulumi is not on PATH";
   const problem = `pulumi stack ls failed: ${reason || "it timed out"}`;
-  const cause = notStarted === undefined ? "pulumi" : "no-pulumi";
   throw new UpgradeError("STACK_FILE_UNUSABLE", {
-    values: { path: "the project", problem, cause },
+    values: { path: "the project", problem, cause: "all-stacks" },
   });
 }

@@ -11,7 +11,7 @@ import { isOlder, lowestVersion, parseVersion, type Version } from "../model/ver
 import { toLiveState } from "../observe/summary";
 import type { RunResult } from "../run/run-result";
 import { isStop } from "../run/stopping";
-import { begunTarget, hasVersions, type UnfinishedRun } from "./target-versions";
+import { begunTarget, hasVersions, type UnfinishedRun, upgradeSteps } from "./target-versions";
 
 /** Dropping the oldest entry only makes a later stack wait longer. */
 const maxEntries = 20;
@@ -80,7 +80,8 @@ function withKilledRun(
 ): VersionHistory {
   const recordedAt = history.lastRun === null ? -Infinity : Date.parse(history.lastRun.time);
   const unrecorded = unfinished.filter(({ startedAt }) => startedAt > recordedAt);
-  if (!hasVersions(begunTarget(unrecorded, snapshot))) return history;
+  const wasUpgrading = unrecorded.some(({ step }) => upgradeSteps.has(step?.name ?? ""));
+  if (!wasUpgrading && !hasVersions(begunTarget(unrecorded, snapshot))) return history;
   return { ...empty, lastRun: { result: "failed", time: new Date(now).toISOString() } };
 }
 

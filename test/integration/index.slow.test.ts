@@ -37,7 +37,7 @@ describe("the Pulumi program", () => {
         [clusterType, "cluster"],
       ],
     );
-    assert.deepEqual(outputs, live);
+    assert.deepEqual(outputs, { ...live, gate: { state: "open", opensAt: null, waitingFor: [] } });
   });
 
   it("keeps secret settings secret", async () => {

@@ -276,8 +276,11 @@ async function hasPendingChanges(
 }
 
 /** With nothing pending: a gate that no longer applies, or versions that later stacks cannot count yet. */
-function hasStaleGateOutputs(olds: Properties, { snapshot }: Preview): boolean {
-  return isFields(olds["gate"]) || (snapshot.unreadable.length === 0 && isHistoryBehind(olds));
+function hasStaleGateOutputs(olds: Properties, { snapshot, recorded }: Preview): boolean {
+  if (isFields(olds["gate"])) return true;
+  // An update would add no version then, and every preview would show it again.
+  if (snapshot.unreadable.length > 0) return false;
+  return isHistoryBehind(olds) && unresolvedFallbacks(snapshot, { recorded }).length === 0;
 }
 
 function isPending({ snapshot, planned, findings }: Preview, { clusterUid }: StoredState): boolean {

@@ -27,16 +27,28 @@ describe("engine: rings whose stacks have different passphrases", () => {
     engine.configure(stack, { ...settings, upgradeType: "os", ...change });
   }
 
-  async function status(): Promise<Record<string, StackRow | undefined>> {
+  async function runCli(variables: object, ...words: string[]): Promise<unknown> {
     const env = {
       PATH: [(await findPulumi()).directory, process.env["PATH"]].join(delimiter),
       PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
       PULUMI_HOME: join(folder, "home"),
+      ...variables,
     };
     const options = { cwd: join(folder, "config"), env };
-    const { stdout } = await runProgram(options, "status", "--all-stacks", "--json");
-    const { stacks } = JSON.parse(stdout) as { stacks: StackRow[] };
+    return JSON.parse((await runProgram(options, ...words, "--json")).stdout);
+  }
+
+  async function status(): Promise<Record<string, StackRow | undefined>> {
+    const { stacks } = (await runCli({}, "status", "--all-stacks")) as { stacks: StackRow[] };
     return Object.fromEntries(stacks.map((row) => [row.stack, row]));
+  }
+
+  /** Returns the output of the preview. */
+  async function upWithSavedPlan(): Promise<string> {
+    const plan = join(folder, "plan.json");
+    const { output } = succeed(await start("prod", "preview", "--save-plan", plan).ended);
+    succeed(await start("prod", "up", "--yes", "--skip-preview", "--plan", plan).ended);
+    return output;
   }
 
   async function letSoakPass(): Promise<void> {
@@ -72,23 +84,24 @@ describe("engine: rings whose stacks have different passphrases", () => {
     configure("canary", { talosVersion: "1.13.9" });
     succeed(await up("canary").ended);
     configure("prod", { ...gated, talosVersion: "1.13.9" });
-    const plan = join(folder, "plan.json");
-    const preview = succeed(await start("prod", "preview", "--save-plan", plan).ended);
-    succeed(await start("prod", "up", "--yes", "--skip-preview", "--plan", plan).ended);
+    const preview = await upWithSavedPlan();
     const { state, opensAt } = await gate();
     assert.equal(state, "waiting");
-    assert.ok(opensAt !== null && preview.output.includes(opensAt), preview.output);
+    assert.ok(opensAt !== null && preview.includes(opensAt), preview);
     assert.deepEqual(mutationsOf(stageOf("prod")), []);
     const { prod } = await status();
     assert.deepEqual([prod?.pending, prod?.gate?.opensAt], ["Talos 1.13.9", opensAt]);
+    const live = await runCli(stageOf("prod").environment, "status", "--stack", "prod");
+    assert.equal((live as { gate: Gate }).gate.opensAt, opensAt);
   });
 
   it("upgrades after the soak without an edit, and then shows no diff", async () => {
     await letSoakPass();
-    succeed(await up("prod").ended);
+    await upWithSavedPlan();
     assert.match(runningOn(stageOf("prod")).join(), / 1\.13\.9 /);
     assert.equal((await gate()).state, "open");
-    succeed(await start("prod", "preview", "--expect-no-changes").ended);
+    const { output } = succeed(await start("prod", "preview", "--expect-no-changes").ended);
+    assert.doesNotMatch(output, /Outputs:/);
   });
 
   it("sees a running and a killed up, which change no stack output, also after a refresh", async () => {

@@ -77,6 +77,16 @@ describe("the version history of a cluster that was adopted with Talos 1.13.0 at
       "1.13.1@2",
       "succeeded",
     ],
+    [
+      "a killed change of schematic",
+      [
+        seen(old, {
+          unfinished: [{ startedAt: 0, step: { name: "upgrade-workers" }, target: {} }],
+        }),
+      ],
+      "",
+      "failed",
+    ],
     ["a killed run and a refresh", [seen(next, begunAt(0))], "", "failed"],
     [
       "a killed run and its resumption",
