@@ -153,7 +153,10 @@ export interface Status {
 export async function readStatus(
   request: Request,
   hasVersions: boolean,
-  dependencies: Pick<Dependencies, "openCluster" | "files" | "backupStores" | "clock"> &
+  dependencies: Pick<
+    Dependencies,
+    "openCluster" | "files" | "backupStores" | "clock" | "exportStack"
+  > &
     PatchDependencies,
 ): Promise<Status> {
   const cluster = await dependencies.openCluster(request);

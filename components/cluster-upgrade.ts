@@ -2,13 +2,13 @@ import * as pulumi from "@pulumi/pulumi";
 import semver from "semver";
 import {
   type FallbackState,
+  type Gate,
   type LastUpgrade,
   type NodeState,
   programError,
   TalosClusterVersion,
   type TalosClusterVersionArgs,
 } from "../provider";
-import type { Gate } from "../provider/model/gate";
 
 /** The arguments of TalosClusterVersion, and optionally the stack that provisioned the cluster. */
 export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {

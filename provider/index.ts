@@ -1,5 +1,6 @@
 export {
   TalosClusterVersion,
+  type AfterArgs,
   type BackupArgs,
   type BackupEncryptionArgs,
   type DrainArgs,
@@ -19,6 +20,7 @@ export type { ErrorCode } from "./errors/catalogue";
 export type { Hazard } from "./model/request";
 export type { Role } from "./model/node";
 export type { DrainPolicy, UpgradeType } from "./model/request";
+export type { Gate, VersionHistory } from "./model/gate";
 export type { FallbackKind } from "./model/fallback";
 export type {
   BackupState,

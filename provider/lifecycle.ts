@@ -112,6 +112,11 @@ export const dependencies: Dependencies = {
   images,
   patchCache: patchCache(cacheDirectory, { files: systemFiles, clock }),
   publishSchematic: (question) => publishSchematic(question, images.factory),
+  exportStack: async (stack, directory) =>
+    (await import("./adapters/system/export-stack.js")).exportStack(stack, {
+      directory,
+      variables,
+    }),
   // Loaded lazily: a preview runs no steps, and they are a sixth of the code.
   run: async (upgrade) => (await import("./run/run.js")).runUpgrade(upgrade),
 };

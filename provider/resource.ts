@@ -10,7 +10,7 @@ import type {
   UpgradeReport,
 } from "./model/state";
 import { programError } from "./errors/program-error";
-import { splitNames } from "./inputs/coerce";
+import { splitNames } from "./model/text";
 import { warnOfIgnoredSettings } from "./settings";
 import { shell } from "./shell";
 

@@ -1,4 +1,4 @@
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { reasonOf, UpgradeError } from "../../provider/errors/upgrade-error";
 import { evaluateGate, type GateQuery } from "../../provider/gate/evaluate-gate";
 import {
@@ -7,21 +7,14 @@ import {
   type StackState,
   type StoredCluster,
 } from "../../provider/gate/stack-state";
-import { describeTarget, newerThan } from "../../provider/gate/target-versions";
+import { describeTarget, highestOf, newerThan } from "../../provider/gate/target-versions";
 import { afterArguments, afterOf } from "../../provider/inputs/after";
 import { coerce } from "../../provider/inputs/coerce";
 import { type Fields, fieldsOf, listOf, parseJson, textIn } from "../../provider/model/fields";
-import {
-  type After,
-  type Component,
-  components,
-  type Gate,
-  type LastRun,
-  type TargetVersions,
-} from "../../provider/model/gate";
+import { type After, type Component, type Gate, type LastRun } from "../../provider/model/gate";
 import { fromYaml, maxFileLength, yamlValue } from "../../provider/model/parse-yaml";
 import { groupBy } from "../../provider/model/text";
-import { parseVersion } from "../../provider/model/version";
+import { parseVersion, type Version } from "../../provider/model/version";
 import type { Files } from "../../provider/ports";
 import type { ExportStack } from "../../provider/ports/stacks";
 import { nearestProjectFile, readStackSettings } from "../plan/stack-file";
@@ -46,19 +39,19 @@ export interface StackRow {
 
 export interface StackSources {
   readonly directory: string;
-  readonly files: Pick<Files, "readText">;
-  /** The output of `pulumi stack ls --json`, with fully qualified names. */
+  readonly files: Pick<Files, "readText" | "list">;
+  /** The output of `pulumi stack ls --json`, with fully qualified names. Throws STACK_FILE_UNUSABLE. */
   readonly listStacks: () => Promise<string>;
   readonly exportStack: ExportStack;
+  readonly warn: (line: string) => void;
   readonly now: () => number;
 }
 
 /** Reads every stack of the project, and those that they name in `after`, once each. Throws STACK_FILE_UNUSABLE. */
 export async function readAllStacks(sources: StackSources): Promise<readonly StackRow[]> {
   const project = await readProject(sources);
-  const names = listOf(parseJson(await sources.listStacks()))
-    .flatMap(({ name }) => textIn(name) ?? [])
-    .toSorted(new Intl.Collator("en", { numeric: true }).compare);
+  const listed = await listStacks(project, sources);
+  const names = listed.toSorted(new Intl.Collator("en", { numeric: true }).compare);
   const read = async (stack: string) =>
     readStackState(await sources.exportStack(stack, sources.directory));
   const own = await readStacks(names, read);
@@ -78,6 +71,25 @@ export async function readAllStacks(sources: StackSources): Promise<readonly Sta
     stack: aliases.has(shortName(row.stack)) ? shortName(row.stack) : row.stack,
     gate: waiting === undefined ? null : evaluateGate({ ...waiting, stateOf, now }),
   }));
+}
+
+/**
+ * One damaged state fails `pulumi stack ls` on a file or bucket backend (pulumi v3.259.0 pkg/backend/diy/backend.go,
+ * ListStacks). The stack files then name the stacks.
+ */
+async function listStacks(project: Project, sources: StackSources): Promise<readonly string[]> {
+  try {
+    return listOf(parseJson(await sources.listStacks())).flatMap(({ name }) => textIn(name) ?? []);
+  } catch (error) {
+    if (!(error instanceof UpgradeError)) throw error;
+    const found = await sources.files.list(dirname(project.fileOf("any"))).catch(() => []);
+    const names = found.flatMap(({ name }) => /^Pulumi\.(.+)\.ya?ml$/.exec(name)?.[1] ?? []);
+    if (names.length === 0) throw error;
+    sources.warn(
+      `Showing only stacks that have a file, because ${String(error.values["problem"])}`,
+    );
+    return [...new Set(names)];
+  }
 }
 
 function shortName(stack: string): string {
@@ -171,15 +183,14 @@ function entriesOf(
 function entryOf(base: StackRow, cluster: StoredCluster, settings: Fields): Entry {
   const { name, running, outputs, history, isUpdating, hasErrors } = cluster;
   const summary = Array.isArray(outputs["plan"]) ? textIn(outputs["plan"][0]) : undefined;
+  // Some nodes may be held back on purpose, so versions that a finished `pulumi up` has applied are not pending.
+  const applied = requestedIn(summary === undefined ? cluster.inputs : {});
   const requested = requestedIn(settings);
-  const applied = requestedIn(cluster.inputs);
-  // With `nodes` or `overrides`, the lowest version may stay below one that has been applied.
-  const isApplied = (each: Component) => summary === undefined && requested[each] === applied[each];
-  const pending = Object.fromEntries(
-    components
-      .filter((each) => requested[each] && requested[each] !== running[each] && !isApplied(each))
-      .map((each) => [each, requested[each]]),
-  ) as TargetVersions;
+  const pending = highestOf((each) =>
+    requested[each].filter(
+      (version) => version !== running[each] && !applied[each].includes(version),
+    ),
+  );
   const isUnfinished = isUpdating || (hasErrors && history === undefined);
   const row: StackRow = {
     ...base,
@@ -196,10 +207,15 @@ function entryOf(base: StackRow, cluster: StoredCluster, settings: Fields): Entr
   return { row, waiting: { after, target: newerThan(pending, running), isSelf } };
 }
 
-function requestedIn({ upgradeType, talosVersion, kubernetesVersion }: Fields): TargetVersions {
-  const talos = upgradeType !== "k8s" && parseVersion(textIn(talosVersion) ?? "");
-  const kubernetes = upgradeType !== "os" && parseVersion(textIn(kubernetesVersion) ?? "");
-  return { ...(talos && { talos }), ...(kubernetes && { kubernetes }) };
+function requestedIn(settings: Fields): Readonly<Record<Component, readonly Version[]>> {
+  const { upgradeType, talosVersion, kubernetesVersion, overrides } = settings;
+  const talos = [talosVersion, ...listOf(overrides).map((each) => each["talosVersion"])];
+  const parsed = (values: readonly unknown[]) =>
+    values.flatMap((value) => parseVersion(textIn(value) ?? "") ?? []);
+  return {
+    talos: upgradeType === "k8s" ? [] : parsed(talos),
+    kubernetes: upgradeType === "os" ? [] : parsed([kubernetesVersion]),
+  };
 }
 
 function afterIn({ after }: Fields): After | undefined {

@@ -19,6 +19,9 @@ export async function runAllStacks(asJson: boolean, terminal: Terminal): Promise
     files: systemFiles,
     listStacks: () => listStacks(terminal),
     exportStack: (stack, directory) => exportStack(stack, { directory, variables }),
+    warn: (line) => {
+      terminal.progress.line(line);
+    },
     now,
   });
   const json = { time: new Date(now()).toISOString(), stacks };

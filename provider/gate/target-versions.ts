@@ -67,7 +67,9 @@ export function describeTarget(target: TargetVersions): string {
     .join(" and ");
 }
 
-function highestOf(versionsOf: (component: Component) => readonly Version[]): TargetVersions {
+export function highestOf(
+  versionsOf: (component: Component) => readonly Version[],
+): TargetVersions {
   return Object.fromEntries(
     components.flatMap((component) => {
       const highest = highestVersion([...new Set(versionsOf(component))]);

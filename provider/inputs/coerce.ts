@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { parseJson } from "../model/fields";
 import { trimInvisible } from "../model/invisible-characters";
+import { splitNames } from "../model/text";
 import { path } from "./fields";
 import { isObject, unknownValue } from "./unknown-values";
 
@@ -78,12 +79,6 @@ function itemsOf(value: unknown, name: string, isOfText: boolean): readonly unkn
   // `sleep 30` is a shell command line, but commands do not run in a shell.
   const isAmbiguous = value.trimStart().startsWith("[") || (name === "command" && /\s/.test(value));
   return isAmbiguous ? undefined : [value];
-}
-
-/** `a`, `a, b`, or `[a,b]`, which is what a shell leaves of an unquoted `["a","b"]`. */
-export function splitNames(text: string): string[] {
-  const names = text.trim().replace(/^\[(.*)\]$/s, "$1");
-  return names.split(",").flatMap((name) => name.trim() || []);
 }
 
 function takesText(schema: z.core.$ZodType): boolean {

@@ -12,6 +12,7 @@ import type { BackupStores, Restorations } from "../backup/ports";
 import type { KubernetesInspection, TalosInspection } from "../ports/inspection";
 import type { Journals, Leases } from "../ports/leases";
 import type { External, Stopping } from "../ports/external";
+import type { ExportStack } from "../ports/stacks";
 import type { Activity } from "../report/activity";
 import type { Holder } from "../lease/lease";
 import type { runUpgrade } from "../run/run";
@@ -150,5 +151,7 @@ export interface Dependencies {
   readonly patchCache?: PatchCache;
   /** Uploads the request's schematic to the factories of the plan's images. Throws UpgradeError. */
   readonly publishSchematic: (question: ReleaseQuery) => Promise<void>;
+  /** Without it, the stacks in `after` count as unreadable. */
+  readonly exportStack?: ExportStack;
   readonly run: typeof runUpgrade;
 }

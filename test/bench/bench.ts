@@ -8,6 +8,7 @@ import { measurePreviews } from "./measure-previews";
 import { measureRehearsals } from "./measure-rehearsals";
 import { measureRolls } from "./measure-rolls";
 import { measureSimulation } from "./measure-simulation";
+import { measureStacks } from "./measure-stacks";
 import { describeTable, type Table } from "./table";
 
 interface BenchOptions {
@@ -25,6 +26,7 @@ const measurements = {
   simulation: measureSimulation,
   rehearse: measureRehearsals,
   evictions: measureEvictions,
+  stacks: measureStacks,
   rolls: measureRolls,
   backups: measureBackups,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;

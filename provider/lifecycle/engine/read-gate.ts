@@ -16,19 +16,7 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { toLiveState } from "../../observe/summary";
 import { timeOfDay } from "../../ports";
-import type { ExportStack } from "../../ports/stacks";
 import type { Dependencies } from "../dependencies";
-
-export interface GateDependencies extends Pick<Dependencies, "clock"> {
-  /** Default: runs `pulumi stack export`. */
-  readonly exportStack?: ExportStack;
-}
-
-const exportWithPulumi: ExportStack = async (stack, directory) => {
-  const { readEnvironment } = await import("../../adapters/system/environment.js");
-  const { exportStack } = await import("../../adapters/system/export-stack.js");
-  return exportStack(stack, { directory, variables: readEnvironment().variables });
-};
 
 export interface PendingUpgrade {
   readonly request: Pick<Request, "after" | "programDirectory" | "urn">;
@@ -44,15 +32,16 @@ export interface PendingUpgrade {
  */
 export async function readGate(
   pending: PendingUpgrade,
-  { clock, exportStack = exportWithPulumi }: GateDependencies,
+  { clock, exportStack }: Pick<Dependencies, "clock" | "exportStack">,
 ): Promise<Gate | undefined> {
   const { request, snapshot, plan, records } = pending;
   const { after, programDirectory } = request;
   if (after === undefined) return undefined;
   const target = newerThan(targetOf(plan), begunTarget(records, snapshot));
   if (!hasVersions(target)) return openGate();
-  const states = await readStacks(after.stacks, async (stack) =>
-    readStackState(await exportStack(stack, programDirectory)),
+  const states = await readStacks(
+    after.stacks,
+    async (stack) => exportStack && readStackState(await exportStack(stack, programDirectory)),
   );
   return evaluateGate({
     ...{ after, target, now: timeOfDay(clock) },

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import { describeStacks, exitCodeOf } from "../../../../cli/all-stacks/describe-stacks";
 import { readAllStacks } from "../../../../cli/all-stacks/read-all-stacks";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { buildResource, buildState } from "../../../support/stack-builder";
 
 const old = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
@@ -13,6 +14,7 @@ const bumped = (after: string) =>
 async function read(
   states: Record<string, string | undefined>,
   files: Record<string, string> = {},
+  isListable = true,
 ) {
   const exported: string[] = [];
   let [active, mostActive] = [0, 0];
@@ -23,8 +25,18 @@ async function read(
       : files[/^\/srv\/stacks\/Pulumi\.(.+)\.yaml$/.exec(path)?.[1] ?? ""];
   const rows = await readAllStacks({
     directory: "/srv",
-    files: { readText: (path) => Promise.resolve(textOf(path)) },
-    listStacks: () => Promise.resolve(JSON.stringify(names)),
+    files: {
+      readText: (path) => Promise.resolve(textOf(path)),
+      list: () =>
+        Promise.resolve(
+          Object.keys(files).map((name) => ({ name: `Pulumi.${name}.yaml` }) as never),
+        ),
+    },
+    listStacks: () =>
+      isListable
+        ? Promise.resolve(JSON.stringify(names))
+        : Promise.reject(new UpgradeError("STACK_FILE_UNUSABLE")),
+    warn: () => undefined,
     exportStack: async (stack) => {
       exported.push(stack);
       mostActive = Math.max(mostActive, (active += 1));
@@ -75,6 +87,24 @@ describe("status --all-stacks", () => {
   it("shows nothing pending for a version that was applied to only some nodes", async () => {
     const { rows } = await read({ a: buildState([buildResource(old)]) }, { a: bumped("canary") });
     assert.equal(rows[0]?.pending, null);
+  });
+
+  it("gates the version of an override", async () => {
+    const a = `${bumped("canary")}  fleet:overrides: [{ nodes: [gpu], talosVersion: 1.13.9 }]\n`;
+    const [row] = (await read({ a: canary, canary }, { a })).rows;
+    assert.deepEqual([row?.pending, row?.gate?.state], ["Talos 1.13.9", "waiting"]);
+  });
+
+  it("takes the names from the stack files if pulumi cannot list the stacks", async () => {
+    const { rows } = await read({ canary }, { canary: "", damaged: "" }, false);
+    assert.deepEqual(
+      rows.map(({ stack, problem }) => [stack, problem === null]),
+      [
+        ["canary", true],
+        ["damaged", false],
+      ],
+    );
+    await assert.rejects(read({ canary }, {}, false), { code: "STACK_FILE_UNUSABLE" });
   });
 
   it("reports a stack file that cannot be parsed", async () => {

@@ -32,12 +32,10 @@ describe("the gate of after, in the lifecycle", () => {
 
   const lifecycle = () =>
     createLifecycle({
-      ...{
-        ...sim.dependencies,
-        exportStack: () => {
-          reads += 1;
-          return Promise.resolve(canary);
-        },
+      ...sim.dependencies,
+      exportStack: () => {
+        reads += 1;
+        return Promise.resolve(canary);
       },
     });
   const inputs = (change: object) => ({
