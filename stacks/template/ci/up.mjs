@@ -43,7 +43,9 @@ function writeSummary(result, since) {
 }
 
 function describeGate() {
-  const { state, opensAt } = JSON.parse(capture("pulumi", "stack", "output", "gate", "--json"));
+  const gate = capture("pulumi", "stack", "output", "gate", "--json");
+  if (gate === "") return "Succeeded, but may be waiting: cannot read the stack output `gate`.";
+  const { state, opensAt } = JSON.parse(gate);
   if (state === "open") return "Up to date.";
   if (state === "blocked") return "Not yet: the upgrade failed in an earlier ring.";
   return `Not yet: waiting for an earlier ring${opensAt ? ` until ${opensAt}` : ""}.`;

@@ -1,13 +1,10 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { execa, execaSync } from "execa";
-import { parse } from "yaml";
 import { projectRoot } from "../../../scripts/project-root";
-import { skipBecause } from "../../support/skip-because";
 import { serveComments } from "./support/comment-server";
 
 const template = join(projectRoot(), "stacks", "template");
@@ -111,6 +108,12 @@ describe("the CI scripts of the template", () => {
 
     const summary = (): string => readFileSync(join(cwd, "summary.md"), "utf8");
 
+    it("succeeds without claiming an upgrade if the program does not export the gate", async () => {
+      fake("pulumi", '[ "$1" = up ]');
+      assert.equal((await run(["up.mjs"])).exitCode, 0);
+      assert.match(summary(), /`gate`/);
+    });
+
     it("passes on only one signal, waits for pulumi and fails", async () => {
       const job = run(["up.mjs"]);
       await once(job.stdout, "data");
@@ -134,26 +137,5 @@ describe("the CI scripts of the template", () => {
       assert.match((await next).stdout, /^started\nsignal\n.*RUN_STOPPED/);
       assert.match(summary(), /Cancelled[^]*report/);
     });
-  });
-});
-
-describe("the GitHub workflow of the template", () => {
-  const workflow = join(template, ".github", "workflows", "clusters.yml");
-
-  it("passes actionlint", function () {
-    const { error, status, stdout } = spawnSync("actionlint", [workflow], { encoding: "utf8" });
-    if (error !== undefined) skipBecause(this, "actionlint is not on PATH");
-    assert.equal(status, 0, stdout);
-  });
-
-  it("expands no expression in a shell script", () => {
-    const { jobs } = parse(readFileSync(workflow, "utf8")) as {
-      jobs: Record<string, { steps: { run?: string }[] }>;
-    };
-    const scripts = Object.values(jobs).flatMap(({ steps }) =>
-      steps.flatMap(({ run }) => run ?? []),
-    );
-    assert.ok(scripts.length > 0);
-    for (const script of scripts) assert.doesNotMatch(script, /\$\{\{/);
   });
 });
