@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join, relative } from "node:path";
 import { parseArgs } from "node:util";
 import Mocha, { type Runnable, type Runner } from "mocha";
@@ -25,9 +26,27 @@ async function main(commandLine: readonly string[], write: Write): Promise<boole
   process.env["PULUMI_TALOS_UPGRADE_TALOS_RELEASES"] ??= "none";
   const tier = values.all ? "all" : values.integration ? "integration" : "test";
   if (only.length === 0) process.env[purposeVariable] = tier;
+  if (only.length === 0 && tier === "test") tuneForShortRun(jobs);
   const files = selectSpecFiles(listSpecFiles(root), { tier, only });
   return runTests({ root, files, jobs }, write);
 }
+
+/** Cuts the fixed costs of the processes that `npm test` starts. */
+function tuneForShortRun(jobs: number): void {
+  // Node.js 20 parses this file at every start, for longer than the start itself. These tests download nothing.
+  delete process.env["NODE_EXTRA_CA_CERTS"];
+  // Mocha passes these on to its workers. Without a free core, V8's optimising compiler costs more than it saves.
+  // V8's flags differ between versions, and Node.js refuses unknown ones.
+  if (jobs >= availableParallelism() && process.versions.node.startsWith("20."))
+    process.execArgv.push(...lessOptimisation);
+}
+
+const lessOptimisation = [
+  "--no-turbo-inlining",
+  "--interrupt-budget=1000000",
+  "--min-semi-space-size=32",
+  "--max-semi-space-size=32",
+];
 
 /** The compiled spec files to run, and how many in parallel. */
 interface TestRun {

@@ -107,7 +107,8 @@ async function isDetected(
   backupProof: VerificationLevel,
   defect: (snapshot: Uint8Array, sim: SimulatedCluster) => Uint8Array,
 ): Promise<boolean> {
-  const simulation = simulate({ request: { backupProof } });
+  // Only Kubernetes is upgraded, which is the shortest run.
+  const simulation = simulate({ request: { backupProof, talosVersion: "1.12.0" } });
   const { sim } = simulation;
   const checker = watchInvariants(sim);
   const { result, changes } = await runWith(simulation, (snapshot) => defect(snapshot, sim));

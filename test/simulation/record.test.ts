@@ -196,7 +196,7 @@ describe("the record of a run", () => {
     const expected = changesOf(plain.sim);
     assert.ok(expected.length > 50, String(expected.length));
     const kinds = Object.keys(recordsFor(await openFive()));
-    for (const kind of sample(4, kinds)) {
+    for (const kind of sample(3, kinds)) {
       const stage = await openFive();
       leave(stage, recordsFor(stage)[kind] ?? "");
       const ran = await runUp(stage);

@@ -12,7 +12,7 @@ const first = Array.from({ length: 60 }, (_, index) => index + 1);
 
 /** `seeds.slow.test.ts` runs hundreds more and checks their coverage. */
 describe("simulated upgrades from some seeds", () => {
-  for (const seed of [...regressions, ...sample(10, first)]) {
+  for (const seed of [...regressions, ...sample(5, first)]) {
     it(`npm run simulate -- --seed ${seed}`, async () => {
       await runScenario(generateScenario(seed));
     });

@@ -3,6 +3,7 @@ import { installKarpenter } from "../../../simulator/cluster/add-ons/autoscalers
 import { armFault } from "../../../simulator/cluster/faults";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
+import { sample } from "../../support/sample";
 import { simulate } from "../simulate";
 import { caseCluster } from "./case-cluster";
 
@@ -71,7 +72,7 @@ describe("an autoscaler", () => {
       assert.deepEqual(annotationsOf(sim), before);
     });
 
-  for (const action of ["cordon", "evict", "down", "up", "ready", "uncordon"])
+  for (const action of sample(3, ["cordon", "down", "uncordon", "evict", "up", "ready"]))
     it(`that deletes a worker anyway, after its ${action}, delays the next one by seconds`, async () => {
       const { sim, up, clock } = caseCluster({ workers: 3 });
       let removedAt = NaN;

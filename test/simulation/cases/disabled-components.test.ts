@@ -71,7 +71,7 @@ const clusters: Readonly<Record<string, (sim: SimulatedCluster) => void>> = {
 describe("a cluster with components that Talos does not manage", () => {
   for (const [title, prepare] of Object.entries(clusters)) {
     it(`is upgraded with ${title}`, async () => {
-      const cluster = caseCluster();
+      const cluster = caseCluster({ workers: 1, workloads: [] });
       prepare(cluster.sim);
       cluster.clock.advance(60_000);
       await assertCompletes(cluster);

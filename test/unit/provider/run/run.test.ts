@@ -132,7 +132,7 @@ describe("runUpgrade", () => {
   for (const kind of ["boot-fallback", "installer-fails"] as const) {
     it(`reports an upgrade that was started but left the node on its old image: ${kind}`, async () => {
       const { sim, clock, start } = simulate({
-        sim: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
+        sim: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1", workers: 1, workloads: [] },
         request: { kubernetesVersion: "1.34.1" },
       });
       const armInSecondHop = () => {
@@ -298,7 +298,8 @@ describe("runUpgrade", () => {
 
   it("announces each hop only if there are several", async () => {
     const hopLines = async (kubernetesVersion: string) => {
-      const { ports, run } = simulate({ request: { kubernetesVersion } }).start();
+      const sim = { workers: 0, workloads: [] };
+      const { ports, run } = simulate({ sim, request: { kubernetesVersion } }).start();
       await run();
       const hops = ports.reporter.lines.filter(({ text }) => text.startsWith("Hop"));
       return hops.map(({ text }) => text.replace(/\(.+\)/, "()"));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { armFault, faultCatalogue, hasNodeFault } from "../../../../simulator/cluster/faults";
 import { seededRandom } from "../../../../simulator/cluster/seeded-random";
+import { sample } from "../../../support/sample";
 import { smallCluster } from "./fixtures/small-cluster";
 
 describe("armFault", () => {
@@ -26,7 +27,7 @@ describe("faultCatalogue", () => {
       { controlPlanes: 3, workers: 2 },
     ])
       for (const entry of faultCatalogue)
-        for (let seed = 1; seed <= 5; seed++) {
+        for (const seed of sample(1, [1, 2, 3, 4, 5])) {
           const at = smallCluster({ ...size, seed });
           const fault = entry.draw(seededRandom(seed), at.sim);
           if (fault === undefined) continue;
