@@ -10,13 +10,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { bundleRuntime } from "./bundle.mjs";
 import { runCommand, shorten } from "./run-command.mjs";
 import { withLock } from "./with-lock.mjs";
 
 /** TypeScript projects: without and with the tests. */
 const projects = { build: "tsconfig.build.json", tests: "tsconfig.json" };
 
-/** Compiles the sources into dist/, unless it is up to date. */
+/** Compiles the sources into dist/ and bundles the runtime, unless it is up to date. */
 export async function build({ root, progress, withTests = false }) {
   const kind = withTests ? "tests" : "build";
   if (isBuilt(root, kind)) return;
@@ -51,6 +52,7 @@ async function compileAll({ root, kind, lock }) {
     await compile({ root, kind, lock });
   }
   removeStaleOutputs(outputFolder, sourceFiles(root, projects.tests));
+  await bundleRuntime(root);
   for (const [file, stamp] of stamps) writeStamp(file, stamp);
 }
 

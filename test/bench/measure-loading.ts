@@ -1,38 +1,40 @@
 import { join } from "node:path";
 import type { LoadedModule } from "./loading-process";
 import { runProgram } from "./programs";
-import { milliseconds, type Table } from "./table";
+import { milliseconds, ratio, type Table } from "./table";
 
 /** In the order in which a preview loads them. */
 const modules: readonly (readonly [string, string])[] = [
   ["@pulumi/pulumi", "@pulumi/pulumi"],
-  ["the lifecycle", join(__dirname, "../../provider/lifecycle.js")],
-  ["the Talos client", join(__dirname, "../../provider/adapters/talos/talos-client.js")],
-  [
-    "the Kubernetes client",
-    join(__dirname, "../../provider/adapters/kubernetes/kubernetes-client.js"),
-  ],
+  ["the runtime, with both clients", "pulumi-talos-upgrade/runtime"],
+  // The runtime loads these when it first calls Talos.
+  ["@grpc/grpc-js", "@grpc/grpc-js"],
+  ["tar-stream", "tar-stream"],
 ];
 const repeats = 5;
-const limitMs = 300;
+const limit = 0.2;
+const units = ["milliseconds", "processorMs"] as const;
+type Unit = (typeof units)[number];
 
 /** Measures what a preview loads in addition to Pulumi's own library. */
 export async function measureLoading(): Promise<readonly Table[]> {
   const runs: LoadedModule[][] = [];
   while (runs.length < repeats) runs.push(await loadOnce());
-  const rows = modules.map(([name], index) => {
-    const times = runs.map((run) => run[index]?.milliseconds ?? 0);
-    const processor = runs.map((run) => run[index]?.processorMs ?? 0);
-    return [name, milliseconds(Math.min(...times)), milliseconds(Math.min(...processor))];
-  });
-  const beyond = (pick: (loaded: LoadedModule) => number): string =>
-    milliseconds(Math.min(...runs.map((run) => sumOf(run.slice(1).map(pick)))));
-  rows.push([
-    "all beyond @pulumi/pulumi",
-    beyond((loaded) => loaded.milliseconds),
-    beyond((loaded) => loaded.processorMs),
-  ]);
-  const title = `Loading what a preview needs, fastest of ${String(repeats)} (≤ ${String(limitMs)} ms beyond @pulumi/pulumi)`;
+  const fastest = (from: number, to: number, unit: Unit): number =>
+    Math.min(...runs.map((run) => sumOf(run.slice(from, to).map((loaded) => loaded[unit]))));
+  const row = (name: string, from: number, to: number): string[] => [
+    name,
+    ...units.map((unit) => milliseconds(fastest(from, to, unit))),
+  ];
+  const ratios = units.map((unit) =>
+    ratio(fastest(1, modules.length, unit), fastest(0, 1, unit), limit),
+  );
+  const rows = [
+    ...modules.map(([name], index) => row(name, index, index + 1)),
+    row("all beyond @pulumi/pulumi", 1, modules.length),
+    ["÷ @pulumi/pulumi", ...ratios],
+  ];
+  const title = `Loading what a preview needs, fastest of ${String(repeats)}`;
   return [{ title, columns: ["module", "time", "CPU time"], rows }];
 }
 

@@ -12,7 +12,7 @@ import { milliseconds, ratio, type Table } from "./table";
 const nodes = 5;
 /** The programs take turns, so that other work on the machine slows all of them. The fastest round counts. */
 const rounds = 5;
-const limit = 1.25;
+const limit = 1.15;
 
 const emptyProgram = `
 const pulumi = require("@pulumi/pulumi");
