@@ -10,17 +10,20 @@ import { caseCluster } from "./cases/case-cluster";
 
 const namespace = "apps";
 
-/** The replicas of each Deployment: mostly one or two, 96 in all. */
-const replicaCounts = [24, 12, 8, 0, 0, 4].flatMap((deployments, index) =>
-  Array<number>(deployments).fill(index + 1),
-);
+/** Each has `movablePods` pods. A worker with a last replica is never upgraded in parallel. */
+export const setUps = {
+  "1 to 6 replicas, one worker at a time": { parallel: 1, counts: [24, 12, 8, 0, 0, 4] },
+  "6 replicas, three workers at a time": { parallel: 3, counts: [0, 0, 0, 0, 0, 16] },
+} as const;
 
-export const movablePods = replicaCounts.reduce((sum, replicas) => sum + replicas);
+export const movablePods = 96;
 
 interface Roll {
   readonly seed: number;
   readonly taintWaitingNodes: boolean;
   readonly parallel: number;
+  /** How many Deployments have one replica, two, and so on. */
+  readonly counts: readonly number[];
 }
 
 /** Evictions per movable pod in one Talos hop of 3+12 nodes, as counted by the simulated API server. */
@@ -28,9 +31,11 @@ export async function evictionsPerPod({
   seed,
   taintWaitingNodes,
   parallel,
+  counts,
 }: Roll): Promise<number> {
   const { sim, up } = caseCluster({ workers: 12, workloads: [] });
-  placeWorkloads(sim, seed);
+  const replicas = counts.flatMap((count, index) => Array<number>(count).fill(index + 1));
+  placeWorkloads(sim, replicas, seed);
   const outcome = await up({
     upgradeType: "os",
     drain: { taintWaitingNodes },
@@ -44,7 +49,11 @@ export async function evictionsPerPod({
 }
 
 /** Each pod starts on a random worker, as after months in service, and requests up to 200m and 200 MiB. */
-function placeWorkloads(sim: SimulatedCluster, seed: number): void {
+function placeWorkloads(
+  sim: SimulatedCluster,
+  replicaCounts: readonly number[],
+  seed: number,
+): void {
   const random = seededRandom(seed);
   const workers = workloadNodes(sim);
   changeAndConverge(sim, () => {

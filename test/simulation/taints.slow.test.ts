@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { basename } from "node:path";
+import { isReportName } from "../../provider/report/cluster-files";
+import { readReport } from "../../provider/report/report";
 import type { Request } from "../../provider/model/request";
 import { installRook } from "../../simulator/cluster/add-ons/rook";
 import { harmOf } from "../../simulator/cluster/add-ons/stateful-operators";
@@ -7,7 +10,8 @@ import { armFault } from "../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { taintedNodes } from "../../simulator/invariants/conduct";
 import { assertDone, assertSettled } from "./assertions";
-import { evictionsPerPod } from "./evictions";
+import { caseCluster } from "./cases/case-cluster";
+import { evictionsPerPod, setUps } from "./evictions";
 import { simulate } from "./simulate";
 
 function talosOnly(sim: CreateClusterOptions = {}, request: Partial<Request> = {}) {
@@ -28,10 +32,10 @@ function watchTaints(sim: SimulatedCluster): readonly number[] {
 }
 
 describe("the taint of waiting nodes", () => {
-  for (const parallel of [1, 3])
-    it(`keeps evictions per movable pod at 1.15 or less on 3+12 nodes, ${parallel} at a time`, async () => {
-      const tainted = await evictionsPerPod({ seed: 1, parallel, taintWaitingNodes: true });
-      const plain = await evictionsPerPod({ seed: 1, parallel, taintWaitingNodes: false });
+  for (const [name, setUp] of Object.entries(setUps))
+    it(`keeps evictions per movable pod at 1.15 or less on 3+12 nodes: ${name}`, async () => {
+      const tainted = await evictionsPerPod({ seed: 1, ...setUp, taintWaitingNodes: true });
+      const plain = await evictionsPerPod({ seed: 1, ...setUp, taintWaitingNodes: false });
       assert.ok(1 <= tainted && tainted <= 1.15 && tainted < plain, `${tainted} and ${plain}`);
     });
 
@@ -42,7 +46,12 @@ describe("the taint of waiting nodes", () => {
       {},
       [3, 2, 1, 0, 3, 2, 1, 0],
     ],
-    ["is not set on a single node", { controlPlanes: 1, workers: 0, workloads: [] }, {}, [0]],
+    [
+      "is not set on a single node",
+      { controlPlanes: 1, workers: 0, workloads: [] },
+      { allow: ["control-plane-downtime"] },
+      [0],
+    ],
     [
       "is not set on nodes that the plan leaves out",
       {},
@@ -106,6 +115,20 @@ describe("the taint of waiting nodes", () => {
       assert.deepEqual([counts.filter(Boolean), taintedNodes(sim)], [[], []]);
       await assertSettled({ ...simulation, start: () => start({}, request) });
     });
+
+  it("leaves a report that counts every eviction", async () => {
+    const { sim, files, up } = caseCluster();
+    await up({ upgradeType: "os" });
+    const [, bytes] = [...files.contents].find(([path]) => isReportName(basename(path))) ?? [];
+    const { evictions } = readReport(JSON.parse(new TextDecoder().decode(bytes))) ?? {};
+    const evicted = sim.log.filter(({ action }) => action === "evict");
+    const web = evicted.filter(({ detail }) => detail.startsWith("default/web-")).length;
+    assert.equal(evictions?.total, evicted.length);
+    assert.equal(
+      evictions.workloads.find(({ name }) => name === "Deployment default/web")?.count,
+      web,
+    );
+  });
 
   it("does not make Rook skip an OSD", async () => {
     const { sim, start } = talosOnly();

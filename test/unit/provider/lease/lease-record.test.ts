@@ -205,6 +205,15 @@ describe("describePreviousRun", () => {
 });
 
 describe("recordAnnotations", () => {
+  it("stores whether nodes have taints, which the next run reports", () => {
+    const set = (before: LeaseRecord, hasTaints: boolean) =>
+      recordAnnotations(before, "w-1", { marks: { hasTaints }, since: 0 });
+    const tainted = set(buildRecord(), true);
+    assert.equal(set(tainted, true), tainted);
+    assert.match(describePreviousRun(parseRecord(recordText(tainted)) ?? assert.fail()), /taint/);
+    assert.deepEqual(set(tainted, false), buildRecord());
+  });
+
   const empty = buildRecord();
   const annotationsOf = ({ nodes }: LeaseRecord) =>
     nodes.map(({ node, since, cordon, attempt, fallback }) => [
