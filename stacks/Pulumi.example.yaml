@@ -58,6 +58,7 @@ config:
   #   barePods: refuse      # pods without a controller: evict or refuse
   #   localData: evict      # pods with emptyDir volumes: evict or refuse
   #   leave: app=cache      # these pods go down with their node
+  #   taintWaitingNodes: true # evicted pods prefer nodes that are already upgraded
 
   # Pods that may stay unready after an upgrade. All others must recover before the next node.
   # pulumi-talos-upgrade:brokenPods: app=flaky
@@ -84,6 +85,11 @@ config:
 
   # Do not start a change that is expected to finish after the window closes.
   # pulumi-talos-upgrade:finishInWindow: true
+
+  # Install new versions only after these stacks have run them for this long; see docs/many-clusters.md.
+  # pulumi-talos-upgrade:after:
+  #   stacks: [canary]
+  #   soak: 7d
 
   # Checks that must pass before each node goes down, and commands to run during an upgrade; see docs/health-checks.md.
   # pulumi-talos-upgrade:healthChecks:
@@ -125,6 +131,14 @@ config:
   # Only these nodes, by name or address. Default: all.
   # pulumi-talos-upgrade:nodes:
   #   - worker-1
+  # pulumi-talos-upgrade:nodeSelector: pool=batch # or by label
+
+  # Nodes that differ from the rest; see docs/overrides.md.
+  # pulumi-talos-upgrade:overrides:
+  #   - nodes: [storage-1]
+  #     talosVersion: "1.13.14"
+  #   - nodeSelector: nvidia.com/gpu.present=true
+  #     rebootMode: powercycle
 
   # A different image for every node. Default: each keeps its own schematic, platform and Secure Boot variant.
   # pulumi-talos-upgrade:schematic:

@@ -33,8 +33,8 @@ describe("stacks/Pulumi.example.yaml", () => {
   it("shows each group with all of its settings", () => {
     for (const [group, value] of Object.entries(example)) {
       const names = argumentNames[group];
-      // The kinds of health check are mutually exclusive; docs/health-checks.md shows them all.
-      if (names === undefined || group === "healthChecks") continue;
+      // Their settings exclude each other; docs/health-checks.md and docs/overrides.md show them all.
+      if (names === undefined || ["healthChecks", "overrides"].includes(group)) continue;
       const shown: unknown = Array.isArray(value) ? value[0] : value;
       assert.deepEqual(Object.keys(shown as object).toSorted(), [...names].toSorted(), group);
     }
