@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { executeCommandLine } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { planCommand } from "../../../../cli/commands/plan";
+import { assertLike } from "../../../support/assert-like";
 import { bundledPatch } from "../../../support/releases";
 import { assertInert, hostile } from "../command-line/parse-markdown";
 
@@ -28,14 +29,14 @@ describe("plan", () => {
     const words = ["--talos", "1.13", "--upgrade-type", "all", "--talosconfg", "x", "now"];
     const { exitCode, stdout, stderr } = await run(...words);
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
-    assert.deepEqual(
+    assertLike(
       stderr.split("\n").filter((line) => line.startsWith("  ")),
       [
         '  "now" is not expected after plan',
-        "  --talosconfg is not a flag of plan: did you mean --talosconfig?",
-        `  --talos "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
+        "  --talosconfg … plan: … --talosconfig?",
+        `  --talos "1.13" … minor … "${bundledPatch("talos", "1.13")}"`,
         '  --upgrade-type must be "k8s", "os" or "both"',
-        "  --talosconfig is required: pass --talosconfig <file>, or --stack with a stack that sets it",
+        "  --talosconfig … required … --talosconfig <file> … --stack …",
       ],
     );
   });

@@ -13,7 +13,7 @@ const describeIt = (
   );
 
 describe("describeReport", () => {
-  it("shows an interrupted and resumed upgrade as one", () => {
+  it("matches the golden output: an interrupted and resumed upgrade as one", () => {
     const lines = describeIt().split("\n");
     assert.equal(lines[0], "production: Talos 1.12.4, 1.13.0 → 1.13.0");
     assert.equal(lines[1], "Done after 20 min in 2 runs.");

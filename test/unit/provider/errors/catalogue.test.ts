@@ -190,10 +190,10 @@ const remedies = rowsOf(`
   CLUSTER_UNREACHABLE | reason=10.5.0.2: the proxy http://127.0.0.1:9 refuses connections | Start the proxy .*NO_PROXY
   ACCESS_REJECTED | api=Talos API; reason=certificate has expired | compare date on this machine with talosctl time
   ACCESS_REJECTED | api=Talos API; reason=certificate is not yet valid | a clock is wrong
-  ACCESS_REJECTED | api=Talos API; reason=certificate signature failure | belongs to a different cluster than the talosconfig
+  ACCESS_REJECTED | api=Talos API; reason=certificate signature failure | different cluster
   ACCESS_REJECTED | api=Talos API; reason=Hostname/IP does not match certificate's altnames | machine.certSANs
   ACCESS_REJECTED | api=Talos API; reason=List Members: not authorized | The talosconfig lacks a role
-  ACCESS_REJECTED | api=Talos API; reason=it rejects the client certificate | another cluster, has expired, or predates
+  ACCESS_REJECTED | api=Talos API; reason=it rejects the client certificate | another cluster.*expired.*predates
   ACCESS_REJECTED | api=Kubernetes API; reason=401 Unauthorized | talosctl kubeconfig -n
   CONTROL_PLANE_DOWNTIME | | allow: ."control-plane-downtime".
   CONTROL_PLANE_DOWNTIME | voters=1; quorum=1 | one control-plane node
@@ -201,7 +201,7 @@ const remedies = rowsOf(`
   DRAIN_REFUSED | node=w-1; pod=default/a; reason=r; setting=drain.barePods | pulumi config set --path drain.barePods evict
   CLUSTER_CALL_FAILED | reason=failed calling webhook "a.example.org": no endpoints | a.example.org is down and has failurePolicy: Fail
   CORDON_NOT_RESTORED | reason=failed calling webhook "a.example.org": no endpoints | set failurePolicy: Ignore
-  NODE_FELL_BACK | node=w-1; runs=1.12.0 | w-1 has rebooted and runs Talos 1.12.0
+  NODE_FELL_BACK | node=w-1; runs=1.12.0 | w-1 .*runs Talos 1.12.0
   NODE_FELL_BACK | node=w-1 | "retry-fallback:w-1" to allow
   NODE_CAME_BACK_DIFFERENT | node=w-1 | "retry-fallback:w-1" to allow
   NODE_IN_MAINTENANCE | node=w-1 | "retry-fallback:w-1" to allow

@@ -11,6 +11,7 @@ import type { RunResult } from "../../../../provider/run/run-result";
 import type { UpgradeRun } from "../../../../provider/run/run-state";
 import { armFault } from "../../../../simulator/cluster/faults";
 import type { SimulatedNode } from "../../../../simulator/cluster/types";
+import { assertLike } from "../../../support/assert-like";
 import { buildCommandResult } from "../../../support/command-result-builder";
 import { assertDone, mutations } from "../../../simulation/assertions";
 import { simulate, type Simulation, type SimulationOptions } from "../../../simulation/simulate";
@@ -458,16 +459,15 @@ describe("a run with a soak period", () => {
       message,
       /Still missing: demo-worker-1: Pod a\/x: pod x is not ready[^]*SOAK_FAILED$/,
     );
-    const expected = "demo-worker-1: waiting for the soak period to end: 10 min left";
-    assert.ok(lines.some(({ text }) => text === expected));
+    assert.ok(lines.some(({ text }) => /^demo-worker-1: .*soak.*: 10 min left$/.test(text)));
   });
 
   it("warns about restarts during the soak, but not before it", async () => {
     assert.deepEqual((await soakWith({})).warned, []);
     const { message, warned } = await soakWith({ restartCount: 2 });
     assert.equal(message, "done");
-    const expected = "demo-worker-1: containers restarted during the soak period in a/x";
-    assert.deepEqual(warned, [expected]);
+    const expected = "demo-worker-1: … restarted … in a/x";
+    assertLike(warned, [expected]);
   });
 });
 

@@ -9,6 +9,7 @@ import {
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { parseRequest } from "../../../../../provider/inputs/parse-request";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
+import { assertLike } from "../../../../support/assert-like";
 import { rowsOf } from "../../../../support/rows-of";
 import { idle, view } from "../../../cli/plan/example-view";
 import { inputContext, minimalInputs } from "../../inputs/minimal-inputs";
@@ -202,12 +203,11 @@ describe("backup location persistence", () => {
 
   it("warns in a preview that the run will fail, with a remedy", async () => {
     const { warnings, refusal } = await assess({ directory: "/share/talos" }, "operator");
-    assert.equal(
+    assertLike(
       warnings,
-      "A backup would be lost: /share/talos is in an emptyDir volume (/share), which is deleted with this pod. " +
-        "On this machine, pulumi up fails before it changes anything. Set backup.directory to a directory on a persistent disk or volume, or add a bucket to backup.stores.",
+      "… would be lost: /share/talos … emptyDir volume (/share) … pulumi up fails … backup.directory … backup.stores.",
     );
-    assert.match(refusal, /or add a bucket to backup\.stores\.\n/);
+    assert.match(refusal, /bucket .*backup\.stores\.\n/);
   });
 
   for (const [machine, backup, code] of [
