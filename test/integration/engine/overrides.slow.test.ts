@@ -49,7 +49,7 @@ describe("engine: three schematics and one pinned node", () => {
       ["", "amd-ucode", "qemu-guest-agent", ""],
     );
     assert.ok(!log.some(({ action, node }) => action === "down" && node === "demo-worker-3"));
-    await stage.succeeds("refresh --expect-no-changes");
+    await stage.succeeds("refresh --yes --expect-no-changes");
     await stage.succeeds("preview --expect-no-changes");
     const state = await stage.succeeds("stack export");
     for (const { output } of [preview, up, state]) assert.ok(!output.includes(kernelArgument));
