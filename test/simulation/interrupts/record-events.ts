@@ -92,6 +92,7 @@ function observedFiles(
 
 const kinds: Readonly<Record<string, EventKind>> = {
   "etcd-snapshot": "backup",
+  "schematic-created": "pull",
   "pull-image": "pull",
   "apply-configuration": "Kubernetes",
   cordon: "drain",
