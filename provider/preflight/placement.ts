@@ -40,8 +40,10 @@ export function rescheduleCheck(facts: Facts): (pod: PlacedPodFacts) => boolean 
   const cordonAnnotations = new Map(
     snapshot.nodes.map(({ name, cordonMark }) => [name, cordonMark]),
   );
-  const destinations = destinationsOf(facts).filter(({ capacity: { node, unschedulable } }) =>
-    takesPods({ unschedulable, cordonMark: cordonAnnotations.get(node) }),
+  const destinations = destinationsOf(facts).filter(
+    ({ capacity: { node, unschedulable } }) =>
+      isUnreadable(node, facts) ||
+      takesPods({ unschedulable, cordonMark: cordonAnnotations.get(node) }),
   );
   const taints = new Map(capacities.map((capacity) => [capacity.node, capacity.taints]));
   const localClaims = memoize(Infinity, (node) => volumesOnlyOn(node, persistentVolumes));
@@ -101,8 +103,14 @@ interface Destination {
   readonly free: Capacity;
 }
 
-function isSchedulable({ node, unschedulable }: NodeCapacityFacts, { snapshot }: Facts): boolean {
-  const known = snapshot.nodes.find(({ name }) => name === node);
+/** No upgrade starts before it is back, and its cordon may be that of the run that is rebooting it. */
+function isUnreadable(node: string, { snapshot }: Facts): boolean {
+  return snapshot.unreadable.some(({ name }) => name === node);
+}
+
+function isSchedulable({ node, unschedulable }: NodeCapacityFacts, facts: Facts): boolean {
+  if (isUnreadable(node, facts)) return true;
+  const known = facts.snapshot.nodes.find(({ name }) => name === node);
   return (
     takesPods({ unschedulable, cordonMark: known?.cordonMark }) && known?.kubernetesReady !== false
   );

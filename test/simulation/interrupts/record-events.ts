@@ -54,7 +54,8 @@ export function recordEvents(
     emit(kindOf(entry), [entry.action, entry.node, entry.detail].filter(Boolean).join(" "));
   });
   return observedFiles(filesOnDisk(sim, files), beforeWrite, (words) => {
-    emit("file", words);
+    // `check` writes the patch cache, before there is a run that could be interrupted.
+    if (!words.includes(" /cache/")) emit("file", words);
   });
 }
 

@@ -27,6 +27,14 @@ describe("rescheduleCheck", () => {
     assert.equal(rescheduleCheck(buildFacts({ capacities: cordoned, snapshot }))(pod), true);
   });
 
+  it("includes a cordoned node that cannot be read, because a run may be rebooting it", () => {
+    const { nodes, ...rest } = buildSnapshot();
+    const down = { name: "demo-worker-2", address: "", role: undefined, reason: "it is rebooting" };
+    const others = nodes.filter(({ name }) => name !== down.name);
+    const snapshot = { ...rest, nodes: others, unreadable: [down] };
+    assert.equal(rescheduleCheck(buildFacts({ capacities: cordoned, snapshot }))(pod), true);
+  });
+
   it("includes a node that is not Ready, because it may recover", () => {
     const snapshot = withNode(buildSnapshot(), "demo-worker-2", { kubernetesReady: false });
     assert.equal(rescheduleCheck(buildFacts({ snapshot }))(pod), true);
