@@ -38,3 +38,12 @@ export { mistakesError } from "./inputs/validation-error";
 export { programError } from "./errors/program-error";
 export { journalKey } from "./ports/leases";
 export { countedResources } from "./ports/object-counts";
+
+// Earlier releases exported these two. They load zod, so they are loaded only when a program uses them.
+for (const [name, path] of [
+  ["backupArguments", "./backup/arguments"],
+  ["propertyPath", "./inputs/schema-errors"],
+] as const) {
+  const get = (): unknown => (module.require(path) as Record<string, unknown>)[name];
+  Object.defineProperty(module.exports, name, { enumerable: true, get });
+}
