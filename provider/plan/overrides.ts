@@ -55,7 +55,9 @@ export function overrideFindings(
   if (request.talosVersion === undefined) return [];
   const { nodeSelector, overrides = [] } = request;
   const isEmpty =
-    nodeSelector !== undefined && !snapshot.nodes.some((node) => selects(request, node, request));
+    nodeSelector !== undefined &&
+    snapshot.unreadable.length === 0 &&
+    !snapshot.nodes.some((node) => selects(request, node, request));
   return [
     ...(isEmpty ? [emptySelector] : []),
     ...overrides.flatMap((override, index) => findingsOf(override, index, { snapshot, request })),
@@ -102,6 +104,8 @@ function findingsOf(
     return names.length === 0 ? [warning] : [warning, applied];
   }
   if (names.length > 0) return [applied];
+  // It may match a node that is rebooting.
+  if (snapshot.unreadable.length > 0) return [];
   if (matching.length === 0) return [unmatched("matches no node")];
   return [unmatched("matches only nodes that are locked, or that nodes or nodeSelector excludes")];
 }

@@ -176,6 +176,12 @@ describe("overrideFindings", () => {
     ],
     ["upgrade type k8s", requestWith([at("1.12.0", "gone")], { talosVersion: undefined }), []],
   ];
+  it("does not warn about selectors while a node cannot be read", () => {
+    const unreadable = [{ name: "gpu-1", address: "", role: undefined, reason: "it is rebooting" }];
+    const request = requestWith([{ ...gpu, schematicId }], gpu);
+    assert.deepEqual(overrideFindings({ ...buildSnapshot(), unreadable }, request, matrix), []);
+  });
+
   for (const [title, request, codes] of rows) {
     it(`reports [${codes.join()}] for ${title}`, () => {
       const findings = overrideFindings(cluster(), request, matrix);
