@@ -39,7 +39,7 @@ function isJob(context: InputContext): boolean {
 }
 
 /**
- * For `check`, which is not told whether an update follows. Throws BACKUP_FOLDER_UNWRITABLE, except in a job: there the
+ * For `check`, which does not know whether an update follows. Throws BACKUP_FOLDER_UNWRITABLE, except in a job: there the
  * preview warns, and the run refuses.
  */
 export async function checkBackupDirectory(request: Requested, machine: Machine): Promise<void> {

@@ -30,7 +30,9 @@ const columns = {
   api: ["legacy", "lifecycle"],
   upgradeType: ["k8s", "os", "both"],
   hops: ["one hop", "two hops"],
-} as const satisfies { readonly [Column in Exclude<keyof Row, "overrides">]: readonly Row[Column][] };
+} as const satisfies {
+  readonly [Column in Exclude<keyof Row, "overrides">]: readonly Row[Column][];
+};
 
 /** Talos has no second minor with this API yet. */
 const impossible = new Set(["lifecycle os two hops"]);
