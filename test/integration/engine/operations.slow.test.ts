@@ -43,6 +43,7 @@ const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 const elsewhere: Readonly<Record<string, string>> = {
   "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
   "kubectl cordon": "test/simulation/node-objects.ts",
+  "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
   // A notation for selectors, not a command.
   "kubectl -l": "provider/model/kubernetes-objects.ts",
 };

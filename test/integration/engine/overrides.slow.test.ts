@@ -51,7 +51,7 @@ describe("engine: three schematics and one pinned node", () => {
     assert.ok(!log.some(({ action, node }) => action === "down" && node === "demo-worker-3"));
     await stage.succeeds("refresh --yes --expect-no-changes");
     await stage.succeeds("preview --expect-no-changes");
-    const state = await stage.succeeds("stack export");
-    for (const { output } of [preview, up, state]) assert.ok(!output.includes(kernelArgument));
+    for (const text of [preview.output, up.output, stage.engine.state("dev")])
+      assert.ok(!text.includes(kernelArgument));
   });
 });

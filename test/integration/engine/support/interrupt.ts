@@ -1,8 +1,9 @@
-import type { SimulatedChange } from "../../../../simulator/cluster/types";
+import type { LogEntry, SimulatedChange } from "../../../../simulator/cluster/types";
 import { type CommandOutcome, type StartedCommand, succeed } from "./engine";
 import { assertNothingLeft, endLanguageHostsOf, signalProvider, whenProviderExits } from "./traces";
 import { evaluate, stepsIn, type Evaluation } from "./evaluate";
 import { openScene, type Scenario, type Scene } from "./scene";
+import { waitUntil } from "../../wire/wait-until";
 
 /** Something that interrupts a run. */
 export interface Interruption {
@@ -29,6 +30,7 @@ export async function interruptAtStep(
     await whenProviderExits(scene.stage);
     await interruption.after?.(scene, outcome);
     await assertNothingLeft(scene.stage, { but: ["lease", "record", "cordon", "annotation"] });
+    await whenOnlyControlPlaneIsBack(scene);
     const resumedAt = scene.stage.simulator.sim.log.length;
     return await evaluate(scene, await scene.runUp(), resumedAt);
   } finally {
@@ -36,6 +38,16 @@ export async function interruptAtStep(
     interruption.cleanUp?.(scene);
     scene.close();
   }
+}
+
+/** While the only control-plane node reboots, `pulumi up` fails with the advice to wait for it. */
+async function whenOnlyControlPlaneIsBack({ scenario, stage }: Scene): Promise<void> {
+  if (scenario.controlPlanes > 1) return;
+  const isOfReboot = ({ node, action }: LogEntry): boolean =>
+    node === "demo-control-plane-1" && ["upgrade", "reboot", "down", "ready"].includes(action);
+  const { log } = stage.simulator.sim;
+  const isBack = (): boolean => (log.findLast(isOfReboot)?.action ?? "ready") === "ready";
+  await waitUntil("the only control-plane node is back", isBack, 600_000);
 }
 
 async function runInterrupted(
