@@ -8,7 +8,7 @@ import {
   toUpgradeError,
 } from "./run-result";
 import { withoutLeftPods } from "./drain/pods";
-import { removeTaints, withoutOwnTaints } from "./drain/taints";
+import { observedTaints, removeTaints, withoutOwnTaints } from "./drain/taints";
 import { factsOfEnd, flushWebhooks, runHooks, notifyWebhooks } from "./hooks";
 import { replan } from "./replan";
 import {
@@ -45,7 +45,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
       await runStep(run, step);
     }
     await runHops(run);
-    await removeTaints(run);
+    await removeTaints(run, observedTaints(run));
     for (const step of steps.last) await runStep(run, step);
     await finishHooks(run);
     return { kind: "done", ...factsOf(run, started) };

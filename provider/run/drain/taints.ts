@@ -20,6 +20,12 @@ export function withoutOwnTaints(snapshot: ClusterSnapshot, taints: Taints): Clu
   return { ...snapshot, nodes: snapshot.nodes.map(({ hasWaitingTaint: _, ...node }) => node) };
 }
 
+/** A client that writes a Node's taints from an old copy can restore one that this run has removed. */
+export function observedTaints({ snapshot, record }: RunState): readonly string[] {
+  if (!record.taints.areOwned) return [];
+  return snapshot.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
+}
+
 /**
  * Call after a cordon and before the drain. Taints the nodes that the current hop will still reboot, so that evicted
  * pods prefer the others, and removes the taint from the rest. Each node is tainted once per hop. A failure is only a

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { waitingTaint } from "../../../../../provider/model/node";
 import { PortError, type KubernetesApi } from "../../../../../provider/ports";
-import { removeTaints, taintWaitingNodes } from "../../../../../provider/run/drain/taints";
+import {
+  observedTaints,
+  removeTaints,
+  taintWaitingNodes,
+} from "../../../../../provider/run/drain/taints";
 import type { RunState } from "../../../../../provider/run/run-state";
 import { installRook } from "../../../../../simulator/cluster/add-ons/rook";
 import { taintedNodes } from "../../../../../simulator/invariants/conduct";
@@ -42,6 +46,15 @@ describe("taintWaitingNodes", () => {
     assert.deepEqual(tainted(), [third]);
     assert.equal(await settle(removeTaints(run)), true);
     assert.deepEqual([tainted(), api.requests], [[], 2 * 3]);
+  });
+
+  it("has a taint removed again that another client has restored", async () => {
+    const { run, settle, tainted } = await atFirstDrain(2);
+    await settle(taintWaitingNodes(run).then(() => removeTaints(run)));
+    await settle(run.ports.kubernetes.setNodeTaint(second, waitingTaint, "present"));
+    run.snapshot = await settle(run.observe());
+    await settle(removeTaints(run, observedTaints(run)));
+    assert.deepEqual(tainted(), []);
   });
 
   it("does nothing if it is switched off", async () => {
