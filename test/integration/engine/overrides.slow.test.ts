@@ -22,7 +22,8 @@ describe("engine: three schematics and one pinned node", () => {
     const sim = { workers: 3, talosVersion: "1.11.6", kubernetesVersion: "1.34.1" };
     stage = await openStage({ sim });
     await stage.openStack("dev");
-    stage.configure({ talosVersion: "1.13.0", overrides });
+    await stage.engine.setSecret("dev", "overrides", JSON.stringify(overrides));
+    stage.configure({ talosVersion: "1.13.0" });
   });
 
   after(() => stage.close());
@@ -51,7 +52,8 @@ describe("engine: three schematics and one pinned node", () => {
     assert.ok(!log.some(({ action, node }) => action === "down" && node === "demo-worker-3"));
     await stage.succeeds("refresh --yes --expect-no-changes");
     await stage.succeeds("preview --expect-no-changes");
-    for (const text of [preview.output, up.output, stage.engine.state("dev")])
-      assert.ok(!text.includes(kernelArgument));
+    const texts = { preview: preview.output, up: up.output, state: stage.engine.state("dev") };
+    for (const [name, text] of Object.entries(texts))
+      assert.doesNotMatch(text, new RegExp(kernelArgument), name);
   });
 });
