@@ -142,7 +142,10 @@ function refuseKubernetes(
           'upgradeType "k8s" does not change Talos',
           text + upgradeBothAdvice(other, request, matrix),
         ]
-      : ["Nodes that a lock, nodes or nodeSelector excludes keep their Talos version", text];
+      : [
+          "Nodes that are locked, or that nodes or nodeSelector excludes, keep their Talos version",
+          text,
+        ];
   const values = { talos: talos.version, to: to.version, ...rangeOf(talos.entry), stays, advice };
   return refuseWith({ code: "KUBERNETES_UNSUPPORTED", values }, nearest);
 }
