@@ -19,8 +19,8 @@ const kills: readonly (readonly [Scenario, string])[] = [
   [kubernetes, "apply-configuration demo-control-plane-1 kube-scheduler"],
 ];
 
-/** Scenarios mostly wait. With more at once, their simulators share one thread and requests time out on a busy machine. */
-const limit = atMost(2);
+/** Scenarios run in parallel, because they mostly wait. */
+const limit = atMost(5);
 
 describe("engine: the provider is killed", function () {
   let evaluations: readonly Promise<Evaluation>[];

@@ -152,7 +152,9 @@ function fileTraces(stage: Stage): readonly Trace[] {
 
 function namesBelow(dir: string): readonly string[] {
   if (!existsSync(dir)) return [];
-  return readdirSync(dir, { recursive: true, encoding: "utf8" });
+  // The engine's cache links to the shared binaries. Reading them would block the simulators for seconds.
+  const isBinary = (name: string): boolean => /^cache\/.*\/(?:talosctl|etcd|etcdutl)\//.test(name);
+  return readdirSync(dir, { recursive: true, encoding: "utf8" }).filter((name) => !isBinary(name));
 }
 
 function containsAny(path: string, keys: readonly string[]): boolean {
