@@ -30,10 +30,20 @@ export function overrideErrors(overrides: unknown): readonly ValidationError[] {
   const reason = `names more than ${overrideLimits.versions} Talos versions: use fewer, or lock the nodes that must not change`;
   return [
     ...(versions.size > overrideLimits.versions ? [{ property: "overrides", reason }] : []),
+    ...items.flatMap((item, index) => (item === null ? emptyEntry(index) : [])),
     ...items.flatMap((item, index) =>
       isObject(item) ? errorsOf(item, `overrides[${index}]`) : [],
     ),
   ];
+}
+
+/** Ignoring it would upgrade a node that the lost override had pinned. */
+function emptyEntry(index: number): ValidationError {
+  return {
+    property: `overrides[${index}]`,
+    reason:
+      "is empty: pulumi config set --path discards overrides that were set as one JSON string. Write them again as a YAML list in the stack file, or remove the entry",
+  };
 }
 
 function errorsOf(item: Readonly<Record<string, unknown>>, property: string): ValidationError[] {

@@ -21,6 +21,7 @@ describe("the arguments overrides and nodeSelector", () => {
       ["overrides[0]"],
     ],
     ["no nodes", { overrides: [{ nodes: [], schematicId }] }, ["overrides[0].nodes"]],
+    ["a lost entry", { overrides: [null, { nodes, schematicId }] }, ["overrides[0]"]],
     ["too many", { overrides: many(101, 1) }, ["overrides"]],
     ["too many versions", { overrides: many(6, 6) }, ["overrides"]],
     ["nodes with nodeSelector", { nodes, nodeSelector: "a=b" }, ["nodeSelector"]],
