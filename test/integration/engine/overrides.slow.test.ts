@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { succeed } from "./support/engine";
 import { openStage, runningOn, type Stage } from "./support/stage";
 
 describe("engine: three schematics and one pinned node", () => {
@@ -55,5 +57,42 @@ describe("engine: three schematics and one pinned node", () => {
     const texts = { preview: preview.output, up: up.output, state: stage.engine.state("dev") };
     for (const [name, text] of Object.entries(texts))
       assert.doesNotMatch(text, new RegExp(kernelArgument), name);
+  });
+});
+
+describe("engine: a worker that comes back without its GPU", () => {
+  let stage: Stage;
+
+  before(async () => {
+    stage = await openStage({
+      sim: { workers: 2, talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
+    });
+    await stage.openStack("dev");
+  });
+
+  after(() => stage.close());
+
+  it("is rolled back by the commands in the error, and nothing is pending afterwards", async () => {
+    const talosVersion = "1.13.9";
+    injectDefect(stage.simulator.sim, {
+      kind: "gpu-not-found",
+      node: "demo-worker-1",
+      talosVersion,
+    });
+    stage.configure({ talosVersion, timeouts: { recoverySeconds: 10 } });
+    const output = await stage.fails("up");
+    assert.match(output, /Code: NODE_HAS_LESS/);
+    const [, commands = ""] = /Run: (pulumi config .*)/.exec(output) ?? assert.fail(output);
+    for (const command of commands.split(" && ")) {
+      const [, ...argv] = command.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
+      succeed(await stage.engine.run("dev", ...argv));
+    }
+    await stage.succeeds("up");
+    assert.deepEqual(runningOn(stage), [
+      "demo-control-plane-1 1.13.9 1.35.1",
+      "demo-worker-1 1.13.0 1.35.1",
+      "demo-worker-2 1.13.0 1.35.1",
+    ]);
+    await stage.succeeds("preview --expect-no-changes");
   });
 });

@@ -10,12 +10,13 @@ import { withConfigCommands } from "../runner/config-commands";
 import { type CaseCluster, caseCluster } from "./case-cluster";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 
-const [cp, w1, w2] = ["demo-control-plane-1", "demo-worker-1", "demo-worker-2"];
+const [w1, w2, w3] = ["demo-worker-1", "demo-worker-2", "demo-worker-3"];
 const allow = ["control-plane-downtime", "unproven-backup"];
 
-function smallCluster(talosVersion: string): CaseCluster {
+function smallCluster(talosVersion: string, workers = 2): CaseCluster {
   return caseCluster({
     controlPlanes: 1,
+    workers,
     workloads: [],
     talosVersion,
     kubernetesVersion: "1.35.1",
@@ -26,7 +27,7 @@ function smallCluster(talosVersion: string): CaseCluster {
 async function settle({ sim, up, preview }: CaseCluster, request: Properties): Promise<string> {
   assert.deepEqual(await up(request), { kind: "done", touched: true });
   assert.equal(await preview(request), "");
-  return [cp, w1, w2].map((name) => sim.nodes.get(name)?.running.talosVersion).join(" ");
+  return [...sim.nodes.values()].map(({ running }) => running.talosVersion).join(" ");
 }
 
 /** The stack files in a section of docs/overrides.md, as arguments for the simulated cluster. */
@@ -87,6 +88,37 @@ describe("the commands in the error of a node that came back badly", () => {
       assert.equal(await settle(cluster, withConfigCommands(request, reason.text)), versions);
     });
   }
+
+  it("roll back every worker that failed", async () => {
+    const cluster = smallCluster("1.13.0", 3);
+    // The first worker is upgraded alone.
+    for (const node of [w2, w3])
+      injectDefect(cluster.sim, { kind: "gpu-not-found", node, talosVersion: "1.13.9" });
+    const request = { ...upgrade, workers: { parallel: 2 } };
+    const failed = await cluster.up(request);
+    assert.ok(failed.kind === "failed");
+    const [reason] = failed.reasons;
+    assert.equal(reason?.code, "WORKERS_FAILED");
+    const rollback = withConfigCommands(request, reason.text);
+    assert.equal(await settle(cluster, rollback), "1.13.9 1.13.9 1.13.0 1.13.0");
+  });
+
+  it("allow the loss of an extension that came with the new schematic", async () => {
+    const cluster = smallCluster("1.13.0");
+    const running = () => cluster.sim.nodes.get(w1)?.running.schematicId;
+    const before = running();
+    const officialExtensions = ["iscsi-tools", "util-linux-tools", "amd-ucode"].map(
+      (name) => `siderolabs/${name}`,
+    );
+    const schematic = { customization: { systemExtensions: { officialExtensions } } };
+    const request = { ...upgrade, schematic };
+    loseGpu(cluster);
+    const failed = await cluster.up(request);
+    assert.ok(failed.kind === "failed");
+    const rollback = withConfigCommands(request, failed.reasons[0]?.text ?? "");
+    assert.equal(await settle(cluster, rollback), "1.13.9 1.13.0 1.13.0");
+    assert.equal(running(), before);
+  });
 
   it("keep a node that fell back on its version, with nothing pending", async () => {
     const cluster = smallCluster("1.13.0");
