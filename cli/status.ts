@@ -201,11 +201,11 @@ async function planOffline(
 }
 
 async function newestBackup(
-  { backupDirectory: directory, backupKeeping: keeping }: Request,
+  { backupDirectory: directory, backupStorage: storage }: Request,
   { clusterUid }: ClusterSnapshot,
   { backupStores }: Pick<Dependencies, "backupStores">,
 ): Promise<Pick<Status, "backup" | "unread">> {
-  const listings = await listStored(backupStores, storesOf({ directory, keeping }));
+  const listings = await listStored(backupStores, storesOf({ directory, storage }));
   const [backup] = listings
     .flatMap((listing) => (listing.kind === "listed" ? listing.backups : []))
     .filter(({ manifest }) => manifest.cluster.uid === clusterUid)

@@ -1,4 +1,4 @@
-# Upgrades Talos clusters of virtual machines and has talosctl and kubectl judge it: npm run accept.
+# Upgrades Talos clusters of virtual machines and verifies the result with talosctl and kubectl: npm run accept.
 name: accept
 
 on:

@@ -83,7 +83,7 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
     ...(backupDirectory === undefined
       ? {}
       : { backupDirectory: resolvePath(terminal.directory, backupDirectory) }),
-    ...(level === undefined ? {} : { backupProof: level }),
+    ...(level === undefined ? {} : { backupVerification: level }),
   };
   const { clusterName } = read;
   const take =

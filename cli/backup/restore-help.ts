@@ -94,7 +94,7 @@ async function execute(
     await import("./restore/recovery.js");
   const { describeOrigin, recoveryScript } = await import("./restore/recovery-script.js");
   await requireFile(dependencies.files, location);
-  const { stores } = request.backupKeeping;
+  const { stores } = request.backupStorage;
   const bucket = bucketOfStack(location, bucketAccess(given), stores);
   const identity = expandHome(given.texts.get("identity") ?? "identity.txt");
   const snapshot = await inspectSnapshot(dependencies, { location, bucket, identity });

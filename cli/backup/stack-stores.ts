@@ -28,6 +28,6 @@ export async function readStackStores(
   if (source === undefined) return undefined;
   const read = await readRequestFrom(source, given, lookup);
   if (read.kind === "invalid") return read;
-  const { backupDirectory: directory, backupKeeping: keeping } = read.request;
-  return { kind: "stores", stores: storesOf({ directory, keeping }) };
+  const { backupDirectory: directory, backupStorage: storage } = read.request;
+  return { kind: "stores", stores: storesOf({ directory, storage }) };
 }

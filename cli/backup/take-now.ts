@@ -108,8 +108,8 @@ function backUp(
         clusterName: cluster.name,
         talosAuthority: cluster.talosAuthority,
         deadlineMs: request.timeouts.backupMs,
-        proof: request.backupProof,
-        keeping: request.backupKeeping,
+        proof: request.backupVerification,
+        storage: request.backupStorage,
         tool: toolVersion,
         restorations,
         countObjects: () => cluster.kubernetes.objectCounts(),
@@ -130,10 +130,10 @@ async function retain(
   { clock, files, backupStores }: BackupDependencies,
 ): Promise<void> {
   const { clusterUid } = subject;
-  const { backupDirectory: directory, backupKeeping: keeping } = request;
+  const { backupDirectory: directory, backupStorage: storage } = request;
   const { name: clusterName, talosAuthority } = cluster;
   await removeLeftovers({ files, clock, reporter }, { directory, clusterName, clusterUid, needed });
-  const options = { directory, keeping, needed, accepted: backup.path };
+  const options = { directory, storage, needed, accepted: backup.path };
   await retainBackups(
     { backupStores, clock, reporter },
     { clusterUid, clusterName, talosAuthority, ...options },

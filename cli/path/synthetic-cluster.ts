@@ -3,7 +3,7 @@ import type { VersionPair } from "../../provider/model/plan";
 import type { Hazard, Request } from "../../provider/model/request";
 import type { ClusterSnapshot, EtcdMember, EtcdView } from "../../provider/model/snapshot";
 import {
-  defaultBackupKeeping,
+  defaultBackupStorage,
   defaultDrain,
   defaultLease,
   defaultOnUnreachable,
@@ -53,8 +53,8 @@ export function syntheticRequest(request: VersionPair, allow: readonly Hazard[])
     supportMatrix: undefined,
     backupDirectory: "",
     programDirectory: "",
-    backupProof: "checksum",
-    backupKeeping: defaultBackupKeeping,
+    backupVerification: "checksum",
+    backupStorage: defaultBackupStorage,
     workersParallel: defaultWorkersParallel,
     workerGroups: [],
     rebootMode: defaultRebootMode,

@@ -20,7 +20,7 @@ import type { BackupSubject } from "./subject";
 import { type BackupOptions, takeBackup } from "./snapshot/take-backup";
 
 export interface EnsureBackupOptions extends BackupOptions {
-  readonly keeping: BackupStorage;
+  readonly storage: BackupStorage;
   /** Base names of the backups that an unfinished run may need. If it rejects, no backup is removed. */
   readonly needed: () => Promise<readonly string[]>;
 }
@@ -33,13 +33,13 @@ export async function ensureBackup(
   ports: BackupPorts,
   options: EnsureBackupOptions,
 ): Promise<BackupState> {
-  const { clusterName, talosAuthority, directory, keeping, needed } = options;
+  const { clusterName, talosAuthority, directory, storage, needed } = options;
   const { clusterUid } = options.subject;
   await removeFailedSnapshots(ports, { directory, clusterName, clusterUid, needed });
   const backup = (await reuseBackup(ports, options)) ?? (await takeBackup(ports, options));
   await removeLeftovers(ports, { directory, clusterName, clusterUid, needed });
   const cluster = { clusterUid, clusterName, talosAuthority };
-  await retainBackups(ports, { ...cluster, directory, keeping, needed, accepted: backup.path });
+  await retainBackups(ports, { ...cluster, directory, storage, needed, accepted: backup.path });
   return backup;
 }
 
@@ -49,7 +49,7 @@ type ReuseOptions = Pick<
   BackupOptions,
   "subject" | "talosAuthority" | "directory" | "proof" | "signal"
 > & {
-  readonly keeping: BackupOptions["keeping"] & { readonly maxAgeMs: number | undefined };
+  readonly storage: BackupOptions["storage"] & { readonly maxAgeMs: number | undefined };
 };
 
 /** Reads a recent backup back from its stores. Returns undefined unless enough of them have an intact copy. */
@@ -66,7 +66,7 @@ async function reuseBackup(
     if (place !== undefined) places.push(place);
   }
   const [path] = places;
-  if (path === undefined || places.length < options.keeping.required) return undefined;
+  if (path === undefined || places.length < options.storage.required) return undefined;
   const { snapshot, etcd, proof, takenAt } = recent.manifest;
   ports.reporter.info(
     `Reusing the recent etcd backup at ${places.join(" and ")}, taken ${new Date(takenAt).toISOString()}: revision ${String(etcd.revision)}.`,
@@ -97,8 +97,8 @@ export async function findReusableBackup(
   ports: ReusePorts,
   options: ReuseOptions,
 ): Promise<RecentBackup | undefined> {
-  const { keeping } = options;
-  if (keeping.maxAgeMs === undefined) return undefined;
+  const { storage } = options;
+  if (storage.maxAgeMs === undefined) return undefined;
   const found = new Map<string, RecentBackup>();
   for (const setting of storesOf(options)) {
     for (const { base, manifest } of await completeIn(ports, setting, options)) {
@@ -108,14 +108,14 @@ export async function findReusableBackup(
     }
   }
   return [...found.values()]
-    .filter(({ stores }) => stores.length >= keeping.required)
+    .filter(({ stores }) => stores.length >= storage.required)
     .toSorted((left, right) => right.manifest.takenAt - left.manifest.takenAt)[0];
 }
 
 async function completeIn(
   { backupStores, reporter }: ReusePorts,
   setting: StoreSetting,
-  { subject, talosAuthority, keeping: { encryption } }: ReuseOptions,
+  { subject, talosAuthority, storage: { encryption } }: ReuseOptions,
 ): Promise<readonly StoredBackup[]> {
   try {
     return await withStore(backupStores, setting, async (store) => {
@@ -132,17 +132,17 @@ async function completeIn(
 
 function isReusable(
   manifest: BackupManifest,
-  { subject: { versions }, proof, keeping }: ReuseOptions,
+  { subject: { versions }, proof, storage }: ReuseOptions,
   now: number,
 ): boolean {
   const age = now - manifest.takenAt;
   return (
     age >= 0 &&
-    age < (keeping.maxAgeMs ?? 0) &&
+    age < (storage.maxAgeMs ?? 0) &&
     manifest.versions.talos === versions.talos &&
     manifest.versions.kubernetes === versions.kubernetes &&
     verificationLevels.indexOf(manifest.proof) >= verificationLevels.indexOf(proof) &&
-    manifest.encryption === (keeping.encryption === undefined ? "none" : "age")
+    manifest.encryption === (storage.encryption === undefined ? "none" : "age")
   );
 }
 

@@ -77,12 +77,12 @@ export interface Retention {
 /** The configured stores, or the backup directory if there are none. */
 export function storesOf({
   directory,
-  keeping,
+  storage,
 }: {
   readonly directory: string;
-  readonly keeping: Pick<BackupStorage, "stores">;
+  readonly storage: Pick<BackupStorage, "stores">;
 }): readonly StoreSetting[] {
-  return keeping.stores.length === 0 ? [{ kind: "folder", directory }] : keeping.stores;
+  return storage.stores.length === 0 ? [{ kind: "folder", directory }] : storage.stores;
 }
 
 /** The display name of a store that is not open. */

@@ -46,7 +46,7 @@ export const defaultWorkersParallel: Parallelism = { kind: "count", count: 1 };
 export const defaultRebootMode: RebootMode = "default";
 
 /** Only in the backup directory, unencrypted, and never deleted. */
-export const defaultBackupKeeping: Request["backupKeeping"] = {
+export const defaultBackupStorage: Request["backupStorage"] = {
   stores: [],
   required: 1,
   encryption: undefined,
@@ -55,7 +55,7 @@ export const defaultBackupKeeping: Request["backupKeeping"] = {
 };
 
 /** A snapshot that opens may still be stale or from another cluster, so its contents are compared with the cluster. */
-export const defaultBackupProof: Request["backupProof"] = "read";
+export const defaultBackupVerification: Request["backupVerification"] = "read";
 
 export const defaultUpgradeType: Request["upgradeType"] = "both";
 

@@ -17,7 +17,7 @@ import {
 } from "../backup/directory/validate-directory";
 import { backupStorageOf } from "../backup/arguments";
 import {
-  defaultBackupProof,
+  defaultBackupVerification,
   defaultDrain,
   defaultLease,
   defaultOnUnreachable,
@@ -127,8 +127,8 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     supportMatrix: data.supportMatrix && expandHome(data.supportMatrix),
     backupDirectory: backupDirectory(data.backup?.directory, context),
     programDirectory: context.programDirectory,
-    backupProof: data.backup?.proof ?? defaultBackupProof,
-    backupKeeping: backupStorageOf(data.backup, context),
+    backupVerification: data.backup?.proof ?? defaultBackupVerification,
+    backupStorage: backupStorageOf(data.backup, context),
     workersParallel: data.workers?.parallel ?? defaultWorkersParallel,
     workerGroups: data.workers?.groups ?? [],
     rebootMode: data.rebootMode ?? defaultRebootMode,

@@ -119,8 +119,8 @@ export interface Request extends NodeSelection, ImageChoice {
   /** Absolute path of the Pulumi program's directory. */
   readonly programDirectory: string;
   /** The verification level that a backup must reach before the first change. */
-  readonly backupProof: VerificationLevel;
-  readonly backupKeeping: BackupStorage;
+  readonly backupVerification: VerificationLevel;
+  readonly backupStorage: BackupStorage;
   readonly workersParallel: Parallelism;
   /** Label selectors of the worker groups, in order. Workers that match none go last. */
   readonly workerGroups: readonly string[];

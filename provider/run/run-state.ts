@@ -177,7 +177,7 @@ export interface Step {
   readonly deadlineMs: (request: Request, nodes: number) => number;
   readonly action: (run: RunState, deadlineMs: number) => Promise<void>;
   /** Checks the cluster after the action, and throws UpgradeError if the postcondition does not hold. */
-  readonly proof: (run: RunState, deadlineMs: number) => Promise<void>;
+  readonly verify: (run: RunState, deadlineMs: number) => Promise<void>;
 }
 
 /** The precondition of a step that has none. */

@@ -122,7 +122,7 @@ async function runStep(run: RunState, step: Step): Promise<void> {
     const deadlineMs = step.deadlineMs(run.request, run.snapshot.nodes.length);
     step.precondition(run);
     await step.action(run, deadlineMs);
-    await step.proof(run, deadlineMs);
+    await step.verify(run, deadlineMs);
     if (step.changesCluster) await replan(run);
     if (step.repeats === "once") return;
     requireAllowed(run.planned);

@@ -25,7 +25,7 @@ const project = "pulumi-talos-upgrade";
 export interface PulumiStackOptions {
   /** Name of the stack. */
   readonly stack: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly pulumiDirectory: string;
   readonly talosctl: string;
   readonly etcd: EtcdTools | undefined;
@@ -41,7 +41,7 @@ export interface PulumiStackOptions {
 }
 
 export function pulumiStack(options: PulumiStackOptions): PulumiStack {
-  const { folder: directory, pulumiDirectory, stack } = options;
+  const { directory, pulumiDirectory, stack } = options;
   const configDirectory = join(directory, "stack");
   const configFile = join(configDirectory, `Pulumi.${stack}.yaml`);
   const environment = environmentOf(options);
@@ -72,7 +72,7 @@ export function pulumiStack(options: PulumiStackOptions): PulumiStack {
 }
 
 function environmentOf({
-  folder: directory,
+  directory,
   pulumiDirectory,
   talosctl,
   etcd,
@@ -98,7 +98,7 @@ function environmentOf({
 // `stack init` always writes the configuration file next to Pulumi.yaml, even with --config-file.
 async function writeFirstConfiguration(
   configDirectory: string,
-  { stack, folder: directory, backups, proof, hazards, settings = {} }: PulumiStackOptions,
+  { stack, directory, backups, proof, hazards, settings = {} }: PulumiStackOptions,
 ): Promise<void> {
   for (const name of ["state", "home"]) await mkdir(join(directory, name), { recursive: true });
   await mkdir(configDirectory, { recursive: true, mode: 0o700 });

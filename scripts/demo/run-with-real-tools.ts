@@ -67,7 +67,7 @@ export function openStack(
   return pulumiStack({
     ...tools,
     stack: "demo",
-    folder: directory,
+    directory,
     backups: backupsIn(directory),
     proof: scenario.proof,
     hazards: hazardsOf(scenario),

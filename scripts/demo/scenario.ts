@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { defaultBackupProof } from "../../provider/inputs/defaults";
+import { defaultBackupVerification } from "../../provider/inputs/defaults";
 import { type VerificationLevel, verificationLevels } from "../../provider/backup/settings";
 import { isAtLeastMinor, parseVersion } from "../../provider/model/version";
 import { talosReleases } from "../../simulator/cluster/factory/releases";
@@ -43,7 +43,7 @@ export function parseScenario(commandLine: readonly string[]): Scenario {
       from: { type: "string", default: "1.12.0/1.34.1" },
       to: { type: "string", default: "1.13.0/1.35.1" },
       nodes: { type: "string", default: "3+2" },
-      proof: { type: "string", default: defaultBackupProof },
+      proof: { type: "string", default: defaultBackupVerification },
       keep: { type: "boolean", default: false },
     },
   });

@@ -123,11 +123,11 @@ function stem(path) {
   return path.replace(outputPattern, "").replace(/\.[cm]?ts$/, "");
 }
 
-function listFiles(folder, below) {
-  if (!existsSync(join(folder, below))) return [];
-  return readdirSync(join(folder, below), { withFileTypes: true }).flatMap((entry) => {
+function listFiles(directory, below) {
+  if (!existsSync(join(directory, below))) return [];
+  return readdirSync(join(directory, below), { withFileTypes: true }).flatMap((entry) => {
     const path = below ? `${below}/${entry.name}` : entry.name;
-    return entry.isDirectory() ? listFiles(folder, path) : [path];
+    return entry.isDirectory() ? listFiles(directory, path) : [path];
   });
 }
 

@@ -15,28 +15,28 @@ const unknownOwner = { token: "", host: "", pids: [] };
  * Runs `work` while this process holds the lock directory. A lock whose owner died is taken over.
  * `work` may name further processes (`keepFor`) that keep the lock alive when this one is killed.
  */
-export async function withLock(folder, work, { onWait = () => {}, pollMs = 100 } = {}) {
+export async function withLock(directory, work, { onWait = () => {}, pollMs = 100 } = {}) {
   const owner = { token: randomUUID(), host: hostname(), pids: [process.pid] };
-  await acquire({ folder, owner, onWait, pollMs });
-  const heartbeat = setInterval(() => touch(folder), heartbeatMs);
+  await acquire({ directory, owner, onWait, pollMs });
+  const heartbeat = setInterval(() => touch(directory), heartbeatMs);
   heartbeat.unref();
   try {
-    return await work({ keepFor: (pid) => addPid({ folder, owner, pid }) });
+    return await work({ keepFor: (pid) => addPid({ directory, owner, pid }) });
   } finally {
     clearInterval(heartbeat);
-    removeLock(folder, owner);
+    removeLock(directory, owner);
   }
 }
 
-async function acquire({ folder, owner, onWait, pollMs }) {
-  const candidate = `${folder}.${owner.token}`;
+async function acquire({ directory, owner, onWait, pollMs }) {
+  const candidate = `${directory}.${owner.token}`;
   files.mkdirSync(candidate, { recursive: true });
   writeOwner(candidate, owner);
   let isWaiting = false;
-  while (!take(candidate, folder)) {
-    const holder = readOwner(folder);
-    if (isDead(folder, holder)) {
-      breakLock(folder, holder);
+  while (!take(candidate, directory)) {
+    const holder = readOwner(directory);
+    if (isDead(directory, holder)) {
+      breakLock(directory, holder);
       continue;
     }
     if (!isWaiting && holder !== unknownOwner) {
@@ -48,9 +48,9 @@ async function acquire({ folder, owner, onWait, pollMs }) {
 }
 
 // The directory is renamed into place with its owner file, so a lock never lacks an owner.
-function take(candidate, folder) {
+function take(candidate, directory) {
   try {
-    files.renameSync(candidate, folder);
+    files.renameSync(candidate, directory);
     return true;
   } catch (error) {
     if (error.code === "ENOTEMPTY" || error.code === "EEXIST") return false;
@@ -58,52 +58,52 @@ function take(candidate, folder) {
   }
 }
 
-function isDead(folder, owner) {
-  const age = ageMs(folder);
+function isDead(directory, owner) {
+  const age = ageMs(directory);
   if (owner.host !== hostname()) return age > deadElsewhereMs;
   // The age is checked too, because the process ID may have been reused.
   return !owner.pids.some(isRunning) || age > deadHereMs;
 }
 
 // Only one of two processes that find a stale lock may remove it, or the second would remove the first's new lock.
-function breakLock(folder, deadOwner) {
-  const breaking = `${folder}.breaking`;
+function breakLock(directory, deadOwner) {
+  const breaking = `${directory}.breaking`;
   try {
     files.mkdirSync(breaking);
   } catch {
     if (ageMs(breaking) > breakingMs) files.rmSync(breaking, { recursive: true, force: true });
     return;
   }
-  removeLock(folder, deadOwner);
+  removeLock(directory, deadOwner);
   files.rmSync(breaking, { recursive: true, force: true });
 }
 
-function removeLock(folder, owner) {
-  if (readOwner(folder).token !== owner.token) return;
-  const removed = `${folder}.${randomUUID()}`;
+function removeLock(directory, owner) {
+  if (readOwner(directory).token !== owner.token) return;
+  const removed = `${directory}.${randomUUID()}`;
   try {
-    files.renameSync(folder, removed);
+    files.renameSync(directory, removed);
   } catch {
     return;
   }
   files.rmSync(removed, { recursive: true, force: true });
 }
 
-function addPid({ folder, owner, pid }) {
+function addPid({ directory, owner, pid }) {
   owner.pids.push(pid);
-  writeOwner(folder, owner);
+  writeOwner(directory, owner);
 }
 
-function writeOwner(folder, owner) {
-  files.mkdirSync(dirname(folder), { recursive: true });
-  const written = join(folder, `owner.${owner.token}`);
+function writeOwner(directory, owner) {
+  files.mkdirSync(dirname(directory), { recursive: true });
+  const written = join(directory, `owner.${owner.token}`);
   files.writeFileSync(written, JSON.stringify(owner));
-  files.renameSync(written, join(folder, "owner.json"));
+  files.renameSync(written, join(directory, "owner.json"));
 }
 
-function readOwner(folder) {
+function readOwner(directory) {
   try {
-    return JSON.parse(files.readFileSync(join(folder, "owner.json"), "utf8"));
+    return JSON.parse(files.readFileSync(join(directory, "owner.json"), "utf8"));
   } catch {
     return unknownOwner;
   }
@@ -128,18 +128,18 @@ function isZombie(pid) {
   }
 }
 
-function ageMs(folder) {
+function ageMs(directory) {
   try {
-    return Date.now() - files.statSync(folder).mtimeMs;
+    return Date.now() - files.statSync(directory).mtimeMs;
   } catch {
     return 0;
   }
 }
 
-function touch(folder) {
+function touch(directory) {
   const now = new Date();
   try {
-    files.utimesSync(folder, now, now);
+    files.utimesSync(directory, now, now);
   } catch {
     // The lock was taken over, so there is nothing to update.
   }

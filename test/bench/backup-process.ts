@@ -64,7 +64,7 @@ function optionsFor({ directory, store, recipients }: BackupTask): BackupOptions
     clusterName: "bench",
     deadlineMs: 600_000,
     proof: "checksum",
-    keeping: {
+    storage: {
       stores: [store],
       required: 1,
       encryption: recipients.length === 0 ? undefined : { recipients, passphrasePath: undefined },

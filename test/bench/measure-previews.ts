@@ -46,7 +46,7 @@ export async function measurePreviews(): Promise<readonly Table[]> {
   const talosctl = await findTalosctl("1.13.0");
   const host = await openEngine();
   try {
-    return [await withSimulator((simulator) => measure(simulator, host.folder, talosctl))];
+    return [await withSimulator((simulator) => measure(simulator, host.directory, talosctl))];
   } finally {
     host.remove();
   }
@@ -83,7 +83,7 @@ async function openProgram(
   environment: NodeJS.ProcessEnv,
 ): Promise<Engine> {
   const program = makeProgram(join(directory, "program"), source);
-  const engine = await openEngine({ program, folder: join(directory, "engine"), environment });
+  const engine = await openEngine({ program, directory: join(directory, "engine"), environment });
   await engine.init("bench");
   engine.configure("bench", {});
   return engine;

@@ -104,11 +104,11 @@ describe("a corrupt backup", function () {
 
 /** True if the run stops at the backup without touching the cluster. Otherwise it must succeed. */
 async function isDetected(
-  backupProof: VerificationLevel,
+  backupVerification: VerificationLevel,
   defect: (snapshot: Uint8Array, sim: SimulatedCluster) => Uint8Array,
 ): Promise<boolean> {
   // Only Kubernetes is upgraded, which is the shortest run.
-  const simulation = simulate({ request: { backupProof, talosVersion: "1.12.0" } });
+  const simulation = simulate({ request: { backupVerification, talosVersion: "1.12.0" } });
   const { sim } = simulation;
   const checker = watchInvariants(sim);
   const { result, changes } = await runWith(simulation, (snapshot) => defect(snapshot, sim));

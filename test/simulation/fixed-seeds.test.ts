@@ -4,7 +4,7 @@ import { runScenario } from "./runner/run-scenario";
 import { scenarioOf, type Trigger, type PlannedFault, type Scenario } from "./scenario/scenario";
 
 /** What a scenario has in addition to its nodes and versions. */
-interface Details extends Partial<Pick<Scenario, "defects" | "faults" | "deeds" | "kills">> {
+interface Details extends Partial<Pick<Scenario, "defects" | "faults" | "actions" | "kills">> {
   readonly sim?: Scenario["sim"];
   readonly request?: Properties;
 }
@@ -96,9 +96,9 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
           { ...api, replicas: 2, minAvailable: 1 },
         ],
       },
-      deeds: [
+      actions: [
         {
-          deed: { kind: "keep-node", node: "demo-worker-1", by: "uncordon", afterMs: 3676 },
+          action: { kind: "keep-node", node: "demo-worker-1", by: "uncordon", afterMs: 3676 },
           begins: atOnce,
         },
       ],
@@ -165,9 +165,9 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "3771 5+1 1.13.0/1.34.1 1.13.9/1.34.3",
     {
       sim: { durations: { boot: 101_814, install: 58_861, pullImage: 30_688 } },
-      deeds: [
+      actions: [
         {
-          deed: { kind: "lock", node: "demo-control-plane-2", reason: "a long job" },
+          action: { kind: "lock", node: "demo-control-plane-2", reason: "a long job" },
           begins: { kind: "event", number: 1973 },
           lastsMs: 180_000,
         },

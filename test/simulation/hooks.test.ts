@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { newStack, type StackState } from "./runner/pulumi";
 import { drive, startUp } from "./runner/runs";
-import { openStage, type Stage } from "./runner/stage";
+import { openFixture, type Fixture } from "./runner/fixture";
 import { scenarioOf } from "./scenario/scenario";
 
 const command = (name: string) => [{ command: [name] }];
@@ -33,9 +33,9 @@ interface Up {
 }
 
 /** One `pulumi up`. Returns whether it succeeded. */
-async function runUp(stage: Stage, { name, stack, calls, until }: Up): Promise<boolean> {
+async function runUp(fixture: Fixture, { name, stack, calls, until }: Up): Promise<boolean> {
   let isKilled = false;
-  const run = startUp(stage, {
+  const run = startUp(fixture, {
     name,
     stack,
     outside: { run: ({ command: [program = ""] }) => void calls.push(program) },
@@ -43,7 +43,7 @@ async function runUp(stage: Stage, { name, stack, calls, until }: Up): Promise<b
       if (until !== undefined && text.includes(until)) isKilled = true;
     },
   });
-  await drive(stage.clock, () => isKilled || run.isOver());
+  await drive(fixture.clock, () => isKilled || run.isOver());
   run.kill();
   return run.outcome?.kind === "done";
 }
@@ -58,13 +58,13 @@ describe("hooks of a run that is killed", () => {
     "afterRun hook",
   ]) {
     it(`are completed by the next run: killed at "${until}"`, async () => {
-      const stage = await openStage(scenario);
+      const fixture = await openFixture(scenario);
       const stack = newStack();
       const calls: string[] = [];
-      assert.equal(await runUp(stage, { name: "killed", stack, calls, until }), false);
+      assert.equal(await runUp(fixture, { name: "killed", stack, calls, until }), false);
       let isDone = false;
       for (let run = 1; run <= 5 && !isDone; run += 1)
-        isDone = await runUp(stage, { name: `run-${run}`, stack, calls });
+        isDone = await runUp(fixture, { name: `run-${run}`, stack, calls });
       assert.ok(isDone);
       assert.equal(calls.at(-1), "clear", calls.join());
       // The next run must first clear what the killed run set.

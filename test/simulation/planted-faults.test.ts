@@ -64,7 +64,7 @@ function longDrain(node: string, begins: Trigger): PlannedFault {
 
 interface Problem {
   readonly fault?: Fault;
-  readonly deed?: ExternalAction;
+  readonly action?: ExternalAction;
 }
 
 const problems = {
@@ -78,12 +78,14 @@ const problems = {
   "talosctl wrongly reports success": {
     fault: { kind: "talosctl-exits-without-doing", command: "upgrade-k8s" },
   },
-  "a service is unhealthy": { deed: { kind: "sick-service", node: member, service: "cri" } },
-  "an operator locks it": { deed: { kind: "lock", node: worker, reason: "a long job" } },
-  "an operator objects": { deed: { kind: "keep-node", node: worker, by: "lock", afterMs: 2_000 } },
-  "a machine reports a problem": { deed: { kind: "diagnostic", node: member } },
-  "CoreDNS is not ready": { deed: { kind: "unready-pods", prefix: "coredns-" } },
-  "kube-proxy is not ready": { deed: { kind: "unready-pods", prefix: "kube-proxy-" } },
+  "a service is unhealthy": { action: { kind: "sick-service", node: member, service: "cri" } },
+  "an operator locks it": { action: { kind: "lock", node: worker, reason: "a long job" } },
+  "an operator objects": {
+    action: { kind: "keep-node", node: worker, by: "lock", afterMs: 2_000 },
+  },
+  "a machine reports a problem": { action: { kind: "diagnostic", node: member } },
+  "CoreDNS is not ready": { action: { kind: "unready-pods", prefix: "coredns-" } },
+  "kube-proxy is not ready": { action: { kind: "unready-pods", prefix: "kube-proxy-" } },
 } satisfies Record<string, Problem>;
 
 type Row = readonly [keyof typeof clusters, keyof typeof problems, keyof typeof moments];
@@ -115,12 +117,12 @@ describe("one problem in a quiet cluster delays the upgrade, but does not break 
   for (const [cluster, problem, moment] of planted) {
     it(`${cluster}: ${problem} ${moment}`, async () => {
       const { begins, drained }: Moment = moments[moment];
-      const { fault, deed }: Problem = problems[problem];
+      const { fault, action }: Problem = problems[problem];
       const scenario = scenarioOf({
         seed: 1,
         ...clusters[cluster],
         faults: [...(drained ? [drained] : []), ...(fault ? [{ fault, begins }] : [])],
-        deeds: deed ? [{ deed, begins }] : [],
+        actions: action ? [{ action, begins }] : [],
       });
       const { fired, ends } = await runScenario(scenario);
       if (fault) assert.ok(fault.kind in fired, "the fault never fired");

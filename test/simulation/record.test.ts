@@ -11,7 +11,7 @@ import { sample } from "../support/sample";
 import { buildAnnotatedNode, buildRecord } from "../unit/provider/lease/build-record";
 import { programDirectory } from "./runner/engine-process";
 import { drive, reasonsOf, startUp, type Running } from "./runner/runs";
-import { openStage, type Stage } from "./runner/stage";
+import { openFixture, type Fixture } from "./runner/fixture";
 import { cordonByHuman, nodeAnnotations } from "./node-objects";
 import { scenarioOf, type Scenario } from "./scenario/scenario";
 import {
@@ -25,10 +25,10 @@ const node = "demo-worker-1";
 const requested = "1.13.0";
 const leaseKey = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-function openFive(request: Properties = {}, sim: Scenario["sim"] = {}): Promise<Stage> {
+function openFive(request: Properties = {}, sim: Scenario["sim"] = {}): Promise<Fixture> {
   const from = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
   const to = { talosVersion: requested, kubernetesVersion: "1.35.1" };
-  return openStage(
+  return openFixture(
     scenarioOf({
       seed: 1,
       sim: { controlPlanes: 3, workers: 2, ...from, ...sim },
@@ -37,34 +37,34 @@ function openFive(request: Properties = {}, sim: Scenario["sim"] = {}): Promise<
   );
 }
 
-const uidOf = ({ sim }: Stage): string =>
+const uidOf = ({ sim }: Fixture): string =>
   sim.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid ?? "";
-const pathOf = (stage: Stage): string =>
-  join(programDirectory, "talos-backups", `journal-${uidOf(stage)}.json`);
+const pathOf = (fixture: Fixture): string =>
+  join(programDirectory, "talos-backups", `journal-${uidOf(fixture)}.json`);
 
-function recordIn({ sim }: Stage): string | undefined {
+function recordIn({ sim }: Fixture): string | undefined {
   const lease = sim.kubernetes.get("Lease", leaseKey.namespace, leaseKey.name);
   return lease?.metadata.annotations?.[recordAnnotation];
 }
 
 /** A record from an earlier run. */
-function leave(stage: Stage, text: string): void {
+function leave(fixture: Fixture, text: string): void {
   const metadata = { ...leaseKey, annotations: { [recordAnnotation]: text } };
   const lease = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec: {} };
-  stage.sim.kubernetes.create(lease);
-  stage.sim.log.length = 0;
+  fixture.sim.kubernetes.create(lease);
+  fixture.sim.log.length = 0;
 }
 
-function removeLease({ sim }: Stage): void {
+function removeLease({ sim }: Fixture): void {
   sim.kubernetes.delete("Lease", leaseKey.namespace, leaseKey.name);
 }
 
 /** A journal of an earlier release, which used a ConfigMap or a file. */
-function leaveJournal(stage: Stage, where: "ConfigMap" | "file", text: string): void {
+function leaveJournal(fixture: Fixture, where: "ConfigMap" | "file", text: string): void {
   const metadata = { ...leaseKey, name: `${leaseKey.name}-journal` };
   const data = { "journal.json": text };
-  if (where === "file") stage.files.writeBytes(pathOf(stage), Buffer.from(text, "utf8"));
-  else stage.sim.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
+  if (where === "file") fixture.files.writeBytes(pathOf(fixture), Buffer.from(text, "utf8"));
+  else fixture.sim.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
 }
 
 interface UpOptions {
@@ -76,15 +76,15 @@ interface UpOptions {
 
 /** One `pulumi up`, watched by the invariant checker. */
 async function runUp(
-  stage: Stage,
+  fixture: Fixture,
   { name = "run", request = {}, isKilled = () => false }: UpOptions = {},
 ): Promise<Running> {
-  const wanted = { ...stage.request, ...request };
-  const checker = attachChecker(stage.sim, invariantsOfOneRun(wanted), invariantOptions(wanted));
-  const run = startUp(stage, { name, request });
-  await drive(stage.clock, () => isKilled(run.lines) || run.isOver());
+  const wanted = { ...fixture.request, ...request };
+  const checker = attachChecker(fixture.sim, invariantsOfOneRun(wanted), invariantOptions(wanted));
+  const run = startUp(fixture, { name, request });
+  await drive(fixture.clock, () => isKilled(run.lines) || run.isOver());
   run.kill();
-  if (run.outcome === undefined) stage.clock.advance(120_000);
+  if (run.outcome === undefined) fixture.clock.advance(120_000);
   assert.deepEqual(checker.finish(), []);
   return run;
 }
@@ -101,50 +101,58 @@ const codesOf = (run: Running): readonly string[] => reasonsOf(run).map(({ code 
 const unfinishedNotices = ({ lines }: Running): readonly string[] =>
   lines.filter((line) => line.startsWith("The previous run did not finish"));
 
-function assertDone(stage: Stage, ran: Running): void {
+function assertDone(fixture: Fixture, ran: Running): void {
   assert.deepEqual([ran.outcome?.kind, ...codesOf(ran)], ["done"]);
-  assertReached(stage.sim, stage.request, [...stage.sim.nodes.keys()]);
+  assertReached(fixture.sim, fixture.request, [...fixture.sim.nodes.keys()]);
 }
 
-function assertNothingLeft(stage: Stage): void {
-  const { kubernetes } = stage.sim;
+function assertNothingLeft(fixture: Fixture): void {
+  const { kubernetes } = fixture.sim;
   const map = kubernetes.get("ConfigMap", leaseKey.namespace, `${leaseKey.name}-journal`);
-  const file = stage.files.contents.get(pathOf(stage));
-  assert.deepEqual([recordIn(stage), map, file], [undefined, undefined, undefined]);
+  const file = fixture.files.contents.get(pathOf(fixture));
+  assert.deepEqual([recordIn(fixture), map, file], [undefined, undefined, undefined]);
 }
 
 /** The image that upgrades the nodes to this version. */
-function imageOf({ sim }: Stage, version: string): string {
+function imageOf({ sim }: Fixture, version: string): string {
   const { id, factory } = sim.options.schematic ?? { id: "", factory: "" };
   return `${factory}/metal-installer/${id}:v${version}`;
 }
 
 /** The annotation of a node that fell back from this version. */
-function fallbackFrom(stage: Stage, version: string, facts: object = { kind: "old-slot" }): string {
-  return JSON.stringify({ ...facts, image: imageOf(stage, version), bootId: "b" });
+function fallbackFrom(
+  fixture: Fixture,
+  version: string,
+  facts: object = { kind: "old-slot" },
+): string {
+  return JSON.stringify({ ...facts, image: imageOf(fixture, version), bootId: "b" });
 }
 
 /** A record that says that every node of this cluster fell back. */
-function allFellBack(stage: Stage): string {
-  const fallback = fallbackFrom(stage, requested);
-  const nodes = [...stage.sim.nodes.keys()].map((name) =>
+function allFellBack(fixture: Fixture): string {
+  const fallback = fallbackFrom(fixture, requested);
+  const nodes = [...fixture.sim.nodes.keys()].map((name) =>
     buildAnnotatedNode({ node: name, fallback, cordon: "false" }),
   );
-  return recordText(buildRecord({ clusterUid: uidOf(stage), nodes }));
+  return recordText(buildRecord({ clusterUid: uidOf(fixture), nodes }));
 }
 
 /** Records that must be ignored, by what is wrong with them. */
-function recordsFor(stage: Stage): Readonly<Record<string, string>> {
-  const names = [...stage.sim.nodes.keys()];
-  const clusterUid = uidOf(stage);
-  const fellBack = fallbackFrom(stage, requested);
+function recordsFor(fixture: Fixture): Readonly<Record<string, string>> {
+  const names = [...fixture.sim.nodes.keys()];
+  const clusterUid = uidOf(fixture);
+  const fellBack = fallbackFrom(fixture, requested);
   const stale = buildRecord({
     clusterUid,
     step: { name: "upgrade-workers", since: 0 },
     nodes: [
       buildAnnotatedNode({ node: "demo-worker-9", fallback: fellBack, cordon: "false" }),
       ...names.map((name) =>
-        buildAnnotatedNode({ node: name, cordon: "true", fallback: fallbackFrom(stage, "1.11.0") }),
+        buildAnnotatedNode({
+          node: name,
+          cordon: "true",
+          fallback: fallbackFrom(fixture, "1.11.0"),
+        }),
       ),
     ],
   });
@@ -162,15 +170,15 @@ function recordsFor(stage: Stage): Readonly<Record<string, string>> {
           node: name,
           cordon: "false",
           attempt: JSON.stringify({
-            image: imageOf(stage, requested),
-            bootId: stage.sim.nodes.get(name)?.bootId,
+            image: imageOf(fixture, requested),
+            bootId: fixture.sim.nodes.get(name)?.bootId,
           }),
-          fallback: fallbackFrom(stage, "1.12.0", otherSchematic),
+          fallback: fallbackFrom(fixture, "1.12.0", otherSchematic),
         }),
       ),
     ],
   });
-  const complete = allFellBack(stage);
+  const complete = allFellBack(fixture);
   return {
     stale: recordText(stale),
     "of another cluster": complete.replace(clusterUid, "11111111-2222-4333-8444-555555555555"),
@@ -197,13 +205,13 @@ describe("the record of a run", () => {
     assert.ok(expected.length > 50, String(expected.length));
     const kinds = Object.keys(recordsFor(await openFive()));
     for (const kind of sample(3, kinds)) {
-      const stage = await openFive();
-      leave(stage, recordsFor(stage)[kind] ?? "");
-      const ran = await runUp(stage);
-      assertDone(stage, ran);
-      assert.deepEqual(changesOf(stage.sim), expected, kind);
-      assertHealthy(stage.sim);
-      assertNothingLeft(stage);
+      const fixture = await openFive();
+      leave(fixture, recordsFor(fixture)[kind] ?? "");
+      const ran = await runUp(fixture);
+      assertDone(fixture, ran);
+      assert.deepEqual(changesOf(fixture.sim), expected, kind);
+      assertHealthy(fixture.sim);
+      assertNothingLeft(fixture);
       // Only the final summary has several lines.
       const lines = ran.lines.flatMap((line) =>
         line.split(/\n(?=Backup from |Timeline and checks: )/),
@@ -216,11 +224,11 @@ describe("the record of a run", () => {
   });
 
   it("holds back all nodes that it reports as fallen back, and nothing is changed", async () => {
-    const stage = await openFive();
-    leave(stage, allFellBack(stage));
-    assert.deepEqual([...new Set(codesOf(await runUp(stage)))], ["NODE_FELL_BACK_BEFORE"]);
-    assert.deepEqual(changesOf(stage.sim), []);
-    assert.equal(recordIn(stage), allFellBack(stage));
+    const fixture = await openFive();
+    leave(fixture, allFellBack(fixture));
+    assert.deepEqual([...new Set(codesOf(await runUp(fixture)))], ["NODE_FELL_BACK_BEFORE"]);
+    assert.deepEqual(changesOf(fixture.sim), []);
+    assert.equal(recordIn(fixture), allFellBack(fixture));
   });
 
   for (const [name, kubernetesVersion, isWarned] of [
@@ -229,81 +237,84 @@ describe("the record of a run", () => {
     ["verify-kubernetes", "1.35.1", false],
   ] as const) {
     it(`${isWarned ? "warns" : "does not warn"} about manifests after stopping at ${name}, with Kubernetes ${kubernetesVersion} everywhere`, async () => {
-      const stage = await openFive({}, { talosVersion: requested, kubernetesVersion });
-      leave(stage, recordText(buildRecord({ clusterUid: uidOf(stage), step: { name, since: 0 } })));
-      const ran = await runUp(stage);
-      assertDone(stage, ran);
+      const fixture = await openFive({}, { talosVersion: requested, kubernetesVersion });
+      leave(
+        fixture,
+        recordText(buildRecord({ clusterUid: uidOf(fixture), step: { name, since: 0 } })),
+      );
+      const ran = await runUp(fixture);
+      assertDone(fixture, ran);
       const advice = /CoreDNS.*: talosctl upgrade-k8s --to \S+ -n \S+ --manifests-no-prune$/m;
       assert.equal(advice.test(ran.lines.join("\n")), isWarned);
     });
   }
 
   it("is on the lease during a run, and is removed after its success", async () => {
-    const stage = await openFive();
+    const fixture = await openFive();
     let seen = 0;
-    const ran = await runUp(stage, {
+    const ran = await runUp(fixture, {
       isKilled: () => {
-        if ((parseRecord(recordIn(stage))?.nodes.length ?? 0) > 0) seen += 1;
+        if ((parseRecord(recordIn(fixture))?.nodes.length ?? 0) > 0) seen += 1;
         return false;
       },
     });
-    assertDone(stage, ran);
+    assertDone(fixture, ran);
     assert.ok(seen > 0);
-    assertNothingLeft(stage);
+    assertNothingLeft(fixture);
   });
 
   it("cannot claim an operator's cordon", async () => {
-    const stage = await openFive({}, { workloads: [] });
-    cordonByHuman(stage.sim, node);
+    const fixture = await openFive({}, { workloads: [] });
+    cordonByHuman(fixture.sim, node);
     const nodes = [buildAnnotatedNode({ node, cordon: "false" })];
-    leave(stage, recordText(buildRecord({ clusterUid: uidOf(stage), nodes })));
-    assertDone(stage, await runUp(stage));
-    const cordoned = stage.sim.kubernetes.get("Node", undefined, node);
+    leave(fixture, recordText(buildRecord({ clusterUid: uidOf(fixture), nodes })));
+    assertDone(fixture, await runUp(fixture));
+    const cordoned = fixture.sim.kubernetes.get("Node", undefined, node);
     assert.equal((cordoned?.["spec"] as { unschedulable?: boolean }).unschedulable, true);
   });
 
-  async function fallBack(): Promise<Stage> {
-    const stage = await openFive();
-    const clear = armFault(stage.sim, { kind: "boot-fallback", node });
-    assert.deepEqual(codesOf(await runUp(stage)), ["NODE_FELL_BACK"]);
+  async function fallBack(): Promise<Fixture> {
+    const fixture = await openFive();
+    const clear = armFault(fixture.sim, { kind: "boot-fallback", node });
+    assert.deepEqual(codesOf(await runUp(fixture)), ["NODE_FELL_BACK"]);
     clear();
-    return stage;
+    return fixture;
   }
 
   for (const where of ["lease", "ConfigMap", "file"] as const) {
     it(`in the ${where} alone holds back a node that fell back, until a retry is allowed`, async () => {
-      const stage = await fallBack();
-      const text = recordIn(stage) ?? "";
+      const fixture = await fallBack();
+      const text = recordIn(fixture) ?? "";
       if (where !== "lease") {
-        removeLease(stage);
-        leaveJournal(stage, where, text);
+        removeLease(fixture);
+        leaveJournal(fixture, where, text);
       }
-      removeAnnotations(stage.sim);
-      await assertHeldBack(stage);
+      removeAnnotations(fixture.sim);
+      await assertHeldBack(fixture);
     });
   }
 
   it("is not needed to hold back a node: the Node's annotations are enough", async () => {
-    const stage = await fallBack();
-    const renamed = await runUp(stage, { request: { lease: { name: "other" } } });
+    const fixture = await fallBack();
+    const renamed = await runUp(fixture, { request: { lease: { name: "other" } } });
     assert.deepEqual(codesOf(renamed), ["NODE_FELL_BACK_BEFORE"]);
-    removeLease(stage);
-    await assertHeldBack(stage);
+    removeLease(fixture);
+    await assertHeldBack(fixture);
   });
 
   it("holds back a node that fell back after the run was killed, even if its Node is new", async function () {
-    const stage = await openFive();
-    const clear = armFault(stage.sim, { kind: "boot-fallback", node });
-    const boots = stage.sim.nodes.get(node)?.bootCount ?? 0;
-    await runUp(stage, {
-      isKilled: () => (stage.sim.nodes.get(node)?.bootCount ?? 0) > boots,
+    const fixture = await openFive();
+    const clear = armFault(fixture.sim, { kind: "boot-fallback", node });
+    const boots = fixture.sim.nodes.get(node)?.bootCount ?? 0;
+    await runUp(fixture, {
+      isKilled: () => (fixture.sim.nodes.get(node)?.bootCount ?? 0) > boots,
     });
     clear();
-    stage.clock.advance(900_000);
-    assert.ok(nodeAnnotations(stage.sim, node)[attemptAnnotation] !== undefined);
-    removeAnnotations(stage.sim);
-    uncordon(stage.sim);
-    await assertHeldBack(stage);
+    fixture.clock.advance(900_000);
+    assert.ok(nodeAnnotations(fixture.sim, node)[attemptAnnotation] !== undefined);
+    removeAnnotations(fixture.sim);
+    uncordon(fixture.sim);
+    await assertHeldBack(fixture);
   });
 
   it("of a killed run is reported by the next one with its backup, and then removed", async function () {
@@ -313,81 +324,81 @@ describe("the record of a run", () => {
       "Upgrade the workers.",
     ];
     for (const step of sample(1, steps)) {
-      const stage = await openFive({ lease: { waitSeconds: 3_600 } });
+      const fixture = await openFive({ lease: { waitSeconds: 3_600 } });
       const begun = { at: 0 };
-      await runUp(stage, {
+      await runUp(fixture, {
         name: "killed",
         isKilled: (lines) => {
           if (begun.at === 0 && lines.some((line) => line.startsWith(step)))
-            begun.at = stage.clock.now();
-          return begun.at > 0 && stage.clock.now() > begun.at + 40_000;
+            begun.at = fixture.clock.now();
+          return begun.at > 0 && fixture.clock.now() > begun.at + 40_000;
         },
       });
       assert.ok(begun.at > 0, step);
-      const left = parseRecord(recordIn(stage));
+      const left = parseRecord(recordIn(fixture));
       assert.equal(left?.run.runId, "killed");
       assert.match(left.backup ?? "", /talos-backups.*\.snapshot$/);
-      stage.clock.advance(900_000);
-      const next = await runUp(stage, { name: "next" });
-      assertDone(stage, next);
+      fixture.clock.advance(900_000);
+      const next = await runUp(fixture, { name: "next" });
+      assertDone(fixture, next);
       assert.equal(unfinishedNotices(next).length, 1, step);
       assert.ok(
         unfinishedNotices(next)[0]?.includes(left.backup ?? "-"),
         unfinishedNotices(next)[0],
       );
-      assertNothingLeft(stage);
+      assertNothingLeft(fixture);
     }
   });
 
   it("protects the only snapshot from before a killed run, even if restoring it was never tried", async () => {
     const day = 25 * 3_600_000;
-    const stage = await openFive({
+    const fixture = await openFive({
       allow: ["unproven-backup"],
       backup: { proof: "restore" },
       lease: { waitSeconds: 3_600 },
     });
-    const unproven = () => filesOf(stage, ".untried");
+    const unproven = () => filesOf(fixture, ".untried");
     const disk: { clear?: () => void } = {};
-    await runUp(stage, {
+    await runUp(fixture, {
       name: "killed",
       isKilled: (lines) => {
         if (lines.some((line) => line.startsWith("reading the etcd snapshot back")))
-          disk.clear ??= armFault(stage.sim, { kind: "disk-full" });
+          disk.clear ??= armFault(fixture.sim, { kind: "disk-full" });
         return lines.some((line) => line.startsWith("Upgrade the workers."));
       },
     });
     disk.clear?.();
     const accepted = unproven();
-    assert.deepEqual(accepted, [parseRecord(recordIn(stage))?.backup]);
-    stage.clock.advance(day);
-    assertDone(stage, await runUp(stage, { name: "next" }));
+    assert.deepEqual(accepted, [parseRecord(recordIn(fixture))?.backup]);
+    fixture.clock.advance(day);
+    assertDone(fixture, await runUp(fixture, { name: "next" }));
     assert.deepEqual(unproven(), accepted);
   });
 
   it("still names a node that fell back after later runs succeeded", async () => {
-    const stage = await fallBack();
-    removeAnnotations(stage.sim);
+    const fixture = await fallBack();
+    removeAnnotations(fixture.sim);
     for (const [kubernetesVersion, failures] of [
       ["1.35.2", 1],
       ["1.35.3", 0],
     ] as const) {
-      stage.clock.advance(86_400_000);
+      fixture.clock.advance(86_400_000);
       const request = {
         upgradeType: "k8s",
         kubernetesVersion,
         backup: { retention: { newest: 1 } },
       };
-      const ran = await runUp(stage, { request });
+      const ran = await runUp(fixture, { request });
       assert.deepEqual([codesOf(ran), unfinishedNotices(ran).length], [[], failures]);
-      assert.equal(parseRecord(recordIn(stage))?.nodes[0]?.node, node);
+      assert.equal(parseRecord(recordIn(fixture))?.nodes[0]?.node, node);
     }
-    assert.equal(filesOf(stage, ".snapshot").length, 1);
-    const again = await runUp(stage, { request: { kubernetesVersion: "1.35.3" } });
+    assert.equal(filesOf(fixture, ".snapshot").length, 1);
+    const again = await runUp(fixture, { request: { kubernetesVersion: "1.35.3" } });
     assert.deepEqual(codesOf(again), ["NODE_FELL_BACK_BEFORE"]);
   });
 });
 
-function filesOf({ files }: Stage, ending: string): readonly string[] {
+function filesOf({ files }: Fixture, ending: string): readonly string[] {
   return [...files.contents.keys()].filter((path) => path.endsWith(ending));
 }
 
@@ -409,18 +420,18 @@ function uncordon(sim: SimulatedCluster): void {
 }
 
 /** Runs without permission must write nothing, and a run that allows the retry must succeed. */
-async function assertHeldBack(stage: Stage): Promise<void> {
-  const { sim, clock } = stage;
+async function assertHeldBack(fixture: Fixture): Promise<void> {
+  const { sim, clock } = fixture;
   const before = changesOf(sim).length;
   for (let time = 0; time < 3; time += 1) {
-    const refused = await runUp(stage);
+    const refused = await runUp(fixture);
     assert.deepEqual(codesOf(refused), ["NODE_FELL_BACK_BEFORE"]);
     clock.advance(300_000);
   }
   assert.equal(changesOf(sim).length, before);
-  const named = await runUp(stage, {
+  const named = await runUp(fixture, {
     request: { allow: [`retry-fallback:${node}`], lease: { waitSeconds: 3_600 } },
   });
-  assertDone(stage, named);
-  assertNothingLeft(stage);
+  assertDone(fixture, named);
+  assertNothingLeft(fixture);
 }

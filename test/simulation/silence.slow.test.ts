@@ -9,7 +9,7 @@ import { leaseHolders } from "./interrupts/check-cell";
 import type { IsSilent } from "./runner/failing-ports";
 import { drive, startUp } from "./runner/runs";
 import { newStack, type Outcome, type StackState } from "./runner/pulumi";
-import { openStage, type Stage } from "./runner/stage";
+import { openFixture, type Fixture } from "./runner/fixture";
 import { scenarioOf } from "./scenario/scenario";
 
 const minute = 60_000;
@@ -77,7 +77,7 @@ function allCalls(): readonly string[] {
 }
 
 /** Whether the method hangs from now on, according to the cluster's log. */
-type Moment = (stage: Stage) => boolean;
+type Moment = (fixture: Fixture) => boolean;
 const moments: Readonly<Record<string, Moment>> = {
   "from the beginning": () => true,
   "since a node went down": ({ sim }) => sim.log.some(({ action }) => action === "down"),
@@ -90,13 +90,13 @@ interface SilentRun {
 }
 
 async function runWith(
-  stage: Stage,
+  fixture: Fixture,
   { name, stack, isSilent }: { name: string; stack: StackState; isSilent: IsSilent },
 ): Promise<SilentRun> {
-  const { clock } = stage;
+  const { clock } = fixture;
   const begun = clock.now();
   let wasCalled = false;
-  const run = startUp(stage, {
+  const run = startUp(fixture, {
     name,
     stack,
     isSilent: (call) => {
@@ -110,11 +110,11 @@ async function runWith(
   return { outcome: run.outcome, tookMs: clock.now() - begun, wasCalled };
 }
 
-function isHeld({ sim }: Stage): boolean {
+function isHeld({ sim }: Fixture): boolean {
   return leaseHolders(sim).length > 0;
 }
 
-function cordonsOf({ sim }: Stage): readonly string[] {
+function cordonsOf({ sim }: Fixture): readonly string[] {
   return sim.kubernetes
     .list("Node")
     .filter(({ metadata }) => metadata.annotations?.[cordonAnnotation] !== undefined)
@@ -130,24 +130,24 @@ function assertNamed(silent: string, { outcome }: SilentRun): void {
 
 /** Returns whether the method was called at all. */
 async function checkHangingCall(silent: string, isDue: Moment): Promise<boolean> {
-  const stage = await openStage(scenario);
+  const fixture = await openFixture(scenario);
   const stack = newStack();
-  const isSilent = (call: string): boolean => call === silent && isDue(stage);
-  const first = await runWith(stage, { name: "1", stack, isSilent });
+  const isSilent = (call: string): boolean => call === silent && isDue(fixture);
+  const first = await runWith(fixture, { name: "1", stack, isSilent });
   assert.ok(first.tookMs < longestMs, `${silent} took ${String(first.tookMs / minute)} min`);
   if (!first.wasCalled) {
     assert.equal(first.outcome.kind, "done", silent);
     return false;
   }
   assertNamed(silent, first);
-  if (!neededToRelease.includes(silent)) assert.equal(isHeld(stage), false, silent);
-  if (!neededToUncordon.includes(silent)) assert.deepEqual(cordonsOf(stage), [], silent);
+  if (!neededToRelease.includes(silent)) assert.equal(isHeld(fixture), false, silent);
+  if (!neededToUncordon.includes(silent)) assert.deepEqual(cordonsOf(fixture), [], silent);
   // A node whose upgrade failed is left alone until the operator allows a retry.
   const retries = ["demo-worker-1", "demo-control-plane-1"].map((node) => `retry-fallback:${node}`);
-  stage.request = { ...stage.request, allow: [...allow, ...retries] };
-  const next = await runWith(stage, { name: "2", stack, isSilent: () => false });
+  fixture.request = { ...fixture.request, allow: [...allow, ...retries] };
+  const next = await runWith(fixture, { name: "2", stack, isSilent: () => false });
   assert.equal(next.outcome.kind, "done", `${silent}: ${JSON.stringify(next.outcome)}`);
-  assert.deepEqual(cordonsOf(stage), [], silent);
+  assert.deepEqual(cordonsOf(fixture), [], silent);
   return true;
 }
 

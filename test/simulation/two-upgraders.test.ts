@@ -3,7 +3,7 @@ import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { attachChecker, type InvariantChecker } from "../../simulator/invariants";
 import { leaseHolders } from "./interrupts/check-cell";
 import { drive, codesOf, pass, type Running, startUp } from "./runner/runs";
-import { openStage, type Stage } from "./runner/stage";
+import { openFixture, type Fixture } from "./runner/fixture";
 import type { Scenario } from "./scenario/scenario";
 import { assertReached, invariantsOfOneRun, invariantOptions } from "./oracle/check-success";
 
@@ -22,111 +22,115 @@ function scenarioOf(sim: Scenario["sim"], request: Properties = {}): Scenario {
   };
 }
 
-interface Scene {
-  readonly stage: Stage;
+interface Upgraders {
+  readonly fixture: Fixture;
   readonly checker: InvariantChecker;
   readonly start: (name: string, request?: Properties, onLine?: (line: string) => void) => Running;
   readonly until: (isOver: () => boolean) => Promise<void>;
 }
 
-async function openScene(scenario: Scenario): Promise<Scene> {
-  const stage = await openStage(scenario);
-  const { sim, clock } = stage;
+async function openUpgraders(scenario: Scenario): Promise<Upgraders> {
+  const fixture = await openFixture(scenario);
+  const { sim, clock } = fixture;
   return {
-    stage,
-    checker: attachChecker(sim, invariantsOfOneRun(stage.request), invariantOptions(stage.request)),
+    fixture,
+    checker: attachChecker(
+      sim,
+      invariantsOfOneRun(fixture.request),
+      invariantOptions(fixture.request),
+    ),
     start: (name, request = {}, onLine = () => undefined) =>
-      startUp(stage, { name, request, onLine }),
+      startUp(fixture, { name, request, onLine }),
     until: (isOver) => drive(clock, isOver),
   };
 }
 
-function assertUpgraded({ stage, checker }: Scene): void {
+function assertUpgraded({ fixture, checker }: Upgraders): void {
   assert.deepEqual(checker.finish(), []);
-  assertReached(stage.sim, stage.request, [...stage.sim.nodes.keys()]);
-  assert.deepEqual(leaseHolders(stage.sim), [], "nobody holds the lease");
+  assertReached(fixture.sim, fixture.request, [...fixture.sim.nodes.keys()]);
+  assert.deepEqual(leaseHolders(fixture.sim), [], "nobody holds the lease");
 }
 
-function disruptionsIn({ stage }: Scene): number {
-  return stage.sim.log.filter(({ action }) => action === "down").length;
+function disruptionsIn({ fixture }: Upgraders): number {
+  return fixture.sim.log.filter(({ action }) => action === "down").length;
 }
 
 describe("two upgraders of one cluster", () => {
   const five = { controlPlanes: 3, workers: 2 };
 
   it("the second waits if configured to, and finds everything done", async () => {
-    const scene = await openScene(scenarioOf(five));
-    const first = scene.start("first");
-    await pass(scene.stage, minute);
-    const second = scene.start("second", { lease: { waitSeconds: 86_400 } });
-    await scene.until(() => first.isOver() && second.isOver());
+    const upgraders = await openUpgraders(scenarioOf(five));
+    const first = upgraders.start("first");
+    await pass(upgraders.fixture, minute);
+    const second = upgraders.start("second", { lease: { waitSeconds: 86_400 } });
+    await upgraders.until(() => first.isOver() && second.isOver());
     assert.equal(first.outcome?.kind, "done");
     assert.equal(second.outcome?.kind, "done");
     assert.ok(
       second.lines.some((line) => line.startsWith("waiting for the lease of simulated@demo")),
     );
-    assert.equal(disruptionsIn(scene), 5);
-    assertUpgraded(scene);
+    assert.equal(disruptionsIn(upgraders), 5);
+    assertUpgraded(upgraders);
   });
 
   /** Waits until the first run has taken down a node of this kind. */
-  const untilDown = async ({ stage, until }: Scene, kind: RegExp): Promise<void> => {
+  const untilDown = async ({ fixture, until }: Upgraders, kind: RegExp): Promise<void> => {
     const isDown = () =>
-      [...stage.sim.nodes.values()].some(({ name, isUp }) => !isUp && kind.test(name));
+      [...fixture.sim.nodes.values()].some(({ name, isUp }) => !isUp && kind.test(name));
     await until(isDown);
   };
 
   for (const kind of [/control-plane/, /worker/]) {
     it(`a run that starts while a node is down reports the first run, not a broken node (${kind.source})`, async () => {
-      const scene = await openScene(scenarioOf(five));
-      const first = scene.start("first");
-      await untilDown(scene, kind);
-      const refused = scene.start("refused");
-      const waiting = scene.start("waiting", { lease: { waitSeconds: 86_400 } });
-      await scene.until(() => refused.isOver());
+      const upgraders = await openUpgraders(scenarioOf(five));
+      const first = upgraders.start("first");
+      await untilDown(upgraders, kind);
+      const refused = upgraders.start("refused");
+      const waiting = upgraders.start("waiting", { lease: { waitSeconds: 86_400 } });
+      await upgraders.until(() => refused.isOver());
       assert.deepEqual(codesOf(refused), ["LEASE_HELD"]);
       const preview = refused.lines.filter((line) => line.includes("(upgrade-under-way)"));
       assert.equal(preview.length, 1);
       assert.match(preview[0] ?? "", /process 1 has held its Lease .* in progress: .*demo-/);
       assert.ok(!refused.lines.some((line) => line.includes("remove it from the cluster")));
-      await scene.until(() => first.isOver() && waiting.isOver());
+      await upgraders.until(() => first.isOver() && waiting.isOver());
       assert.deepEqual([first.outcome?.kind, waiting.outcome?.kind], ["done", "done"]);
-      assert.equal(disruptionsIn(scene), 5);
-      assertUpgraded(scene);
+      assert.equal(disruptionsIn(upgraders), 5);
+      assertUpgraded(upgraders);
     });
   }
 
   it("an up right after a run was terminated during a boot waits for the node and resumes", async () => {
-    const scene = await openScene(scenarioOf(five));
-    const first = scene.start("first");
-    await untilDown(scene, /control-plane/);
+    const upgraders = await openUpgraders(scenarioOf(five));
+    const first = upgraders.start("first");
+    await untilDown(upgraders, /control-plane/);
     let isDead = false;
     void first.end("SIGINT").then(() => (isDead = true));
-    await scene.until(() => isDead);
-    const next = scene.start("next");
-    await scene.until(() => next.isOver());
+    await upgraders.until(() => isDead);
+    const next = upgraders.start("next");
+    await upgraders.until(() => next.isOver());
     assert.equal(next.outcome?.kind, "done");
     assert.ok(next.lines.some((line) => /^The lease .* This run releases it/.test(line)));
-    assertUpgraded(scene);
+    assertUpgraded(upgraders);
   });
 
   it("the reboot of a single control-plane node outlasts the lease, but no other run acquires it", async () => {
     const allow = ["control-plane-downtime", "etcd-minor-crossing"];
-    const scene = await openScene(
+    const upgraders = await openUpgraders(
       scenarioOf(
         { controlPlanes: 1, workers: 1, durations: { boot: 240_000 } },
         { allow, lease: { durationSeconds: 15 } },
       ),
     );
-    const first = scene.start("first");
+    const first = upgraders.start("first");
     const others: Running[] = [];
     while (!first.isOver()) {
-      others.push(scene.start(`other-${others.length}`, { lease: { waitSeconds: 30 } }));
-      await pass(scene.stage, 20_000);
+      others.push(upgraders.start(`other-${others.length}`, { lease: { waitSeconds: 30 } }));
+      await pass(upgraders.fixture, 20_000);
     }
-    await scene.until(() => others.every((other) => other.isOver()));
+    await upgraders.until(() => others.every((other) => other.isOver()));
     assert.equal(first.outcome?.kind, "done");
-    assert.equal(disruptionsIn(scene), 2);
-    assertUpgraded(scene);
+    assert.equal(disruptionsIn(upgraders), 2);
+    assertUpgraded(upgraders);
   });
 });

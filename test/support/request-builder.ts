@@ -19,8 +19,8 @@ export function buildRequest(request: Partial<Request> = {}): Request {
     supportMatrix: undefined,
     backupDirectory: "/srv/program/talos-backups",
     programDirectory: "/srv/program",
-    backupProof: "read",
-    backupKeeping: {
+    backupVerification: "read",
+    backupStorage: {
       stores: [],
       isDefaultLocation: true,
       required: 1,

@@ -22,7 +22,7 @@ interface RetentionOptions {
   readonly clusterName: string;
   /** Absolute path of the backup directory. */
   readonly directory: string;
-  readonly keeping: Pick<BackupStorage, "stores" | "retention">;
+  readonly storage: Pick<BackupStorage, "stores" | "retention">;
   /** Base names of the backups that an unfinished run may need. Called only if something may be removed. */
   readonly needed: () => Promise<readonly string[]>;
   /** Path or URL of this run's snapshot. It is kept even if clock skew makes others look newer. */
@@ -80,7 +80,7 @@ async function retainIn(
 
 async function expiredAmong(
   backups: readonly StoredBackup[],
-  { keeping: { retention }, needed, accepted }: RetentionOptions,
+  { storage: { retention }, needed, accepted }: RetentionOptions,
   now: number,
 ): Promise<readonly StoredBackup[]> {
   if (retention === undefined) return [];

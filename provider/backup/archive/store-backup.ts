@@ -65,7 +65,7 @@ export interface PendingBackup {
   readonly facts: Omit<BackupManifest, "snapshot" | "machineConfigurations">;
   /** The snapshot before it was encrypted. */
   readonly plain: BackupManifest["snapshot"]["plain"];
-  readonly keeping: Pick<BackupStorage, "stores" | "required">;
+  readonly storage: Pick<BackupStorage, "stores" | "required">;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -80,7 +80,7 @@ export async function storeBackup(
   ports: StorePorts,
   backup: PendingBackup,
 ): Promise<readonly string[]> {
-  const { keeping } = backup;
+  const { storage } = backup;
   const stores = storesOf(backup);
   const local = stores.filter((store) => isBackupDirectory(backup, store));
   const others = stores.filter((store) => !isBackupDirectory(backup, store));
@@ -88,13 +88,13 @@ export async function storeBackup(
   const isStreamed = backup.encrypt !== undefined && local.length === 0 && others.length === 1;
   const ready = isStreamed ? backup : await finalizeLocally(ports, backup);
   const { places, failures } = await writeToStores(ports, ready, [...local, ...others]);
-  if (places.length < keeping.required) {
+  if (places.length < storage.required) {
     const { files } = isStreamed ? await finalizeLocally(ports, backup) : ready;
     throw new UpgradeError("BACKUP_NOT_KEPT", {
       values: {
         path: files.snapshot.path,
         kept: String(places.length),
-        required: String(keeping.required),
+        required: String(storage.required),
         reasons: failures.join("; "),
       },
     });

@@ -14,7 +14,7 @@ import {
   jobVariableOf,
 } from "./validate-directory";
 
-type Requested = Pick<Request, "backupDirectory" | "backupKeeping">;
+type Requested = Pick<Request, "backupDirectory" | "backupStorage">;
 type Machine = Pick<
   Dependencies,
   "missingMount" | "readMounts" | "placeOf" | "inputContext" | "assertCanHoldBackups"
@@ -106,7 +106,7 @@ export async function requirePersistentBackup(request: Requested, machine: Machi
     if (isJob(machine.inputContext())) await machine.assertCanHoldBackups(request.backupDirectory);
     return;
   }
-  const property = request.backupKeeping.stores.length === 0 ? "backup.directory" : "backup.stores";
+  const property = request.backupStorage.stores.length === 0 ? "backup.directory" : "backup.stores";
   const reason = `is not persistent storage: ${describeRisks(risks)}. ${remedy}`;
   throw mistakesError([{ property, reason }]);
 }
@@ -122,7 +122,7 @@ interface Assessment {
 }
 
 async function assessLocations(
-  { backupDirectory, backupKeeping: { stores, isDefaultLocation } }: Requested,
+  { backupDirectory, backupStorage: { stores, isDefaultLocation } }: Requested,
   { missingMount, readMounts, placeOf, inputContext }: Machine,
 ): Promise<Assessment> {
   const context = inputContext();

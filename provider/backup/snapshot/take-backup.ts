@@ -27,7 +27,7 @@ export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "e
   readonly clusterName: string;
   /** SHA-256 of the Talos API's CA certificate. Identifies this cluster's manifests. */
   readonly talosAuthority?: string | undefined;
-  readonly keeping: Pick<BackupStorage, "stores" | "required" | "encryption">;
+  readonly storage: Pick<BackupStorage, "stores" | "required" | "encryption">;
   /** Version of this package. */
   readonly tool: string;
   /** Undefined for a manual or scheduled backup. */
@@ -42,8 +42,8 @@ export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "e
  */
 export async function takeBackup(ports: BackupPorts, options: BackupOptions): Promise<BackupState> {
   await prepareDirectory(ports.files, options.directory);
-  const encrypt = await createEncrypt(ports, options.keeping.encryption);
-  await requireStores(ports, options.keeping);
+  const encrypt = await createEncrypt(ports, options.storage.encryption);
+  await requireStores(ports, options.storage);
   if (options.proof === "restore") await options.restorations.assertReady();
   const takenAt = timeOfDay(ports.clock);
   const cluster = { clusterName: options.clusterName, clusterUid: options.subject.clusterUid };
@@ -70,7 +70,7 @@ async function completeBackup(
 ): Promise<BackupState> {
   const { proof, takenAt } = verified;
   const { size, sha256, etcdRevision, keys } = proof;
-  const { clusterName, directory, keeping, signal } = options;
+  const { clusterName, directory, storage, signal } = options;
   const base = backupName({ clusterName, revision: etcdRevision, takenAt });
   const places = await withDirectoryErrors(directory, async () =>
     storeBackup(ports, {
@@ -80,7 +80,7 @@ async function completeBackup(
       encrypt: verified.encrypt,
       facts: factsOf(verified, options),
       plain: { size, sha256 },
-      keeping,
+      storage,
       signal,
     }),
   );
@@ -114,7 +114,7 @@ async function gatherFiles(
 
 function factsOf(
   { proof, takenAt, encrypt }: VerifiedSnapshotFile,
-  { subject, clusterName, talosAuthority, tool, upgrade, proof: level, keeping }: BackupOptions,
+  { subject, clusterName, talosAuthority, tool, upgrade, proof: level, storage }: BackupOptions,
 ): Omit<BackupManifest, "snapshot" | "machineConfigurations"> {
   return {
     cluster: { name: clusterName, uid: subject.clusterUid, talosAuthority },
@@ -125,7 +125,7 @@ function factsOf(
     etcd: { revision: proof.etcdRevision, keys: proof.keys },
     proof: level,
     encryption: encrypt === undefined ? "none" : "age",
-    sealedTo: recipientsFingerprint(keeping.encryption),
+    sealedTo: recipientsFingerprint(storage.encryption),
   };
 }
 

@@ -117,10 +117,10 @@ function reasonOf(error: unknown): string {
 export async function readOwnPod({
   files,
   variables,
-  folder = serviceAccountDirectory,
+  directory = serviceAccountDirectory,
 }: PodEnvironment): Promise<OwnPod | undefined> {
   const read = (name: string): Promise<string | undefined> =>
-    files.readText(join(folder, name)).catch(() => undefined);
+    files.readText(join(directory, name)).catch(() => undefined);
   const fromToken = podOfToken((await read("token")) ?? "");
   if (fromToken !== undefined) return fromToken;
   const name = variables["POD_NAME"] ?? variables["HOSTNAME"] ?? "";
@@ -157,14 +157,14 @@ interface PodEnvironment {
   readonly files: Pick<Files, "readText">;
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Default: the standard service account mount path. */
-  readonly folder?: string;
+  readonly directory?: string;
 }
 
 /** The in-cluster kubeconfig of this pod. Throws KUBECONFIG_UNREADABLE outside a cluster. */
 export async function readInCluster({
   files,
   variables,
-  folder = serviceAccountDirectory,
+  directory = serviceAccountDirectory,
 }: PodEnvironment): Promise<string> {
   const variable = (name: string): string => {
     const value = variables[name];
@@ -172,7 +172,7 @@ export async function readInCluster({
     return value;
   };
   const file = async (name: string): Promise<string> => {
-    const path = join(folder, name);
+    const path = join(directory, name);
     const text = await files.readText(path).catch((error: unknown) => {
       throw unreadable(error instanceof Error ? error.message : String(error), error);
     });

@@ -190,7 +190,7 @@ async function checkRequest(
     );
     if (refused.length > 0) return { kind: "failures", failures: refused };
     await checkBackupDirectory(request, dependencies);
-    if (request.backupProof === "restore") await dependencies.restorations.assertReady();
+    if (request.backupVerification === "restore") await dependencies.restorations.assertReady();
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
     logPending(progress, preview, { storedUid });
     logFindings(progress, preview.findings);

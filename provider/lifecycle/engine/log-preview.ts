@@ -99,11 +99,11 @@ interface BackupLogOptions {
  * if the backup could not be encrypted.
  */
 export async function logBackup(
-  { backupDirectory: directory, backupProof: proof, backupKeeping: keeping }: Request,
+  { backupDirectory: directory, backupVerification: proof, backupStorage: storage }: Request,
   { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
   { dependencies, progress, talosAuthority }: BackupLogOptions,
 ): Promise<void> {
-  await createEncrypt(dependencies, keeping.encryption);
+  await createEncrypt(dependencies, storage.encryption);
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
   const { backupStores, clock } = dependencies;
   const ports = { backupStores, clock, reporter: progress };
@@ -112,11 +112,11 @@ export async function logBackup(
     talosAuthority,
     directory,
     proof,
-    keeping,
+    storage,
   });
   if (recent === undefined) {
-    const destinations = storesOf({ directory, keeping }).map(nameOf).join(" and ");
-    const how = keeping.encryption === undefined ? "without" : "encrypted by";
+    const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
+    const how = storage.encryption === undefined ? "without" : "encrypted by";
     progress.info(
       `Before it changes anything, pulumi up backs up etcd to ${destinations}, ${how} backup.encryption.`,
     );

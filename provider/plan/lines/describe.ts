@@ -76,7 +76,7 @@ function describeWith(
 }
 
 /** Does not say which backup is reused: backups expire, and the plan must not change over time. */
-function backupLine({ backupKeeping: { maxAgeMs } }: DescribeContext["request"]): string {
+function backupLine({ backupStorage: { maxAgeMs } }: DescribeContext["request"]): string {
   const line = "back up etcd before the first change";
   return maxAgeMs === undefined
     ? line

@@ -15,7 +15,7 @@ export const checkDrains: Step = {
   precondition: requireNothing,
   deadlineMs: ({ drain }) => drain.waitMs,
   action: checkAll,
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 function rebootedNodes({ planned }: RunState): readonly string[] {

@@ -60,7 +60,7 @@ export const checkHealth: Step = {
     );
     await waitUntilHealthy(run, deadlineMs, insteadOfTalosctl);
   },
-  proof: (run, deadlineMs) => waitUntilHealthy(run, deadlineMs, builtInChecks),
+  verify: (run, deadlineMs) => waitUntilHealthy(run, deadlineMs, builtInChecks),
 };
 
 function waitUntilHealthy(

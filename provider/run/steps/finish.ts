@@ -27,7 +27,7 @@ export const verifyCluster: Step = {
   precondition: requireNothingPending,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
-  proof: passAll,
+  verify: passAll,
 };
 
 async function passAll(run: RunState, deadlineMs: number): Promise<void> {
@@ -61,7 +61,7 @@ export const verifyKubernetes: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
-  proof: async (run, deadlineMs) => {
+  verify: async (run, deadlineMs) => {
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",
       checks: [
@@ -93,7 +93,7 @@ export const verifyTalos: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
-  proof: requireHealthyCluster,
+  verify: requireHealthyCluster,
 };
 
 async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
@@ -111,7 +111,7 @@ export const updateProfile: Step = {
   precondition: requireReachedRequest,
   deadlineMs: () => 0,
   action: writeProfile,
-  proof: requireWritten,
+  verify: requireWritten,
 };
 
 function pendingProfile(plan: Plan): UpdateProfile | undefined {

@@ -20,7 +20,7 @@ export const prepareInstallerImages: Step = {
   precondition: requireBackup,
   deadlineMs: () => 0,
   action: reportImages,
-  proof: requireKeptSchematics,
+  verify: requireKeptSchematics,
 };
 
 const maxNames = 10;
@@ -62,7 +62,7 @@ export const pullInstallerImages: Step = {
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: pullAll,
   // `pullImage` verifies each pull.
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 function pendingImages(run: RunState): readonly UpgradeNode[] {

@@ -28,7 +28,7 @@ export const checkTalosctl: Step = {
   precondition: requireNothing,
   deadlineMs: () => 0,
   action: compare,
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 // A missing or broken talosctl must not fail an upgrade that has already finished.
@@ -66,7 +66,7 @@ export const recordVersions: Step = {
   precondition: requireNothing,
   deadlineMs: () => 0,
   action: recordAll,
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 async function recordAll(run: RunState): Promise<void> {
@@ -96,7 +96,7 @@ export const runUserHealthChecks: Step = {
   precondition: () => undefined,
   deadlineMs: () => 0,
   action: (run) => requireHealthChecks(run, "before it changed anything"),
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 /** After the backup, since hooks may change the cluster. */
@@ -117,7 +117,7 @@ export const beginHooks: Step = {
     await run.onHooks?.(true);
     await runHooks(run, { moment: "beforeRun", ...factsOfRun(run) });
   },
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 /** Required before the first change: an etcd snapshot for this run, read back and verified by `ensureBackup`. */
@@ -130,7 +130,7 @@ export const backUpEtcd: Step = {
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
   action: backUp,
-  proof: requireTaken,
+  verify: requireTaken,
 };
 
 function requireTaken(run: RunState): Promise<void> {
@@ -146,8 +146,8 @@ async function backUp(run: RunState, deadlineMs: number): Promise<void> {
       clusterName: run.clusterName,
       talosAuthority: run.talosAuthority,
       deadlineMs,
-      proof: run.request.backupProof,
-      keeping: run.request.backupKeeping,
+      proof: run.request.backupVerification,
+      storage: run.request.backupStorage,
       needed: run.neededBackups,
       tool: run.toolVersion,
       upgrade: run.isUnverified ? "resumed" : "before",

@@ -19,7 +19,7 @@ export const restoreCordons: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: restoreAll,
-  proof: (run, deadlineMs) =>
+  verify: (run, deadlineMs) =>
     waitForChecks(run, {
       what: "evicted pods to be scheduled again",
       checks: [nodesReady, machinesRunning, coredns, cordonsRestored],
@@ -56,7 +56,7 @@ export const removeLeftTaints: Step = {
       );
   },
   // A taint that stays has been reported, and is no reason to stop.
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 function leftTaints({ planned }: RunState): readonly string[] {
@@ -76,7 +76,7 @@ export const clearFallbacks: Step = {
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: clearAll,
   // Kubernetes has accepted each patch, and the loop plans again afterwards.
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 function pendingClears({ planned }: RunState): readonly ClearFallback[] {

@@ -54,7 +54,7 @@ export const upgradeKubernetes: Step = {
   deadlineMs: ({ timeouts }, nodes) =>
     timeouts.kubernetesMs ?? Math.max(minTimeoutMs, nodes * nodeMs),
   action: runUpgradeK8s,
-  proof: requireReached,
+  verify: requireReached,
 };
 
 async function runUpgradeK8s(run: RunState, deadlineMs: number): Promise<void> {

@@ -21,7 +21,7 @@ export const upgradeControlPlaneNodes: Step = {
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: upgradeNext,
   // `upgradeNode` verifies the cluster itself.
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 async function upgradeNext(run: RunState, deadlineMs: number): Promise<void> {
@@ -55,7 +55,7 @@ export const upgradeWorkers: Step = {
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
   action: upgradeAll,
   // `upgradeNode` verifies the cluster itself.
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
@@ -95,7 +95,7 @@ export const awaitRecovery: Step = {
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
   action: (run) => requireRecovery(run, unverifiedNodes(run)),
-  proof: () => Promise.resolve(),
+  verify: () => Promise.resolve(),
 };
 
 /** Excludes nodes that fell back or are rolled back: their next image may restore what they are missing. */

@@ -48,22 +48,22 @@ interface Options {
 /** Returns the exit code: 0 only if everything requested was done and every check passed. */
 async function main(commandLine: readonly string[]): Promise<number> {
   const request = parseOptions(commandLine);
-  const folder = join(projectRoot(), "scratch", "accept");
-  const file = join(folder, "report.txt");
-  deleteSecrets(folder);
+  const directory = join(projectRoot(), "scratch", "accept");
+  const file = join(directory, "report.txt");
+  deleteSecrets(directory);
   // Also runs after Ctrl-C, or if the created cluster cannot be destroyed.
   process.on("exit", () => {
-    deleteSecrets(folder);
+    deleteSecrets(directory);
   });
   // Do not leave an earlier run's report to be read as this one's.
   await rm(file, { force: true });
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await mkdir(directory, { recursive: true, mode: 0o700 });
   let created: CreatedCluster | undefined;
   try {
-    created = await create(request, folder);
+    created = await create(request, directory);
     const talosconfig = created?.talosconfig ?? request.talosconfig ?? "";
-    const access = await openAccess({ ...request, talosconfig }, folder);
-    const evidence = await accept(request, access, folder);
+    const access = await openAccess({ ...request, talosconfig }, directory);
+    const evidence = await accept(request, access, directory);
     await writeFile(file, describeAnonymously(evidence));
     print(`\n${describeFindings(evidence)}\n`);
     print(`Anonymised report to send in: ${file}`);
@@ -74,7 +74,7 @@ async function main(commandLine: readonly string[]): Promise<number> {
   }
 }
 
-async function create(request: Options, folder: string): Promise<CreatedCluster | undefined> {
+async function create(request: Options, directory: string): Promise<CreatedCluster | undefined> {
   if (request.create === undefined) return undefined;
   const { nodes, from } = request.create;
   const [controlPlanes = "", workers = ""] = nodes;
@@ -84,7 +84,7 @@ async function create(request: Options, folder: string): Promise<CreatedCluster 
     versions: from,
     controlPlanes,
     workers,
-    folder: join(folder, "machines"),
+    directory: join(directory, "machines"),
   });
 }
 
@@ -129,21 +129,21 @@ function parseVersions(flag: string, text: string): Versions {
 }
 
 /** Deletes the copies of secrets, and keeps backups and the report. */
-function deleteSecrets(folder: string): void {
+function deleteSecrets(directory: string): void {
   for (const name of ["state", "home", "stack", "kubeconfig"]) {
-    rmSync(join(folder, name), { recursive: true, force: true, maxRetries: 5 });
+    rmSync(join(directory, name), { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
 async function openAccess(
   request: Options & { readonly talosconfig: string },
-  folder: string,
+  directory: string,
 ): Promise<Access> {
   const { talosconfig } = request;
   const version = request.to?.talos ?? readingVersion;
   print(`Getting talosctl ${version} …`);
   const talosctl = await getTalosctl(version);
-  const kubeconfig = request.kubeconfig ?? join(folder, "kubeconfig");
+  const kubeconfig = request.kubeconfig ?? join(directory, "kubeconfig");
   if (request.kubeconfig === undefined) {
     const [endpoint = ""] = await endpointsOf({ talosctl, talosconfig });
     const args = ["-n", endpoint, "kubeconfig", kubeconfig, "--merge=false"];
@@ -154,7 +154,7 @@ async function openAccess(
   return { talosctl, kubectl: "kubectl", talosconfig, kubeconfig };
 }
 
-async function accept(request: Options, access: Access, folder: string): Promise<Evidence> {
+async function accept(request: Options, access: Access, directory: string): Promise<Evidence> {
   print("Checking the cluster …\n");
   const before = await observeCluster(access, { minutes: 2 });
   print(describeNodes(before));
@@ -163,9 +163,9 @@ async function accept(request: Options, access: Access, folder: string): Promise
     print("\nThe cluster is not healthy. Nothing was changed.");
     return evidence;
   }
-  const { stack, output } = await openStack(request, evidence.request, { access, folder });
+  const { stack, output } = await openStack(request, evidence.request, { access, directory });
   const preview = await run(stack, output, "preview", "--diff");
-  if (!preview.isGood || !(await isConfirmed(request, folder))) {
+  if (!preview.isGood || !(await isConfirmed(request, directory))) {
     print("\nNothing was changed.");
     return { ...evidence, preview };
   }
@@ -190,16 +190,16 @@ interface OpenedStack {
 async function openStack(
   request: Options,
   versions: Versions,
-  { access, folder }: { readonly access: Access; readonly folder: string },
+  { access, directory }: { readonly access: Access; readonly directory: string },
 ): Promise<OpenedStack> {
   const output: string[] = [];
   const stack = pulumiStack({
     stack: "accept",
-    folder,
+    directory,
     pulumiDirectory: (await getPulumi()).directory,
     talosctl: access.talosctl,
     etcd: undefined,
-    backups: join(folder, "backups"),
+    backups: join(directory, "backups"),
     proof: "read",
     hazards: request.allow,
     variables: {},
@@ -233,10 +233,10 @@ async function run(
   return { isGood, codes: [...new Set(codes)] };
 }
 
-async function isConfirmed({ to, yes, create }: Options, folder: string): Promise<boolean> {
+async function isConfirmed({ to, yes, create }: Options, directory: string): Promise<boolean> {
   if (to === undefined) return false;
   print(`
-"pulumi up" will apply this plan, after an etcd backup to ${join(folder, "backups")}.
+"pulumi up" will apply this plan, after an etcd backup to ${join(directory, "backups")}.
 During the upgrade, kubectl creates a small ConfigMap every few seconds in the namespace default. They are deleted afterwards.`);
   if (yes || create !== undefined) return true;
   if (!process.stdin.isTTY) {

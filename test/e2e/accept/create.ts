@@ -17,7 +17,7 @@ export interface ClusterToCreate {
   readonly controlPlanes: string;
   readonly workers: string;
   /** The directory for its disks and machine configurations. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** While this is registered as a SIGINT listener, Ctrl-C does not destroy the cluster. */
@@ -28,23 +28,25 @@ export const stayAlive = () => undefined;
  * the cluster and exits this process.
  */
 export async function createCluster(options: ClusterToCreate): Promise<CreatedCluster> {
-  const { talosctl, versions, folder } = options;
+  const { talosctl, versions, directory } = options;
   await access("/dev/kvm", constants.F_OK).catch(() => {
     throw new Error("--create needs virtual machines, and this machine has no /dev/kvm.");
   });
-  const state = join(folder, "state");
+  const state = join(directory, "state");
   const cluster = ["--name", "accept", "--state", state];
   const tearDown = async () => {
     if (existsSync(join(state, "accept")))
-      await runAsRoot([talosctl, "cluster", "destroy", ...cluster], folder).catch(() => {
-        throw new Error(`Virtual machines may still be running. Stop them, then delete ${folder}.`);
+      await runAsRoot([talosctl, "cluster", "destroy", ...cluster], directory).catch(() => {
+        throw new Error(
+          `Virtual machines may still be running. Stop them, then delete ${directory}.`,
+        );
       });
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   };
   // A killed run leaves its machines running.
   await tearDown();
-  await mkdir(folder, { recursive: true });
-  const talosconfig = join(folder, "talosconfig");
+  await mkdir(directory, { recursive: true });
+  const talosconfig = join(directory, "talosconfig");
   const flags = {
     "talos-version": `v${versions.talos}`,
     "kubernetes-version": versions.kubernetes,
@@ -53,7 +55,10 @@ export async function createCluster(options: ClusterToCreate): Promise<CreatedCl
     "talosconfig-destination": talosconfig,
   };
   const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, value]);
-  const creating = runAsRoot([talosctl, "cluster", "create", "qemu", ...cluster, ...args], folder);
+  const creating = runAsRoot(
+    [talosctl, "cluster", "create", "qemu", ...cluster, ...args],
+    directory,
+  );
   let destroying: Promise<void> | undefined;
   // Ctrl-C reaches talosctl too, which must exit before the cluster can be destroyed.
   const destroy = () => (destroying ??= creating.catch(() => undefined).then(tearDown));
@@ -63,7 +68,7 @@ export async function createCluster(options: ClusterToCreate): Promise<CreatedCl
   });
   try {
     await creating;
-    await runAsRoot(["chown", String(process.getuid?.() ?? 0), talosconfig], folder);
+    await runAsRoot(["chown", String(process.getuid?.() ?? 0), talosconfig], directory);
   } catch (error) {
     await destroy().catch(() => undefined);
     throw error;

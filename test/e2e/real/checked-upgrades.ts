@@ -57,7 +57,7 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
       engine.configure("dev", {
         talosVersion: wanted.talos,
         kubernetesVersion: wanted.kubernetes,
-        backup: { directory: join(engine.folder, "backups") },
+        backup: { directory: join(engine.directory, "backups") },
         // The lease of a killed run is taken over after two minutes.
         lease: { waitSeconds: 300 },
         ...settings,

@@ -132,12 +132,12 @@ describe("pulumi up on real Talos nodes", function () {
   it("upgrades Kubernetes and Talos patches as the rehearsal predicted", async () => {
     const { engine, access, request, up } = upgrades;
     request(nextPatches);
-    const stack = join(engine.folder, "config", "Pulumi.dev.yaml");
-    const page = join(engine.folder, "rehearsal.html");
+    const stack = join(engine.directory, "config", "Pulumi.dev.yaml");
+    const page = join(engine.directory, "rehearsal.html");
     const rehearse = ["rehearse", "--page", page, "--stack-file", stack];
     const rehearsal = runCli(...rehearse, "--talosconfig", access.talosconfig);
     await checked(nextPatches, async () => succeed(await up().ended));
-    const report = runCli("report", "--directory", join(engine.folder, "backups"));
+    const report = runCli("report", "--directory", join(engine.directory, "backups"));
     assert.match(rehearsal, /The Kubernetes API stays available/);
     assert.match(report, /^Rehearsed: .*; nodes in the same order/m);
   });

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../../../scripts/project-root";
 import { makeProgram, succeed } from "../engine/support/engine";
-import { openStage, runningOn } from "../engine/support/stage";
+import { openFixture, runningOn } from "../engine/support/fixture";
 import { skipBecause } from "../../support/skip-because";
 import { removeDirectory } from "../../support/remove-directory";
 import { buildRelease, releaseCommits } from "./build-release";
@@ -50,30 +50,30 @@ describe("upgrading from an earlier release", () => {
         skipBecause(this, `this clone lacks commit ${name}; run git fetch --unshallow`);
       const [today = ""] = readdirSync(dir).filter((file) => file.endsWith(".tgz"));
       const program = makeProgram(join(dir, `program-of-${name}`), source);
-      const stage = await openStage({
+      const fixture = await openFixture({
         sim: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
         engine: { program },
       });
       const run = async (...argv: readonly string[]) =>
-        succeed(await stage.engine.run("dev", ...argv));
+        succeed(await fixture.engine.run("dev", ...argv));
       try {
         install(release, program);
-        await stage.openStack("dev");
+        await fixture.openStack("dev");
         await run("up", "--yes", "--skip-preview");
 
         install(join(dir, today), program);
         await run("preview", "--expect-no-changes");
         await run("up", "--yes", "--skip-preview", "--expect-no-changes");
         // Older releases stored such arguments in plaintext.
-        assert.ok(!stage.engine.state("dev").includes(secret));
+        assert.ok(!fixture.engine.state("dev").includes(secret));
 
-        stage.engine.configure("dev", { ...stage.settings, talosVersion: "1.12.4" });
+        fixture.engine.configure("dev", { ...fixture.settings, talosVersion: "1.12.4" });
         await run("up", "--yes", "--skip-preview");
         const reached = ["demo-control-plane-1 1.12.4 1.34.1", "demo-worker-1 1.12.4 1.34.1"];
-        assert.deepEqual(runningOn(stage), reached);
+        assert.deepEqual(runningOn(fixture), reached);
         await run("preview", "--expect-no-changes");
       } finally {
-        stage.close();
+        fixture.close();
       }
     });
   }

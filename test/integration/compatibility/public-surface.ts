@@ -80,7 +80,7 @@ export function publicSurface(): readonly string[] {
       ([, code = ""]) => `advisory ${code}`,
     ),
     ...Object.keys(catalogue).map((code) => `error ${code}`),
-    ...Object.values(steps).flatMap((stage) => stage.map(({ name }) => `step ${name}`)),
+    ...Object.values(steps).flatMap((fixture) => fixture.map(({ name }) => `step ${name}`)),
     ...Object.keys(bin).map((name) => `bin ${name}`),
     // npm runs its lifecycle scripts itself; users do not type them.
     ...Object.keys(scripts)

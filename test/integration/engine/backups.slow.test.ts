@@ -8,10 +8,10 @@ import { manifestSuffix } from "../../../provider/backup/file-names";
 import { type BackupManifest, parseManifest } from "../../../provider/backup/manifest";
 import type { LastUpgrade } from "../../../provider/model/state";
 import { type S3Server, startS3Server } from "../../unit/provider/backup/stores/s3-server";
-import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
+import { mutationsOf, openFixture, secretsOf, type Fixture } from "./support/fixture";
 
 describe("engine: stored backups", function () {
-  let stage: Stage;
+  let fixture: Fixture;
   let s3: S3Server;
   let identity: string;
   let recipient: string;
@@ -22,27 +22,30 @@ describe("engine: stored backups", function () {
       AWS_ACCESS_KEY_ID: s3.credentials.accessKeyId,
       AWS_SECRET_ACCESS_KEY: s3.credentials.secretAccessKey,
     };
-    stage = await openStage({ checker: { controlPlaneMayStop: true }, engine: { environment } });
-    await stage.openStack("dev");
+    fixture = await openFixture({
+      checker: { controlPlaneMayStop: true },
+      engine: { environment },
+    });
+    await fixture.openStack("dev");
     const age = await import("age-encryption");
     identity = await age.generateX25519Identity();
     recipient = await age.identityToRecipient(identity);
   });
 
   after(async () => {
-    stage.close();
+    fixture.close();
     await s3.close();
   });
 
-  const directories = () => ["one", "two"].map((name) => join(stage.engine.folder, name));
+  const directories = () => ["one", "two"].map((name) => join(fixture.engine.directory, name));
   const backupsTaken = () =>
-    stage.simulator.sim.log.filter(({ action }) => action === "etcd-snapshot").length;
+    fixture.simulator.sim.log.filter(({ action }) => action === "etcd-snapshot").length;
   const request = (kubernetesVersion: string, change: object = {}) => {
-    stage.configure({
+    fixture.configure({
       upgradeType: "k8s",
       kubernetesVersion,
       backup: {
-        ...(stage.settings["backup"] as object),
+        ...(fixture.settings["backup"] as object),
         proof: "read",
         stores: directories().map((directory) => ({ kind: "folder", directory })),
         encryption: { recipients: [recipient] },
@@ -53,8 +56,8 @@ describe("engine: stored backups", function () {
 
   it("are encrypted in every store, with machine configurations, before anything changes", async () => {
     request("1.35.1");
-    const { output } = await stage.succeeds("up");
-    const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
+    const { output } = await fixture.succeeds("up");
+    const { backup } = (await fixture.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
     assert.equal(backup?.places?.length, 2);
     for (const dir of directories()) {
       const manifest = manifestIn(dir);
@@ -68,12 +71,12 @@ describe("engine: stored backups", function () {
       assert.equal(sha256Of(encrypted), sha256);
       assert.equal(sha256Of(await decrypt(encrypted, identity)), plain.sha256);
       assert.equal(plain.sha256, backup.sha256);
-      for (const secret of secretsOf(stage)) {
+      for (const secret of secretsOf(fixture)) {
         for (const file of readdirSync(dir))
           assert.ok(!readFileSync(join(dir, file)).includes(secret), file);
       }
     }
-    const working = readdirSync(join(stage.engine.folder, "backups"));
+    const working = readdirSync(join(fixture.engine.directory, "backups"));
     assert.deepEqual(
       working.filter(
         (name) => name !== ".gitignore" && !/^(?:durations|talosctl|upgrade-)/.test(name),
@@ -81,24 +84,24 @@ describe("engine: stored backups", function () {
       [],
     );
     assert.ok(!output.includes("AGE-SECRET-KEY"));
-    assert.deepEqual(stage.simulator.sim.violations, []);
+    assert.deepEqual(fixture.simulator.sim.violations, []);
   });
 
   const changesSince = (before: number) =>
-    mutationsOf(stage)
+    mutationsOf(fixture)
       .slice(before)
       .filter(
         ({ action, detail }) => action !== "etcd-snapshot" && !/^(Lease|ConfigMap) /.test(detail),
       );
 
   it("are not taken if too few stores are writable", async () => {
-    const [before, taken] = [mutationsOf(stage).length, backupsTaken()];
+    const [before, taken] = [mutationsOf(fixture).length, backupsTaken()];
     const nowhere = {
       kind: "folder",
-      directory: join(stage.engine.folder, "one", ".gitignore", "x"),
+      directory: join(fixture.engine.directory, "one", ".gitignore", "x"),
     };
     request("1.35.2", { stores: [nowhere, { kind: "folder", directory: directories()[0] }] });
-    const output = await stage.fails("up");
+    const output = await fixture.fails("up");
     assert.match(output, /Cannot use a backup store/);
     assert.match(output, /BACKUP_STORE_UNUSABLE/);
     assert.equal(backupsTaken(), taken);
@@ -106,17 +109,17 @@ describe("engine: stored backups", function () {
   });
 
   it("stop the run before any change if a custom store loses them", async () => {
-    const before = mutationsOf(stage).length;
-    const module = join(stage.engine.folder, "forgetful-store.js");
+    const before = mutationsOf(fixture).length;
+    const module = join(fixture.engine.directory, "forgetful-store.js");
     writeFileSync(module, forgetfulStore);
     const own = { kind: "module", module, options: { url: "memory://nowhere" } };
     request("1.35.2", { stores: [own, { kind: "folder", directory: directories()[0] }] });
-    const output = await stage.fails("up");
+    const output = await fixture.fails("up");
     assert.match(output, /1 of 2 required stores have it/);
     assert.match(output, /memory:\/\/nowhere: there is no such file/);
     assert.match(output, /BACKUP_NOT_KEPT/);
     assert.deepEqual(changesSince(before), []);
-    const kept = readdirSync(join(stage.engine.folder, "backups"));
+    const kept = readdirSync(join(fixture.engine.directory, "backups"));
     assert.ok(kept.some((name) => name.endsWith(".snapshot.age")));
   });
 
@@ -124,24 +127,24 @@ describe("engine: stored backups", function () {
     const before = backupsTaken();
     const stores = [{ kind: "folder", directory: directories()[0] }];
     request("1.35.2", { stores, maxAgeSeconds: 86_400 });
-    const preview = await stage.succeeds("preview");
+    const preview = await fixture.succeeds("preview");
     assert.match(
       preview.output,
       /The etcd backup \S+ of \S+ is younger than backup\.maxAgeSeconds/,
     );
-    const { output } = await stage.succeeds("up");
+    const { output } = await fixture.succeeds("up");
     assert.match(output, /Reusing the recent etcd backup/);
     assert.equal(backupsTaken(), before);
-    const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
+    const { backup } = (await fixture.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
     assert.equal(backup?.reused, true);
-    assert.deepEqual(stage.simulator.sim.violations, []);
+    assert.deepEqual(fixture.simulator.sim.violations, []);
   });
 
   it("are encrypted in an S3 bucket, whose credentials appear in no state or output", async () => {
     const { bucket, endpoint = "" } = await s3.newBucket();
     request("1.35.3", { stores: [{ kind: "s3", bucket, prefix: "prod", endpoint }] });
-    const { output } = await stage.succeeds("up");
-    const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
+    const { output } = await fixture.succeeds("up");
+    const { backup } = (await fixture.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
     assert.match(backup?.path ?? "", new RegExp(`^s3://${bucket}/prod/demo-.*\\.snapshot\\.age$`));
     const { Contents = [] } = await s3.client.send(new ListObjectsV2Command({ Bucket: bucket }));
     const names = Contents.map(({ Key = "" }) => Key.replace(/^prod\/demo-\d+-\w+\./, ""));
@@ -151,10 +154,10 @@ describe("engine: stored backups", function () {
       "snapshot.age",
     ]);
     const { accessKeyId, secretAccessKey } = s3.credentials;
-    for (const text of [output, stage.engine.state("dev")]) {
+    for (const text of [output, fixture.engine.state("dev")]) {
       assert.ok(!text.includes(secretAccessKey) && !text.includes(accessKeyId));
     }
-    assert.deepEqual(stage.simulator.sim.violations, []);
+    assert.deepEqual(fixture.simulator.sim.violations, []);
   });
 });
 

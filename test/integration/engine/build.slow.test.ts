@@ -27,7 +27,7 @@ describe("engine: the build of this program", () => {
       cpSync(join(root, name), join(checkout, name), { recursive: true });
     }
     symlinkSync(join(root, "node_modules"), join(checkout, "node_modules"));
-    engine = await openEngine({ folder: dir, program: checkout });
+    engine = await openEngine({ directory: dir, program: checkout });
     await engine.init("dev");
     engine.configure("dev", { talosVersion: "1.13.0" });
   });

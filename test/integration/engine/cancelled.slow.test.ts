@@ -2,32 +2,32 @@ import assert from "node:assert/strict";
 import { armFault } from "../../../simulator/cluster/faults";
 import type { LogEntry } from "../../../simulator/cluster/types";
 import { fail } from "./support/engine";
-import { openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+import { openFixture, runningOn, type Fixture, whenLogged } from "./support/fixture";
 import { assertNothingLeft, requireProcesses, providerProcessesOf } from "./support/traces";
 
 describe("engine: Ctrl-C while a node is upgraded", () => {
-  let stage: Stage;
+  let fixture: Fixture;
   const request = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
 
   before(async function () {
     requireProcesses(this);
-    stage = await openStage({ sim: { workers: 2 } });
-    await stage.openStack("dev");
-    stage.configure(request);
+    fixture = await openFixture({ sim: { workers: 2 } });
+    await fixture.openStack("dev");
+    fixture.configure(request);
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("finishes the node, starts no other, and stores the partial state", async () => {
-    const letBoot = armFault(stage.simulator.sim, {
+    const letBoot = armFault(fixture.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
     });
-    const up = stage.start("up");
+    const up = fixture.start("up");
     const stopping = up.waitForOutput(/Stopping: /);
-    await whenLogged(stage, ({ node, action }) => node === "demo-worker-1" && action === "down");
+    await whenLogged(fixture, ({ node, action }) => node === "demo-worker-1" && action === "down");
     up.signal("SIGINT");
     await stopping;
     letBoot();
@@ -36,17 +36,17 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
     assert.match(output, /The run stopped before demo-worker-2 went down/);
     assert.match(output, /Changed so far: .*Talos 1\.12\.0 → 1\.13\.0 on .*demo-worker-1/);
     assert.match(output, /Do next: Run pulumi up again[^]*Code: RUN_STOPPED/);
-    assert.deepEqual(runningOn(stage), [
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.13.0 1.34.1",
       "demo-worker-1 1.13.0 1.34.1",
       "demo-worker-2 1.12.0 1.34.1",
     ]);
-    assert.match(stage.engine.state("dev"), /"initErrors"[^]*RUN_STOPPED/);
-    await assertNothingLeft(stage, { but: ["record"] });
+    assert.match(fixture.engine.state("dev"), /"initErrors"[^]*RUN_STOPPED/);
+    await assertNothingLeft(fixture, { but: ["record"] });
   });
 
   it("plans only what is left", async () => {
-    const plan = await stage.plan();
+    const plan = await fixture.plan();
     assert.deepEqual(
       plan.flatMap((line) => /^\[(\S+) .*→/.exec(line)?.[1] ?? []),
       ["demo-worker-2"],
@@ -54,21 +54,21 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
   });
 
   it("is resumed by the next up", async () => {
-    await stage.succeeds("up");
+    await fixture.succeeds("up");
     assert.deepEqual(
-      runningOn(stage).map((line) => line.split(" ")[1]),
+      runningOn(fixture).map((line) => line.split(" ")[1]),
       ["1.13.0", "1.13.0", "1.13.0"],
     );
-    assert.doesNotMatch(stage.engine.state("dev"), /"initErrors"/);
-    await stage.succeeds("preview --expect-no-changes");
-    await assertNothingLeft(stage);
+    assert.doesNotMatch(fixture.engine.state("dev"), /"initErrors"/);
+    await fixture.succeeds("preview --expect-no-changes");
+    await assertNothingLeft(fixture);
   });
 });
 
 describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
-  let stage: Stage;
+  let fixture: Fixture;
   const isRunning = (): boolean =>
-    providerProcessesOf(stage).some((line) => line.includes(" upgrade-k8s "));
+    providerProcessesOf(fixture).some((line) => line.includes(" upgrade-k8s "));
   const isOf =
     (component: string) =>
     ({ action, node, detail }: LogEntry): boolean =>
@@ -79,50 +79,50 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
   before(async function () {
     requireProcesses(this);
     // The interrupt must reach talosctl through Pulumi and our provider before it upgrades the kubelets.
-    stage = await openStage({ sim: { durations: { staticPodRestart: 120_000 } } });
-    await stage.openStack("dev");
+    fixture = await openFixture({ sim: { durations: { staticPodRestart: 120_000 } } });
+    await fixture.openStack("dev");
     const request = { kubernetesVersion: "1.35.1", upgradeType: "k8s" };
-    stage.configure(request);
+    fixture.configure(request);
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("interrupts it, observes the cluster, and stores the partial state", async () => {
-    const up = stage.start("up");
-    await whenLogged(stage, isOf("kube-apiserver"));
+    const up = fixture.start("up");
+    await whenLogged(fixture, isOf("kube-apiserver"));
     assert.ok(isRunning());
     up.signal("SIGINT");
     const output = fail(await up.ended);
     assert.match(output, /Stopping: Pulumi was interrupted/);
     assert.match(output, /Code: RUN_STOPPED/);
-    await assertNothingLeft(stage, { but: ["record"] });
+    await assertNothingLeft(fixture, { but: ["record"] });
     // talosctl upgrades one component after the other, kubelets last (Talos v1.13
     // pkg/cluster/kubernetes/talos_managed.go).
-    assert.deepEqual(runningOn(stage), [
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.12.0 1.34.1",
       "demo-worker-1 1.12.0 1.34.1",
     ]);
-    const { kubernetesVersion } = stateOf(stage);
+    const { kubernetesVersion } = stateOf(fixture);
     assert.equal(kubernetesVersion, "1.34.1");
-    assert.match(stage.engine.state("dev"), /"initErrors"[^]*RUN_STOPPED/);
+    assert.match(fixture.engine.state("dev"), /"initErrors"[^]*RUN_STOPPED/);
   });
 
   it("is planned again by the preview and resumed by the next up", async () => {
-    const plan = (await stage.plan()).join("\n");
+    const plan = (await fixture.plan()).join("\n");
     assert.match(plan, /Kubernetes .*1\.35\.1/);
-    await stage.succeeds("up");
-    assert.deepEqual(runningOn(stage), [
+    await fixture.succeeds("up");
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.12.0 1.35.1",
       "demo-worker-1 1.12.0 1.35.1",
     ]);
-    assert.equal(stateOf(stage).kubernetesVersion, "1.35.1");
-    await assertNothingLeft(stage);
+    assert.equal(stateOf(fixture).kubernetesVersion, "1.35.1");
+    await assertNothingLeft(fixture);
   });
 });
 
-function stateOf({ engine }: Stage): { readonly kubernetesVersion?: string } {
+function stateOf({ engine }: Fixture): { readonly kubernetesVersion?: string } {
   const { checkpoint } = JSON.parse(engine.state("dev")) as {
     checkpoint: {
       latest: { resources: { urn: string; outputs?: { kubernetesVersion?: string } }[] };

@@ -4,26 +4,26 @@ import { createServer, type Server } from "node:net";
 import { changeOutOfBand } from "../../../simulator/control/control-server";
 import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { storedCluster } from "./support/engine";
-import { mutationsOf, openStage, type Stage } from "./support/stage";
+import { mutationsOf, openFixture, type Fixture } from "./support/fixture";
 
 describe("engine: a cluster that is changed out of band", function () {
-  let stage: Stage;
+  let fixture: Fixture;
 
   before(async () => {
-    stage = await openStage({ sim: { controlPlanes: 1, workers: 2 } });
-    await stage.openStack("dev");
-    await stage.succeeds("up");
-    stage.configure({ talosVersion: "1.13.0" });
+    fixture = await openFixture({ sim: { controlPlanes: 1, workers: 2 } });
+    await fixture.openStack("dev");
+    await fixture.succeeds("up");
+    fixture.configure({ talosVersion: "1.13.0" });
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("drops a node that was upgraded out of band from the plan", async () => {
-    const before = await stage.plan();
-    changeOutOfBand(stage.simulator.sim, { node: "demo-worker-1", talosVersion: "1.13.0" });
-    const after = await stage.plan();
+    const before = await fixture.plan();
+    changeOutOfBand(fixture.simulator.sim, { node: "demo-worker-1", talosVersion: "1.13.0" });
+    const after = await fixture.plan();
     const movesIn = (plan: readonly string[]) => plan.filter((line) => /^\[.*→/.test(line));
     assert.equal(movesIn(before).filter((line) => line.includes("demo-worker-1")).length, 1);
     assert.deepEqual(
@@ -36,144 +36,144 @@ describe("engine: a cluster that is changed out of band", function () {
   });
 
   it("puts live values into state on refresh, and touches nothing", async () => {
-    const before = mutationsOf(stage).length;
-    await stage.succeeds("refresh");
-    const { outputs } = storedCluster(stage.engine, "dev");
+    const before = mutationsOf(fixture).length;
+    await fixture.succeeds("refresh");
+    const { outputs } = storedCluster(fixture.engine, "dev");
     assert.deepEqual(
       outputs.nodes.map(({ name, talosVersion }) => `${name} ${talosVersion}`),
       ["demo-control-plane-1 1.12.0", "demo-worker-1 1.13.0", "demo-worker-2 1.12.0"],
     );
     // Refresh compares with the inputs of the last `up`, which the cluster had reached.
     assert.equal(outputs.talosVersion, "1.12.0");
-    assert.equal(mutationsOf(stage).length, before);
+    assert.equal(mutationsOf(fixture).length, before);
   });
 
   it("only updates the state once all nodes run the requested version", async () => {
     for (const node of ["demo-control-plane-1", "demo-worker-2"]) {
-      changeOutOfBand(stage.simulator.sim, { node, talosVersion: "1.13.0" });
+      changeOutOfBand(fixture.simulator.sim, { node, talosVersion: "1.13.0" });
     }
-    const before = mutationsOf(stage).length;
-    assert.deepEqual(await stage.plan(), []);
-    await stage.succeeds("up");
-    assert.equal(storedCluster(stage.engine, "dev").outputs.talosVersion, "1.13.0");
-    assert.equal(mutationsOf(stage).length, before);
-    await stage.succeeds("preview --expect-no-changes");
+    const before = mutationsOf(fixture).length;
+    assert.deepEqual(await fixture.plan(), []);
+    await fixture.succeeds("up");
+    assert.equal(storedCluster(fixture.engine, "dev").outputs.talosVersion, "1.13.0");
+    assert.equal(mutationsOf(fixture).length, before);
+    await fixture.succeeds("preview --expect-no-changes");
   });
 });
 
 describe("engine: the identity of a cluster", function () {
-  let stage: Stage;
+  let fixture: Fixture;
   let other: Simulator;
 
   before(async () => {
-    stage = await openStage();
-    await stage.openStack("dev");
-    const directory = join(stage.engine.folder, "other");
+    fixture = await openFixture();
+    await fixture.openStack("dev");
+    const directory = join(fixture.engine.directory, "other");
     const sim = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
     other = await startSimulator({ sim, directory });
-    await stage.succeeds("up");
+    await fixture.succeeds("up");
   });
 
   after(() => {
-    assert.deepEqual(mutationsOf(stage), []);
+    assert.deepEqual(mutationsOf(fixture), []);
     assert.deepEqual(
       other.sim.log.filter(({ isMutation }) => isMutation),
       [],
     );
     other.stop();
-    stage.close();
+    fixture.close();
   });
 
   it("refuses a kubeconfig of another cluster than the talosconfig's", async () => {
-    stage.configure({ talosVersion: "1.13.0", kubeconfigPath: other.kubeconfigPath });
-    assert.match(await stage.fails("preview"), /CLUSTER_MISMATCH/);
+    fixture.configure({ talosVersion: "1.13.0", kubeconfigPath: other.kubeconfigPath });
+    assert.match(await fixture.fails("preview"), /CLUSTER_MISMATCH/);
   });
 
   it("accepts the cluster's own kubeconfig", async () => {
-    stage.configure({ kubeconfigPath: stage.simulator.kubeconfigPath });
-    await stage.succeeds("preview");
+    fixture.configure({ kubeconfigPath: fixture.simulator.kubeconfigPath });
+    await fixture.succeeds("preview");
   });
 
   it("refuses another cluster than the one in state, and prints the setting that allows it", async () => {
-    await stage.engine.setSecret("dev", "talosconfig", other.talosconfig);
-    stage.configure();
-    const output = await stage.fails("preview");
+    await fixture.engine.setSecret("dev", "talosconfig", other.talosconfig);
+    fixture.configure();
+    const output = await fixture.fails("preview");
     assert.match(output, /CLUSTER_CHANGED/);
     assert.match(output, /pulumi config set allow '\[.*"cluster-changed"\]'/);
   });
 
   it("keeps the old values on refresh when the credentials now point to another cluster", async () => {
     // Refresh uses the credentials of the last `up`, which still lead to the first cluster.
-    await stage.succeeds("refresh");
-    assert.ok(stage.engine.state("dev").includes("demo-control-plane-1"));
+    await fixture.succeeds("refresh");
+    assert.ok(fixture.engine.state("dev").includes("demo-control-plane-1"));
   });
 
   it("adopts the other cluster when the hazard is allowed", async () => {
     const allow = ["control-plane-downtime", "cluster-changed"];
-    stage.configure({ allow });
-    await stage.succeeds("up");
+    fixture.configure({ allow });
+    await fixture.succeeds("up");
     const uid = other.sim.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid;
-    assert.ok(typeof uid === "string" && stage.engine.state("dev").includes(uid));
-    stage.configure();
-    await stage.succeeds("preview --expect-no-changes");
+    assert.ok(typeof uid === "string" && fixture.engine.state("dev").includes(uid));
+    fixture.configure();
+    await fixture.succeeds("preview --expect-no-changes");
   });
 });
 
 describe("engine: a cluster that cannot be reached", function () {
-  let stage: Stage;
+  let fixture: Fixture;
   let silence: Server;
 
   before(async () => {
-    stage = await openStage();
-    await stage.openStack("dev");
-    await stage.succeeds("up");
+    fixture = await openFixture();
+    await fixture.openStack("dev");
+    await fixture.succeeds("up");
     // Accepts connections and never responds, which is the slowest way to be unreachable.
     silence = createServer();
     await new Promise<void>((resolve) => silence.listen(0, "127.0.0.1", resolve));
     const port = (silence.address() as { port: number }).port;
-    const talosconfig = stage.simulator.talosconfig.replace(
+    const talosconfig = fixture.simulator.talosconfig.replace(
       /127\.0\.0\.1:\d+/g,
       `127.0.0.1:${String(port)}`,
     );
-    await stage.engine.setSecret("dev", "talosconfig", talosconfig);
+    await fixture.engine.setSecret("dev", "talosconfig", talosconfig);
   });
 
   after(() => {
     silence.close();
-    stage.close();
+    fixture.close();
   });
 
   it("keeps old values in a preview, warns loudly and plans nothing", async () => {
-    const { output } = await stage.succeeds("preview --expect-no-changes");
+    const { output } = await fixture.succeeds("preview --expect-no-changes");
     assert.match(output, /warning: THE CLUSTER CANNOT BE REACHED/);
   });
 
   it("plans nothing for another request either, and fails up before anything is touched", async () => {
-    stage.configure({ talosVersion: "1.13.0" });
-    assert.deepEqual(await stage.plan(), []);
-    const before = stage.engine.state("dev");
-    const output = await stage.fails("up");
+    fixture.configure({ talosVersion: "1.13.0" });
+    assert.deepEqual(await fixture.plan(), []);
+    const before = fixture.engine.state("dev");
+    const output = await fixture.fails("up");
     assert.match(output, /The cluster cannot be reached\..*Changed so far: nothing\./s);
-    assert.deepEqual(outputsIn(stage.engine.state("dev")), outputsIn(before));
+    assert.deepEqual(outputsIn(fixture.engine.state("dev")), outputsIn(before));
   });
 
   it("keeps the cluster on refresh", async () => {
     // Refresh uses the credentials of the last `up`, which still lead to the simulator.
-    stage.simulator.stop();
-    stage.configure();
-    const { output } = await stage.succeeds("refresh");
+    fixture.simulator.stop();
+    fixture.configure();
+    const { output } = await fixture.succeeds("refresh");
     assert.match(output, /the old ones are kept/);
-    assert.match(stage.engine.state("dev"), /demo-control-plane-1/);
+    assert.match(fixture.engine.state("dev"), /demo-control-plane-1/);
   });
 
   it("always fails with onUnreachable: fail", async () => {
-    stage.configure({ onUnreachable: "fail" });
-    const output = await stage.fails("preview");
+    fixture.configure({ onUnreachable: "fail" });
+    const output = await fixture.fails("preview");
     assert.match(output, /CLUSTER_UNREACHABLE/);
   });
 
   it("is removed from the state by destroy anyway", async () => {
-    await stage.succeeds("destroy");
+    await fixture.succeeds("destroy");
   });
 });
 

@@ -6,7 +6,7 @@ import { projectRoot } from "../../../scripts/project-root";
 import { removeDirectory } from "../../support/remove-directory";
 import { runProgram } from "../../unit/cli/run-program";
 import { makeProgram, openEngine, succeed } from "./support/engine";
-import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
+import { mutationsOf, openFixture, secretsOf, type Fixture } from "./support/fixture";
 
 const source = `
 const { stackSettings } = require("pulumi-talos-upgrade");
@@ -19,59 +19,59 @@ describe("engine: a CI job without a backup location, with credentials from clus
   const program = join(root, "program");
   const settings = { clusterStack: "organization/other/provisioning", backup: {} };
   const upgrade = { ...settings, kubernetesVersion: "1.35.1" };
-  let stage: Stage;
+  let fixture: Fixture;
 
   before(async () => {
     const environment = { CI: "true" };
-    stage = await openStage({ engine: { program: makeProgram(program, source), environment } });
-    const secret = `require("@pulumi/pulumi").secret(${JSON.stringify(stage.simulator.talosconfig)})`;
+    fixture = await openFixture({ engine: { program: makeProgram(program, source), environment } });
+    const secret = `require("@pulumi/pulumi").secret(${JSON.stringify(fixture.simulator.talosconfig)})`;
     const provisioning = await openEngine({
-      folder: stage.engine.folder,
+      directory: fixture.engine.directory,
       program: makeProgram(join(root, "provisioning"), `exports.talosconfig = ${secret};`),
     });
     await provisioning.init("provisioning");
     provisioning.configure("provisioning", {});
     succeed(await provisioning.runPlain("provisioning", "up", "--yes", "--skip-preview"));
-    await stage.engine.init("dev");
+    await fixture.engine.init("dev");
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
     removeDirectory(root);
   });
 
   async function cli(...words: readonly string[]) {
     const file = "Pulumi.dev.yaml";
-    copyFileSync(join(stage.engine.folder, "config", file), join(program, file));
-    const env = stage.engine.environment as Record<string, string>;
+    copyFileSync(join(fixture.engine.directory, "config", file), join(program, file));
+    const env = fixture.engine.environment as Record<string, string>;
     const result = await runProgram({ cwd: program, env }, ...words, "--stack", "dev");
-    for (const secret of secretsOf(stage)) assert.ok(!result.stdout.includes(secret));
+    for (const secret of secretsOf(fixture)) assert.ok(!result.stdout.includes(secret));
     return result;
   }
 
   it("runs up while nothing is pending", async () => {
-    stage.configure(settings);
-    await stage.succeeds("up");
+    fixture.configure(settings);
+    await fixture.succeeds("up");
   });
 
   it("previews and plans an upgrade with a warning, but refuses to run it", async () => {
-    stage.configure(upgrade);
+    fixture.configure(upgrade);
     const saved = join(root, "plan.json");
-    const { output } = await stage.succeeds(`preview --save-plan ${saved}`);
+    const { output } = await fixture.succeeds(`preview --save-plan ${saved}`);
     assert.match(output, /warning: .*backup\.directory/);
     const { exitCode, stdout } = await cli("plan", "--markdown");
     assert.equal(exitCode, 2, stdout);
     assert.match(stdout, /backup-location-needed/);
     for (const command of ["up", `up --yes --plan ${saved}`])
-      assert.match(await stage.fails(command), /backup\.directory[^]*INPUTS_WRONG/);
-    assert.deepEqual(mutationsOf(stage), []);
+      assert.match(await fixture.fails(command), /backup\.directory[^]*INPUTS_WRONG/);
+    assert.deepEqual(mutationsOf(fixture), []);
     assert.ok(!existsSync(join(program, "talos-backups")));
   });
 
   it("reports the upgrade once it has a location", async () => {
     const since = new Date().toISOString();
-    stage.configure({ ...upgrade, backup: stage.settings["backup"] });
-    await stage.succeeds("up");
+    fixture.configure({ ...upgrade, backup: fixture.settings["backup"] });
+    await fixture.succeeds("up");
     assert.match((await cli("report", "--markdown", "--since", since)).stdout, /^### ✅/);
     const { stdout } = await cli("report", "--prometheus");
     assert.match(stdout, /^talos_upgrade_backup_timestamp_seconds\{project="other",stack="dev"/m);

@@ -6,28 +6,28 @@ import { tmpdir } from "node:os";
 import { projectRoot } from "../../../scripts/project-root";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { removeDirectory } from "../../support/remove-directory";
-import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
+import { mutationsOf, openFixture, secretsOf, type Fixture } from "./support/fixture";
 import { clusterIn, makeProgram, storedCluster } from "./support/engine";
 
 const hour = 3_600_000;
 
 describe("engine: bad configuration", function () {
-  let stage: Stage;
+  let fixture: Fixture;
 
   before(async () => {
-    stage = await openStage();
-    await stage.openStack("dev");
+    fixture = await openFixture();
+    await fixture.openStack("dev");
   });
 
   after(() => {
-    assert.deepEqual(mutationsOf(stage), []);
-    stage.close();
+    assert.deepEqual(mutationsOf(fixture), []);
+    fixture.close();
   });
 
   const refuses = (title: string, settings: () => Settings, ...messages: readonly RegExp[]) => {
     it(title, async () => {
-      stage.configure({ ...settings() });
-      const output = await stage.fails("preview");
+      fixture.configure({ ...settings() });
+      const output = await fixture.fails("preview");
       for (const message of messages) assert.match(output, message);
     });
   };
@@ -39,7 +39,7 @@ describe("engine: bad configuration", function () {
       talosVersion: "1.13",
       kubernetesVersion: "1.35.1+abc",
       talosVersoin: "1.13.0",
-      talosconfigPath: stage.simulator.talosconfigPath,
+      talosconfigPath: fixture.simulator.talosconfigPath,
       workers: { parallel: 0, paralel: 2 },
       allow: ["downtime"],
     }),
@@ -64,14 +64,14 @@ describe("engine: bad configuration", function () {
 
   it("refuses a talosconfig that expired, without printing it", async () => {
     const now = Date.now();
-    const expired = await stage.simulator.sign({
+    const expired = await fixture.simulator.sign({
       validity: { notBefore: new Date(now - 2 * hour), notAfter: new Date(now - hour) },
     });
-    stage.configure();
-    await stage.engine.setSecret("dev", "talosconfig", expired);
-    const output = await stage.fails("preview");
+    fixture.configure();
+    await fixture.engine.setSecret("dev", "talosconfig", expired);
+    const output = await fixture.fails("preview");
     assert.match(output, /the certificate in crt expired on/);
-    for (const secret of [...secretsOf(stage), /key: (\S+)/.exec(expired)?.[1] ?? ""]) {
+    for (const secret of [...secretsOf(fixture), /key: (\S+)/.exec(expired)?.[1] ?? ""]) {
       assert.ok(!output.includes(secret), "a secret was printed");
     }
   });
@@ -99,55 +99,55 @@ exports.talosVersion = cluster.talosVersion;
 `;
 
 describe("engine: inputs that are not known in a preview", function () {
-  let stage: Stage;
+  let fixture: Fixture;
 
   before(async () => {
     const dir = join(projectRoot(), "scratch", "engine", randomBytes(6).toString("hex"));
     const program = makeProgram(join(dir, "program"), source);
-    stage = await openStage({ engine: { folder: dir, program } });
-    await stage.openStack("dev");
+    fixture = await openFixture({ engine: { directory: dir, program } });
+    await fixture.openStack("dev");
   });
 
   after(() => {
-    assert.deepEqual(mutationsOf(stage), []);
-    stage.close();
+    assert.deepEqual(mutationsOf(fixture), []);
+    fixture.close();
   });
 
   it("leave the plan unknown without failing", async () => {
-    const { newState } = clusterIn(await stage.engine.preview("dev"));
+    const { newState } = clusterIn(await fixture.engine.preview("dev"));
     assert.notEqual(newState?.inputs?.["plan"], undefined);
     assert.ok(!Array.isArray(newState?.inputs?.["plan"]));
   });
 
   it("do not hide validation errors of known inputs", async () => {
-    stage.configure({ kubernetesVersion: "1.34" });
-    const output = await stage.fails("preview");
+    fixture.configure({ kubernetesVersion: "1.34" });
+    const output = await fixture.fails("preview");
     assert.match(output, /kubernetesVersion.*names a minor release line/);
-    stage.configure();
+    fixture.configure();
   });
 
   it("are resolved by up, also in a user's own program", async () => {
-    await stage.succeeds("up --yes");
-    const outputs = await stage.engine.outputs("dev");
+    await fixture.succeeds("up --yes");
+    const outputs = await fixture.engine.outputs("dev");
     assert.deepEqual(outputs, { plan: [], talosVersion: "1.12.0" });
   });
 });
 
 describe("engine: a setting that was set with --secret", function () {
-  let stage: Stage;
+  let fixture: Fixture;
 
   before(async () => {
-    stage = await openStage({ sim: { controlPlanes: 1, workers: 1 } });
-    await stage.openStack("dev");
+    fixture = await openFixture({ sim: { controlPlanes: 1, workers: 1 } });
+    await fixture.openStack("dev");
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("stays secret in the resource's inputs, even if it is a list", async () => {
-    await stage.engine.setSecret("dev", "nodes", JSON.stringify(["demo-worker-1"]));
-    const { newState } = clusterIn(await stage.engine.preview("dev"));
+    await fixture.engine.setSecret("dev", "nodes", JSON.stringify(["demo-worker-1"]));
+    const { newState } = clusterIn(await fixture.engine.preview("dev"));
     assert.equal(newState?.inputs?.["nodes"], "[secret]");
     assert.equal(newState.inputs["talosVersion"], "1.12.0");
   });
@@ -170,21 +170,21 @@ describe("engine: a run of a large cluster that fails early", () => {
   it("exits and stores the partial state, with 500 workers", async () => {
     const workers = 500;
     const environment = { PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
-    const stage = await openStage({ sim: { workers }, engine: { environment } });
+    const fixture = await openFixture({ sim: { workers }, engine: { environment } });
     try {
-      await stage.openStack("dev");
+      await fixture.openStack("dev");
       const request = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
-      stage.configure(request);
-      const output = await stage.fails("up");
+      fixture.configure(request);
+      const output = await fixture.fails("up");
       assert.match(output, /no snapshot today/);
-      const { initErrors, outputs } = storedCluster(stage.engine, "dev");
+      const { initErrors, outputs } = storedCluster(fixture.engine, "dev");
       assert.match(initErrors?.join() ?? "", /no snapshot today/);
       assert.ok(outputs.nodes.length > 50, String(outputs.nodes.length));
       assert.ok(outputs.plan.length > 0);
-      await stage.succeeds("refresh --yes");
-      assert.equal(storedCluster(stage.engine, "dev").outputs.nodes.length, workers + 1);
+      await fixture.succeeds("refresh --yes");
+      assert.equal(storedCluster(fixture.engine, "dev").outputs.nodes.length, workers + 1);
     } finally {
-      stage.close();
+      fixture.close();
     }
   });
 });

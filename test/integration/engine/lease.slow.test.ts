@@ -7,13 +7,13 @@ import type { Leases } from "../../../provider/ports/leases";
 import { systemClock } from "../../../provider/adapters/system/clock";
 import { armFault } from "../../../simulator/cluster/faults";
 import { fail, storedCluster } from "./support/engine";
-import { mutationsOf, openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+import { mutationsOf, openFixture, runningOn, type Fixture, whenLogged } from "./support/fixture";
 
 const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
 describe("engine: the cluster's Lease", () => {
-  let stage: Stage;
+  let fixture: Fixture;
   let leases: Leases;
   const request = {
     talosVersion: "1.13.0",
@@ -22,14 +22,14 @@ describe("engine: the cluster's Lease", () => {
   };
 
   before(async () => {
-    stage = await openStage({ sim: { workers: 2 } });
-    await stage.openStack("dev");
-    stage.configure(request);
-    leases = kubernetesLeases(stage.simulator.kubeconfig, { clock: systemClock });
+    fixture = await openFixture({ sim: { workers: 2 } });
+    await fixture.openStack("dev");
+    fixture.configure(request);
+    leases = kubernetesLeases(fixture.simulator.kubeconfig, { clock: systemClock });
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("blocks a second run, which prints the holder and the commands to use", async () => {
@@ -43,11 +43,11 @@ describe("engine: the cluster's Lease", () => {
       transitions: 0,
       annotations: {},
     });
-    const output = await stage.fails("up");
+    const output = await fixture.fails("up");
     assert.match(output, /held by alice@laptop, stack prod, process 1/);
     assert.match(output, /pulumi-talos-upgrade stop[^]*pulumi-talos-upgrade unlock/);
     assert.match(output, /Code: LEASE_HELD/);
-    assert.deepEqual(runningOn(stage), [
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.12.0 1.34.1",
       "demo-worker-1 1.12.0 1.34.1",
       "demo-worker-2 1.12.0 1.34.1",
@@ -56,20 +56,20 @@ describe("engine: the cluster's Lease", () => {
   });
 
   it("delivers a stop request to its holder", async () => {
-    const letBoot = armFault(stage.simulator.sim, {
+    const letBoot = armFault(fixture.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
     });
-    const run = stage.start("up");
+    const run = fixture.start("up");
     const stopping = run.waitForOutput(/Stopping: /);
-    await whenLogged(stage, ({ node, action }) => node === "demo-worker-1" && action === "down");
-    await execa("node", [program, "stop", "--talosconfig", stage.simulator.talosconfigPath]);
+    await whenLogged(fixture, ({ node, action }) => node === "demo-worker-1" && action === "down");
+    await execa("node", [program, "stop", "--talosconfig", fixture.simulator.talosconfigPath]);
     await stopping;
     letBoot();
     const output = fail(await run.ended);
     assert.match(output, /Stopping: \S+ requested it at \S+, through the cluster's Lease/);
     assert.match(output, /Code: RUN_STOPPED/);
-    assert.deepEqual(runningOn(stage), [
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.13.0 1.34.1",
       "demo-worker-1 1.13.0 1.34.1",
       "demo-worker-2 1.12.0 1.34.1",
@@ -78,9 +78,9 @@ describe("engine: the cluster's Lease", () => {
   });
 
   it("is released by the resuming run", async () => {
-    await stage.succeeds("up");
+    await fixture.succeeds("up");
     assert.equal((await leases.read(key))?.holder, "");
-    await stage.succeeds("preview --expect-no-changes");
+    await fixture.succeeds("preview --expect-no-changes");
   });
 });
 
@@ -96,27 +96,30 @@ const halfWay = [
 ];
 
 describe("engine: a run that fails in the middle", () => {
-  let stage: Stage;
+  let fixture: Fixture;
   let clearFault: () => void;
 
   before(async () => {
-    stage = await openStage({ sim: { workers: 2, ...start } });
-    await stage.openStack("dev");
-    stage.configure(request);
-    clearFault = armFault(stage.simulator.sim, { kind: "installer-fails", node: "demo-worker-1" });
+    fixture = await openFixture({ sim: { workers: 2, ...start } });
+    await fixture.openStack("dev");
+    fixture.configure(request);
+    clearFault = armFault(fixture.simulator.sim, {
+      kind: "installer-fails",
+      node: "demo-worker-1",
+    });
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("stops and reports the error", async () => {
-    assert.match(await stage.fails("up"), /Code: NODE_NOT_UPGRADED/);
-    assert.deepEqual(runningOn(stage), halfWay);
+    assert.match(await fixture.fails("up"), /Code: NODE_NOT_UPGRADED/);
+    assert.deepEqual(runningOn(fixture), halfWay);
   });
 
   it("stores the actual versions and the error message in the state", () => {
-    const { outputs, initErrors = [] } = storedCluster(stage.engine, "dev");
+    const { outputs, initErrors = [] } = storedCluster(fixture.engine, "dev");
     assert.deepEqual(
       outputs.nodes.map(({ name, talosVersion }) => `${name} ${talosVersion}`),
       halfWay.map((line) => line.replace(/ \S+$/, "")),
@@ -136,34 +139,34 @@ describe("engine: a run that fails in the middle", () => {
   });
 
   it("shows the remaining work in the preview, also after a refresh", async () => {
-    const before = mutationsOf(stage).length;
-    const plan = await stage.plan();
+    const before = mutationsOf(fixture).length;
+    const plan = await fixture.plan();
     assert.ok(plan.includes("back up etcd before the first change"), plan.join("\n"));
     assert.ok(!plan.some((line) => line.includes("Kubernetes 1.35.0 →")), plan.join("\n"));
     assert.deepEqual(movesIn(plan), ["demo-worker-1", "demo-worker-2"]);
-    await stage.succeeds("refresh");
-    const { outputs } = storedCluster(stage.engine, "dev");
+    await fixture.succeeds("refresh");
+    const { outputs } = storedCluster(fixture.engine, "dev");
     assert.deepEqual(
       outputs.nodes.map(({ talosVersion }) => talosVersion),
       ["1.13.9", "1.13.0", "1.13.0"],
     );
-    assert.deepEqual(await stage.plan(), plan);
-    assert.equal(mutationsOf(stage).length, before);
+    assert.deepEqual(await fixture.plan(), plan);
+    assert.equal(mutationsOf(fixture).length, before);
   });
 
   it("is resumed by the next up with unchanged inputs and its own backup", async () => {
     clearFault();
-    await stage.succeeds("up");
+    await fixture.succeeds("up");
     assert.deepEqual(
-      runningOn(stage),
+      runningOn(fixture),
       halfWay.map((line) => line.replace(" 1.13.0 ", " 1.13.9 ")),
     );
-    const { log } = stage.simulator.sim;
+    const { log } = fixture.simulator.sim;
     const downs = log.filter(({ action }) => action === "down").map(({ node }) => node);
     assert.deepEqual(downs, ["demo-control-plane-1", "demo-worker-1", "demo-worker-2"]);
     assert.equal(log.filter(({ action }) => action === "etcd-snapshot").length, 2);
-    assert.equal(storedCluster(stage.engine, "dev").initErrors, undefined);
-    await stage.succeeds("preview --expect-no-changes");
+    assert.equal(storedCluster(fixture.engine, "dev").initErrors, undefined);
+    await fixture.succeeds("preview --expect-no-changes");
   });
 });
 

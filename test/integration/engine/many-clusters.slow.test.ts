@@ -8,7 +8,7 @@ import { projectRoot } from "../../../scripts/project-root";
 import { armFault } from "../../../simulator/cluster/faults";
 import { serveComments } from "../../unit/stacks/support/comment-server";
 import { newProject } from "./support/new-project";
-import { mutationsOf, openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+import { mutationsOf, openFixture, runningOn, type Fixture, whenLogged } from "./support/fixture";
 
 const production = ["production-ap", "production-eu", "production-us"];
 const node = "demo-control-plane-1";
@@ -20,16 +20,16 @@ interface Workflow {
 describe("engine: a project from the template upgrades a canary and three production clusters", function () {
   // Each test continues where the previous one ended.
   this.bail(true);
-  const folder = join(projectRoot(), "scratch", "engine", randomUUID());
-  const cwd = join(folder, "clusters");
-  const stages = new Map<string, Stage>();
+  const directory = join(projectRoot(), "scratch", "engine", randomUUID());
+  const cwd = join(directory, "clusters");
+  const fixtures = new Map<string, Fixture>();
 
-  const stageOf = (stack: string): Stage => stages.get(stack) ?? assert.fail(stack);
+  const fixtureOf = (stack: string): Fixture => fixtures.get(stack) ?? assert.fail(stack);
   const read = (file: string): string => fs.readFileSync(join(cwd, file), "utf8");
-  const running = (stack: string) => runningOn(stageOf(stack)).join().replace(`${node} `, "");
-  const changes = (stack: string): number => mutationsOf(stageOf(stack)).length;
+  const running = (stack: string) => runningOn(fixtureOf(stack)).join().replace(`${node} `, "");
+  const changes = (stack: string): number => mutationsOf(fixtureOf(stack)).length;
   const pulumi = (...args: readonly string[]) =>
-    execa("pulumi", args, { cwd, env: stageOf("canary").engine.environment });
+    execa("pulumi", args, { cwd, env: fixtureOf("canary").engine.environment });
 
   function configure(file: string, settings: Readonly<Record<string, unknown>>): void {
     const document = parseDocument(read(file));
@@ -43,7 +43,7 @@ describe("engine: a project from the template upgrades a canary and three produc
     const { customManagers } = JSON.parse(read("renovate.json")) as {
       customManagers: { matchStrings: [string] }[];
     };
-    for (const file of [...stages.keys()].map((stack) => `Pulumi.${stack}.yaml`))
+    for (const file of [...fixtures.keys()].map((stack) => `Pulumi.${stack}.yaml`))
       for (const [index, { matchStrings }] of customManagers.entries()) {
         const text = read(file).replace(new RegExp(matchStrings[0]), (line, current: string) =>
           line.replace(current, versions[index] ?? ""),
@@ -56,11 +56,11 @@ describe("engine: a project from the template upgrades a canary and three produc
   async function runJob(job: string, stack: string, variables: NodeJS.ProcessEnv = {}) {
     const { jobs } = parse(read(".github/workflows/clusters.yml")) as Workflow;
     const script = jobs[job]?.steps.find(({ run }) => run?.includes(`ci/${job}.mjs`))?.run;
-    const temp = fs.mkdtempSync(join(folder, "job-"));
+    const temp = fs.mkdtempSync(join(directory, "job-"));
     const output = join(temp, "output");
     fs.writeFileSync(output, "");
     const env = {
-      ...stageOf(stack).engine.environment,
+      ...fixtureOf(stack).engine.environment,
       ...{ CI: "true", GITHUB_ACTIONS: "true", RUNNER_TEMP: temp, STACK: stack, BASE: "" },
       ...{ GITHUB_OUTPUT: output, GITHUB_STEP_SUMMARY: output, ...variables },
     };
@@ -81,8 +81,8 @@ describe("engine: a project from the template upgrades a canary and three produc
     const aged = stdout.replace(/(?<="since": ")[^"]+/g, (time) =>
       new Date(Date.parse(time) - 8 * 86_400_000).toISOString(),
     );
-    fs.writeFileSync(join(folder, "state.json"), aged);
-    await pulumi("stack", "import", "--stack", "canary", "--file", join(folder, "state.json"));
+    fs.writeFileSync(join(directory, "state.json"), aged);
+    await pulumi("stack", "import", "--stack", "canary", "--file", join(directory, "state.json"));
   }
 
   function writeScript(directory: string, name: string, script: string): void {
@@ -92,10 +92,10 @@ describe("engine: a project from the template upgrades a canary and three produc
 
   /** Links this checkout instead of running `npm install`, which needs a registry. test/integration/package runs that. */
   async function createProject(): Promise<void> {
-    const canary = stageOf("canary");
+    const canary = fixtureOf("canary");
     const { environment } = canary.engine;
-    writeScript(join(folder, "bin"), "npm", "mkdir -p node_modules");
-    const PATH = [join(folder, "bin"), environment["PATH"]].join(delimiter);
+    writeScript(join(directory, "bin"), "npm", "mkdir -p node_modules");
+    const PATH = [join(directory, "bin"), environment["PATH"]].join(delimiter);
     const template = join(projectRoot(), "stacks", "template");
     await newProject(canary, { template, cwd, env: { ...environment, PATH } }, "1.12.0");
     // Only now: `pulumi new` would download the plugins of the checkout's development dependencies.
@@ -109,31 +109,31 @@ describe("engine: a project from the template upgrades a canary and three produc
     for (const [index, stack] of ["canary", ...production].entries()) {
       const sim = { seed: index + 1, workers: 0 };
       const checker = { controlPlaneMayStop: true };
-      stages.set(stack, await openStage({ sim, checker, engine: { folder } }));
+      fixtures.set(stack, await openFixture({ sim, checker, engine: { directory } }));
     }
   });
 
   after(() => {
-    for (const stage of stages.values()) stage.close();
+    for (const fixture of fixtures.values()) fixture.close();
   });
 
   it("creates the project, and lists its stacks for the matrix", async () => {
     await createProject();
     configure("Pulumi.yaml", {
       allow: ["control-plane-downtime"],
-      backup: { value: stageOf("canary").settings["backup"] },
+      backup: { value: fixtureOf("canary").settings["backup"] },
     });
     for (const stack of production) {
       await pulumi("stack", "init", stack);
       configure(`Pulumi.${stack}.yaml`, {
-        talosconfigPath: stageOf(stack).simulator.talosconfigPath,
+        talosconfigPath: fixtureOf(stack).simulator.talosconfigPath,
         talosVersion: "1.12.0",
         kubernetesVersion: "1.34.1",
         after: { stacks: ["canary"], soak: "7d" },
       });
     }
     const { output } = await runJob("stacks", "canary");
-    assert.equal(output, `names=${JSON.stringify([...stages.keys()])}\n`);
+    assert.equal(output, `names=${JSON.stringify([...fixtures.keys()])}\n`);
   });
 
   it("comments the plan of a bump", async () => {
@@ -151,7 +151,9 @@ describe("engine: a project from the template upgrades a canary and three produc
   it("upgrades the canary, and keeps its backup outside the project", async () => {
     await up("canary", /Up to date[^]*1\\?\.13\\?\.0/);
     assert.equal(running("canary"), "1.13.0 1.35.0");
-    assert.ok(fs.readdirSync(join(folder, "backups")).some((file) => file.endsWith(".snapshot")));
+    assert.ok(
+      fs.readdirSync(join(directory, "backups")).some((file) => file.endsWith(".snapshot")),
+    );
   });
 
   it("leaves production alone during the soak, and names its end", async () => {
@@ -174,11 +176,11 @@ describe("engine: a project from the template upgrades a canary and three produc
   it("upgrades production in parallel after the soak", async () => {
     // No node boots until all three are down.
     const releases = production.map((stack) =>
-      armFault(stageOf(stack).simulator.sim, { kind: "node-stays-down", node }),
+      armFault(fixtureOf(stack).simulator.sim, { kind: "node-stays-down", node }),
     );
     const jobs = Promise.all(production.map((stack) => up(stack, /Up to date/)));
     const down = production.map((stack) =>
-      whenLogged(stageOf(stack), ({ action }) => action === "down"),
+      whenLogged(fixtureOf(stack), ({ action }) => action === "down"),
     );
     await Promise.race([Promise.all(down), jobs]);
     for (const release of releases) release();
@@ -189,12 +191,12 @@ describe("engine: a project from the template upgrades a canary and three produc
   it("keeps a version that failed on the canary away from production, however long it waits", async () => {
     const before = production.map(changes);
     bump("1.13.9", "1.35.0");
-    armFault(stageOf("canary").simulator.sim, { kind: "boot-fallback", node });
+    armFault(fixtureOf("canary").simulator.sim, { kind: "boot-fallback", node });
     await up("canary", /Failed[^]*NODE\\?_FELL\\?_BACK/, 1);
     await letSoakPass();
     await Promise.all(production.map((stack) => up(stack, /Not yet: the upgrade failed/)));
     assert.deepEqual(production.map(changes), before);
-    for (const [stack, { simulator }] of stages) {
+    for (const [stack, { simulator }] of fixtures) {
       assert.equal(running(stack), "1.13.0 1.35.0");
       assert.deepEqual(simulator.sim.violations, []);
     }

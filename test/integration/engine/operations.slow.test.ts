@@ -8,7 +8,7 @@ import { projectRoot } from "../../../scripts/project-root";
 import { rawRequests } from "../contract/kubernetes-under-test";
 import type { RawRequest } from "../contract/kubernetes-under-test";
 import { clusterIn, type CommandOutcome, type StartedCommand, succeed } from "./support/engine";
-import { openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+import { openFixture, runningOn, type Fixture, whenLogged } from "./support/fixture";
 import {
   assertNothingLeft,
   endLanguageHostsOf,
@@ -54,7 +54,7 @@ const documented = commandsOf(
 );
 
 describe(`engine: the commands in ${pages.join(" and ")}`, () => {
-  let stage: Stage;
+  let fixture: Fixture;
   const typed = new Set<string>();
 
   /** Returns the command. It must be documented verbatim. */
@@ -67,37 +67,39 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     const [, name = "", ...rest] = type(command).split(" ");
     // Tests cannot respond to a prompt.
     const noPrompt = name === "preview" ? ["--json"] : ["--yes", "--skip-preview"];
-    return stage.engine.start("dev", name, ...rest, ...noPrompt);
+    return fixture.engine.start("dev", name, ...rest, ...noPrompt);
   };
   const pulumi = (command: string): Promise<CommandOutcome> => startPulumi(command).ended;
   const kubectl = async (command: string): Promise<string> => {
     const request = asKubectl(type(command).replace("node w-3", "node demo-worker-2"));
-    const { code, body } = await rawRequests(stage.simulator.kubeconfig).send(request);
+    const { code, body } = await rawRequests(fixture.simulator.kubeconfig).send(request);
     assert.equal(code, 200);
     return JSON.stringify(body);
   };
   const ours = async (command: string, ...more: readonly string[]) => {
     const [, , ...argv] = type(command).split(" ");
-    const access = argv.map((word) => (word === "<file>" ? stage.simulator.talosconfigPath : word));
+    const access = argv.map((word) =>
+      word === "<file>" ? fixture.simulator.talosconfigPath : word,
+    );
     return execa("node", [ourProgram, ...access, ...more], { reject: false });
   };
   const requestUpgrade = (leaseSeconds: number): void => {
     const request = { talosVersion: "1.13.0", lease: { durationSeconds: leaseSeconds } };
-    stage.configure({ ...request, upgradeType: "os" });
+    fixture.configure({ ...request, upgradeType: "os" });
   };
 
   before(async function () {
     requireProcesses(this);
     const environment = { PULUMI_TALOS_UPGRADE_PACE: "0.05" };
-    stage = await openStage({ sim: { workers: 2 }, engine: { environment } });
-    await stage.openStack("dev");
+    fixture = await openFixture({ sim: { workers: 2 }, engine: { environment } });
+    await fixture.openStack("dev");
     // With a short lease the run sees sooner that it should stop.
     requestUpgrade(15);
   });
 
   after(() => {
-    endLanguageHostsOf(stage);
-    stage.close();
+    endLanguageHostsOf(fixture);
+    fixture.close();
   });
 
   it("lock a node and unlock it", async () => {
@@ -115,25 +117,28 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   it("stop a run, which finishes the current node and starts no other", async () => {
     const node = "demo-worker-1";
     // The node stays down until the command has reached the run.
-    const letBoot = armFault(stage.simulator.sim, { kind: "node-stays-down", node });
+    const letBoot = armFault(fixture.simulator.sim, { kind: "node-stays-down", node });
     const up = startPulumi("pulumi up");
     const stopping = up.waitForOutput(/Stopping: /);
-    await whenLogged(stage, (entry) => entry.node === node && entry.action === "down");
+    await whenLogged(fixture, (entry) => entry.node === node && entry.action === "down");
     assert.equal((await ours("npx pulumi-talos-upgrade stop --talosconfig <file>")).exitCode, 0);
     await stopping;
     letBoot();
     assert.match((await up.ended).output, /Code: RUN_STOPPED/);
-    assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.12.0"]);
+    assert.deepEqual(talosOn(fixture), ["1.13.0", "1.13.0", "1.12.0"]);
   });
 
   it("inspect and release the Lease of a run whose machine died", async () => {
     // Longer than this test, so the lease never expires.
     requestUpgrade(600);
     const up = startPulumi("pulumi up");
-    await whenLogged(stage, ({ node, action }) => node === "demo-worker-2" && action === "cordon");
+    await whenLogged(
+      fixture,
+      ({ node, action }) => node === "demo-worker-2" && action === "cordon",
+    );
     up.signal("SIGKILL");
-    signalProvider(stage, "SIGKILL");
-    await Promise.all([up.ended, whenProviderExits(stage)]);
+    signalProvider(fixture, "SIGKILL");
+    await Promise.all([up.ended, whenProviderExits(fixture)]);
     const lease = await kubectl("kubectl -n kube-system get lease pulumi-talos-upgrade -o yaml");
     assert.match(lease, /talos-upgrade\.pulumi\.com\/run\b.*demo-worker-2/);
     const status = await ours("npx pulumi-talos-upgrade status --talosconfig <file>");
@@ -149,13 +154,13 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     const locked = await pulumi("pulumi up");
     assert.match(locked.output, /the stack is currently locked by 1 lock/);
     type("pulumi cancel --yes");
-    await stage.engine.cancel("dev");
+    await fixture.engine.cancel("dev");
   });
 
   it("resume the run, and remove the cluster from the stack", async () => {
     succeed(await pulumi("pulumi up"));
-    assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.13.0"]);
-    await assertNothingLeft(stage);
+    assert.deepEqual(talosOn(fixture), ["1.13.0", "1.13.0", "1.13.0"]);
+    await assertNothingLeft(fixture);
     succeed(await pulumi("pulumi refresh"));
     succeed(await pulumi("pulumi refresh --yes --clear-pending-creates"));
     const { output } = succeed(await pulumi("pulumi destroy"));
@@ -165,11 +170,11 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   it("remove it from the state even if the package cannot be loaded", async () => {
     succeed(await pulumi("pulumi up"));
     const [, ...show] = type("pulumi stack --show-urns").split(" ");
-    const { stdout } = succeed(await stage.engine.runPlain("dev", ...show));
+    const { stdout } = succeed(await fixture.engine.runPlain("dev", ...show));
     const urn = /urn:\S+talos:Talos::\S+/.exec(stdout)?.[0] ?? assert.fail(stdout);
     const [, ...forget] = type("pulumi state delete '<urn>'").replace("'<urn>'", urn).split(" ");
-    succeed(await stage.engine.runPlain("dev", ...forget, "--yes"));
-    assert.ok(!stage.engine.state("dev").includes("/talos:Talos"));
+    succeed(await fixture.engine.runPlain("dev", ...forget, "--yes"));
+    assert.ok(!fixture.engine.state("dev").includes("/talos:Talos"));
   });
 
   it("create a talosconfig with flags that talosctl supports", async () => {
@@ -198,8 +203,8 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   });
 });
 
-function talosOn(stage: Stage): readonly (string | undefined)[] {
-  return runningOn(stage).map((line) => line.split(" ")[1]);
+function talosOn(fixture: Fixture): readonly (string | undefined)[] {
+  return runningOn(fixture).map((line) => line.split(" ")[1]);
 }
 
 /**

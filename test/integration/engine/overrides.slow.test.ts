@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { succeed } from "./support/engine";
-import { openStage, runningOn, type Stage } from "./support/stage";
+import { openFixture, runningOn, type Fixture } from "./support/fixture";
 
 describe("engine: three schematics and one pinned node", () => {
-  let stage: Stage;
+  let fixture: Fixture;
   const kernelArgument = "console=ttyS7";
   const schematic = (extension: string, extraKernelArgs: readonly string[] = []) => {
     const names = ["iscsi-tools", "util-linux-tools", extension];
@@ -22,27 +22,27 @@ describe("engine: three schematics and one pinned node", () => {
 
   before(async () => {
     const sim = { workers: 3, talosVersion: "1.11.6", kubernetesVersion: "1.34.1" };
-    stage = await openStage({ sim });
-    await stage.openStack("dev");
-    await stage.engine.setSecret("dev", "overrides", JSON.stringify(overrides));
-    stage.configure({ talosVersion: "1.13.0" });
+    fixture = await openFixture({ sim });
+    await fixture.openStack("dev");
+    await fixture.engine.setSecret("dev", "overrides", JSON.stringify(overrides));
+    fixture.configure({ talosVersion: "1.13.0" });
   });
 
-  after(() => stage.close());
+  after(() => fixture.close());
 
   it("go through two hops, keep the schematics secret, and leave nothing pending", async () => {
-    const preview = await stage.succeeds("preview --diff");
+    const preview = await fixture.succeeds("preview --diff");
     assert.match(preview.output, /hop 2 of 2/);
     assert.match(preview.output, /\[demo-worker-1 .*overrides\[0\]/);
     assert.match(preview.output, /overrides\[2\] .*1\.11\.6.*demo-worker-3/);
-    const up = await stage.succeeds("up");
-    assert.deepEqual(runningOn(stage), [
+    const up = await fixture.succeeds("up");
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.13.0 1.34.1",
       "demo-worker-1 1.13.0 1.34.1",
       "demo-worker-2 1.13.0 1.34.1",
       "demo-worker-3 1.11.6 1.34.1",
     ]);
-    const { nodes, log } = stage.simulator.sim;
+    const { nodes, log } = fixture.simulator.sim;
     const systems = [...nodes.values()].map(({ running }) => running);
     assert.equal(new Set(systems.map(({ schematicId }) => schematicId)).size, 3);
     assert.deepEqual(
@@ -52,47 +52,47 @@ describe("engine: three schematics and one pinned node", () => {
       ["", "amd-ucode", "qemu-guest-agent", ""],
     );
     assert.ok(!log.some(({ action, node }) => action === "down" && node === "demo-worker-3"));
-    await stage.succeeds("refresh --yes --expect-no-changes");
-    await stage.succeeds("preview --expect-no-changes");
-    const texts = { preview: preview.output, up: up.output, state: stage.engine.state("dev") };
+    await fixture.succeeds("refresh --yes --expect-no-changes");
+    await fixture.succeeds("preview --expect-no-changes");
+    const texts = { preview: preview.output, up: up.output, state: fixture.engine.state("dev") };
     for (const [name, text] of Object.entries(texts))
       assert.doesNotMatch(text, new RegExp(kernelArgument), name);
   });
 });
 
 describe("engine: a worker that comes back without its GPU", () => {
-  let stage: Stage;
+  let fixture: Fixture;
 
   before(async () => {
-    stage = await openStage({
+    fixture = await openFixture({
       sim: { workers: 2, talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
     });
-    await stage.openStack("dev");
+    await fixture.openStack("dev");
   });
 
-  after(() => stage.close());
+  after(() => fixture.close());
 
   it("is rolled back by the commands in the error, and nothing is pending afterwards", async () => {
     const talosVersion = "1.13.9";
-    injectDefect(stage.simulator.sim, {
+    injectDefect(fixture.simulator.sim, {
       kind: "gpu-not-found",
       node: "demo-worker-1",
       talosVersion,
     });
-    stage.configure({ talosVersion, timeouts: { recoverySeconds: 10 } });
-    const output = await stage.fails("up");
+    fixture.configure({ talosVersion, timeouts: { recoverySeconds: 10 } });
+    const output = await fixture.fails("up");
     assert.match(output, /Code: NODE_HAS_LESS/);
     const [, commands = ""] = /Run: (pulumi config .*)/.exec(output) ?? assert.fail(output);
     for (const command of commands.split(" && ")) {
       const [, ...argv] = command.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
-      succeed(await stage.engine.run("dev", ...argv));
+      succeed(await fixture.engine.run("dev", ...argv));
     }
-    await stage.succeeds("up");
-    assert.deepEqual(runningOn(stage), [
+    await fixture.succeeds("up");
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.13.9 1.35.1",
       "demo-worker-1 1.13.0 1.35.1",
       "demo-worker-2 1.13.0 1.35.1",
     ]);
-    await stage.succeeds("preview --expect-no-changes");
+    await fixture.succeeds("preview --expect-no-changes");
   });
 });

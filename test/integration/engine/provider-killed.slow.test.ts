@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describeEvaluation, type Evaluation } from "./support/evaluate";
 import { killAtStep } from "./support/interrupt";
-import { describeScenario, type Scenario } from "./support/scene";
+import { describeScenario, type Scenario } from "./support/pending-upgrade";
 import { requireProcesses } from "./support/traces";
 import { atMost } from "../wire/wait-until";
 

@@ -2,26 +2,26 @@ import assert from "node:assert/strict";
 import { armFault } from "../../../simulator/cluster/faults";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { clusterIn } from "./support/engine";
-import { mutationsOf, openStage, type Stage } from "./support/stage";
+import { mutationsOf, openFixture, type Fixture } from "./support/fixture";
 
 describe("engine: preflight checks in a preview", function () {
-  let stage: Stage;
+  let fixture: Fixture;
   const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
   const worker = "demo-worker-1";
 
   before(async () => {
-    stage = await openStage({ sim: { controlPlanes: 1, workers: 2 } });
-    await stage.openStack("dev");
-    stage.configure(request);
+    fixture = await openFixture({ sim: { controlPlanes: 1, workers: 2 } });
+    await fixture.openStack("dev");
+    fixture.configure(request);
   });
 
   after(() => {
-    assert.deepEqual(mutationsOf(stage), []);
-    stage.close();
+    assert.deepEqual(mutationsOf(fixture), []);
+    fixture.close();
   });
 
   const runPreview = async () => {
-    const digest = await stage.engine.preview("dev");
+    const digest = await fixture.engine.preview("dev");
     return {
       plan: clusterIn(digest).newState?.inputs?.["plan"],
       messages: (digest.diagnostics ?? []).map(({ message }) => message).join("\n"),
@@ -32,7 +32,7 @@ describe("engine: preflight checks in a preview", function () {
     const healthy = await runPreview();
     const codes = healthy.messages.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
     assert.deepEqual(codes, ["(talos-patch-newer)"]);
-    const clear = injectDefect(stage.simulator.sim, {
+    const clear = injectDefect(fixture.simulator.sim, {
       kind: "long-grace-period",
       node: worker,
       seconds: 7_200,
@@ -45,15 +45,15 @@ describe("engine: preflight checks in a preview", function () {
 
   it("report all blocking findings at once, with remedies", async () => {
     const clears = [
-      injectDefect(stage.simulator.sim, { kind: "budget-without-disruptions", node: worker }),
-      injectDefect(stage.simulator.sim, { kind: "managed-elsewhere", by: "omni" }),
-      injectDefect(stage.simulator.sim, {
+      injectDefect(fixture.simulator.sim, { kind: "budget-without-disruptions", node: worker }),
+      injectDefect(fixture.simulator.sim, { kind: "managed-elsewhere", by: "omni" }),
+      injectDefect(fixture.simulator.sim, {
         kind: "missing-permission",
         verb: "create",
         resource: "leases",
       }),
     ];
-    const output = await stage.fails("preview --diff");
+    const output = await fixture.fails("preview --diff");
     assert.match(output, /\(drain-blocked-by-budget\)/);
     assert.match(output, /\(managed-by-omni\)/);
     assert.match(output, /cannot create leases\.coordination\.k8s\.io.* kube-system\./);
@@ -63,24 +63,24 @@ describe("engine: preflight checks in a preview", function () {
   it("check that the image exists in the Image Factory", async () => {
     const image =
       "factory.talos.dev/metal-installer/613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245:v1.13.0";
-    const clear = armFault(stage.simulator.sim, { kind: "image-missing", reference: image });
-    const output = await stage.fails("preview --diff");
+    const clear = armFault(fixture.simulator.sim, { kind: "image-missing", reference: image });
+    const output = await fixture.fails("preview --diff");
     assert.match(output, /\(image-missing\)/);
     clear();
   });
 
   it("report the image as unknown if the Image Factory is unreachable", async () => {
-    const clear = armFault(stage.simulator.sim, { kind: "factory-unreachable" });
-    const { output } = await stage.succeeds("preview --diff");
+    const clear = armFault(fixture.simulator.sim, { kind: "factory-unreachable" });
+    const { output } = await fixture.succeeds("preview --diff");
     assert.match(output, /\(image-unknown\)/);
     clear();
   });
 
   it("refuse a read-only talosconfig before querying the cluster", async () => {
-    const talosconfig = await stage.simulator.sign({ roles: ["os:reader"] });
-    await stage.engine.setSecret("dev", "talosconfig", talosconfig);
-    const output = await stage.fails("preview --diff");
+    const talosconfig = await fixture.simulator.sign({ roles: ["os:reader"] });
+    await fixture.engine.setSecret("dev", "talosconfig", talosconfig);
+    const output = await fixture.fails("preview --diff");
     assert.match(output, /os:reader[^]*\(role-too-weak\)/);
-    await stage.engine.setSecret("dev", "talosconfig", stage.simulator.talosconfig);
+    await fixture.engine.setSecret("dev", "talosconfig", fixture.simulator.talosconfig);
   });
 });

@@ -9,32 +9,32 @@ import { projectRoot } from "../../../scripts/project-root";
 import { armFault } from "../../../simulator/cluster/faults";
 import { runProgram } from "../../unit/cli/run-program";
 import { fail, succeed } from "./support/engine";
-import { mutationsOf, openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+import { mutationsOf, openFixture, runningOn, type Fixture, whenLogged } from "./support/fixture";
 import { endLanguageHostsOf, signalProvider, whenProviderExits } from "./support/traces";
 
 describe("engine: rings whose stacks have different passphrases", () => {
-  const folder = join(projectRoot(), "scratch", "engine", randomUUID());
-  const stages = new Map<string, Stage>();
+  const directory = join(projectRoot(), "scratch", "engine", randomUUID());
+  const fixtures = new Map<string, Fixture>();
   const gated = { after: { stacks: ["canary"], soak: "7d" } };
 
-  const stageOf = (stack: string): Stage => stages.get(stack) ?? assert.fail(stack);
-  const start = (stack: string, ...argv: string[]) => stageOf(stack).engine.start(stack, ...argv);
+  const fixtureOf = (stack: string): Fixture => fixtures.get(stack) ?? assert.fail(stack);
+  const start = (stack: string, ...argv: string[]) => fixtureOf(stack).engine.start(stack, ...argv);
   const up = (stack: string) => start(stack, "up", "--yes", "--skip-preview");
-  const gate = async () => (await stageOf("prod").engine.outputs("prod"))["gate"] as Gate;
+  const gate = async () => (await fixtureOf("prod").engine.outputs("prod"))["gate"] as Gate;
 
   function configure(stack: string, change: object): void {
-    const { engine, settings } = stageOf(stack);
+    const { engine, settings } = fixtureOf(stack);
     engine.configure(stack, { ...settings, upgradeType: "os", ...change });
   }
 
   async function runCli(variables: object, ...words: string[]): Promise<unknown> {
     const env = {
       PATH: [(await findPulumi()).directory, process.env["PATH"]].join(delimiter),
-      PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
-      PULUMI_HOME: join(folder, "home"),
+      PULUMI_BACKEND_URL: `file://${join(directory, "state")}`,
+      PULUMI_HOME: join(directory, "home"),
       ...variables,
     };
-    const options = { cwd: join(folder, "config"), env };
+    const options = { cwd: join(directory, "config"), env };
     return JSON.parse((await runProgram(options, ...words, "--json")).stdout);
   }
 
@@ -45,16 +45,16 @@ describe("engine: rings whose stacks have different passphrases", () => {
 
   /** Returns the output of the preview. */
   async function upWithSavedPlan(): Promise<string> {
-    const plan = join(folder, "plan.json");
+    const plan = join(directory, "plan.json");
     const { output } = succeed(await start("prod", "preview", "--save-plan", plan).ended);
     succeed(await start("prod", "up", "--yes", "--skip-preview", "--plan", plan).ended);
     return output;
   }
 
   async function letSoakPass(): Promise<void> {
-    const { engine } = stageOf("canary");
+    const { engine } = fixtureOf("canary");
     const { stdout } = succeed(await engine.runPlain("canary", "stack", "export"));
-    const file = join(folder, "canary.json");
+    const file = join(directory, "canary.json");
     writeFileSync(file, stdout.replace(/(?<="since": ")\d{4}/g, "2020"));
     succeed(await engine.runPlain("canary", "stack", "import", "--file", file));
   }
@@ -63,13 +63,13 @@ describe("engine: rings whose stacks have different passphrases", () => {
     for (const [seed, stack] of ["canary", "prod"].entries()) {
       const sim = { seed, workers: 0, talosVersion: "1.13.0", kubernetesVersion: "1.35.0" };
       const environment = { PULUMI_CONFIG_PASSPHRASE: `passphrase of ${stack}` };
-      stages.set(stack, await openStage({ sim, engine: { folder, environment } }));
-      await stageOf(stack).openStack(stack);
+      fixtures.set(stack, await openFixture({ sim, engine: { directory, environment } }));
+      await fixtureOf(stack).openStack(stack);
     }
   });
 
   after(() => {
-    for (const stage of stages.values()) stage.close();
+    for (const fixture of fixtures.values()) fixture.close();
   });
 
   it("adopts a cluster although the earlier stack is missing, and refuses to upgrade it", async () => {
@@ -88,24 +88,24 @@ describe("engine: rings whose stacks have different passphrases", () => {
     const { state, opensAt } = await gate();
     assert.equal(state, "waiting");
     assert.ok(opensAt !== null && preview.includes(opensAt), preview);
-    assert.deepEqual(mutationsOf(stageOf("prod")), []);
+    assert.deepEqual(mutationsOf(fixtureOf("prod")), []);
     const { prod } = await status();
     assert.deepEqual([prod?.pending, prod?.gate?.opensAt], ["Talos 1.13.9", opensAt]);
-    const live = await runCli(stageOf("prod").environment, "status", "--stack", "prod");
+    const live = await runCli(fixtureOf("prod").environment, "status", "--stack", "prod");
     assert.equal((live as { gate: Gate }).gate.opensAt, opensAt);
   });
 
   it("upgrades after the soak without an edit, and then shows no diff", async () => {
     await letSoakPass();
     await upWithSavedPlan();
-    assert.match(runningOn(stageOf("prod")).join(), / 1\.13\.9 /);
+    assert.match(runningOn(fixtureOf("prod")).join(), / 1\.13\.9 /);
     assert.equal((await gate()).state, "open");
     const { output } = succeed(await start("prod", "preview", "--expect-no-changes").ended);
     assert.doesNotMatch(output, /Outputs:/);
   });
 
   it("sees a running and a killed up, which change no stack output, also after a refresh", async () => {
-    const canary = stageOf("canary");
+    const canary = fixtureOf("canary");
     const { sim } = canary.simulator;
     configure("canary", { talosVersion: "1.13.10" });
     configure("prod", { ...gated, talosVersion: "1.13.10" });

@@ -8,7 +8,7 @@ import { parse, stringify } from "yaml";
 import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { projectRoot } from "../../../scripts/project-root";
 import { makeProgram, succeed } from "./support/engine";
-import { openStage, secretsOf, type Stage } from "./support/stage";
+import { openFixture, secretsOf, type Fixture } from "./support/fixture";
 
 /**
  * The program gets secrets in every way except from the stack's settings. Pulumi removes those from its output,
@@ -71,7 +71,7 @@ exports.openStore = ({ token, directory }) => {
 `;
 
 describe("engine: secrets that a program passes", function () {
-  let stage: Stage;
+  let fixture: Fixture;
   let other: Simulator;
   let server: Server;
   let url: string;
@@ -84,8 +84,8 @@ describe("engine: secrets that a program passes", function () {
     writeFileSync(join(program, "store.js"), storeSource);
     // With credentials in the environment the AWS SDK does not look for others.
     const environment = { AWS_ACCESS_KEY_ID: "anna", AWS_SECRET_ACCESS_KEY: awsKey };
-    const engine = { folder: dir, program, environment };
-    stage = await openStage({ engine, checker: { controlPlaneMayStop: true } });
+    const engine = { directory: dir, program, environment };
+    fixture = await openFixture({ engine, checker: { controlPlaneMayStop: true } });
     const sim = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
     other = await startSimulator({ sim, directory: join(dir, "other") });
     // Refuses everything, and quotes the request.
@@ -97,31 +97,31 @@ describe("engine: secrets that a program passes", function () {
     url = `127.0.0.1:${String((server.address() as AddressInfo).port)}`;
     refused = await makeRefused();
     runs = makeRuns();
-    await stage.engine.init("dev");
-    await stage.engine.init("source");
+    await fixture.engine.init("dev");
+    await fixture.engine.init("source");
     give("", "program");
-    succeed(await stage.engine.run("source", "up", "--yes", "--skip-preview"));
+    succeed(await fixture.engine.run("source", "up", "--yes", "--skip-preview"));
     give("good", "program");
-    succeed(await stage.engine.run("dev", "up", "--yes", "--skip-preview"));
+    succeed(await fixture.engine.run("dev", "up", "--yes", "--skip-preview"));
   });
 
   after(() => {
     server.close();
     other.stop();
-    stage.close();
+    fixture.close();
   });
 
   const give = (name: string, way: string): void => {
     const cases = Object.entries({ ...refused, ...runs });
     const all = Object.fromEntries(cases.map(([each, { args }]) => [each, args]));
-    const file = join(stage.engine.folder, "program", "given.json");
+    const file = join(fixture.engine.directory, "program", "given.json");
     writeFileSync(file, JSON.stringify({ name, way, all }));
   };
 
   /** Runs a Pulumi command, and returns its output together with its event log. */
   const run = async (...argv: readonly string[]) => {
-    const events = join(stage.engine.folder, "events.json");
-    const ended = await stage.engine.run("dev", ...argv, "--event-log", events);
+    const events = join(fixture.engine.directory, "events.json");
+    const ended = await fixture.engine.run("dev", ...argv, "--event-log", events);
     // With --debug Pulumi itself prints everything that the program passes to it.
     const lines = readFileSync(events, "utf8").split("\n");
     const seen = lines.filter((line) => !line.includes('"severity":"debug"'));
@@ -129,13 +129,13 @@ describe("engine: secrets that a program passes", function () {
   };
 
   const containsSecret = (text: string): boolean =>
-    [...secretsOf(stage), ...secretsOf({ simulator: other }), marker, awsKey].some((secret) =>
+    [...secretsOf(fixture), ...secretsOf({ simulator: other }), marker, awsKey].some((secret) =>
       text.includes(secret),
     );
 
   async function makeRefused(): Promise<Record<string, Case>> {
-    const { talosconfig, kubeconfig, sign } = stage.simulator;
-    const good = { ...stage.settings, talosconfig };
+    const { talosconfig, kubeconfig, sign } = fixture.simulator;
+    const good = { ...fixture.settings, talosconfig };
     const behind = { ...good, talosVersion: "1.13.0" };
     const { ca, crt, key } = onlyContext(talosconfig);
     const clientConfiguration = { caCertificate: ca, clientCertificate: crt, clientKey: key };
@@ -150,7 +150,7 @@ describe("engine: secrets that a program passes", function () {
     return {
       "arguments that are all invalid": {
         args: {
-          ...stage.settings,
+          ...fixture.settings,
           talosconfig: parse(talosconfig) as object,
           talosconfigPath: talosconfig,
           clientConfiguration,
@@ -237,18 +237,18 @@ describe("engine: secrets that a program passes", function () {
         expected: [/CLUSTER_CHANGED/],
       },
       "a clientConfiguration of an unreachable cluster": {
-        args: { ...stage.settings, clientConfiguration, endpoints: [url], onUnreachable: "fail" },
+        args: { ...fixture.settings, clientConfiguration, endpoints: [url], onUnreachable: "fail" },
         expected: [/CLUSTER_UNREACHABLE/],
       },
       "a clientConfiguration with a misspelt key, and no endpoints": {
         args: {
-          ...stage.settings,
+          ...fixture.settings,
           clientConfiguration: { caCertificate: ca, clientCertificate: crt, clientkey: key },
         },
         expected: [/is missing clientConfiguration\.clientKey and endpoints/],
       },
       "another stack's talosconfig that cannot be used": {
-        args: { ...stage.settings, clusterStack: "organization/other/source" },
+        args: { ...fixture.settings, clusterStack: "organization/other/source" },
         expected: [/TALOSCONFIG_UNUSABLE/],
       },
       "a kubeconfig without its context": {
@@ -283,11 +283,11 @@ describe("engine: secrets that a program passes", function () {
   }
 
   function makeRuns(): Record<string, Case> {
-    const good = { ...stage.settings, talosconfig: stage.simulator.talosconfig };
+    const good = { ...fixture.settings, talosconfig: fixture.simulator.talosconfig };
     const behind = { ...good, talosVersion: "1.13.0" };
-    const backup = stage.settings["backup"] as object;
+    const backup = fixture.settings["backup"] as object;
     const webhook = `http://${url}/services/${marker}`;
-    const directory = join(stage.engine.folder, "kept");
+    const directory = join(fixture.engine.directory, "kept");
     const options = { token: marker, directory };
     return {
       good: { args: good, expected: [/1 created/] },
@@ -353,12 +353,12 @@ describe("engine: secrets that a program passes", function () {
       const { printed, exitCode } = await run("up", "--yes", "--diff");
       for (const text of runs[name]?.expected ?? [/$^/]) assert.match(printed, text);
       assert.equal(exitCode === 0, name === "an upgrade");
-      const { kubernetes } = stage.simulator.sim;
-      const backups = join(stage.engine.folder, "backups");
+      const { kubernetes } = fixture.simulator.sim;
+      const backups = join(fixture.engine.directory, "backups");
       const files = readdirSync(backups).filter((file) => /\.(?:log|json)$/.test(file));
       const written = {
         "the terminal": printed,
-        "the state": stage.engine.state("dev"),
+        "the state": fixture.engine.state("dev"),
         "the cluster": JSON.stringify([kubernetes.list("ConfigMap"), kubernetes.list("Lease")]),
         ...Object.fromEntries(
           files.map((file) => [file, readFileSync(join(backups, file), "utf8")]),

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import { type Engine, openEngine, succeed } from "./support/engine";
-import { openStage, runningOn, secretsOf, type Stage } from "./support/stage";
+import { openFixture, runningOn, secretsOf, type Fixture } from "./support/fixture";
 
 const clusterStack = "organization/talos-provisioning/provisioning";
 const profileText = `# The cluster that we all share.
@@ -14,21 +14,21 @@ talos:
 `;
 
 describe("engine: a cluster that another stack provisions", function () {
-  let stage: Stage;
+  let fixture: Fixture;
   let provisioning: Engine;
   let profile: string;
 
   before(async () => {
-    stage = await openStage();
-    const { folder: dir } = stage.engine;
+    fixture = await openFixture();
+    const { directory: dir } = fixture.engine;
     profile = join(dir, "profile.yaml");
     writeFileSync(profile, profileText);
     provisioning = await openEngine({
-      folder: dir,
+      directory: dir,
       program: join(projectRoot(), "stacks", "provisioning"),
     });
     await provisioning.init("provisioning");
-    const { sim, talosconfigPath, kubeconfigPath } = stage.simulator;
+    const { sim, talosconfigPath, kubeconfigPath } = fixture.simulator;
     provisioning.configure("provisioning", {
       profile,
       talosconfigPath,
@@ -42,42 +42,46 @@ describe("engine: a cluster that another stack provisions", function () {
       })),
     });
     succeed(await provisioning.run("provisioning", "up", "--yes", "--skip-preview"));
-    await stage.engine.init("dev");
-    stage.configure({ clusterStack });
+    await fixture.engine.init("dev");
+    fixture.configure({ clusterStack });
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("reads its credentials from that stack's outputs, which stay secret", async () => {
-    const { output } = await stage.succeeds("up --yes");
-    const state = stage.engine.state("dev");
-    for (const secret of secretsOf(stage)) {
+    const { output } = await fixture.succeeds("up --yes");
+    const state = fixture.engine.state("dev");
+    for (const secret of secretsOf(fixture)) {
       assert.ok(!state.includes(secret) && !output.includes(secret), "a secret was leaked");
     }
     assert.ok(state.includes("demo-control-plane-1"));
   });
 
   it("reports a missing output", async () => {
-    const settings = { ...stage.settings, clusterStack, clusterStackOutputs: { talosconfig: "x" } };
-    stage.engine.configure("dev", settings);
-    const output = await stage.fails("preview");
+    const settings = {
+      ...fixture.settings,
+      clusterStack,
+      clusterStackOutputs: { talosconfig: "x" },
+    };
+    fixture.engine.configure("dev", settings);
+    const output = await fixture.fails("preview");
     assert.match(output, /The stack .*provisioning has no output "x" with a talosconfig/);
   });
 
   it("does not treat a requested version as already running", async () => {
     const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", clusterStack };
-    stage.configure(request);
-    const { output } = await stage.succeeds("preview");
+    fixture.configure(request);
+    const { output } = await fixture.succeeds("preview");
     assert.match(output, /1 to update/);
     assert.doesNotMatch(output, /still declares/);
   });
 
   it("upgrades, and writes the versions into the profile that both stacks share", async () => {
     const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", profile, clusterStack };
-    stage.configure(request);
-    await stage.succeeds("up");
+    fixture.configure(request);
+    await fixture.succeeds("up");
     assert.equal(
       readFileSync(profile, "utf8"),
       profileText.replace("v1.12.0", "v1.13.0").replace("1.34.1", "1.35.1"),
@@ -85,7 +89,7 @@ describe("engine: a cluster that another stack provisions", function () {
   });
 
   it("warns while that stack still declares older versions than live", async () => {
-    const { output } = await stage.succeeds("preview --expect-no-changes");
+    const { output } = await fixture.succeeds("preview --expect-no-changes");
     assert.match(output, /warning: The stack .*provisioning still declares Talos 1\.12\.0, older/);
     assert.match(
       output,
@@ -95,14 +99,14 @@ describe("engine: a cluster that another stack provisions", function () {
 
   it("lets that stack run again without reverting anything", async () => {
     const upgraded = ["demo-control-plane-1 1.13.0 1.35.1", "demo-worker-1 1.13.0 1.35.1"];
-    assert.deepEqual(runningOn(stage), upgraded);
-    const boots = [...stage.simulator.sim.nodes.values()].map(({ bootId }) => bootId);
+    assert.deepEqual(runningOn(fixture), upgraded);
+    const boots = [...fixture.simulator.sim.nodes.values()].map(({ bootId }) => bootId);
     succeed(await provisioning.run("provisioning", "up", "--yes", "--skip-preview"));
-    const { output } = await stage.succeeds("preview --expect-no-changes");
+    const { output } = await fixture.succeeds("preview --expect-no-changes");
     assert.doesNotMatch(output, /still declares/);
-    assert.deepEqual(runningOn(stage), upgraded);
+    assert.deepEqual(runningOn(fixture), upgraded);
     assert.deepEqual(
-      [...stage.simulator.sim.nodes.values()].map(({ bootId }) => bootId),
+      [...fixture.simulator.sim.nodes.values()].map(({ bootId }) => bootId),
       boots,
     );
   });

@@ -9,15 +9,16 @@ import { findPulumi } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import { runProgram } from "../../unit/cli/run-program";
 import { fail, succeed } from "./support/engine";
-import { openStage, type Stage, whenLogged } from "./support/stage";
+import { openFixture, type Fixture, whenLogged } from "./support/fixture";
 
 describe("engine: two stacks share a backup directory and run at the same time", () => {
   const dir = join(projectRoot(), "scratch", "engine", randomUUID());
   const directory = join(dir, "backups");
-  const stages = new Map<string, Stage>();
+  const fixtures = new Map<string, Fixture>();
 
-  const stageOf = (stack: string): Stage => stages.get(stack) ?? assert.fail(stack);
-  const up = (stack: string) => stageOf(stack).engine.start(stack, "up", "--yes", "--skip-preview");
+  const fixtureOf = (stack: string): Fixture => fixtures.get(stack) ?? assert.fail(stack);
+  const up = (stack: string) =>
+    fixtureOf(stack).engine.start(stack, "up", "--yes", "--skip-preview");
 
   async function report(stack: string) {
     const env = {
@@ -40,24 +41,24 @@ describe("engine: two stacks share a backup directory and run at the same time",
       ["test", 2, 1],
     ] as const) {
       const sim = { seed, workers, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-      const stage = await openStage({ sim, engine: { folder: dir } });
-      stages.set(stack, stage);
-      await stage.openStack(stack);
-      stage.engine.configure(stack, { ...stage.settings, talosVersion: "1.13.0" });
+      const fixture = await openFixture({ sim, engine: { directory: dir } });
+      fixtures.set(stack, fixture);
+      await fixture.openStack(stack);
+      fixture.engine.configure(stack, { ...fixture.settings, talosVersion: "1.13.0" });
     }
   });
 
   after(() => {
-    for (const stage of stages.values()) stage.close();
+    for (const fixture of fixtures.values()) fixture.close();
   });
 
   it("reports each stack's own upgrade", async () => {
     const fault = { kind: "node-stays-down", node: "demo-worker-1" } as const;
-    const letBoot = armFault(stageOf("prod").simulator.sim, fault);
+    const letBoot = armFault(fixtureOf("prod").simulator.sim, fault);
     const [prod, test] = [up("prod"), up("test")];
     const stopping = prod.waitForOutput(/Stopping: /);
     await whenLogged(
-      stageOf("prod"),
+      fixtureOf("prod"),
       ({ node, action }) => node === "demo-worker-1" && action === "down",
     );
     prod.signal("SIGINT");
@@ -84,7 +85,7 @@ describe("engine: two stacks share a backup directory and run at the same time",
     assert.deepEqual(await report("test"), untouched);
     const { exitCode, runs, backups = [] } = await report("prod");
     assert.deepEqual([exitCode, runs.length], [0, 2]);
-    const { lastUpgrade } = await stageOf("prod").engine.outputs("prod");
+    const { lastUpgrade } = await fixtureOf("prod").engine.outputs("prod");
     assert.deepEqual((lastUpgrade as LastUpgrade).backups, backups);
     const described = backups.map(({ path, beforeUpgrade }) => {
       const manifest = parseManifest(

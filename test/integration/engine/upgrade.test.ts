@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { clusterIn, type CommandOutcome, succeed } from "./support/engine";
-import { mutationsOf, openStage, runningOn, secretsOf, type Stage } from "./support/stage";
+import { mutationsOf, openFixture, runningOn, secretsOf, type Fixture } from "./support/fixture";
 
 const request = { talosVersion: "v1.13.0", kubernetesVersion: "1.35.1" };
 const move = "Talos 1.12.0 → 1.13.0, reboot, ~2 min";
@@ -26,28 +26,28 @@ const clusterWithPdb = {
 };
 
 describe("engine: the lifecycle of a cluster in a stack", function () {
-  let stage: Stage;
+  let fixture: Fixture;
   const outputs: string[] = [];
   const run = async (...argv: readonly string[]): Promise<CommandOutcome> => {
-    const outcome = await stage.engine.run("dev", ...argv);
+    const outcome = await fixture.engine.run("dev", ...argv);
     outputs.push(outcome.output);
     return outcome;
   };
 
   before(async () => {
     const environment = { PULUMI_TALOS_UPGRADE_PACE: "0.05" };
-    stage = await openStage({ sim: clusterWithPdb, checker: {}, engine: { environment } });
-    await stage.openStack("dev");
+    fixture = await openFixture({ sim: clusterWithPdb, checker: {}, engine: { environment } });
+    await fixture.openStack("dev");
   });
 
   after(() => {
-    stage.close();
+    fixture.close();
   });
 
   it("adopts a running cluster without changing it", async () => {
     succeed(await run("up", "--yes", "--skip-preview"));
-    assert.deepEqual(mutationsOf(stage), []);
-    const exported = await stage.engine.outputs("dev");
+    assert.deepEqual(mutationsOf(fixture), []);
+    const exported = await fixture.engine.outputs("dev");
     assert.equal(exported["talosVersion"], "1.12.0");
     assert.equal(exported["kubernetesVersion"], "1.34.1");
     assert.deepEqual(exported["plan"], []);
@@ -55,19 +55,19 @@ describe("engine: the lifecycle of a cluster in a stack", function () {
   });
 
   it("plans nothing if the requested versions run, and accepts a v prefix", async () => {
-    stage.configure({ talosVersion: "v1.12.0" });
+    fixture.configure({ talosVersion: "v1.12.0" });
     succeed(await run("preview", "--expect-no-changes"));
   });
 
   it("shows every pending step in the preview, as text and as JSON, and changes nothing", async () => {
-    stage.configure(request);
+    fixture.configure(request);
     const text = succeed(await run("preview", "--diff")).output;
     for (const line of pending) assert.ok(text.includes(line.slice(0, 80)), line);
     assert.match(text, /~ talosVersion\s*: "1\.12\.0" => "v1\.13\.0"/);
-    const digest = await stage.engine.preview("dev");
+    const digest = await fixture.engine.preview("dev");
     assert.deepEqual(clusterIn(digest).newState?.inputs?.["plan"], pending);
     assert.equal(clusterIn(digest).op, "update");
-    assert.deepEqual(mutationsOf(stage), []);
+    assert.deepEqual(mutationsOf(fixture), []);
   });
 
   it("upgrades with up, and the cluster itself confirms it", async () => {
@@ -76,18 +76,18 @@ describe("engine: the lifecycle of a cluster in a stack", function () {
     const diagnostics = output.slice(output.lastIndexOf("Diagnostics:"));
     assert.match(diagnostics, /Talos 1\.13\.0 on 5 nodes/);
     assert.doesNotMatch(diagnostics, /Hop \d|runs Talos/);
-    assert.deepEqual(runningOn(stage), [
+    assert.deepEqual(runningOn(fixture), [
       "demo-control-plane-1 1.13.0 1.35.1",
       "demo-control-plane-2 1.13.0 1.35.1",
       "demo-control-plane-3 1.13.0 1.35.1",
       "demo-worker-1 1.13.0 1.35.1",
       "demo-worker-2 1.13.0 1.35.1",
     ]);
-    assert.deepEqual(stage.simulator.sim.violations, []);
+    assert.deepEqual(fixture.simulator.sim.violations, []);
   });
 
   it("exports the live versions and the verified backup", async () => {
-    const exported = await stage.engine.outputs("dev");
+    const exported = await fixture.engine.outputs("dev");
     assert.equal(exported["talosVersion"], "1.13.0");
     assert.equal(exported["kubernetesVersion"], "1.35.1");
     assert.deepEqual(exported["plan"], []);
@@ -100,36 +100,36 @@ describe("engine: the lifecycle of a cluster in a stack", function () {
   });
 
   it("shows the plan of the next upgrade as additions only", async () => {
-    stage.configure({ ...request, talosVersion: "1.13.4" });
+    fixture.configure({ ...request, talosVersion: "1.13.4" });
     const { output } = await run("preview", "--diff");
-    stage.configure(request);
+    fixture.configure(request);
     assert.match(output, /^ +\+ +\[0\]: "5 reboots/m);
     assert.doesNotMatch(output, /^ +[~-] +\[\d+\]/m);
     assert.match(output, /~ talosVersion\s*: "v1\.13\.0" => "1\.13\.4"/);
   });
 
   it("has nothing pending afterwards, also with renewed credentials", async () => {
-    const talosconfig = await stage.simulator.sign({});
-    assert.notEqual(talosconfig, stage.simulator.talosconfig);
-    await stage.engine.setSecret("dev", "talosconfig", talosconfig);
+    const talosconfig = await fixture.simulator.sign({});
+    assert.notEqual(talosconfig, fixture.simulator.talosconfig);
+    await fixture.engine.setSecret("dev", "talosconfig", talosconfig);
     succeed(await run("preview", "--expect-no-changes"));
   });
 
   it("does not touch the cluster on refresh or destroy, and reports that", async () => {
-    const before = mutationsOf(stage).length;
+    const before = mutationsOf(fixture).length;
     succeed(await run("refresh", "--yes", "--skip-preview"));
     const { output } = succeed(await run("destroy", "--yes", "--skip-preview"));
     assert.match(output, /The cluster is not changed/);
-    assert.equal(mutationsOf(stage).length, before);
+    assert.equal(mutationsOf(fixture).length, before);
   });
 
   it("leaks no secret into the state, output, event log or remaining files", () => {
-    const { folder: dir } = stage.engine;
+    const { directory: dir } = fixture.engine;
     const stored = [...textsBelow(join(dir, "state")), readFileSync(eventLog(), "utf8")].join();
     const printed = outputs.join("\n");
     assert.ok(printed.includes("demo-control-plane-1") && stored.includes("demo-control-plane-1"));
-    assert.ok(secretsOf(stage).length > 4);
-    for (const secret of secretsOf(stage)) {
+    assert.ok(secretsOf(fixture).length > 4);
+    for (const secret of secretsOf(fixture)) {
       assert.ok(!stored.includes(secret), "a secret is in the state or the event log");
       assert.ok(!printed.includes(secret), "a secret was printed");
     }
@@ -137,7 +137,7 @@ describe("engine: the lifecycle of a cluster in a stack", function () {
     assert.deepEqual(left, []);
   });
 
-  const eventLog = () => join(stage.engine.folder, "events.log");
+  const eventLog = () => join(fixture.engine.directory, "events.log");
 });
 
 function textsBelow(dir: string): string[] {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { killAtStep, stepsOf } from "../engine/support/interrupt";
 import { describeEvaluation } from "../engine/support/evaluate";
-import { describeScenario, type Scenario } from "../engine/support/scene";
+import { describeScenario, type Scenario } from "../engine/support/pending-upgrade";
 import { requireProcesses } from "../engine/support/traces";
 
 /**

@@ -19,7 +19,11 @@ import {
 } from "../engine/support/engine";
 import { describeEvaluation, type Evaluation } from "../engine/support/evaluate";
 import { interruptAtStep, type Interruption } from "../engine/support/interrupt";
-import { describeScenario, type Scenario, type Scene } from "../engine/support/scene";
+import {
+  describeScenario,
+  type Scenario,
+  type PendingUpgrade,
+} from "../engine/support/pending-upgrade";
 import { requireProcesses } from "../engine/support/traces";
 import { skipBecause } from "../../support/skip-because";
 import { atMost } from "../wire/wait-until";
@@ -39,7 +43,7 @@ const interruptions: readonly (readonly [string, string | undefined, Interruptio
   [
     "the Pulumi CLI is killed",
     atBoot,
-    { act: signalled("SIGKILL"), after: ({ stage }) => stage.engine.cancel("dev") },
+    { act: signalled("SIGKILL"), after: ({ fixture }) => fixture.engine.cancel("dev") },
   ],
   ["the network to the cluster is cut while a node is drained", atDrain, { act: cutTheNetwork }],
   ["the network to the cluster is cut while a node boots", atBoot, { act: cutTheNetwork }],
@@ -102,39 +106,39 @@ describe("interrupt: one of each kind", function () {
   }
 });
 
-function failed(_scene: Scene, { exitCode, output }: CommandOutcome): void {
+function failed(_upgrade: PendingUpgrade, { exitCode, output }: CommandOutcome): void {
   assert.notEqual(exitCode, 0, output);
 }
 
 /** The run must fail with this code, and name the command that shows the free space of this directory. */
 function failedBy(code: ErrorCode, dir: string): NonNullable<Interruption["after"]> {
-  return (scene, outcome) => {
-    failed(scene, outcome);
+  return (upgrade, outcome) => {
+    failed(upgrade, outcome);
     assert.match(outcome.output, new RegExp(`Code: ${code}\\b`));
-    const command = `df -h ${join(scene.stage.engine.folder, dir)}`;
+    const command = `df -h ${join(upgrade.fixture.engine.directory, dir)}`;
     assert.ok(outcome.output.includes(command), outcome.output);
   };
 }
 
-function succeeded(_scene: Scene, outcome: CommandOutcome): void {
+function succeeded(_upgrade: PendingUpgrade, outcome: CommandOutcome): void {
   succeed(outcome);
 }
 
 function signalled(name: NodeJS.Signals): Interruption["act"] {
-  return (_scene, run) => {
+  return (_upgrade, run) => {
     run.signal(name);
   };
 }
 
-async function interruptTwice(_scene: Scene, run: StartedCommand): Promise<void> {
+async function interruptTwice(_upgrade: PendingUpgrade, run: StartedCommand): Promise<void> {
   const stopping = run.waitForOutput(/Stopping: Pulumi was interrupted/);
   run.signal("SIGINT");
   await stopping;
   run.signal("SIGINT");
 }
 
-function cutTheNetwork({ stage }: Scene): void {
-  const { sim } = stage.simulator;
+function cutTheNetwork({ fixture }: PendingUpgrade): void {
+  const { sim } = fixture.simulator;
   const endpoints = [...sim.nodes.values()].filter(({ role }) => role === "controlplane");
   const faults: readonly Fault[] = [
     { kind: "kubernetes-api-away" },
@@ -146,8 +150,8 @@ function cutTheNetwork({ stage }: Scene): void {
   }, cutMs);
 }
 
-async function stealLease({ stage }: Scene): Promise<void> {
-  const leases = kubernetesLeases(stage.simulator.kubeconfig, { clock: systemClock });
+async function stealLease({ fixture }: PendingUpgrade): Promise<void> {
+  const leases = kubernetesLeases(fixture.simulator.kubeconfig, { clock: systemClock });
   const thief = "mallory@elsewhere, stack dev, process 1, run 1";
   for (;;) {
     const found = await leases.read(key);
@@ -161,11 +165,11 @@ async function stealLease({ stage }: Scene): Promise<void> {
   }
 }
 
-async function endTheft(scene: Scene, outcome: CommandOutcome): Promise<void> {
-  failed(scene, outcome);
+async function endTheft(upgrade: PendingUpgrade, outcome: CommandOutcome): Promise<void> {
+  failed(upgrade, outcome);
   assert.match(outcome.output, /Code: LEASE_LOST/);
-  const { stage } = scene;
-  const leases = kubernetesLeases(stage.simulator.kubeconfig, { clock: systemClock });
+  const { fixture } = upgrade;
+  const leases = kubernetesLeases(fixture.simulator.kubeconfig, { clock: systemClock });
   const stolen = await leases.read(key);
   assert.match(stolen?.holder ?? "", /^mallory/);
   if (stolen !== undefined) await leases.replace(withoutHolder(stolen));
@@ -174,16 +178,16 @@ async function endTheft(scene: Scene, outcome: CommandOutcome): Promise<void> {
 function upFromElsewhere(): Interruption {
   let engine: Engine | undefined;
   return {
-    prepare: async ({ stage, request }) => {
-      engine = await openEngine({ environment: stage.environment });
+    prepare: async ({ fixture, request }) => {
+      engine = await openEngine({ environment: fixture.environment });
       await engine.init("other");
-      await engine.setSecret("other", "talosconfig", stage.simulator.talosconfig);
-      engine.configure("other", { ...stage.settings, ...request, upgradeType: "os" });
+      await engine.setSecret("other", "talosconfig", fixture.simulator.talosconfig);
+      engine.configure("other", { ...fixture.settings, ...request, upgradeType: "os" });
     },
-    act: async ({ stage }) => {
+    act: async ({ fixture }) => {
       assert.ok(engine !== undefined);
       // The first run takes no other node down until this one is back, however long the second run needs.
-      const clear = armFault(stage.simulator.sim, {
+      const clear = armFault(fixture.simulator.sim, {
         kind: "kubelet-not-ready",
         node: "demo-worker-2",
       });
@@ -205,34 +209,34 @@ function needsDisk(what: string): boolean {
 }
 
 /** Puts the profile on the small disk, with the current versions. */
-function nameProfile({ stage, settings }: Scene, dir: string): void {
-  const { talosVersion, kubernetesVersion } = stage.settings;
+function nameProfile({ fixture, settings }: PendingUpgrade, dir: string): void {
+  const { talosVersion, kubernetesVersion } = fixture.settings;
   const profile = join(dir, "cluster.yaml");
   const versions = { version: talosVersion, kubernetes_version: kubernetesVersion };
   writeFileSync(profile, stringify({ talos: versions }));
-  stage.engine.configure("dev", { ...settings, profile });
+  fixture.engine.configure("dev", { ...settings, profile });
 }
 
 /** Fills the disk from this step until the run has ended. */
 function diskFull(
   name: "backups" | "tmp" | "profiles",
   check: NonNullable<Interruption["after"]>,
-  populate: (scene: Scene, dir: string) => void = () => undefined,
+  populate: (upgrade: PendingUpgrade, dir: string) => void = () => undefined,
 ): Interruption {
-  const directoryOf = ({ stage }: Scene): string => join(stage.engine.folder, name);
+  const directoryOf = ({ fixture }: PendingUpgrade): string => join(fixture.engine.directory, name);
   let disk: SmallDisk | undefined;
   return {
-    prepare: (scene) => {
-      disk = mountSmallDisk(directoryOf(scene));
-      populate(scene, directoryOf(scene));
+    prepare: (upgrade) => {
+      disk = mountSmallDisk(directoryOf(upgrade));
+      populate(upgrade, directoryOf(upgrade));
     },
     act: () => disk?.fill(),
-    after: async (scene, outcome) => {
+    after: async (upgrade, outcome) => {
       disk?.free();
-      await check(scene, outcome);
+      await check(upgrade, outcome);
     },
-    cleanUp: (scene) => {
-      if (disk !== undefined) unmountSmallDisk(directoryOf(scene));
+    cleanUp: (upgrade) => {
+      if (disk !== undefined) unmountSmallDisk(directoryOf(upgrade));
     },
   };
 }

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { projectRoot } from "../../../scripts/project-root";
 import { buildCopy } from "../../unit/cli/rehearse/build-copy";
 import { newProject } from "../engine/support/new-project";
-import { openStage } from "../engine/support/stage";
+import { openFixture } from "../engine/support/fixture";
 
 const run = promisify(execFile);
 
@@ -83,13 +83,13 @@ describe("the package as npm packs it", function () {
   });
 
   it("has a template whose project installs this package and previews at once", async () => {
-    const stage = await openStage({ sim: { controlPlanes: 3, workers: 0 } });
-    const cwd = join(stage.engine.folder, "clusters");
-    const env = { ...stage.engine.environment, npm_config_prefer_offline: "true" };
+    const fixture = await openFixture({ sim: { controlPlanes: 3, workers: 0 } });
+    const cwd = join(fixture.engine.directory, "clusters");
+    const env = { ...fixture.engine.environment, npm_config_prefer_offline: "true" };
     const read = (file: string) => readFileSync(join(cwd, file), "utf8");
     try {
       await newProject(
-        stage,
+        fixture,
         { template: join(installed, "stacks", "template"), cwd, env },
         "1.13.0",
       );
@@ -108,7 +108,7 @@ describe("the package as npm packs it", function () {
       const packageRules = [...preset.packageRules, own];
       assert.deepEqual(JSON.parse(read("renovate.json")), { ...edited, packageRules });
     } finally {
-      stage.close();
+      fixture.close();
     }
   });
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { projectRoot } from "../../../scripts/project-root";
 import { succeed } from "../engine/support/engine";
-import { openStage } from "../engine/support/stage";
+import { openFixture } from "../engine/support/fixture";
 import { removeDirectory } from "../../support/remove-directory";
 
 const program = `
@@ -55,17 +55,17 @@ describe("a user's own Pulumi project", () => {
       // With a second copy of the SDK, programs of the Automation API would upgrade nothing and report success.
       assert.ok(!existsSync(join(installed, "node_modules", "@pulumi")));
 
-      const stage = await openStage({ engine: { program: project } });
+      const fixture = await openFixture({ engine: { program: project } });
       try {
-        await stage.openStack("dev");
+        await fixture.openStack("dev");
         const up = ["up", "--yes", "--skip-preview"];
-        assert.match(succeed(await stage.engine.run("dev", ...up)).output, /2 created/);
+        assert.match(succeed(await fixture.engine.run("dev", ...up)).output, /2 created/);
         // The resource and the package are removed in one commit.
         writeFileSync(join(project, "index.js"), "");
         rmSync(installed, { recursive: true });
-        assert.match(succeed(await stage.engine.run("dev", ...up)).output, /1 deleted/);
+        assert.match(succeed(await fixture.engine.run("dev", ...up)).output, /1 deleted/);
       } finally {
-        stage.close();
+        fixture.close();
         removeDirectory(dir);
       }
     });

@@ -1,8 +1,8 @@
 import { findEtcd } from "../../../scripts/find-tools";
 import { isToolMissing } from "../../../scripts/tool";
 import { skipBecause } from "../../support/skip-because";
-import { legs, type Leg, type LegName } from "./legs";
-import { describeLeg, runLeg } from "./play-leg";
+import { scenarios, type Scenario, type ScenarioName } from "./scenarios";
+import { describeReport, runScenario } from "./run-scenario";
 
 describe("a rolling upgrade with real etcd members and a simulated cluster", () => {
   before(async function () {
@@ -14,9 +14,9 @@ describe("a rolling upgrade with real etcd members and a simulated cluster", () 
     }
   });
 
-  for (const [name, { title }] of Object.entries(legs) as [LegName, Leg][]) {
+  for (const [name, { title }] of Object.entries(scenarios) as [ScenarioName, Scenario][]) {
     it(`${title}: no acknowledged write and no event is lost`, async () => {
-      process.stdout.write(`${describeLeg(await runLeg(name))}\n`);
+      process.stdout.write(`${describeReport(await runScenario(name))}\n`);
     });
   }
 });

@@ -3,7 +3,7 @@ import type { SimulatedCluster, SimulatedChange } from "../../../simulator/clust
 import { attemptAnnotation } from "../../../provider/model/fallback";
 import type { Clock } from "../../../provider/ports";
 import type { InProcess } from "../../../simulator/in-process";
-import type { FollowedLeaders, Stage } from "./stage";
+import type { FollowedLeaders, Fixture } from "./fixture";
 
 /** Watches the state of the real etcd whenever the engine upgrades a control-plane node. */
 export interface Witness {
@@ -20,7 +20,7 @@ const toleratedLag = 100;
 
 const requests = new Set(["upgrade", "lifecycle-upgrade", "reboot"]);
 
-export function watchRequests({ sim, leaders, etcd }: Stage): Witness {
+export function watchRequests({ sim, leaders, etcd }: Fixture): Witness {
   const disturbances = new Set<string>();
   const upgraded: string[] = [];
   let reject: (error: Error) => void = () => undefined;

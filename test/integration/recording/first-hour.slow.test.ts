@@ -57,7 +57,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     terminal = openTerminal({
       columns: 100,
       rows: 30,
-      folder: project,
+      directory: project,
       environment: {
         // This machine has only Node.js and pulumi.
         PATH: [directory, dirname(process.execPath), "/usr/bin", "/bin"].join(delimiter),

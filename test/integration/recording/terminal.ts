@@ -17,7 +17,7 @@ export interface TerminalOptions {
   readonly columns: number;
   readonly rows: number;
   /** Directory of the socket, and the shell's working directory. */
-  readonly folder: string;
+  readonly directory: string;
   /** The shell's entire environment. */
   readonly environment: Readonly<Record<string, string>>;
 }
@@ -25,7 +25,7 @@ export interface TerminalOptions {
 const pollIntervalMs = 100;
 
 export function openTerminal(options: TerminalOptions): Terminal {
-  const { columns, rows, folder: dir, environment } = options;
+  const { columns, rows, directory: dir, environment } = options;
   const tmux = (...argv: readonly string[]): string =>
     execFileSync("tmux", ["-S", join(dir, "tmux"), "-f", "/dev/null", ...argv], {
       encoding: "utf8",

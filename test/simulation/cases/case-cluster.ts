@@ -10,7 +10,7 @@ import { virtualClock, type VirtualClock } from "../../../simulator/cluster/cloc
 import type { Failure } from "../../../provider/lifecycle/engine/failures";
 import { startProcess } from "../runner/engine-process";
 import { newStack, type Outcome, preview, up } from "../runner/pulumi";
-import { talosconfig } from "../runner/stage";
+import { talosconfig } from "../runner/fixture";
 
 /** A simulated cluster that a user wants to upgrade. */
 export interface CaseCluster {

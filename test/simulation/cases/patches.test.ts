@@ -12,7 +12,7 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { bundledPatch } from "../../support/releases";
 import { type ProcessOptions, startProcess } from "../runner/engine-process";
 import { newStack, preview, up } from "../runner/pulumi";
-import { talosconfig } from "../runner/stage";
+import { talosconfig } from "../runner/fixture";
 
 /** The patch of 1.12 that is so many after the one in the bundled data. */
 const patch = (offset: number): string =>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { drive, codesOf, pass, type Running } from "../runner/runs";
 import { type Network, openNetwork } from "../runner/failing-ports";
 import { newStack } from "../runner/pulumi";
-import { openStage, type Stage } from "../runner/stage";
+import { openFixture, type Fixture } from "../runner/fixture";
 import type { TraceEvent } from "../runner/timeline";
 import { ScenarioFailed } from "../oracle/check-success";
 import { checkRun, leaseHolders, watchScenario, type ScenarioWatch } from "./check-cell";
@@ -11,7 +11,7 @@ import { scenarioOfRow, type Row } from "./rows";
 
 /** A run that is being interrupted, and the means to do it. */
 export interface Interrupted {
-  readonly stage: Stage;
+  readonly fixture: Fixture;
   readonly network: Network;
   readonly run: Running;
   /** Starts a concurrent `pulumi up`. */
@@ -27,7 +27,7 @@ export interface Consequence {
   /** Awaited once the interrupted run has ended or was killed. */
   readonly afterwards?: () => Promise<void> | void;
   /** Throws if the interrupted run did not end as it should. */
-  readonly judge?: () => void;
+  readonly verify?: () => void;
 }
 
 /** A way to interrupt a run. */
@@ -35,7 +35,7 @@ export interface Interruption {
   readonly name: string;
   /** What is counted: all events by default, or only writes of our files, each before it happens. */
   readonly at?: "write";
-  readonly strike: (interrupted: Interrupted, event: RecordedEvent) => Consequence;
+  readonly inject: (interrupted: Interrupted, event: RecordedEvent) => Consequence;
   /** Whether Pulumi is gone too and stores nothing of the result. */
   readonly losesState?: boolean;
 }
@@ -61,12 +61,12 @@ export async function runCell(
   moment: number,
   onTrace: (event: TraceEvent) => void = () => undefined,
 ): Promise<CellEnd> {
-  const stage = await openStage(scenarioOfRow(row), onTrace);
-  const watch = watchScenario(stage);
+  const fixture = await openFixture(scenarioOfRow(row), onTrace);
+  const watch = watchScenario(fixture);
   try {
-    const { event, isKept } = await runInterrupted(stage, watch, { interruption, moment });
-    const isDead = leaseHolders(stage.sim).length > 0 && !isKept;
-    const { runs, lines } = await retryUntilDone(stage, watch, moment);
+    const { event, isKept } = await runInterrupted(fixture, watch, { interruption, moment });
+    const isDead = leaseHolders(fixture.sim).length > 0 && !isKept;
+    const { runs, lines } = await retryUntilDone(fixture, watch, moment);
     watch.checkEnd({ isKept });
     const tookOver = lines.some((line) =>
       /^The lease .* This run (?:takes it over|releases it)/.test(line),
@@ -83,12 +83,14 @@ export async function runCell(
 
 /** The events of the row's run without any interruption. */
 export async function recordRun(row: Row): Promise<readonly RecordedEvent[]> {
-  const stage = await openStage(scenarioOfRow(row));
+  const fixture = await openFixture(scenarioOfRow(row));
   const events: RecordedEvent[] = [];
-  const files = recordEvents(stage.sim, stage.files, { onEvent: (event) => events.push(event) });
-  const watch = watchScenario(stage);
-  const run = watch.start({ name: "first", files, network: openNetwork(), stack: stage.stack });
-  await drive(stage.clock, () => run.isOver());
+  const files = recordEvents(fixture.sim, fixture.files, {
+    onEvent: (event) => events.push(event),
+  });
+  const watch = watchScenario(fixture);
+  const run = watch.start({ name: "first", files, network: openNetwork(), stack: fixture.stack });
+  await drive(fixture.clock, () => run.isOver());
   return events;
 }
 
@@ -98,18 +100,18 @@ interface Moment {
 }
 
 async function runInterrupted(
-  stage: Stage,
+  fixture: Fixture,
   watch: ScenarioWatch,
   { interruption, moment }: Moment,
 ): Promise<{ readonly event: RecordedEvent | undefined; readonly isKept: boolean }> {
-  const { sim, clock, trace } = stage;
+  const { sim, clock, trace } = fixture;
   const network = openNetwork();
   const state: InterruptionState = { isKilled: false, later: [] };
   const count = (event: RecordedEvent): void => {
     if (event.number !== moment || state.isKilled || run.outcome !== undefined) return;
-    state.struck = event;
+    state.injectedAt = event;
     trace("killed", `${interruption.name} at event ${event.number}: ${event.words}`);
-    state.consequence = interruption.strike(interrupted, event);
+    state.consequence = interruption.inject(interrupted, event);
   };
   const onEvent = (event: RecordedEvent): void => {
     if (interruption.at === undefined) count(event);
@@ -124,11 +126,11 @@ async function runInterrupted(
     const words = `before ${path} is written`;
     if (interruption.at === "write") count({ number: writes, kind: "file", words });
   };
-  const files = recordEvents(sim, stage.files, { onEvent, beforeWrite });
-  const stack = interruption.losesState === true ? newStack() : stage.stack;
+  const files = recordEvents(sim, fixture.files, { onEvent, beforeWrite });
+  const stack = interruption.losesState === true ? newStack() : fixture.stack;
   const run = watch.start({ name: "first", files, network, stack });
   const interrupted: Interrupted = {
-    stage,
+    fixture,
     network,
     run,
     start: (start) => watch.start(start),
@@ -140,15 +142,18 @@ async function runInterrupted(
   };
   await drive(clock, () => state.isKilled || run.isOver());
   await state.consequence?.afterwards?.();
-  state.consequence?.judge?.();
-  return { event: state.struck, isKept: run.outcome?.kind === "done" && keepsLease(stage, run) };
+  state.consequence?.verify?.();
+  return {
+    event: state.injectedAt,
+    isKept: run.outcome?.kind === "done" && keepsLease(fixture, run),
+  };
 }
 
 /**
  * If the interrupted run still succeeded, no later run cleans up. A lease that it reported as not released then
  * stays until it expires, and so does another holder's lease.
  */
-function keepsLease({ sim }: Stage, { lines }: Running): boolean {
+function keepsLease({ sim }: Fixture, { lines }: Running): boolean {
   return (
     lines.some((line) => /^The lease .* could not be released/.test(line)) ||
     leaseHolders(sim).some((holder) => !holder.endsWith("run first"))
@@ -158,26 +163,26 @@ function keepsLease({ sim }: Stage, { lines }: Running): boolean {
 /** What has happened to the interrupted run so far. */
 interface InterruptionState {
   isKilled: boolean;
-  struck?: RecordedEvent;
+  injectedAt?: RecordedEvent;
   consequence?: Consequence;
   readonly later: { readonly events: number; readonly act: () => void }[];
 }
 
 /** Retries with pauses until a run succeeds. */
 async function retryUntilDone(
-  stage: Stage,
+  fixture: Fixture,
   watch: ScenarioWatch,
   moment: number,
 ): Promise<{ readonly runs: number; readonly lines: readonly string[] }> {
   const lines: string[] = [];
   for (let runs = 1; runs <= maxRuns; runs += 1) {
-    await pass(stage, pausesMs[runs === 1 ? moment % pausesMs.length : 1] ?? 0);
-    const run = watch.start({ name: `next-${runs}`, stack: stage.stack });
-    await drive(stage.clock, run.isOver);
-    checkRun(run, stage.sim);
+    await pass(fixture, pausesMs[runs === 1 ? moment % pausesMs.length : 1] ?? 0);
+    const run = watch.start({ name: `next-${runs}`, stack: fixture.stack });
+    await drive(fixture.clock, run.isOver);
+    checkRun(run, fixture.sim);
     lines.push(...run.lines);
     if (run.outcome?.kind === "done") return { runs, lines };
-    stage.trace("end", codesOf(run).join(", "));
+    fixture.trace("end", codesOf(run).join(", "));
   }
   throw new ScenarioFailed(`not done after ${maxRuns} more runs`);
 }

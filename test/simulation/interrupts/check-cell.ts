@@ -7,7 +7,7 @@ import type { MemoryFiles } from "../../../simulator/in-process/memory-files";
 import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
 import { codesOf, startUp, type Running, type StartUp } from "../runner/runs";
 import { cordonedNodes } from "../node-objects";
-import type { Stage } from "../runner/stage";
+import type { Fixture } from "../runner/fixture";
 import {
   assertReached,
   assertHealthy,
@@ -23,25 +23,25 @@ export interface ScenarioWatch {
   readonly checkEnd: (lease: { readonly isKept: boolean }) => void;
 }
 
-export function watchScenario(stage: Stage): ScenarioWatch {
-  const { sim } = stage;
-  const checker = attachChecker(sim, invariants, invariantOptions(stage.request));
+export function watchScenario(fixture: Fixture): ScenarioWatch {
+  const { sim } = fixture;
+  const checker = attachChecker(sim, invariants, invariantOptions(fixture.request));
   const unwatch = watchDowns(sim);
   return {
     start: (start) => {
-      watchBackup(sim, start.files ?? stage.files, start.name);
-      return startUp(stage, start);
+      watchBackup(sim, start.files ?? fixture.files, start.name);
+      return startUp(fixture, start);
     },
     checkEnd: ({ isKept }) => {
       checker.finish();
       unwatch();
       for (const { invariant, detail, at } of sim.violations)
         throw new ScenarioFailed(`${invariant} at ${at} ms: ${detail}`);
-      assertReached(sim, stage.request, [...sim.nodes.keys()]);
+      assertReached(sim, fixture.request, [...sim.nodes.keys()]);
       assertHealthy(sim);
       assertSchedulable(sim);
       assertNothingLeft(sim, isKept ? ["holder", "record"] : []);
-      assertUpgradedOnce(stage);
+      assertUpgradedOnce(fixture);
     },
   };
 }
@@ -120,7 +120,7 @@ function backupsIn(contents: ReadonlyMap<string, Uint8Array>): number {
 }
 
 /** A node boots each version on its way only once. */
-function assertUpgradedOnce({ sim }: Stage): void {
+function assertUpgradedOnce({ sim }: Fixture): void {
   const seen = new Set<string>();
   for (const { node = "", action, detail } of sim.log) {
     if (action !== "up") continue;

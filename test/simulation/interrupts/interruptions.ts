@@ -3,7 +3,7 @@ import { memoryFiles, type MemoryFiles } from "../../../simulator/in-process/mem
 import { armFault } from "../../../simulator/cluster/faults";
 import type { StopReason } from "../../../provider/ports/external";
 import { drive, codesOf, pass } from "../runner/runs";
-import type { Stage } from "../runner/stage";
+import type { Fixture } from "../runner/fixture";
 import type { Consequence, Interrupted, Interruption } from "./cell";
 import { assertNothingLeft, assertSchedulable, checkRun, leaseHolders } from "./check-cell";
 
@@ -11,7 +11,7 @@ import { assertNothingLeft, assertSchedulable, checkRun, leaseHolders } from "./
 export const killed: Interruption = {
   name: "kill -9",
   losesState: true,
-  strike: ({ kill }) => {
+  inject: ({ kill }) => {
     kill();
     return {};
   },
@@ -26,14 +26,14 @@ const orphaned: StopReason = {
 /** The first Ctrl-C: the engine asks the provider to stop, and waits for its result. */
 const interruptedOnce: Interruption = {
   name: "SIGINT once",
-  strike: (interrupted) => requestStop(interrupted, cancelled),
+  inject: (interrupted) => requestStop(interrupted, cancelled),
 };
 
 /** A second Ctrl-C: the engine ends its provider by a signal (sdk/go/common/util/cmdutil/child_unix.go). */
 const interruptedTwice: Interruption = {
   name: "SIGINT twice",
   losesState: true,
-  strike: ({ run, kill, afterEvents }, { number }) => {
+  inject: ({ run, kill, afterEvents }, { number }) => {
     run.requestStop(cancelled);
     afterEvents(number % 6, () => void run.end("SIGINT").then(kill));
     return {};
@@ -44,7 +44,7 @@ const interruptedTwice: Interruption = {
 const terminated: Interruption = {
   name: "SIGTERM",
   losesState: true,
-  strike: ({ run, kill }) => {
+  inject: ({ run, kill }) => {
     void run.end("SIGTERM").then(kill);
     return {};
   },
@@ -54,17 +54,17 @@ const terminated: Interruption = {
 const orphanedRun: Interruption = {
   name: "CLI killed",
   losesState: true,
-  strike: (interrupted) => requestStop(interrupted, orphaned),
+  inject: (interrupted) => requestStop(interrupted, orphaned),
 };
 
 /** A run that is asked to stop begins no new change, leaves the cluster healthy and clean, and says so. */
-function requestStop({ run, stage }: Interrupted, request: StopReason): Consequence {
-  const { sim } = stage;
+function requestStop({ run, fixture }: Interrupted, request: StopReason): Consequence {
+  const { sim } = fixture;
   const downs = (): number => sim.log.filter(({ action }) => action === "down").length;
   const before = downs();
   run.requestStop(request);
   return {
-    judge: () => {
+    verify: () => {
       const codes = codesOf(run).filter((code) => code !== "RUN_STOPPED");
       assert.deepEqual(codes, [], "unexpected error codes");
       assert.ok(downs() - before <= 1, "only the node in flight goes down");
@@ -81,15 +81,15 @@ const cuts = { "20 s": 20_000, "3 min": 180_000, "2 h": 7_200_000 } as const;
 function networkCut(length: keyof typeof cuts): Interruption {
   return {
     name: `network cut for ${length}`,
-    strike: ({ network, stage }) => {
+    inject: ({ network, fixture }) => {
       network.cut();
-      stage.clock.after(cuts[length], () => {
+      fixture.clock.after(cuts[length], () => {
         network.restore();
       });
       return {
         // The next run uses the same network, so it must wait.
         afterwards: async () => {
-          while (network.isCut) await pass(stage, 10_000);
+          while (network.isCut) await pass(fixture, 10_000);
         },
       };
     },
@@ -102,14 +102,14 @@ const leaseGraceMs = 10_000;
 /** Somebody takes over the lease while its holder is still running. */
 const leaseStolen: Interruption = {
   name: "lease stolen",
-  strike: ({ run, stage }) => {
-    const { sim, clock } = stage;
+  inject: ({ run, fixture }) => {
+    const { sim, clock } = fixture;
     let stolenAt: number | undefined;
     clock.after(0, () => {
-      if (steal(stage)) stolenAt = clock.now();
+      if (steal(fixture)) stolenAt = clock.now();
     });
     return {
-      judge: () => {
+      verify: () => {
         const codes = codesOf(run).filter((code) => code !== "LEASE_LOST");
         assert.deepEqual(codes, [], "unexpected error codes");
         const since = stolenAt ?? Infinity;
@@ -123,7 +123,7 @@ const leaseStolen: Interruption = {
 };
 
 /** False if there is no held lease or no API server. */
-function steal({ sim }: Stage): boolean {
+function steal({ sim }: Fixture): boolean {
   const serves = [...sim.nodes.values()].some(
     ({ isUp, staticPods }) => isUp && staticPods.get("kube-apiserver")?.isReady === true,
   );
@@ -138,14 +138,14 @@ function steal({ sim }: Stage): boolean {
 /** Alternates: the second `up` is refused, or waits for the lease. */
 const secondUp: Interruption = {
   name: "second up",
-  strike: ({ run, stage, start }, { number }) => {
+  inject: ({ run, fixture, start }, { number }) => {
     const request = number % 2 === 0 ? {} : { lease: { waitSeconds: 86_400 } };
-    const second = start({ name: "second", request, files: copyOf(stage.files) });
+    const second = start({ name: "second", request, files: copyOf(fixture.files) });
     return {
-      afterwards: () => drive(stage.clock, second.isOver),
-      judge: () => {
+      afterwards: () => drive(fixture.clock, second.isOver),
+      verify: () => {
         assert.equal(run.outcome?.kind, "done", "the first is not disturbed");
-        checkRun(second, stage.sim);
+        checkRun(second, fixture.sim);
       },
     };
   },
@@ -165,11 +165,11 @@ const diskErrors: readonly string[] = ["DISK_FULL", "BACKUP_FAILED", "FILE_UNUSA
 const diskFull: Interruption = {
   name: "disk full",
   at: "write",
-  strike: ({ run, stage }) => {
-    const clear = armFault(stage.sim, { kind: "disk-full" });
+  inject: ({ run, fixture }) => {
+    const clear = armFault(fixture.sim, { kind: "disk-full" });
     return {
       afterwards: clear,
-      judge: () => {
+      verify: () => {
         const codes = codesOf(run).filter((code) => !diskErrors.includes(code));
         assert.deepEqual(codes, [], "unexpected error codes");
       },

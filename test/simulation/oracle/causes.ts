@@ -9,7 +9,7 @@ export interface Causes {
   readonly anywhere: readonly FaultKind[];
   /** Faults that count only on a node that the message names. Without a name, any node counts. */
   readonly onNode: readonly FaultKind[];
-  readonly deeds?: readonly ActionKind[];
+  readonly actions?: readonly ActionKind[];
   readonly defects?: readonly Defect["kind"][];
   /** Whether an earlier run that was killed can be the cause. */
   readonly killed?: boolean;
@@ -104,7 +104,7 @@ const notRecovered: Causes = {
   anywhere: [...drains, ...boot, ...kubernetesApi, ...others],
   onNode: [],
   defects: ["last-replicas", "pinned-to-node", "local-volume", "human-cordon"],
-  deeds: ["keep-node"],
+  actions: ["keep-node"],
 };
 
 /** The possible causes of each error code. */
@@ -114,7 +114,7 @@ export const causesOf = {
   LEADER_NOT_HANDED_OFF: {
     anywhere: [...talosctl, ...etcd, ...connectivity],
     onNode: [],
-    deeds: ["leader-again"],
+    actions: ["leader-again"],
   },
   NODE_UNREADABLE: unreachable,
   WORKER_MISSING: unreachable,
@@ -127,11 +127,11 @@ export const causesOf = {
   CLUSTER_CALL_FAILED: { ...unreachable, anywhere: [...unreachable.anywhere, ...kubernetesWork] },
   CLUSTER_NOT_OBSERVABLE: unreachable,
   NO_HEALTHY_CONTROL_PLANE: { ...unreachable, onNode: [...boot, "kubelet-other-version"] },
-  HEALTH_CHECK_FAILED: { ...unhealthy, deeds: ["diagnostic", "unready-pods"] },
+  HEALTH_CHECK_FAILED: { ...unhealthy, actions: ["diagnostic", "unready-pods"] },
   CHECKS_FAILED: {
     ...unhealthy,
     anywhere: [...unhealthy.anywhere, ...drains],
-    deeds: ["diagnostic", "unready-pods"],
+    actions: ["diagnostic", "unready-pods"],
   },
   KUBERNETES_NOT_UPGRADED: {
     ...unhealthy,
@@ -146,9 +146,9 @@ export const causesOf = {
   STILL_PENDING: {
     anywhere: [...others, ...connectivity, ...kubernetesWork, "operator-adds-worker"],
     onNode: [],
-    deeds: ["growing-pool", "lock"],
+    actions: ["growing-pool", "lock"],
   },
-  CLUSTER_KEEPS_CHANGING: { anywhere: [], onNode: [], deeds: ["growing-pool"] },
+  CLUSTER_KEEPS_CHANGING: { anywhere: [], onNode: [], actions: ["growing-pool"] },
   LEASE_UNPROVEN: { anywhere: kubernetesApi, onNode: [] },
   CORDON_NOT_RESTORED: { anywhere: [...kubernetesApi, "patch-conflicts"], onNode: [] },
   NODE_NOT_UPGRADED: {
@@ -180,15 +180,15 @@ export const causesOf = {
   DRAIN_TIMED_OUT: {
     anywhere: kubernetesApi,
     onNode: ["eviction-refused", "pod-stuck-terminating", ...boot],
-    deeds: ["sticky-pod"],
+    actions: ["sticky-pod"],
     defects: ["long-grace-period"],
   },
   DRAIN_OVERRULED: {
     anywhere: [],
     onNode: ["operator-uncordons", "operator-replaces-worker"],
-    deeds: ["keep-node", "lock"],
+    actions: ["keep-node", "lock"],
   },
-  GUARDED_POD_LEFT: { anywhere: [], onNode: [], deeds: ["sticky-pod"] },
+  GUARDED_POD_LEFT: { anywhere: [], onNode: [], actions: ["sticky-pod"] },
   LAST_REPLICA_NOT_BACK: notRecovered,
   NODE_HAS_LESS: notRecovered,
   BACKUP_FAILED: { anywhere: [...talosctl, ...etcd, ...connectivity, "disk-full"], onNode: boot },
@@ -198,7 +198,7 @@ export const causesOf = {
   },
   DISK_FULL: { anywhere: ["disk-full"], onNode: [] },
   FILE_UNUSABLE: { anywhere: ["disk-full"], onNode: [] },
-  BACKUP_FOLDER_UNWRITABLE: { anywhere: [], onNode: [], deeds: ["closed-folder"] },
+  BACKUP_FOLDER_UNWRITABLE: { anywhere: [], onNode: [], actions: ["closed-folder"] },
   SCHEMATIC_NOT_POSTED: { anywhere: ["factory-unreachable"], onNode: [] },
 } as const satisfies Partial<Record<ErrorCode, Causes>>;
 

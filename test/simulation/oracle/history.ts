@@ -16,7 +16,7 @@ export interface GroundTruth {
   /** Kinds of faults that have fired in the scenario so far. */
   readonly fired: ReadonlySet<string>;
   /** Kinds of external actions that have begun so far. */
-  readonly deeds: ReadonlySet<string>;
+  readonly actions: ReadonlySet<string>;
 }
 
 /** The history of the simulated cluster, to check our messages against. All times are virtual. */

@@ -12,7 +12,7 @@ const maxAgeMs = 120_000;
 
 /** Whether the components named in `missing` really run those versions. Undefined if it names none. */
 export function isMissingTrue(
-  { sim, history, deeds }: GroundTruth,
+  { sim, history, actions }: GroundTruth,
   { values }: Reason,
 ): boolean | undefined {
   const missing = String(values["missing"]);
@@ -31,7 +31,7 @@ export function isMissingTrue(
         hasMovedSince(sim, node, since),
     ) &&
     // Pods may be kept unready on a healthy node.
-    (deeds.has("unready-pods") ||
+    (actions.has("unready-pods") ||
       unready.every(([, node = ""]) => history.wasUnhealthy(node, since)))
   );
 }

@@ -26,7 +26,7 @@ function observe(change: (sim: SimulatedCluster) => void = () => undefined): Gro
   change(sim);
   clock.advance(60_000);
   const scenario = generateScenario(1);
-  const deeds = new Set<string>();
+  const actions = new Set<string>();
   const fired = new Set(sim.fired.keys());
   return {
     sim,
@@ -36,7 +36,7 @@ function observe(change: (sim: SimulatedCluster) => void = () => undefined): Gro
     startedAt: 0,
     wasKilledBefore: false,
     fired,
-    deeds,
+    actions,
   };
 }
 
@@ -60,7 +60,7 @@ describe("isMissingTrue", () => {
       isMissingTrue(seen, missing("kube-apiserver on " + node + " is not ready")),
       false,
     );
-    const held = { ...seen, deeds: new Set(["unready-pods"]) };
+    const held = { ...seen, actions: new Set(["unready-pods"]) };
     assert.equal(isMissingTrue(held, missing(`kube-proxy on ${node} is not ready`)), true);
     assert.equal(isMissingTrue(seen, missing("The Kubernetes API does not answer")), undefined);
   });

@@ -67,12 +67,12 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   CORDON_NOT_RESTORED: wasUnhealthyOrCaused,
   // The lease. A killed run leaves it behind. If our clock was ahead, a lease that could not be released looks
   // renewed once that time comes.
-  LEASE_HELD: ({ wasKilledBefore, deeds, fired }) =>
+  LEASE_HELD: ({ wasKilledBefore, actions, fired }) =>
     wasKilledBefore ||
-    deeds.has("second-engine") ||
-    deeds.has("broken-lease") ||
+    actions.has("second-engine") ||
+    actions.has("broken-lease") ||
     fired.has("clock-jumps"),
-  LEASE_LOST: ({ deeds }) => deeds.has("broken-lease") || deeds.has("second-engine"),
+  LEASE_LOST: ({ actions }) => actions.has("broken-lease") || actions.has("second-engine"),
   RUN_STOPPED: isStopJustified,
   // The user's own checks and storage.
   HEALTH_CHECK_CLOSED: ({ scenario, startedAt, sim }) =>
@@ -81,7 +81,8 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     scenario.care.closed.to >= startedAt,
   STORAGE_NOT_READY: ({ sim }) => volumeReplicas(sim).some(({ failedAt }) => failedAt !== ""),
   LEASE_TAKEOVER_UNSAFE: (seen, reason) =>
-    (seen.wasKilledBefore || seen.deeds.has("broken-lease")) && wasUnhealthyOrCaused(seen, reason),
+    (seen.wasKilledBefore || seen.actions.has("broken-lease")) &&
+    wasUnhealthyOrCaused(seen, reason),
   LEASE_UNPROVEN: wasUnhealthyOrCaused,
   // Single nodes.
   NODE_NOT_UPGRADED: (seen, reason) => isCaused(seen, reason) && lacksRequestedImage(seen, reason),
@@ -104,7 +105,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   DRAIN_BLOCKED: hasNamedPdb,
   DRAIN_HAS_NO_PLACE: (seen, reason) =>
     hasNamedPdb(seen, reason) && otherSchedulableNodes(seen.sim, namedNodes(reason)) === 0,
-  DRAIN_HAS_MANY_BUDGETS: (seen) => seen.deeds.has("budget"),
+  DRAIN_HAS_MANY_BUDGETS: (seen) => seen.actions.has("budget"),
   DRAIN_TIMED_OUT: isCaused,
   DRAIN_OVERRULED: isCaused,
   GUARDED_POD_LEFT: isCaused,
@@ -136,7 +137,7 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   "drain-has-no-place": (seen, reason) =>
     hasPdb(seen) &&
     (schedulableNodes(seen.sim) < 2 || otherSchedulableNodes(seen.sim, namedNodes(reason)) === 0),
-  "drain-has-many-budgets": (seen) => seen.deeds.has("budget"),
+  "drain-has-many-budgets": (seen) => seen.actions.has("budget"),
   "manifest-unverified": wasUnhealthyOrCaused,
   "image-missing": ({ fired }) => fired.has("image-missing"),
 };
@@ -144,9 +145,9 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
 /** Throws ScenarioFailed if a run fails although nothing went wrong. Pods that cannot be evicted need no cause. */
 export function requireCause(
   reasons: readonly Reason[],
-  { scenario, fired, deeds, wasKilledBefore }: GroundTruth,
+  { scenario, fired, actions, wasKilledBefore }: GroundTruth,
 ): void {
-  const isQuiet = scenario.defects.length === 0 && fired.size === 0 && deeds.size === 0;
+  const isQuiet = scenario.defects.length === 0 && fired.size === 0 && actions.size === 0;
   if (!isQuiet || wasKilledBefore) return;
   const found = reasons.find(
     ({ code }) =>
@@ -251,11 +252,11 @@ function kubernetesIn({ options }: SimulatedCluster, request: Properties): strin
   );
 }
 
-function isAnyLocked({ deeds, scenario }: GroundTruth): boolean {
-  const locks = (scenario.deeds ?? []).some(
-    ({ deed }) => deed.kind === "lock" || (deed.kind === "keep-node" && deed.by === "lock"),
+function isAnyLocked({ actions, scenario }: GroundTruth): boolean {
+  const locks = (scenario.actions ?? []).some(
+    ({ action }) => action.kind === "lock" || (action.kind === "keep-node" && action.by === "lock"),
   );
-  return locks && (deeds.has("lock") || deeds.has("keep-node"));
+  return locks && (actions.has("lock") || actions.has("keep-node"));
 }
 
 function wasUnhealthyOrCaused(seen: GroundTruth, reason: Reason): boolean {
@@ -266,7 +267,7 @@ function wasUnhealthyOrCaused(seen: GroundTruth, reason: Reason): boolean {
 function isCaused(seen: GroundTruth, reason: Reason): boolean {
   const causes = (causesOf as Partial<Record<string, Causes>>)[reason.code];
   if (causes === undefined) return false;
-  const { scenario, fired, deeds } = seen;
+  const { scenario, fired, actions } = seen;
   const nodes = namedNodes(reason);
   const isOnNode = scenario.faults.some(({ fault }) => {
     if (!fired.has(fault.kind) || !causes.onNode.includes(fault.kind)) return false;
@@ -275,7 +276,7 @@ function isCaused(seen: GroundTruth, reason: Reason): boolean {
   return (
     isOnNode ||
     causes.anywhere.some((kind) => fired.has(kind)) ||
-    (causes.deeds ?? []).some((kind) => deeds.has(kind)) ||
+    (causes.actions ?? []).some((kind) => actions.has(kind)) ||
     hasDefect(seen, causes.defects ?? []) ||
     (causes.killed === true && seen.wasKilledBefore)
   );
@@ -345,12 +346,12 @@ function otherSchedulableNodes(
 }
 
 /** Whether one of the named PDBs exists, or existed until its action ended. */
-function hasNamedPdb({ sim, deeds }: GroundTruth, { text }: Reason): boolean {
+function hasNamedPdb({ sim, actions }: GroundTruth, { text }: Reason): boolean {
   const pdbs = sim.kubernetes.list("PodDisruptionBudget");
   const isThere = pdbs.some(({ metadata }) =>
     text.includes(`${metadata.namespace ?? "default"}/${metadata.name}`),
   );
-  return isThere || (deeds.has("budget") && text.includes("/also-"));
+  return isThere || (actions.has("budget") && text.includes("/also-"));
 }
 
 function hasPdb({ sim }: GroundTruth): boolean {

@@ -24,7 +24,7 @@ import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { CaseCluster } from "../cases/case-cluster";
 import { startProcess } from "../runner/engine-process";
 import { newStack, type Reason, up } from "../runner/pulumi";
-import { talosconfig } from "../runner/stage";
+import { talosconfig } from "../runner/fixture";
 import { applyRemedy } from "./remedies";
 import { drawScenario } from "./upgrade-cluster";
 

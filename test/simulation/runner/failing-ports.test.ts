@@ -7,7 +7,7 @@ import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process"
 import { scenarioOf } from "../scenario/scenario";
 import { mortal, openNetwork, severable } from "./failing-ports";
 import { runProcess } from "./runs";
-import { openStage } from "./stage";
+import { openFixture } from "./fixture";
 import { up } from "./pulumi";
 
 const scenario = scenarioOf({
@@ -72,16 +72,16 @@ describe("a process that is killed", () => {
   });
 
   it("does nothing to the cluster after the event at which it dies", async () => {
-    const stage = await openStage(scenario);
+    const fixture = await openFixture(scenario);
     // Around this event the first node is asked to upgrade. It may still accept a request that it has received.
-    const killed = await runProcess(stage, {
+    const killed = await runProcess(fixture, {
       killAt: 1_300,
-      work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
+      work: (lifecycle) => up(lifecycle, fixture.stack, fixture.request),
     });
     assert.deepEqual(killed, { kind: "killed" });
-    const logLength = stage.sim.log.length;
-    stage.clock.advance(3_600_000);
-    const writes = stage.sim.log.slice(logLength).filter(({ isMutation }) => isMutation);
+    const logLength = fixture.sim.log.length;
+    fixture.clock.advance(3_600_000);
+    const writes = fixture.sim.log.slice(logLength).filter(({ isMutation }) => isMutation);
     assert.match(writes.map(({ action }) => action).join(), /^(?:upgrade)?$/);
   });
 });

@@ -23,7 +23,7 @@ export interface FaultSchedule {
 interface Planned {
   readonly begins: Trigger;
   readonly lastsMs: number | undefined;
-  readonly deed: ActionKind | undefined;
+  readonly action: ActionKind | undefined;
   readonly words: string;
   /** Returns the function that undoes it. */
   readonly begin: () => () => void;
@@ -53,7 +53,7 @@ export function scheduleFaults(
   const arm = (each: Planned): void => {
     if (!waiting.delete(each)) return;
     trace("fault armed", each.words);
-    if (each.deed !== undefined) done.add(each.deed);
+    if (each.action !== undefined) done.add(each.action);
     clears.set(each, each.begin());
     if (each.lastsMs !== undefined) {
       timers.push(
@@ -93,7 +93,7 @@ export function scheduleFaults(
   };
   return {
     done,
-    isActive: (kind) => [...clears.keys()].some(({ deed }) => deed === kind),
+    isActive: (kind) => [...clears.keys()].some(({ action }) => action === kind),
     count: () => {
       events += 1;
       for (const each of [...waiting])
@@ -118,23 +118,23 @@ export function scheduleFaults(
 
 function plannedIn(
   sim: SimulatedCluster,
-  { faults, deeds = [] }: Scenario,
+  { faults, actions = [] }: Scenario,
   controls: ProcessControls,
 ): readonly Planned[] {
   return [
     ...faults.map(({ fault, begins, lastsMs }) => ({
       begins,
       lastsMs,
-      deed: undefined,
+      action: undefined,
       words: JSON.stringify(fault),
       begin: () => armFault(sim, fault),
     })),
-    ...deeds.map(({ deed, begins, lastsMs }) => ({
+    ...actions.map(({ action, begins, lastsMs }) => ({
       begins,
       lastsMs,
-      deed: deed.kind,
-      words: JSON.stringify(deed),
-      begin: () => performAction(sim, deed, controls),
+      action: action.kind,
+      words: JSON.stringify(action),
+      begin: () => performAction(sim, action, controls),
     })),
   ];
 }

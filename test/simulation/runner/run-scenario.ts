@@ -23,7 +23,7 @@ import type { Scenario } from "../scenario/scenario";
 import { followAdvice, withoutDeadline, withoutRetries } from "./operator";
 import { drive, type Ended, runProcess, reasonsOf } from "./runs";
 import { destroy, type Outcome, preview, refresh, up } from "./pulumi";
-import { openStage, type RunEnd, type Stage } from "./stage";
+import { openFixture, type RunEnd, type Fixture } from "./fixture";
 import type { TraceEvent } from "./timeline";
 
 /** The result of a scenario. */
@@ -67,18 +67,22 @@ export async function runScenario(
   onTrace: (event: TraceEvent) => void = () => undefined,
 ): Promise<ScenarioSummary> {
   const lines = new Set<string>();
-  const stage = await openStage(scenario, (event) => {
+  const fixture = await openFixture(scenario, (event) => {
     if (event.subject === "us" || event.subject === "end") lines.add(event.text);
     onTrace(event);
   });
-  const cordons = attachChecker(stage.sim, [cordonStateRestored, stage.programs.checksHeeded], {});
+  const cordons = attachChecker(
+    fixture.sim,
+    [cordonStateRestored, fixture.programs.checksHeeded],
+    {},
+  );
   try {
-    const isLost = await runUntilDone(stage);
-    if (!isLost) await checkFinalState(stage);
+    const isLost = await runUntilDone(fixture);
+    if (!isLost) await checkFinalState(fixture);
     cordons.finish();
-    assertNoViolation(stage);
-    assertCleared(stage, isLost);
-    return summarize(stage, lines);
+    assertNoViolation(fixture);
+    assertCleared(fixture, isLost);
+    return summarize(fixture, lines);
   } catch (error) {
     throw error instanceof ScenarioFailed
       ? error
@@ -87,24 +91,24 @@ export async function runScenario(
 }
 
 /** Unless the cluster cannot be upgraded, the user's hooks must have cleared what they set. */
-function assertCleared({ programs }: Stage, isLost: boolean): void {
+function assertCleared({ programs }: Fixture, isLost: boolean): void {
   if (!isLost && programs.isSet()) throw new ScenarioFailed("the afterRun hooks were not run");
 }
 
-function summarize(stage: Stage, lines: Set<string>): ScenarioSummary {
-  const { sim, clock, ends } = stage;
+function summarize(fixture: Fixture, lines: Set<string>): ScenarioSummary {
+  const { sim, clock, ends } = fixture;
   return {
     ends,
     fired: Object.fromEntries(sim.fired),
     kills: ends.filter(({ kind }) => kind === "killed").length,
     disruptions: sim.log.filter(({ action }) => action === "down").length,
-    covered: coveredBy(lines, allowedBy(stage)),
+    covered: coveredBy(lines, allowedBy(fixture)),
     hours: clock.now() / 3_600_000,
   };
 }
 
 /** Hazards that the operator allowed, if any run changed the cluster. */
-function allowedBy({ sim, request }: Stage): readonly string[] {
+function allowedBy({ sim, request }: Fixture): readonly string[] {
   const hasChanged = sim.log.some(({ isMutation, by }) => isMutation && by === undefined);
   return hasChanged ? ((request["allow"] ?? []) as readonly string[]) : [];
 }
@@ -114,104 +118,104 @@ function describeError(error: unknown): string {
 }
 
 /** Retries until the upgrade is done; all faults end after `noisyRuns`. True if the cluster cannot be upgraded. */
-async function runUntilDone(stage: Stage): Promise<boolean> {
+async function runUntilDone(fixture: Fixture): Promise<boolean> {
   for (let run = 1; run <= noisyRuns + calmRuns; run += 1) {
-    if (run > noisyRuns) calm(stage);
-    if (run > noisyRuns + 1) stage.repair();
-    const outcome = await runOnce(stage, run);
-    stage.ends.push(outcome);
+    if (run > noisyRuns) calm(fixture);
+    if (run > noisyRuns + 1) fixture.repair();
+    const outcome = await runOnce(fixture, run);
+    fixture.ends.push(outcome);
     if (outcome.kind === "done") {
-      if (stage.isCalm) return false;
-      calm(stage);
+      if (fixture.isCalm) return false;
+      calm(fixture);
     }
     if (
       run > noisyRuns + 1 &&
-      outcome.codes.every((code) => isLasting({ code }, stage.sim)) &&
+      outcome.codes.every((code) => isLasting({ code }, fixture.sim)) &&
       outcome.codes.length > 0
     )
       return true;
   }
-  throw new ScenarioFailed(`does not converge: ${stage.ends.map(describeEnd).join(" → ")}`);
+  throw new ScenarioFailed(`does not converge: ${fixture.ends.map(describeEnd).join(" → ")}`);
 }
 
 function describeEnd({ kind, codes }: RunEnd): string {
   return [kind, ...codes].join(" ");
 }
 
-function calm(stage: Stage): void {
-  const { faults, clock, trace } = stage;
-  if (stage.isCalm) return;
-  stage.isCalm = true;
+function calm(fixture: Fixture): void {
+  const { faults, clock, trace } = fixture;
+  if (fixture.isCalm) return;
+  fixture.isCalm = true;
   trace("operator", "waits until all faults have ended");
   faults.endAll();
-  stage.request = withoutDeadline(stage.request);
+  fixture.request = withoutDeadline(fixture.request);
   clock.advance(settleMs);
 }
 
-async function runOnce(stage: Stage, run: number): Promise<RunEnd> {
-  const { scenario, sim, clock, trace } = stage;
-  if (scenario.refreshes.includes(run)) await runRefresh(stage);
+async function runOnce(fixture: Fixture, run: number): Promise<RunEnd> {
+  const { scenario, sim, clock, trace } = fixture;
+  if (scenario.refreshes.includes(run)) await runRefresh(fixture);
   const kill = scenario.kills.find((each) => each.run === run);
   const checker = attachChecker(
     sim,
-    invariantsOfOneRun(stage.request),
-    invariantOptions(stage.request),
+    invariantsOfOneRun(fixture.request),
+    invariantOptions(fixture.request),
   );
   trace("operator", `pulumi up, run ${run}`);
   const startedAt = clock.now();
   const degradations = trackDegradations(sim, allDegradations);
   sim.listeners.add(degradations.observe);
-  const ended = await runProcess(stage, {
+  const ended = await runProcess(fixture, {
     killAt: kill?.event,
-    work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
+    work: (lifecycle) => up(lifecycle, fixture.stack, fixture.request),
   });
-  assertNoViolation(stage);
-  const end = checkRunEnd(stage, ended, { startedAt, degradations });
-  await checkRivals(stage);
+  assertNoViolation(fixture);
+  const end = checkRunEnd(fixture, ended, { startedAt, degradations });
+  await checkRivals(fixture);
   // A node carries out a call that it has received even after the kill. That still counts as part of this run.
   if (ended.kind === "killed") clock.advance(Math.max(inFlightMs, kill?.pauseMs ?? 0));
   sim.listeners.delete(degradations.observe);
   checker.finish();
-  assertNoViolation(stage);
+  assertNoViolation(fixture);
   if (end.codes.length > 0) clock.advance(retryDelayMs);
   return end;
 }
 
 /** A rival run is checked together with the run that it competed with, once both have ended. */
-async function checkRivals(stage: Stage): Promise<void> {
-  const { rivals, clock, sim } = stage;
+async function checkRivals(fixture: Fixture): Promise<void> {
+  const { rivals, clock, sim } = fixture;
   await drive(clock, () => rivals.every(({ run }) => run.isOver()));
   for (const rival of rivals.filter(({ isChecked: isJudged }) => !isJudged)) {
     const { run, request, startedAt } = rival;
     rival.isChecked = true;
-    stage.trace("rival", `${run.name} has ended: ${run.outcome?.kind ?? ""}`);
-    if (run.outcome?.kind === "done") assertReached(sim, request, reachable(stage));
-    const seen = { ...groundTruthOf(stage, startedAt), request };
+    fixture.trace("rival", `${run.name} has ended: ${run.outcome?.kind ?? ""}`);
+    if (run.outcome?.kind === "done") assertReached(sim, request, reachable(fixture));
+    const seen = { ...groundTruthOf(fixture, startedAt), request };
     for (const reason of reasonsOf(run)) requireTrue(reason, seen);
   }
 }
 
 function checkRunEnd(
-  stage: Stage,
+  fixture: Fixture,
   ended: Ended<Outcome>,
   { startedAt, degradations }: { readonly startedAt: number; readonly degradations: Degradations },
 ): RunEnd {
   if (ended.kind === "killed") return { kind: "killed", codes: [] };
   const outcome = ended.value;
   if (outcome.kind === "done") {
-    stage.trace("end", outcome.touched ? "done" : "nothing to do");
-    assertReached(stage.sim, stage.request, reachable(stage));
-    if (hasChangedSince(stage.sim, startedAt))
-      assertSound(stage.sim, degradations, reachable(stage));
-    stage.request = withoutRetries(stage.request);
+    fixture.trace("end", outcome.touched ? "done" : "nothing to do");
+    assertReached(fixture.sim, fixture.request, reachable(fixture));
+    if (hasChangedSince(fixture.sim, startedAt))
+      assertSound(fixture.sim, degradations, reachable(fixture));
+    fixture.request = withoutRetries(fixture.request);
     return { kind: "done", codes: [] };
   }
   const { reasons } = outcome;
-  stage.trace("end", `${outcome.kind}: ${reasons.map(({ text }) => text).join("\n")}`);
-  const seen = groundTruthOf(stage, startedAt);
+  fixture.trace("end", `${outcome.kind}: ${reasons.map(({ text }) => text).join("\n")}`);
+  const seen = groundTruthOf(fixture, startedAt);
   for (const reason of reasons) requireTrue(reason, seen);
   if (outcome.kind === "failed") requireCause(reasons, seen);
-  stage.request = followAdvice(stage.request, reasons, stage.isCalm);
+  fixture.request = followAdvice(fixture.request, reasons, fixture.isCalm);
   return { kind: outcome.kind, codes: reasons.map(({ code }) => code) };
 }
 
@@ -224,7 +228,7 @@ function hasChangedSince({ log }: SimulatedCluster, since: number): boolean {
 }
 
 function groundTruthOf(
-  { sim, scenario, request, history, ends, faults }: Stage,
+  { sim, scenario, request, history, ends, faults }: Fixture,
   startedAt: number,
 ): GroundTruth {
   return {
@@ -235,51 +239,53 @@ function groundTruthOf(
     startedAt,
     wasKilledBefore: ends.some(({ kind }) => kind === "killed"),
     fired: new Set(sim.fired.keys()),
-    deeds: faults.done,
+    actions: faults.done,
   };
 }
 
 /** Leaves out nodes that somebody else has just changed or locked: the next run deals with them. */
-function reachable({ sim, history, clock }: Stage): readonly string[] {
+function reachable({ sim, history, clock }: Fixture): readonly string[] {
   const since = clock.now() - recentChangeMs;
   return [...sim.nodes.keys()].filter(
     (node) => !history.wasTouchedByOthers(node, since) && !history.wasLocked(node, since),
   );
 }
 
-async function runRefresh(stage: Stage): Promise<void> {
-  stage.trace("operator", "pulumi refresh");
-  await withoutWriting(stage, (lifecycle) => refresh(lifecycle, stage.stack));
+async function runRefresh(fixture: Fixture): Promise<void> {
+  fixture.trace("operator", "pulumi refresh");
+  await withoutWriting(fixture, (lifecycle) => refresh(lifecycle, fixture.stack));
 }
 
 /** The finished cluster must be healthy, with nothing pending, and another run must write nothing. */
-async function checkFinalState(stage: Stage): Promise<void> {
-  const { sim, scenario, stack } = stage;
-  stage.repair();
-  stage.clock.advance(settleMs);
-  assertReached(sim, stage.request, [...sim.nodes.keys()]);
+async function checkFinalState(fixture: Fixture): Promise<void> {
+  const { sim, scenario, stack } = fixture;
+  fixture.repair();
+  fixture.clock.advance(settleMs);
+  assertReached(sim, fixture.request, [...sim.nodes.keys()]);
   assertHealthy(sim);
-  const left = await withoutWriting(stage, (lifecycle) => preview(lifecycle, stack, stage.request));
+  const left = await withoutWriting(fixture, (lifecycle) =>
+    preview(lifecycle, stack, fixture.request),
+  );
   assert.deepEqual(left, [], "a finished cluster has nothing pending");
-  const again = await withoutWriting(stage, (lifecycle) => up(lifecycle, stack, stage.request));
+  const again = await withoutWriting(fixture, (lifecycle) => up(lifecycle, stack, fixture.request));
   assert.equal(again.kind, "done");
-  if (scenario.destroys) await withoutWriting(stage, (lifecycle) => destroy(lifecycle, stack));
+  if (scenario.destroys) await withoutWriting(fixture, (lifecycle) => destroy(lifecycle, stack));
 }
 
 /** Runs a command that must not write: preview, refresh, destroy, or `up` on a finished cluster. */
-async function withoutWriting<T>(stage: Stage, work: Work<T>): Promise<T> {
-  const options = { ...invariantOptions(stage.request), readOnly: true };
-  const checker = attachChecker(stage.sim, invariants, options);
-  const ended = await runProcess(stage, { killAt: undefined, work });
+async function withoutWriting<T>(fixture: Fixture, work: Work<T>): Promise<T> {
+  const options = { ...invariantOptions(fixture.request), readOnly: true };
+  const checker = attachChecker(fixture.sim, invariants, options);
+  const ended = await runProcess(fixture, { killAt: undefined, work });
   checker.finish();
-  assertNoViolation(stage);
+  assertNoViolation(fixture);
   if (ended.kind === "ended") return ended.value;
   throw new Error("The process was killed unexpectedly.");
 }
 
 type Work<T> = (lifecycle: Lifecycle) => Promise<T>;
 
-function assertNoViolation({ sim }: Stage): void {
+function assertNoViolation({ sim }: Fixture): void {
   const [first] = sim.violations;
   if (first === undefined) return;
   throw new ScenarioFailed(`${first.invariant} at ${first.at} ms: ${first.detail}`);

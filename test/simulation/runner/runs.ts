@@ -8,7 +8,7 @@ import type { VirtualClock } from "../../../simulator/cluster/clocks";
 import { drainMicrotasks } from "../../../simulator/cluster/clocks";
 import { startProcess, type ProcessOptions } from "./engine-process";
 import { newStack, up, type Outcome, type Reason, type StackState } from "./pulumi";
-import type { Stage } from "./stage";
+import type { Fixture } from "./fixture";
 import type { Subject } from "./timeline";
 
 /** A running process of ours. It makes progress while virtual time passes. */
@@ -27,7 +27,7 @@ export interface Running<Result = Outcome> {
   readonly kill: () => void;
 }
 
-/** How to start a process. Default: on the disk of the stage. */
+/** How to start a process. Default: on the disk of the fixture. */
 export interface Start extends Partial<Omit<ProcessOptions, "name" | "sim" | "onLine">> {
   /** Unique among all processes of the scenario. */
   readonly name: string;
@@ -37,33 +37,36 @@ export interface Start extends Partial<Omit<ProcessOptions, "name" | "sim" | "on
 }
 
 export interface StartUp extends Start {
-  /** Changes to the request of the stage. */
+  /** Changes to the request of the fixture. */
   readonly request?: Properties;
   /** Pulumi's state. Default: a new, empty stack, as in another directory. */
   readonly stack?: StackState;
 }
 
-/** Starts a `pulumi up` on the cluster of the stage. */
-export function startUp(stage: Stage, { request, stack = newStack(), ...start }: StartUp): Running {
-  const news = { ...stage.request, ...request };
-  return startWork(stage, start, (lifecycle) => up(lifecycle, stack, news));
+/** Starts a `pulumi up` on the cluster of the fixture. */
+export function startUp(
+  fixture: Fixture,
+  { request, stack = newStack(), ...start }: StartUp,
+): Running {
+  const news = { ...fixture.request, ...request };
+  return startWork(fixture, start, (lifecycle) => up(lifecycle, stack, news));
 }
 
 type Work<Result> = (lifecycle: Lifecycle) => Promise<Result>;
 
-function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Running<Result> {
+function startWork<Result>(fixture: Fixture, start: Start, work: Work<Result>): Running<Result> {
   const { onLine, subject = "us", ...options } = start;
   const lines: string[] = [];
   const stopListeners = new Set<(request: StopReason) => void>();
   const shutdownHandlers = new Set<ShutdownHandler>();
   const engine = startProcess({
-    sim: stage.sim,
-    files: stage.files,
+    sim: fixture.sim,
+    files: fixture.files,
     stopSource: (listener) => subscribe(stopListeners, listener),
     beforeEnd: (handler) => subscribe(shutdownHandlers, handler),
     ...options,
     onLine: ({ text, kind }) => {
-      stage.trace(subject, text);
+      fixture.trace(subject, text);
       lines.push(text);
       onLine?.(text, kind);
     },
@@ -92,7 +95,7 @@ function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Runn
     },
     end: async (signal) => {
       const handled = Promise.all([...shutdownHandlers].map((handler) => handler(signal)));
-      await Promise.race([handled, after(stage, shutdownTimeoutMs)]);
+      await Promise.race([handled, after(fixture, shutdownTimeoutMs)]);
       engine.kill();
     },
     kill: engine.kill,
@@ -107,7 +110,7 @@ function subscribe<T>(listeners: Set<T>, listener: T): () => void {
   };
 }
 
-function after({ clock }: Stage, ms: number): Promise<void> {
+function after({ clock }: Fixture, ms: number): Promise<void> {
   return new Promise((resolve) => {
     clock.after(ms, resolve);
   });
@@ -122,10 +125,10 @@ export type Ended<Result> =
  * which it is killed: a change of the simulated cluster or a call of a port.
  */
 export async function runProcess<Result>(
-  stage: Stage,
+  fixture: Fixture,
   { killAt, work }: { readonly killAt: number | undefined; readonly work: Work<Result> },
 ): Promise<Ended<Result>> {
-  const { sim, clock, faults, programs } = stage;
+  const { sim, clock, faults, programs } = fixture;
   let events = 0;
   let isKilled = false;
   const onEvent = (): void => {
@@ -136,12 +139,12 @@ export async function runProcess<Result>(
     if (events !== killAt) return;
     isKilled = true;
     run.kill();
-    stage.trace("killed", `our process, at its event ${events}`);
+    fixture.trace("killed", `our process, at its event ${events}`);
   };
   sim.listeners.add(onEvent);
-  const start = { name: String(stage.ends.length + 1), outside: programs.outside };
-  const run = startWork(stage, { ...start, onCall: onEvent, onLine: faults.onLine }, work);
-  stage.running = run;
+  const start = { name: String(fixture.ends.length + 1), outside: programs.outside };
+  const run = startWork(fixture, { ...start, onCall: onEvent, onLine: faults.onLine }, work);
+  fixture.running = run;
   try {
     await drive(clock, () => isKilled || run.isOver());
   } finally {
@@ -160,7 +163,7 @@ export function codesOf(run: Pick<Running, "outcome">): readonly string[] {
 }
 
 /** Lets this much virtual time pass. */
-export async function pass({ clock }: Stage, ms: number): Promise<void> {
+export async function pass({ clock }: Fixture, ms: number): Promise<void> {
   const end = clock.now() + ms;
   clock.after(ms, () => undefined);
   await drive(clock, () => clock.now() >= end);

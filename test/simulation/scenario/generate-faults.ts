@@ -47,7 +47,7 @@ function installerOf({ options }: SimulatedCluster, talosVersion: string): strin
     : `${schematic.factory}/metal-installer/${schematic.id}:v${talosVersion}`;
 }
 
-const actions = [
+const loggedActions = [
   "etcd-snapshot",
   "pull-image",
   "cordon",
@@ -66,7 +66,10 @@ function drawTrigger(random: Random): Trigger {
   return choose<() => Trigger>(random, [
     [30, () => ({ kind: "time", ms: 0 })],
     [15, () => ({ kind: "time", ms: random.integer(1_800_000) })],
-    [30, () => ({ kind: "log", action: oneOf(random, actions), times: 1 + random.integer(5) })],
+    [
+      30,
+      () => ({ kind: "log", action: oneOf(random, loggedActions), times: 1 + random.integer(5) }),
+    ],
     [15, () => ({ kind: "line", number: 1 + random.integer(16) })],
     [15, () => ({ kind: "event", number: 1 + random.integer(4_000) })],
   ])();
@@ -117,12 +120,12 @@ export function drawActions(
 ): readonly PlannedAction[] {
   const labels = happens(random, 15) ? drawLabels(random, sim) : [];
   if (!happens(random, 34)) return labels;
-  const deeds = drawKind(random, sim, options);
+  const actions = drawKind(random, sim, options);
   const begins = drawActionTrigger(random);
   const lastsMs = happens(random, 40) ? 60_000 * logarithmic(random, 60) : undefined;
   return [
     ...labels,
-    ...deeds.map((deed) => ({ deed, begins, ...(lastsMs === undefined ? {} : { lastsMs }) })),
+    ...actions.map((action) => ({ action, begins, ...(lastsMs === undefined ? {} : { lastsMs }) })),
   ];
 }
 
@@ -132,7 +135,7 @@ function drawLabels(random: Random, sim: SimulatedCluster): readonly PlannedActi
   return workers.flatMap(({ name }) => {
     const pool = oneOf(random, ["a", "b", ""]);
     if (pool === "") return [];
-    return [{ deed: { kind: "label", node: name, pool }, begins: { kind: "time", ms: 0 } }];
+    return [{ action: { kind: "label", node: name, pool }, begins: { kind: "time", ms: 0 } }];
   });
 }
 

@@ -31,7 +31,7 @@ export function generateScenario(seed: number): Scenario {
     defects,
     request: withOverrides(request, sim, { seed, percent: 20 }),
     faults: [...drawFaults(random, sim, move.to.talos), ...slowDrains.faults],
-    deeds: drawActions(random, sim, options),
+    actions: drawActions(random, sim, options),
     kills: [1, 2, 3].flatMap((run) =>
       happens(random, run === 1 ? 38 : 8) ? [drawKill(random, run)] : [],
     ),

@@ -66,14 +66,14 @@ function drawRareCase(random: Random, scenario: Scenario, move: Move): Partial<S
 /** Ctrl-C, a second engine or a broken lease, at any event. */
 function withInterference(random: Random, scenario: Scenario): Scenario {
   const waitSeconds = happens(random, 50) ? 0 : 600 * logarithmic(random, 20);
-  const deed = choose<ExternalAction>(random, [
+  const action = choose<ExternalAction>(random, [
     [4, { kind: "second-engine", waitSeconds }],
     [3, { kind: "interrupt" }],
     [3, { kind: "broken-lease", by: happens(random, 50) ? "unlock" : "theft" }],
   ]);
   const number = happens(random, 30) ? logarithmic(random, 400) : 150 + random.integer(2_000);
-  const planned = { deed, begins: { kind: "event", number } as const };
-  return { ...scenario, deeds: [...(scenario.deeds ?? []), planned] };
+  const planned = { action, begins: { kind: "event", number } as const };
+  return { ...scenario, actions: [...(scenario.actions ?? []), planned] };
 }
 
 /** A deadline that most upgrades exceed. */
@@ -173,11 +173,11 @@ function growingPool({
   const workers = namesOf(sim, "worker");
   if (workers.length === 0 || !movesTalos(move, scenario)) return undefined;
   const everyMs = 1.5 * minute + random.integer(2 * minute);
-  const deed: ExternalAction = { kind: "growing-pool", worker: oneOf(random, workers), everyMs };
+  const action: ExternalAction = { kind: "growing-pool", worker: oneOf(random, workers), everyMs };
   return {
     request: { ...scenario.request, workers: { parallel: 1 } },
     faults: [],
-    deeds: [{ deed, begins: afterWords(logTexts.resolveImages) }],
+    actions: [{ action, begins: afterWords(logTexts.resolveImages) }],
     kills: [],
   };
 }
@@ -194,7 +194,7 @@ function otherNodesCordoned(input: RareCaseInput): Partial<Scenario> | undefined
   return {
     sim: { ...scenario.sim, workloads: [web] },
     defects: [],
-    deeds: [],
+    actions: [],
     faults: others.map((node): PlannedFault => ({
       fault: { kind: "operator-cordons", node },
       begins,
@@ -218,7 +218,7 @@ function recreatedPod({
       drain: { timeoutSeconds: 600, barePods: "evict", localData: "evict" },
     },
     faults: [],
-    deeds: [{ deed: { kind: "sticky-pod", node, everyMs }, begins: atOnce }],
+    actions: [{ action: { kind: "sticky-pod", node, everyMs }, begins: atOnce }],
   };
 }
 
@@ -235,8 +235,8 @@ function reelectedLeader({
     [1, random.integer(1_000)],
     [1, 2_000 + random.integer(4_000)],
   ]);
-  const deed: ExternalAction = { kind: "leader-again", node: leader, afterMs };
-  return { faults: [], deeds: [{ deed, begins: atOnce }] };
+  const action: ExternalAction = { kind: "leader-again", node: leader, afterMs };
+  return { faults: [], actions: [{ action, begins: atOnce }] };
 }
 
 /** A node goes down and stays down while we check whether the lease of a killed run is abandoned. */
@@ -270,7 +270,7 @@ function leaseExpiresDuringHandOff({
   return {
     request: { ...scenario.request, lease: { durationSeconds: 15 } },
     faults: [{ fault: { kind: "kubernetes-api-away" }, begins, lastsMs }],
-    deeds: [{ deed: { kind: "leader-again", node, afterMs: 0 }, begins: atOnce }],
+    actions: [{ action: { kind: "leader-again", node, afterMs: 0 }, begins: atOnce }],
   };
 }
 
@@ -288,7 +288,7 @@ function lockedBehind({
     sim: { ...scenario.sim, kubernetesVersion },
     request: { ...scenario.request, kubernetesVersion, upgradeType: "os" },
     faults: [],
-    deeds: [{ deed: { kind: "lock", node, reason: "a long job" }, begins: atOnce }],
+    actions: [{ action: { kind: "lock", node, reason: "a long job" }, begins: atOnce }],
   };
 }
 

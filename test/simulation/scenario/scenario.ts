@@ -36,7 +36,7 @@ export interface Scenario {
   readonly request: Properties;
   readonly faults: readonly PlannedFault[];
   /** External actions. Default: none. */
-  readonly deeds?: readonly PlannedAction[];
+  readonly actions?: readonly PlannedAction[];
   readonly kills: readonly Kill[];
   /** Numbers of the runs before which the operator refreshes. */
   readonly refreshes: readonly number[];
@@ -89,7 +89,7 @@ export type ExternalAction =
 export type ActionKind = ExternalAction["kind"];
 
 export interface PlannedAction {
-  readonly deed: ExternalAction;
+  readonly action: ExternalAction;
   readonly begins: Trigger;
   /** Milliseconds until the action is undone. Default: until all faults end. */
   readonly lastsMs?: number;

@@ -56,9 +56,9 @@ describe("shrinking a scenario that fails", () => {
       seed: 1,
       sim: { workers: 1 },
       request: { talosVersion: "1.13.9" },
-      deeds: [
+      actions: [
         {
-          deed: { kind: "lock", node: "demo-worker-1", reason: "somebody's long job" },
+          action: { kind: "lock", node: "demo-worker-1", reason: "somebody's long job" },
           begins: { kind: "time", ms: 0 },
         },
       ],

@@ -40,7 +40,7 @@ async function firstThatFails(
 /** Slightly simpler scenarios, the biggest simplification first. */
 function* simplerScenarios(scenario: Scenario): Generator<Scenario> {
   yield* withoutOne(scenario, "faults");
-  yield* withoutOne(scenario, "deeds");
+  yield* withoutOne(scenario, "actions");
   yield* withoutOne(scenario, "kills");
   yield* withoutOne(scenario, "defects");
   yield* withoutOne(scenario, "refreshes");
@@ -49,13 +49,13 @@ function* simplerScenarios(scenario: Scenario): Generator<Scenario> {
   yield* withSimplerCluster(scenario);
   yield* withSimplerRequest(scenario);
   yield* withSimplerTimes(scenario, "faults");
-  yield* withSimplerTimes(scenario, "deeds");
+  yield* withSimplerTimes(scenario, "actions");
   yield* withEarlierKills(scenario);
 }
 
 function* withoutOne(
   scenario: Scenario,
-  part: "faults" | "deeds" | "kills" | "defects" | "refreshes",
+  part: "faults" | "actions" | "kills" | "defects" | "refreshes",
 ): Generator<Scenario> {
   const items: readonly unknown[] = scenario[part] ?? [];
   if (items.length > 1) yield { ...scenario, [part]: [] };
@@ -93,7 +93,7 @@ function* withSimplerRequest(scenario: Scenario): Generator<Scenario> {
 }
 
 /** Faults and actions that begin at once and never end are simpler to read. */
-function* withSimplerTimes(scenario: Scenario, part: "faults" | "deeds"): Generator<Scenario> {
+function* withSimplerTimes(scenario: Scenario, part: "faults" | "actions"): Generator<Scenario> {
   const items = scenario[part] ?? [];
   for (const [index, each] of items.entries()) {
     const replaced = (item: typeof each): Scenario => ({

@@ -67,14 +67,21 @@ describe("getTool", () => {
   });
 
   describe("in a run of all tests of a purpose", () => {
-    const find = (folder: string, version: string) =>
-      getTool(talosctl(version), lookUps, bareHost(folder, { [purposeVariable]: "integration" }));
+    const find = (directory: string, version: string) =>
+      getTool(
+        talosctl(version),
+        lookUps,
+        bareHost(directory, { [purposeVariable]: "integration" }),
+      );
 
     it("does not find an installed tool that the purpose does not include", async () => {
-      const folder = scratchDirectory();
-      const binary = writeScript(join(folder, "path", "talosctl"), 'echo "Talos v1.12.0"');
-      assert.equal((await getTool(talosctl("1.12.0"), lookUps, bareHost(folder))).binary, binary);
-      await assert.rejects(find(folder, "1.12.0"), (error: Error) => {
+      const directory = scratchDirectory();
+      const binary = writeScript(join(directory, "path", "talosctl"), 'echo "Talos v1.12.0"');
+      assert.equal(
+        (await getTool(talosctl("1.12.0"), lookUps, bareHost(directory))).binary,
+        binary,
+      );
+      await assert.rejects(find(directory, "1.12.0"), (error: Error) => {
         assert.ok(isToolMissing(error));
         assert.match(
           error.message,
@@ -83,7 +90,7 @@ describe("getTool", () => {
         return true;
       });
       writeScript(binary, 'echo "Talos v1.13.0"');
-      assert.equal((await find(folder, "1.13.0")).binary, binary);
+      assert.equal((await find(directory, "1.13.0")).binary, binary);
     });
 
     it("fails instead of allowing a skip if a required tool is missing", async () => {
@@ -108,10 +115,10 @@ describe("getTool", () => {
           }, 300);
         },
       });
-      const folder = scratchDirectory();
+      const directory = scratchDirectory();
       const [first, second] = await Promise.all([
-        resultOf(startGetting(folder, server)),
-        resultOf(startGetting(folder, server)),
+        resultOf(startGetting(directory, server)),
+        resultOf(startGetting(directory, server)),
       ]);
       assert.equal(first.code, 0, first.output);
       assert.deepEqual(second, first);
@@ -133,15 +140,15 @@ describe("getTool", () => {
         "/v2.0.0/sums.txt": serveFile(sums),
         "/v2.0.0/hammer-linux": firstStalls,
       });
-      const folder = scratchDirectory();
-      const place = join(folder, "cache/hammer/2.0.0/linux-x64");
-      const killed = startGetting(folder, server);
+      const directory = scratchDirectory();
+      const place = join(directory, "cache/hammer/2.0.0/linux-x64");
+      const killed = startGetting(directory, server);
       while (!existsSync(`${place}.download/hammer-linux`)) await sleep(20);
       killed.kill("SIGKILL");
       await once(killed, "exit");
       assert.equal(existsSync(place), false);
 
-      const { code, output } = await resultOf(startGetting(folder, server));
+      const { code, output } = await resultOf(startGetting(directory, server));
       assert.equal(code, 0, output);
       assert.equal(output.trim(), join(place, "hammer"));
     });
@@ -161,9 +168,9 @@ describe("getNeeds", () => {
   });
 
   it("does not go on when a variable is wrong", async () => {
-    const folder = scratchDirectory();
-    const environment = { HAMMER: join(folder, "nowhere") };
-    const host = bareHost(folder, environment);
+    const directory = scratchDirectory();
+    const environment = { HAMMER: join(directory, "nowhere") };
+    const host = bareHost(directory, environment);
     await assert.rejects(getNeeds([welcome], host), /HAMMER is wrong/);
   });
 });
@@ -175,12 +182,12 @@ describe("findTalosctl", () => {
   });
 
   it("lists where it searched, and neither downloads nor builds", async () => {
-    const folder = scratchDirectory();
-    await assert.rejects(findTalosctl("1.13.0", bareHost(folder)), (error: Error) => {
+    const directory = scratchDirectory();
+    await assert.rejects(findTalosctl("1.13.0", bareHost(directory)), (error: Error) => {
       assert.match(error.message, /environment .*\n {2}PATH .*\n {2}cache .*\nDo this: /);
       return true;
     });
-    assert.equal(existsSync(join(folder, "cache")), false);
+    assert.equal(existsSync(join(directory, "cache")), false);
   });
 });
 
@@ -192,9 +199,9 @@ describe("findPulumi", () => {
   });
 });
 
-function startGetting(folder: string, server: ReleaseServer): ChildProcess {
+function startGetting(directory: string, server: ReleaseServer): ChildProcess {
   const script = join(__dirname, "fixtures", "get-fake-tool.js");
-  return spawn(process.execPath, [script, folder, server.address], {
+  return spawn(process.execPath, [script, directory, server.address], {
     stdio: ["ignore", "pipe", "inherit"],
   });
 }

@@ -32,12 +32,12 @@ export interface EngineOptions {
   /** Environment for program and provider, in addition to this process's own. */
   readonly environment?: NodeJS.ProcessEnv;
   /** Directory of another engine, to share its state and home. Defaults to a new one. */
-  readonly folder?: string;
+  readonly directory?: string;
 }
 
 /** The real Pulumi engine with its own state, home and configuration. */
 export interface Engine {
-  readonly folder: string;
+  readonly directory: string;
   /** The environment of its commands. */
   readonly environment: NodeJS.ProcessEnv;
   run(stack: string, ...argv: readonly string[]): Promise<CommandOutcome>;
@@ -76,7 +76,7 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
   const { directory } = await findPulumi();
   const root = projectRoot();
   const program = options.program ?? root;
-  const dir = options.folder ?? join(root, "scratch", "engine", randomBytes(6).toString("hex"));
+  const dir = options.directory ?? join(root, "scratch", "engine", randomBytes(6).toString("hex"));
   for (const name of ["state", "home", "config", "tmp"])
     mkdirSync(join(dir, name), { recursive: true });
   const environment = {
@@ -112,7 +112,7 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
   const runPlain: Engine["runPlain"] = (stack, ...argv) =>
     pulumi([...argv, "--stack", stack]).ended;
   return {
-    folder: dir,
+    directory: dir,
     environment,
     start,
     run,

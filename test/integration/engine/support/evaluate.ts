@@ -1,8 +1,8 @@
 import type { LogEntry } from "../../../../simulator/cluster/types";
 import type { CommandOutcome } from "./engine";
-import { runningOn } from "./stage";
+import { runningOn } from "./fixture";
 import { tracesLeft } from "./traces";
-import type { Scene } from "./scene";
+import type { PendingUpgrade } from "./pending-upgrade";
 
 /** The evaluation of an interrupted run and the run after it. */
 export interface Evaluation {
@@ -20,12 +20,12 @@ export interface Evaluation {
  * last run started.
  */
 export async function evaluate(
-  scene: Scene,
+  upgrade: PendingUpgrade,
   last: CommandOutcome,
   resumedAt: number,
 ): Promise<Evaluation> {
-  const { stage } = scene;
-  const { sim, checker } = stage.simulator;
+  const { fixture } = upgrade;
+  const { sim, checker } = fixture.simulator;
   const boots = [...sim.nodes.keys()].map((name) => bootsOf(sim.log, name));
   const mostDown = mostDownIn(sim.log);
   const backups = sim.log.filter(({ action }) => action === "etcd-snapshot").length;
@@ -34,12 +34,12 @@ export async function evaluate(
   );
   const problems = [
     ...(last.exitCode === 0 ? [] : [`the last run failed: ${last.output}`]),
-    ...runningOn(stage).filter((line) => !runsRequested(line, scene.request)),
-    ...wrongBoots(scene, boots),
+    ...runningOn(fixture).filter((line) => !runsRequested(line, upgrade.request)),
+    ...wrongBoots(upgrade, boots),
     ...(mostDown > 1 ? [`${mostDown} nodes were down at once`] : []),
     ...unguardedChange(sim.log.slice(resumedAt)),
     ...violations,
-    ...(await tracesLeft(stage)).map((what) => `left: ${what}`),
+    ...(await tracesLeft(fixture)).map((what) => `left: ${what}`),
   ];
   return { boots, mostDown, backups, problems };
 }
@@ -51,7 +51,7 @@ export function describeEvaluation(what: string, evaluation: Evaluation): string
   return `${what}: ${counts}, ${verdict}`;
 }
 
-function wrongBoots({ scenario }: Scene, boots: readonly number[]): readonly string[] {
+function wrongBoots({ scenario }: PendingUpgrade, boots: readonly number[]): readonly string[] {
   const expected = scenario.upgradeType === "k8s" ? 0 : 1;
   return boots.every((count) => count === expected)
     ? []
@@ -60,7 +60,7 @@ function wrongBoots({ scenario }: Scene, boots: readonly number[]): readonly str
 
 function runsRequested(
   line: string,
-  { talosVersion, kubernetesVersion }: Scene["request"],
+  { talosVersion, kubernetesVersion }: PendingUpgrade["request"],
 ): boolean {
   return line.endsWith(` ${talosVersion} ${kubernetesVersion}`);
 }

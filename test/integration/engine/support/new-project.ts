@@ -1,6 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { execa } from "execa";
-import type { Stage } from "./stage";
+import type { Fixture } from "./fixture";
 
 interface ProjectOptions {
   readonly template: string;
@@ -10,7 +10,7 @@ interface ProjectOptions {
 
 /** Runs `pulumi new` for the project `clusters`, with the stack `canary`. */
 export async function newProject(
-  { simulator }: Stage,
+  { simulator }: Fixture,
   { template, cwd, env }: ProjectOptions,
   talosVersion: string,
 ): Promise<void> {

@@ -6,7 +6,7 @@ import type { Context } from "mocha";
 import { internalsOf } from "../../../../simulator/cluster/internals";
 import { cordonedNodes } from "../../../simulation/node-objects";
 import { skipBecause } from "../../../support/skip-because";
-import { secretsOf, type Stage } from "./stage";
+import { secretsOf, type Fixture } from "./fixture";
 
 /** Something that a run left on this machine or in the cluster. */
 interface Trace {
@@ -16,7 +16,7 @@ interface Trace {
 }
 
 type TraceKind =
-  /** A process of the stage's engine: the provider, talosctl or their supervisor. */
+  /** A process of the fixture's engine: the provider, talosctl or their supervisor. */
   | "process"
   /** A port on which such a process listens. */
   | "listener"
@@ -37,19 +37,19 @@ const graceMs = 60_000;
 
 /** Fails if anything of ours is left. `but` lists what a killed run may leave for the next one. */
 export async function assertNothingLeft(
-  stage: Stage,
+  fixture: Fixture,
   { but = [] }: { readonly but?: readonly TraceKind[] } = {},
 ): Promise<void> {
-  assert.deepEqual(await tracesLeft(stage, but), []);
+  assert.deepEqual(await tracesLeft(fixture, but), []);
 }
 
 /** What is left after everything had time to end. */
 export async function tracesLeft(
-  stage: Stage,
+  fixture: Fixture,
   but: readonly TraceKind[] = [],
 ): Promise<readonly string[]> {
   const left = (): readonly string[] =>
-    [...processTraces(stage), ...fileTraces(stage), ...clusterTraces(stage)]
+    [...processTraces(fixture), ...fileTraces(fixture), ...clusterTraces(fixture)]
       .filter(({ kind }) => !but.includes(kind))
       .map(({ kind, what }) => `${kind} ${what}`);
   const until = performance.now() + graceMs;
@@ -58,8 +58,8 @@ export async function tracesLeft(
 }
 
 /** Kills the language hosts that a killed CLI left running. */
-export function endLanguageHostsOf(stage: Pick<Stage, "engine">): void {
-  const hosts = processesOf(stage).filter((pid) => languageHost.test(textOf(pid, "cmdline")));
+export function endLanguageHostsOf(fixture: Pick<Fixture, "engine">): void {
+  const hosts = processesOf(fixture).filter((pid) => languageHost.test(textOf(pid, "cmdline")));
   for (const pid of hosts) {
     try {
       process.kill(Number(pid), "SIGKILL");
@@ -70,9 +70,9 @@ export function endLanguageHostsOf(stage: Pick<Stage, "engine">): void {
 }
 
 /** The ids of all processes that run for an engine. */
-function processesOf({ engine }: Pick<Stage, "engine">): readonly string[] {
+function processesOf({ engine }: Pick<Fixture, "engine">): readonly string[] {
   return readdirSync("/proc").filter(
-    (name) => /^\d+$/.test(name) && belongsTo(name, engine.folder),
+    (name) => /^\d+$/.test(name) && belongsTo(name, engine.directory),
   );
 }
 
@@ -101,9 +101,9 @@ function descriptorsOf(pid: string): readonly string[] {
 /** Pulumi's language host, which outlives a killed CLI. */
 const languageHost = /^\S*pulumi-language-nodejs /;
 
-function processTraces(stage: Stage): readonly Trace[] {
+function processTraces(fixture: Fixture): readonly Trace[] {
   const listening = listeningSockets();
-  return processesOf(stage).flatMap((pid) => {
+  return processesOf(fixture).flatMap((pid) => {
     const command = textOf(pid, "cmdline").trim();
     // A process that has ended has no command line.
     if (command === "" || languageHost.test(command)) return [];
@@ -134,9 +134,9 @@ function listeningSockets(): ReadonlyMap<string, number> {
 /** Cache of Pulumi's TypeScript compiler, and pipes that its language host leaves after a failed command. */
 const ofPulumiItself = /^(?:ts-node-|pulumi-node-pipes)/;
 
-function fileTraces(stage: Stage): readonly Trace[] {
-  const { folder: dir } = stage.engine;
-  const keys = secretsOf(stage);
+function fileTraces(fixture: Fixture): readonly Trace[] {
+  const { directory: dir } = fixture.engine;
+  const keys = secretsOf(fixture);
   const scratch = namesBelow(join(dir, "tmp"))
     .filter((name) => !ofPulumiItself.test(name))
     .map((name) => join("tmp", name));
@@ -164,9 +164,9 @@ function containsAny(path: string, keys: readonly string[]): boolean {
   return keys.some((key) => text.includes(key));
 }
 
-function clusterTraces(stage: Stage): readonly Trace[] {
+function clusterTraces(fixture: Fixture): readonly Trace[] {
   // Reads the store directly, because the API server is down while a single control-plane node reboots.
-  const { store } = internalsOf(stage.simulator.sim);
+  const { store } = internalsOf(fixture.simulator.sim);
   const nodes = store.peekAll("Node");
   const leases = store
     .peekAll("Lease")
@@ -183,7 +183,7 @@ function clusterTraces(stage: Stage): readonly Trace[] {
   return [
     ...held.map(({ metadata }) => ({ kind: "lease" as const, what: metadata.name })),
     ...annotationsOn(leases).map((what) => ({ kind: "record" as const, what })),
-    ...cordonedNodes(stage.simulator.sim).map((what) => ({ kind: "cordon" as const, what })),
+    ...cordonedNodes(fixture.simulator.sim).map((what) => ({ kind: "cordon" as const, what })),
     ...annotationsOn(nodes).map((what) => ({ kind: "annotation" as const, what })),
   ];
 }
@@ -214,26 +214,26 @@ export function requireProcesses(context: Context): void {
  * Command lines of the provider's processes: its server, talosctl, their supervisor, and the one that deletes
  * its directory.
  */
-export function providerProcessesOf(stage: Pick<Stage, "engine">): readonly string[] {
-  return processesOf(stage)
+export function providerProcessesOf(fixture: Pick<Fixture, "engine">): readonly string[] {
+  return processesOf(fixture)
     .map((pid) => textOf(pid, "cmdline"))
     .filter((command) => /dynamic-provider|talosctl|remover\.js/.test(command));
 }
 
 /** Signals the engine's provider: Pulumi's server for dynamic resources. */
-export function signalProvider(stage: Pick<Stage, "engine">, signal: NodeJS.Signals): void {
-  for (const pid of processesOf(stage))
+export function signalProvider(fixture: Pick<Fixture, "engine">, signal: NodeJS.Signals): void {
+  for (const pid of processesOf(fixture))
     if (textOf(pid, "cmdline").includes("dynamic-provider")) process.kill(Number(pid), signal);
 }
 
 /** Temporary directories with secrets in the engine's directory. */
-export function secretDirectoriesOf({ engine }: Stage): readonly string[] {
-  return readdirSync(join(engine.folder, "tmp")).filter((name) =>
+export function secretDirectoriesOf({ engine }: Fixture): readonly string[] {
+  return readdirSync(join(engine.directory, "tmp")).filter((name) =>
     name.startsWith("pulumi-talos-upgrade-"),
   );
 }
 
 /** Waits until no provider process of the engine is left. The time limit is the test's own. */
-export async function whenProviderExits(stage: Pick<Stage, "engine">): Promise<void> {
-  while (providerProcessesOf(stage).length > 0) await setTimeout(50);
+export async function whenProviderExits(fixture: Pick<Fixture, "engine">): Promise<void> {
+  while (providerProcessesOf(fixture).length > 0) await setTimeout(50);
 }

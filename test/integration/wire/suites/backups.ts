@@ -102,7 +102,7 @@ async function backupOptionsOf(
       await observe({ talos, kubernetes, clock: systemClock }, buildRequest()),
     ),
     clusterName: "wire",
-    keeping: { stores: [], required: 1, encryption: undefined },
+    storage: { stores: [], required: 1, encryption: undefined },
     tool: "1.2.3",
     deadlineMs: 280_000,
     countObjects: () => kubernetes.objectCounts(),

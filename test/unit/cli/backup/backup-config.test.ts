@@ -27,12 +27,13 @@ describe("readBackupConfig", () => {
   it("reads cluster access and backup settings, and resolves paths against the file", async () => {
     const config = await read(stringify(good));
     assert.equal(config.kind, "request", JSON.stringify(config));
-    const { talosconfig, kubeconfig, backupDirectory, backupProof, backupKeeping } = config.request;
+    const { talosconfig, kubeconfig, backupDirectory, backupVerification, backupStorage } =
+      config.request;
     assert.deepEqual(talosconfig, { kind: "path", path: "/srv/job/talosconfig" });
     assert.deepEqual(kubeconfig, { kind: "path", path: "/etc/kubeconfig" });
     assert.equal(backupDirectory, "/srv/job/work");
-    assert.equal(backupProof, "checksum");
-    assert.equal(backupKeeping.retention?.newest, 3);
+    assert.equal(backupVerification, "checksum");
+    assert.equal(backupStorage.retention?.newest, 3);
   });
 
   it("reads the optional cluster name", async () => {

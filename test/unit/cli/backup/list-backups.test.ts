@@ -28,7 +28,7 @@ describe("list-backups", () => {
     executeCommandLine(
       ["list-backups", ...words],
       { commands: [listBackupsCommand], version: "1.2.3" },
-      plainTerminal(stored.folder),
+      plainTerminal(stored.directory),
     );
 
   it("requires a store or a stack", async () => {

@@ -133,8 +133,8 @@ describe("snapshots that failed verification", () => {
 
 describe("takeAndRetain", () => {
   const retention = { newest: 1, youngerThanMs: undefined, perVersionPair: false };
-  const { backupKeeping, ...others } = buildRequest();
-  const request = { ...others, backupKeeping: { ...backupKeeping, retention } };
+  const { backupStorage, ...others } = buildRequest();
+  const request = { ...others, backupStorage: { ...backupStorage, retention } };
 
   /** Takes three backups and returns which snapshots remain. `afterFirst` runs after the first. */
   async function threeNights(

@@ -27,7 +27,7 @@ describe("verify-backup", () => {
     executeCommandLine(
       ["verify-backup", ...words],
       { commands: [verifyBackupCommand], version: "1.2.3" },
-      plainTerminal(stored.folder),
+      plainTerminal(stored.directory),
     );
 
   it("reports all invalid flags at once", async () => {

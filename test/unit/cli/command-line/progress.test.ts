@@ -34,12 +34,12 @@ describe("terminalProgress", () => {
     status("reading");
     line("A warning.");
     end();
-    status("keeping");
+    status("storage");
     end();
     const clear = "\r\u001B[K";
     assert.deepEqual(stream.written, [
       ...["taking a ", clear, "reading", clear, "A warning.\n"],
-      ...["keeping", clear],
+      ...["storage", clear],
     ]);
   });
 });

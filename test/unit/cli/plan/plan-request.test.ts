@@ -172,7 +172,7 @@ config:
     writeFileSync(join(directory, "index.ts"), program);
     const lines: string[] = [];
     const read = await readRequest(given({ texts: { ...stackFile, kubernetes: "1.35.1" } }), {
-      directory: directory,
+      directory,
       files: memoryFiles({
         [join(directory, "Pulumi.yaml")]: "name: cluster",
         [join(directory, "stacks/Pulumi.dev.yaml")]:
@@ -226,7 +226,7 @@ config:
     );
     const readFromStack = (name: string | undefined) =>
       readRequest(given({ texts: name === undefined ? {} : { stack: name } }), {
-        directory: directory,
+        directory,
         files: memoryFiles({ [join(directory, "Pulumi.yaml")]: "name: cluster" }),
         variables: { PATH: directory },
         isStackWanted: true,

@@ -24,15 +24,15 @@ const measure = `onload = () => {
 };`;
 
 describe("the page of a report in Chromium", function () {
-  let folder: string;
+  let directory: string;
   let chromium: string;
 
   const open = (...flags: readonly string[]) =>
     promisify(execFile)(chromium, [
       ...["--headless", "--no-sandbox", "--disable-gpu", "--no-first-run"],
       ...["--disable-background-networking", "--disable-component-update", "--disable-sync"],
-      ...["--enable-logging=stderr", `--user-data-dir=${join(folder, "profile")}`, ...flags],
-      pathToFileURL(join(folder, "page.html")).href,
+      ...["--enable-logging=stderr", `--user-data-dir=${join(directory, "profile")}`, ...flags],
+      pathToFileURL(join(directory, "page.html")).href,
     ]);
 
   before(function () {
@@ -43,11 +43,11 @@ describe("the page of a report in Chromium", function () {
   });
 
   beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), "page-"));
+    directory = await mkdtemp(join(tmpdir(), "page-"));
   });
 
   afterEach(async () => {
-    await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+    await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
   it("fits a phone and a desktop, with every label readable", async () => {
@@ -58,7 +58,7 @@ describe("the page of a report in Chromium", function () {
     const frames = [390, 900, 1200].map(
       (width) => html`<iframe width="${width}" srcdoc="${markup}"></iframe>`.markup,
     );
-    await writeFile(join(folder, "page.html"), `${frames.join("")}<script>${measure}</script>`);
+    await writeFile(join(directory, "page.html"), `${frames.join("")}<script>${measure}</script>`);
     const { stdout } = await open("--dump-dom");
     const measured = JSON.parse(/<body>(.*)<\/body>/s.exec(stdout)?.[1] ?? "") as unknown;
     const good = { overflows: false, labelsCollide: false, hiddenNotes: 0 };
@@ -68,14 +68,14 @@ describe("the page of a report in Chromium", function () {
   it("renders completely and prints", async () => {
     const evil = "<img src=x onerror=alert(1)>";
     const report = buildReport({ warnings: [evil] });
-    await writeFile(join(folder, "page.html"), reportPage({ report, rehearsal: buildReport() }));
+    await writeFile(join(directory, "page.html"), reportPage({ report, rehearsal: buildReport() }));
     const { stdout, stderr } = await open("--dump-dom");
     // Content Security Policy violations would show here.
     assert.doesNotMatch(stderr, /CONSOLE/);
     assert.match(stdout, /<dd>[^<]*&lt;img src=x onerror=alert\(1\)&gt;<\/dd>/);
     assert.equal(stdout.match(/class="picture"/g)?.length, 2);
 
-    const paper = join(folder, "page.pdf");
+    const paper = join(directory, "page.pdf");
     await open(`--print-to-pdf=${paper}`);
     assert.match(await readFile(paper, "latin1"), /^%PDF.*\/Count 1\b/s);
   });

@@ -48,7 +48,7 @@ describe("status", () => {
       backupStores: backupStores({ clock, files }),
       openCluster: async (opened: typeof request) => ({ ...(await openCluster(opened)), leases }),
     };
-    const asked = { ...request, backupDirectory: sim.folder };
+    const asked = { ...request, backupDirectory: sim.directory };
     return readStatus(asked, isAsked, dependencies);
   };
   const render = async (...given: Parameters<typeof read>): Promise<string> =>
@@ -71,7 +71,7 @@ describe("status", () => {
     const stores = [{ kind: "module", module: "gone", options: {} }] as const;
     const text = await render(true, {
       ...request,
-      backupKeeping: { ...request.backupKeeping, stores },
+      backupStorage: { ...request.backupStorage, stores },
     });
     assert.match(text, /\nCannot determine .*backup\.\ngone cannot be read: /);
   });

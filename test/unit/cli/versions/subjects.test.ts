@@ -27,7 +27,7 @@ describe("surveying a live cluster", () => {
 
   const unreachable = () => Promise.reject(new PortError({ kind: "unreachable", message: "down" }));
   const survey = (): Promise<Survey> =>
-    surveyCluster(buildRequest({ backupDirectory: sim.folder }), {
+    surveyCluster(buildRequest({ backupDirectory: sim.directory }), {
       ...sim.dependencies,
       openCluster: async (request) => ({
         ...(await sim.dependencies.openCluster(request)),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { backupArguments, backupStorageOf } from "../../../../provider/backup/arguments";
 import { schemaErrors } from "../../../../provider/inputs/schema-errors";
-import { defaultBackupKeeping } from "../../../../provider/inputs/defaults";
+import { defaultBackupStorage } from "../../../../provider/inputs/defaults";
 import { inputContext } from "../inputs/minimal-inputs";
 
 const recipient = `age1${"q".repeat(58)}`;
@@ -65,13 +65,13 @@ describe("backupArguments", () => {
   });
 });
 
-const keepingOf = (given: unknown) => backupStorageOf(backupArguments.parse(given), inputContext);
+const storageOf = (given: unknown) => backupStorageOf(backupArguments.parse(given), inputContext);
 
 describe("backupStorageOf", () => {
   it("defaults to the backup directory", () => {
-    const expected = { ...defaultBackupKeeping, isDefaultLocation: true };
+    const expected = { ...defaultBackupStorage, isDefaultLocation: true };
     assert.deepEqual(backupStorageOf(undefined, inputContext), expected);
-    assert.deepEqual(keepingOf({ proof: "read" }), expected);
+    assert.deepEqual(storageOf({ proof: "read" }), expected);
   });
 
   it("applies store defaults and resolves paths against the program's directory", () => {
@@ -85,8 +85,8 @@ describe("backupStorageOf", () => {
     ];
     const aws = { kind: "s3", bucket: "backups", region: undefined, endpoint: undefined };
     const plain = { prefix: "", pathStyle: false, serverSideEncryption: { kind: "none" } };
-    assert.deepEqual(keepingOf({ stores }), {
-      ...defaultBackupKeeping,
+    assert.deepEqual(storageOf({ stores }), {
+      ...defaultBackupStorage,
       required: 6,
       stores: [
         { kind: "folder", directory: "/srv/kept" },
@@ -100,7 +100,7 @@ describe("backupStorageOf", () => {
   });
 
   it("reads the remaining settings", () => {
-    const keeping = keepingOf({
+    const storage = storageOf({
       stores: [
         { kind: "folder", directory: "/a" },
         { kind: "folder", directory: "/b" },
@@ -110,16 +110,16 @@ describe("backupStorageOf", () => {
       maxAgeSeconds: 3600,
       retention: { newest: 7, days: "30", perVersionPair: true },
     });
-    assert.equal(keeping.required, 1);
-    assert.deepEqual(keeping.encryption, { recipients: [recipient], passphrasePath: undefined });
-    assert.equal(keeping.maxAgeMs, 3_600_000);
+    assert.equal(storage.required, 1);
+    assert.deepEqual(storage.encryption, { recipients: [recipient], passphrasePath: undefined });
+    assert.equal(storage.maxAgeMs, 3_600_000);
     const thirtyDays = 30 * 86_400_000;
-    assert.deepEqual(keeping.retention, {
+    assert.deepEqual(storage.retention, {
       newest: 7,
       youngerThanMs: thirtyDays,
       perVersionPair: true,
     });
-    assert.deepEqual(keepingOf({ encryption: { passphrasePath: "secret" } }).encryption, {
+    assert.deepEqual(storageOf({ encryption: { passphrasePath: "secret" } }).encryption, {
       recipients: [],
       passphrasePath: "/srv/program/secret",
     });

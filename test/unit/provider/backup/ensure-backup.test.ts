@@ -90,7 +90,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage
       clusterName: "demo",
       deadlineMs: 1_000,
       proof: "checksum",
-      keeping: {
+      storage: {
         stores: [],
         required: 1,
         encryption: undefined,
@@ -182,7 +182,7 @@ function request({ encryption, stores = [], unread = [], ...given }: Settings = 
     talosAuthority: "a".repeat(64),
     directory: backupDir,
     proof: "read",
-    keeping: {
+    storage: {
       stores: stores.map((directory) => ({ kind: "folder", directory }) as const),
       required: Math.max(1, stores.length),
       encryption,

@@ -63,7 +63,7 @@ function backupInputs(
     clusterName: "demo",
     deadlineMs: 60_000,
     proof: "checksum",
-    keeping: {
+    storage: {
       stores,
       required: Math.max(1, stores.length),
       encryption: recipients.length === 0 ? undefined : { recipients, passphrasePath: undefined },
@@ -83,7 +83,7 @@ function backupInputs(
  * removing it, and on an unexpected plaintext file.
  */
 async function assertComplete(
-  keeping: Storage,
+  storage: Storage,
   opened: BackupStores,
   {
     at,
@@ -91,7 +91,7 @@ async function assertComplete(
   }: { readonly at: string; readonly mayBePlaintext: (name: string) => boolean },
 ): Promise<number> {
   let fewest = Infinity;
-  for (const setting of keeping.stores) {
+  for (const setting of storage.stores) {
     const store = await opened.open(setting);
     const backups = await readBackups(store, { uid: snapshot.clusterUid });
     const complete = backups.filter(({ isComplete }) => isComplete);
@@ -100,7 +100,7 @@ async function assertComplete(
     assert.ok(incomplete <= (complete.length > 0 ? 1 : 0), `${at}: ${String(incomplete)} halves`);
     for (const { name } of await store.list()) {
       const isEncrypted = name.endsWith(".age") || name.endsWith(".manifest.json");
-      const mayBeRead = mayBePlaintext(name) || keeping.recipients.length === 0;
+      const mayBeRead = mayBePlaintext(name) || storage.recipients.length === 0;
       assert.ok(isEncrypted || mayBeRead, `${at}: ${name} in plaintext`);
     }
     await store.close();
@@ -145,7 +145,7 @@ export interface Row {
   /** Whether the interrupted run may leave this file in plaintext. Defaults to none. */
   readonly mayBePlaintext?: (name: string) => boolean;
   /** Checks what is left after the next run. */
-  readonly assertClean?: (keeping: Storage, at: string) => Promise<void>;
+  readonly assertClean?: (storage: Storage, at: string) => Promise<void>;
   /** Distance between the tested points. Defaults to 1. */
   readonly stride?: number;
 }
@@ -169,10 +169,10 @@ export async function interruptAtEveryCall({
     let survivedAt: readonly string[] | undefined;
     await withTempDirectory(async (root) => {
       const directory = join(root, "work");
-      const keeping = await storageIn(root, killAt);
-      const before = backupInputs(directory, keeping, runAt(now - 2 * dayMs));
+      const storage = await storageIn(root, killAt);
+      const before = backupInputs(directory, storage, runAt(now - 2 * dayMs));
       await ensureBackup(before.ports, before.options);
-      const first = backupInputs(directory, keeping, { ...runAt(now), taken });
+      const first = backupInputs(directory, storage, { ...runAt(now), taken });
       const victim = await victimAt(first.ports, killAt);
       const running = ensureBackup(victim.ports, { ...first.options, signal: victim.signal });
       const ended = running.catch((error: unknown) => {
@@ -186,18 +186,18 @@ export async function interruptAtEveryCall({
         await victim.dispose();
         return;
       }
-      assert.ok((await assertComplete(keeping, opened(now), { at, mayBePlaintext })) >= 1, at);
+      assert.ok((await assertComplete(storage, opened(now), { at, mayBePlaintext })) >= 1, at);
 
       const later = now + 2 * dayMs;
-      const second = backupInputs(directory, keeping, runAt(later));
+      const second = backupInputs(directory, storage, runAt(later));
       const lines: string[] = [];
       const reporter = { ...quietPorts.reporter, info: (line: string) => void lines.push(line) };
       const backup = await ensureBackup({ ...second.ports, reporter }, second.options);
       assert.equal(backup.etcdRevision, 77);
       const again = { at: `${at}, and again`, mayBePlaintext: () => false };
-      assert.equal(await assertComplete(keeping, opened(later), again), 1, at);
+      assert.equal(await assertComplete(storage, opened(later), again), 1, at);
       assertNoLeftovers(root, later, at, lines);
-      await assertClean(keeping, at);
+      await assertClean(storage, at);
       await victim.dispose();
       await running.catch(() => undefined);
     });

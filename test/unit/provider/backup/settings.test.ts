@@ -10,9 +10,9 @@ describe("verificationLevels", () => {
 describe("storesOf", () => {
   it("defaults to the backup directory", () => {
     const here = { kind: "folder", directory: "/srv/backups" } as const;
-    assert.deepEqual(storesOf({ directory: "/srv/backups", keeping: { stores: [] } }), [here]);
+    assert.deepEqual(storesOf({ directory: "/srv/backups", storage: { stores: [] } }), [here]);
     const there = [{ kind: "folder", directory: "/mnt" } as const];
-    assert.deepEqual(storesOf({ directory: "/srv/backups", keeping: { stores: there } }), there);
+    assert.deepEqual(storesOf({ directory: "/srv/backups", storage: { stores: there } }), there);
   });
 });
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import {
   defaultBackupDirectory,
-  defaultBackupProof,
+  defaultBackupVerification,
   defaultDrain,
   defaultOnUnreachable,
   defaultTimeouts,
@@ -22,7 +22,7 @@ describe("defaults", () => {
     assert.equal(request.upgradeType, defaultUpgradeType);
     assert.equal(request.onUnreachable, defaultOnUnreachable);
     assert.ok(request.backupDirectory.endsWith(`/${defaultBackupDirectory}`));
-    assert.equal(request.backupProof, defaultBackupProof);
+    assert.equal(request.backupVerification, defaultBackupVerification);
     assert.deepEqual(request.allow, []);
   });
 });

@@ -71,14 +71,14 @@ describe("parse request", () => {
           profile: "cluster.yaml",
           supportMatrix: "matrix.yaml",
           backupDirectory: "/mnt/backups",
-          backupKeeping: {
+          backupStorage: {
             stores: [],
             required: 1,
             encryption: undefined,
             maxAgeMs: undefined,
             retention: undefined,
           },
-          backupProof: "checksum",
+          backupVerification: "checksum",
           workersParallel: { kind: "percent", percent: 25 },
           drain: { timeoutMs: 60_000, waitMs: 3_600_000, barePods: "refuse", localData: "refuse" },
           timeouts: {

@@ -11,21 +11,21 @@ import {
 } from "../../../../provider/lease/await-turn";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
-import { key, leaseStage, type LeaseStage, request } from "./lease-stage";
+import { key, leaseFixture, type LeaseFixture, request } from "./lease-fixture";
 
 const minute = 60_000;
 
 describe("awaitTurn", () => {
-  let stage: LeaseStage;
+  let fixture: LeaseFixture;
   beforeEach(() => {
-    stage = leaseStage();
+    fixture = leaseFixture();
   });
 
   const wait = <T>(
     attempt: (mayBeTaken: MayBeTaken) => Promise<T | undefined>,
     interruption: () => UpgradeError | undefined = () => undefined,
   ): Promise<T> => {
-    const { ports } = stage;
+    const { ports } = fixture;
     const observed = (): ReturnType<typeof observe> => observe(ports, request);
     const waiting = {
       request: request.lease,
@@ -33,7 +33,7 @@ describe("awaitTurn", () => {
       stabilizeMs: 10 * minute,
       interruption,
     };
-    return stage.settle(awaitTurn(ports, waiting, attempt));
+    return fixture.settle(awaitTurn(ports, waiting, attempt));
   };
   const failing = (kind: PortError["kind"], times: number) => {
     let left = times;
@@ -53,11 +53,11 @@ describe("awaitTurn", () => {
   });
 
   it("restarts the retry timeout after the cluster has stabilized", async () => {
-    await stage.settle(stage.upgrader("dead").claim());
-    await stage.pass(5 * minute);
+    await fixture.settle(fixture.upgrader("dead").claim());
+    await fixture.pass(5 * minute);
     const take = failing("unreachable", 10);
     const taken = wait(async (mayBeTaken) => {
-      const found = await stage.ports.leases.read(request.lease);
+      const found = await fixture.ports.leases.read(request.lease);
       assert.ok(found !== undefined);
       return (await mayBeTaken(found)) ? take() : undefined;
     });
@@ -65,15 +65,15 @@ describe("awaitTurn", () => {
   });
 
   it("does not take the lease if the holder renews it while the cluster stabilizes", async () => {
-    const { leases } = stage.ports;
-    await stage.settle(stage.upgrader("asleep").claim());
-    await stage.pass(5 * minute);
+    const { leases } = fixture.ports;
+    await fixture.settle(fixture.upgrader("asleep").claim());
+    await fixture.pass(5 * minute);
     const renew = async (): Promise<void> => {
       const held = await leases.read(request.lease);
       assert.ok(held !== undefined);
-      await leases.replace({ ...held, renewedAt: stage.ports.clock.now() });
+      await leases.replace({ ...held, renewedAt: fixture.ports.clock.now() });
     };
-    stage.clock.after(2.5 * minute, () => void renew());
+    fixture.clock.after(2.5 * minute, () => void renew());
     const taken = wait(async (mayBeTaken) => {
       const found = await leases.read(request.lease);
       assert.ok(found !== undefined);

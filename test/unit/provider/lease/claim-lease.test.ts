@@ -11,28 +11,28 @@ import {
 } from "../../../../provider/lease/lease";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import type { InProcess } from "../../../../simulator/in-process";
-import { cutLeases, key, leaseStage, type LeaseStage, request } from "./lease-stage";
+import { cutLeases, key, leaseFixture, type LeaseFixture, request } from "./lease-fixture";
 
 const minute = 60_000;
 
-let stage: LeaseStage;
+let fixture: LeaseFixture;
 beforeEach(() => {
-  stage = leaseStage();
+  fixture = leaseFixture();
 });
 
 const outputOf = ({ reporter }: Pick<InProcess, "reporter">) =>
   reporter.lines.map(({ text }) => text).join("\n");
 
 function workerNode() {
-  const node = stage.sim.nodes.get("demo-worker-1");
+  const node = fixture.sim.nodes.get("demo-worker-1");
   assert.ok(node !== undefined);
   return node;
 }
 
 /** Claims the lease for a run that then dies. */
 async function leaveDead(): Promise<void> {
-  await stage.settle(stage.upgrader("dead").claim());
-  await stage.pass(5 * minute);
+  await fixture.settle(fixture.upgrader("dead").claim());
+  await fixture.pass(5 * minute);
 }
 
 /** Leases whose creation succeeds, but whose response is lost. */
@@ -46,39 +46,39 @@ function withLostResponse(leases: Leases): Leases {
 
 describe("claimLease", () => {
   it("acquires a free lease immediately", async () => {
-    const first = stage.upgrader("1");
-    const lease = await stage.settle(first.claim());
+    const first = fixture.upgrader("1");
+    const lease = await fixture.settle(first.claim());
     assert.equal(lease.holder, holderIdentity(first.holder));
     assert.equal(lease.durationMs, 2 * minute);
-    assert.deepEqual(await stage.read(), lease);
-    assert.ok(stage.clock.now() < 1_000);
+    assert.deepEqual(await fixture.read(), lease);
+    assert.ok(fixture.clock.now() < 1_000);
   });
 
   it("acquires a released lease and keeps other annotations", async () => {
     const annotations = { "a.test/kept": "yes" };
     const times = { durationMs: undefined, acquiredAt: undefined, renewedAt: undefined };
     const free = { ...key, ...times, holder: "", transitions: 4, annotations };
-    await stage.settle(stage.ports.leases.create(free));
-    const first = stage.upgrader("1");
-    const lease = await stage.settle(first.claim());
+    await fixture.settle(fixture.ports.leases.create(free));
+    const first = fixture.upgrader("1");
+    const lease = await fixture.settle(first.claim());
     assert.equal(outputOf(first.ports), "");
     assert.equal(lease.transitions, 5);
     assert.deepEqual(lease.annotations, annotations);
-    assert.ok(stage.clock.now() < 1_000);
+    assert.ok(fixture.clock.now() < 1_000);
   });
 
   it("recognizes its own lease after the create response was lost", async () => {
-    const first = stage.upgrader("1", { leases: withLostResponse(stage.ports.leases) });
-    const lease = await stage.settle(first.claim());
+    const first = fixture.upgrader("1", { leases: withLostResponse(fixture.ports.leases) });
+    const lease = await fixture.settle(first.claim());
     assert.equal(lease.holder, holderIdentity(first.holder));
-    assert.ok(stage.clock.now() < 10_000);
+    assert.ok(fixture.clock.now() < 10_000);
   });
 
   for (const isLeftBehind of [false, true]) {
     it(`grants ${isLeftBehind ? "a dead holder's" : "a free"} lease to only one of two concurrent runs`, async () => {
       if (isLeftBehind) await leaveDead();
-      const claims = ["1", "2"].map((id) => stage.upgrader(id).claim());
-      const ends = await stage.settle(Promise.allSettled(claims));
+      const claims = ["1", "2"].map((id) => fixture.upgrader(id).claim());
+      const ends = await fixture.settle(Promise.allSettled(claims));
       const refusals = ends.flatMap((end) =>
         end.status === "rejected" ? [(end.reason as UpgradeError).code] : [],
       );
@@ -87,46 +87,46 @@ describe("claimLease", () => {
   }
 
   it("refuses with the holder, age, remaining time and suggested commands", async () => {
-    const { holding } = await stage.holder("1");
+    const { holding } = await fixture.holder("1");
     holding.inFlight.add("demo-worker-1");
-    await stage.pass(10 * minute);
-    const before = stage.clock.now();
-    await assert.rejects(stage.settle(stage.upgrader("2").claim()), {
+    await fixture.pass(10 * minute);
+    const before = fixture.clock.now();
+    await assert.rejects(fixture.settle(fixture.upgrader("2").claim()), {
       code: "LEASE_HELD",
       message:
         /kube-system\/pulumi-talos-upgrade[^]*alice@laptop, stack dev, process 1[^]*10 min[^]*\d+ s ago[^]*demo-worker-1[^]*pulumi-talos-upgrade stop --talosconfig <file>[^]*2 min[^]*pulumi-talos-upgrade unlock/,
     });
-    assert.ok(stage.clock.now() - before < 1_000);
+    assert.ok(fixture.clock.now() - before < 1_000);
   });
 
   it("waits up to the requested time, and acquires the lease when it is released", async () => {
-    const { holding } = await stage.holder("1");
-    const second = stage.upgrader("2");
+    const { holding } = await fixture.holder("1");
+    const second = fixture.upgrader("2");
     const waiting = second.claim({ waitMs: 30 * minute });
-    await stage.pass(20 * minute);
-    await stage.settle(holding.release());
-    assert.equal((await stage.settle(waiting)).holder, holderIdentity(second.holder));
-    assert.ok(stage.clock.now() < 21 * minute);
-    const third = stage.upgrader("3").claim({ waitMs: minute });
-    await assert.rejects(stage.settle(third), { code: "LEASE_HELD" });
+    await fixture.pass(20 * minute);
+    await fixture.settle(holding.release());
+    assert.equal((await fixture.settle(waiting)).holder, holderIdentity(second.holder));
+    assert.ok(fixture.clock.now() < 21 * minute);
+    const third = fixture.upgrader("3").claim({ waitMs: minute });
+    await assert.rejects(fixture.settle(third), { code: "LEASE_HELD" });
   });
 
   /** The next run acquired the lease a minute after the worker came back. */
   function assertTakenOver(lease: LeaseFacts): void {
     assert.match(lease.holder, /run 2$/);
     assert.deepEqual(lease.annotations, {});
-    const stableMs = stage.clock.now() - workerNode().lastUpAt;
+    const stableMs = fixture.clock.now() - workerNode().lastUpAt;
     assert.ok(stableMs >= minute && stableMs < 3 * minute, `${stableMs} ms`);
   }
 
   it("takes over a dead holder's lease once the cluster is stable, and reports what was in flight", async () => {
     await leaveDead();
-    await stage.write({ annotations: { [inFlightAnnotation]: "demo-worker-1" } });
-    const second = stage.upgrader("2");
+    await fixture.write({ annotations: { [inFlightAnnotation]: "demo-worker-1" } });
+    const second = fixture.upgrader("2");
     const waiting = second.claim();
-    await stage.pass(minute);
-    reboot(stage.sim, workerNode(), "default");
-    const lease = await stage.settle(waiting);
+    await fixture.pass(minute);
+    reboot(fixture.sim, workerNode(), "default");
+    const lease = await fixture.settle(waiting);
     assertTakenOver(lease);
     assert.equal(lease.transitions, 1);
     assert.match(
@@ -136,13 +136,13 @@ describe("claimLease", () => {
   });
 
   it("skips the lease duration if the holder has exited, but waits for the cluster to stabilize", async () => {
-    const { holding } = await stage.holder("1");
+    const { holding } = await fixture.holder("1");
     holding.unsettled.add("the boot of 10.5.0.5");
-    reboot(stage.sim, workerNode(), "default");
-    await stage.settle(holding.leave("this process was ended by SIGTERM"));
-    const second = stage.upgrader("2");
-    assertTakenOver(await stage.settle(second.claim()));
-    assert.ok(stage.clock.now() - workerNode().lastUpAt < 2 * minute);
+    reboot(fixture.sim, workerNode(), "default");
+    await fixture.settle(holding.leave("this process was ended by SIGTERM"));
+    const second = fixture.upgrader("2");
+    assertTakenOver(await fixture.settle(second.claim()));
+    assert.ok(fixture.clock.now() - workerNode().lastUpAt < 2 * minute);
     assert.match(
       outputOf(second.ports),
       /process 1 was left .*takes it over.*: the boot of 10\.5\.0\.5/,
@@ -151,73 +151,73 @@ describe("claimLease", () => {
 
   it("takes over even if stop requests are written to the dead holder's lease", async () => {
     await leaveDead();
-    const waiting = stage.upgrader("next").claim();
+    const waiting = fixture.upgrader("next").claim();
     for (const pauseMs of [30_000, 2 * minute]) {
-      await stage.pass(pauseMs);
-      const found = await stage.read();
+      await fixture.pass(pauseMs);
+      const found = await fixture.read();
       assert.ok(found !== undefined);
-      await stage.write(withStopRequest(found, { by: `bob after ${pauseMs}`, at: 0 }));
+      await fixture.write(withStopRequest(found, { by: `bob after ${pauseMs}`, at: 0 }));
     }
-    const lease = await stage.settle(waiting);
+    const lease = await fixture.settle(waiting);
     assert.match(lease.holder, /run next$/);
     assert.deepEqual(lease.annotations, {});
   });
 
   it("retries a connection reset after minutes of waiting", async () => {
     await leaveDead();
-    const { leases } = stage.ports;
+    const { leases } = fixture.ports;
     let resets = 0;
     const replace: typeof leases.replace = (lease) => {
       resets += 1;
       if (resets > 2) return leases.replace(lease);
       return Promise.reject(new PortError({ kind: "unreachable", message: "connection reset" }));
     };
-    const next = stage.upgrader("next", { leases: { ...leases, replace } });
-    assert.match((await stage.settle(next.claim())).holder, /run next$/);
+    const next = fixture.upgrader("next", { leases: { ...leases, replace } });
+    assert.match((await fixture.settle(next.claim())).holder, /run next$/);
     assert.equal(resets, 3);
   });
 
   it("does not take over while a node is down", async () => {
     await leaveDead();
     workerNode().isUp = false;
-    await assert.rejects(stage.settle(stage.upgrader("2").claim()), {
+    await assert.rejects(fixture.settle(fixture.upgrader("2").claim()), {
       code: "LEASE_TAKEOVER_UNSAFE",
       message: /demo-worker-1/,
     });
-    assert.match((await stage.read())?.holder ?? "", /run dead$/);
+    assert.match((await fixture.read())?.holder ?? "", /run dead$/);
   });
 
   for (const skewMs of [-90 * minute, -minute, minute, 90 * minute]) {
     it(`tolerates a clock skew of ${skewMs / minute} min`, async () => {
-      const alive = await stage.holder("alive");
-      await stage.pass(minute);
-      const other = stage.upgrader("other", { skewMs }).claim();
-      await assert.rejects(stage.settle(other), { code: "LEASE_HELD" });
+      const alive = await fixture.holder("alive");
+      await fixture.pass(minute);
+      const other = fixture.upgrader("other", { skewMs }).claim();
+      await assert.rejects(fixture.settle(other), { code: "LEASE_HELD" });
       alive.ports.kill();
-      await stage.pass(3 * minute);
-      const next = stage.upgrader("next", { skewMs }).claim({ waitMs: 10 * minute });
-      const lease = await stage.settle(next);
+      await fixture.pass(3 * minute);
+      const next = fixture.upgrader("next", { skewMs }).claim({ waitMs: 10 * minute });
+      const lease = await fixture.settle(next);
       assert.match(lease.holder, /run next$/);
-      assert.deepEqual(await stage.read(), lease);
+      assert.deepEqual(await fixture.read(), lease);
     });
   }
 
   it("fails if the lease cannot be read, but tolerates a brief API outage", async () => {
-    const leases = cutLeases(stage.ports.leases);
+    const leases = cutLeases(fixture.ports.leases);
     leases.isCut = true;
-    const first = stage.upgrader("1", { leases });
-    await assert.rejects(stage.settle(first.claim()), { kind: "unreachable" });
+    const first = fixture.upgrader("1", { leases });
+    await assert.rejects(fixture.settle(first.claim()), { kind: "unreachable" });
     const waiting = first.claim();
-    await stage.pass(30_000);
+    await fixture.pass(30_000);
     leases.isCut = false;
-    assert.match((await stage.settle(waiting)).holder, /run 1$/);
+    assert.match((await fixture.settle(waiting)).holder, /run 1$/);
   });
 
   it("names the missing permissions", async () => {
     const denied = () =>
       Promise.reject(new PortError({ kind: "not-permitted", message: "leases is forbidden" }));
-    const leases = { ...stage.ports.leases, read: denied };
-    await assert.rejects(stage.settle(stage.upgrader("1", { leases }).claim()), {
+    const leases = { ...fixture.ports.leases, read: denied };
+    await assert.rejects(fixture.settle(fixture.upgrader("1", { leases }).claim()), {
       code: "LEASE_FORBIDDEN",
       message: /leases is forbidden\.[^]*get, create and update on/,
     });
@@ -227,18 +227,18 @@ describe("claimLease", () => {
     const stop = new UpgradeError("RUN_STOPPED");
     let polls = 0;
     const interruption = (): UpgradeError | undefined => ((polls += 1) > 1 ? stop : undefined);
-    const first = stage.upgrader("1", { leases: withLostResponse(stage.ports.leases) });
-    await assert.rejects(stage.settle(first.claim({}, interruption)), stop);
-    assert.equal((await stage.read())?.holder, "");
-    await stage.holder("1");
-    const waiting = stage.upgrader("2").claim({ waitMs: 60 * minute }, () => stop);
-    await assert.rejects(stage.settle(waiting), stop);
+    const first = fixture.upgrader("1", { leases: withLostResponse(fixture.ports.leases) });
+    await assert.rejects(fixture.settle(first.claim({}, interruption)), stop);
+    assert.equal((await fixture.read())?.holder, "");
+    await fixture.holder("1");
+    const waiting = fixture.upgrader("2").claim({ waitMs: 60 * minute }, () => stop);
+    await assert.rejects(fixture.settle(waiting), stop);
   });
 });
 
 describe("waitForRelease", () => {
   const outwait = (waitMs = 0): Promise<boolean> => {
-    const { ports } = stage;
+    const { ports } = fixture;
     return waitForRelease(ports, {
       request: { ...request.lease, waitMs },
       observe: () => observe(ports, request),
@@ -248,24 +248,24 @@ describe("waitForRelease", () => {
   };
 
   it("neither waits nor writes if there is no holder", async () => {
-    assert.equal(await stage.settle(outwait()), false);
-    assert.equal(await stage.read(), undefined);
-    assert.ok(stage.clock.now() < 1_000);
+    assert.equal(await fixture.settle(outwait()), false);
+    assert.equal(await fixture.read(), undefined);
+    assert.ok(fixture.clock.now() < 1_000);
   });
 
   it("refuses while another run holds the lease, or waits if requested", async () => {
-    const { holding } = await stage.holder("1");
-    await assert.rejects(stage.settle(outwait()), { code: "LEASE_HELD" });
+    const { holding } = await fixture.holder("1");
+    await assert.rejects(fixture.settle(outwait()), { code: "LEASE_HELD" });
     const waiting = outwait(60 * minute);
-    await stage.pass(20 * minute);
-    await stage.settle(holding.release());
-    assert.equal(await stage.settle(waiting), true);
+    await fixture.pass(20 * minute);
+    await fixture.settle(holding.release());
+    assert.equal(await fixture.settle(waiting), true);
   });
 
   it("releases a dead holder's lease once the cluster is stable", async () => {
     await leaveDead();
-    assert.equal(await stage.settle(outwait()), true);
-    assert.equal((await stage.read())?.holder, "");
-    assert.match(outputOf(stage.ports), /process 1 was abandoned.*releases/);
+    assert.equal(await fixture.settle(outwait()), true);
+    assert.equal((await fixture.read())?.holder, "");
+    assert.match(outputOf(fixture.ports), /process 1 was abandoned.*releases/);
   });
 });

@@ -8,92 +8,92 @@ import {
   recordAnnotation,
   withStopRequest,
 } from "../../../../provider/lease/lease";
-import { type CutLeases, cutLeases, leaseStage, type LeaseStage } from "./lease-stage";
+import { type CutLeases, cutLeases, leaseFixture, type LeaseFixture } from "./lease-fixture";
 
 const minute = 60_000;
 const lease = "the lease kube-system/pulumi-talos-upgrade";
 
-let stage: LeaseStage;
+let fixture: LeaseFixture;
 let leases: CutLeases;
 beforeEach(() => {
-  stage = leaseStage();
-  leases = cutLeases(stage.ports.leases);
+  fixture = leaseFixture();
+  leases = cutLeases(fixture.ports.leases);
 });
 
 describe("holdLease", () => {
-  const recordOn = async () => (await stage.read())?.annotations[recordAnnotation];
+  const recordOn = async () => (await fixture.read())?.annotations[recordAnnotation];
 
   it("renews every third of the duration, with what is in flight", async () => {
-    const { claimed, holding } = await stage.holder("1");
+    const { claimed, holding } = await fixture.holder("1");
     holding.inFlight.add("demo-worker-1");
-    await stage.pass(10 * minute);
-    const found = await stage.read();
+    await fixture.pass(10 * minute);
+    const found = await fixture.read();
     assert.ok((found?.renewedAt ?? 0) - (claimed.renewedAt ?? 0) >= 9 * minute);
     assert.equal(found?.acquiredAt, claimed.acquiredAt);
     assert.deepEqual(Object.values(found?.annotations ?? {}), ["demo-worker-1"]);
-    const renewals = stage.sim.log.filter(({ action }) => action === "kubernetes-update");
+    const renewals = fixture.sim.log.filter(({ action }) => action === "kubernetes-update");
     assert.equal(renewals.length, 14);
   });
 
   it("stops renewing and writing after the release", async () => {
     const pauses: number[] = [];
-    const { holding, events } = await stage.holder("1", { pauses });
-    await stage.pass(5 * minute);
-    await stage.settle(holding.release());
-    const [left, before] = [await stage.read(), pauses.length];
+    const { holding, events } = await fixture.holder("1", { pauses });
+    await fixture.pass(5 * minute);
+    await fixture.settle(holding.release());
+    const [left, before] = [await fixture.read(), pauses.length];
     assert.equal(left?.holder, "");
     assert.ok(before >= 7);
-    await stage.pass(10 * minute);
-    assert.deepEqual(await stage.read(), left);
+    await fixture.pass(10 * minute);
+    assert.deepEqual(await fixture.read(), left);
     assert.equal(pauses.length, before);
     assert.deepEqual(events, []);
-    await assert.rejects(stage.settle(holding.verify(0)), { code: "LEASE_LOST" });
+    await assert.rejects(fixture.settle(holding.verify(0)), { code: "LEASE_LOST" });
   });
 
   it("writes a new record before the next mutation, even if the lease is fresh", async () => {
-    const { holding } = await stage.holder("1", { leases });
+    const { holding } = await fixture.holder("1", { leases });
     holding.setRecord("one");
     assert.equal(await recordOn(), undefined);
-    await stage.settle(holding.verify(5_000));
+    await fixture.settle(holding.verify(5_000));
     assert.equal(await recordOn(), "one");
     holding.setRecord("two");
     leases.isCut = true;
-    await assert.rejects(stage.settle(holding.verify(5_000)), { kind: "unreachable" });
+    await assert.rejects(fixture.settle(holding.verify(5_000)), { kind: "unreachable" });
     leases.isCut = false;
-    await stage.pass(minute);
+    await fixture.pass(minute);
     assert.equal(await recordOn(), "two");
   });
 
   it("retries writing the record while the lease has not expired", async () => {
-    const { holding } = await stage.holder("1", { leases });
+    const { holding } = await fixture.holder("1", { leases });
     holding.setRecord("one");
     leases.isCut = true;
     const verification = holding.verify(5_000);
-    await stage.pass(5_000);
+    await fixture.pass(5_000);
     assert.equal(await recordOn(), undefined);
     leases.isCut = false;
-    await stage.settle(verification);
+    await fixture.settle(verification);
     assert.equal(await recordOn(), "one");
   });
 
   it("leaves the record for the next run, until that run sets its own", async () => {
-    const { holding } = await stage.holder("1");
+    const { holding } = await fixture.holder("1");
     holding.setRecord("left");
-    await stage.settle(holding.release());
-    const next = await stage.holder("2");
-    await stage.settle(next.holding.verify(0));
+    await fixture.settle(holding.release());
+    const next = await fixture.holder("2");
+    await fixture.settle(next.holding.verify(0));
     assert.equal(await recordOn(), "left");
     next.holding.setRecord("");
-    await stage.settle(next.holding.release());
+    await fixture.settle(next.holding.release());
     assert.equal(await recordOn(), undefined);
   });
 
   it("verifies a fresh lease without a request, and any other by renewing it", async () => {
-    const { holding } = await stage.holder("1", { leases });
+    const { holding } = await fixture.holder("1", { leases });
     const { calls } = leases;
-    await stage.settle(holding.verify(5_000));
+    await fixture.settle(holding.verify(5_000));
     assert.equal(leases.calls, calls);
-    await stage.settle(holding.verify(0));
+    await fixture.settle(holding.verify(0));
     assert.equal(leases.calls, calls + 1);
   });
 
@@ -103,35 +103,35 @@ describe("holdLease", () => {
     ["taken", { holder: "thief" }, 'was taken by "thief"'],
   ] as const) {
     it(`reports once that the lease was ${title}, and never holds it again`, async () => {
-      const { claimed, holding, events } = await stage.holder("1");
-      if (change === undefined) stage.remove();
-      else await stage.write(change);
-      await stage.pass(minute);
+      const { claimed, holding, events } = await fixture.holder("1");
+      if (change === undefined) fixture.remove();
+      else await fixture.write(change);
+      await fixture.pass(minute);
       assert.deepEqual(events, [`${lease} ${reason}`]);
-      if (change !== undefined) await stage.write({ holder: claimed.holder });
-      const left = await stage.read();
-      await assert.rejects(stage.settle(holding.verify(0)), { code: "LEASE_LOST" });
-      await stage.settle(holding.release());
-      assert.deepEqual(await stage.read(), left);
+      if (change !== undefined) await fixture.write({ holder: claimed.holder });
+      const left = await fixture.read();
+      await assert.rejects(fixture.settle(holding.verify(0)), { code: "LEASE_LOST" });
+      await fixture.settle(holding.release());
+      assert.deepEqual(await fixture.read(), left);
       assert.equal(events.length, 1);
     });
   }
 
   it("does not report a takeover that happens during the release", async () => {
     const ending = { release: () => Promise.resolve() };
-    const { replace } = stage.ports.leases;
+    const { replace } = fixture.ports.leases;
     const thief: typeof replace = async (given) => {
       await replace({ ...given, holder: "thief" });
       void ending.release();
       throw new PortError({ kind: "conflict", message: "the lease was changed" });
     };
-    const stolen = { ...stage.ports.leases, replace: thief };
-    const { holding, events } = await stage.holder("1", { leases: stolen });
+    const stolen = { ...fixture.ports.leases, replace: thief };
+    const { holding, events } = await fixture.holder("1", { leases: stolen });
     ending.release = () => holding.release();
-    await assert.rejects(stage.settle(holding.verify(0)), { code: "LEASE_LOST" });
-    await stage.pass(10 * minute);
+    await assert.rejects(fixture.settle(holding.verify(0)), { code: "LEASE_LOST" });
+    await fixture.pass(10 * minute);
     assert.deepEqual(events, []);
-    assert.equal((await stage.read())?.holder, "thief");
+    assert.equal((await fixture.read())?.holder, "thief");
   });
 
   for (const refusal of [
@@ -139,54 +139,54 @@ describe("holdLease", () => {
     new UpgradeError("KUBECONFIG_UNREADABLE", { values: { reason: "there is no file" } }),
   ]) {
     it(`holds the lease for its duration, then only after a renewal: ${refusal.message.split("\n")[0]}`, async () => {
-      const { holding, events } = await stage.holder("1", { leases });
+      const { holding, events } = await fixture.holder("1", { leases });
       leases.refusal = refusal;
-      await stage.pass(minute);
-      await stage.settle(holding.verify(0));
-      await stage.pass(2 * minute);
-      await assert.rejects(stage.settle(holding.verify(0)), refusal);
+      await fixture.pass(minute);
+      await fixture.settle(holding.verify(0));
+      await fixture.pass(2 * minute);
+      await assert.rejects(fixture.settle(holding.verify(0)), refusal);
       leases.refusal = undefined;
-      await stage.settle(holding.verify(0));
-      await stage.settle(holding.release());
-      assert.equal((await stage.read())?.holder, "");
+      await fixture.settle(holding.verify(0));
+      await fixture.settle(holding.release());
+      assert.equal((await fixture.read())?.holder, "");
       assert.deepEqual(events, []);
     });
   }
 
   it("loses the lease if the reloaded kubeconfig is for another cluster", async () => {
-    const { holding, events } = await stage.holder("1", { leases });
+    const { holding, events } = await fixture.holder("1", { leases });
     const values = { difference: "kube-system has another UID" };
     leases.refusal = new UpgradeError("CLUSTER_MISMATCH", { values });
     const lost = { code: "LEASE_LOST", message: /another UID/ };
-    await assert.rejects(stage.settle(holding.verify(0)), lost);
+    await assert.rejects(fixture.settle(holding.verify(0)), lost);
     assert.equal(events.length, 1);
   });
 
   it("loses the lease if another run took it over during an API outage", async () => {
-    const { holding } = await stage.holder("1", { leases });
+    const { holding } = await fixture.holder("1", { leases });
     leases.isCut = true;
-    await stage.settle(stage.upgrader("2").claim({ waitMs: 10 * minute }));
+    await fixture.settle(fixture.upgrader("2").claim({ waitMs: 10 * minute }));
     leases.isCut = false;
     const lost = { code: "LEASE_LOST", message: /taken by alice@laptop/ };
-    await assert.rejects(stage.settle(holding.verify(0)), lost);
+    await assert.rejects(fixture.settle(holding.verify(0)), lost);
   });
 
   it("continues after a renewal whose response was lost", async () => {
-    const { claimed, holding, events } = await stage.holder("1");
-    await stage.write({ renewedAt: (claimed.renewedAt ?? 0) + 1_000 });
-    await stage.settle(holding.verify(0));
+    const { claimed, holding, events } = await fixture.holder("1");
+    await fixture.write({ renewedAt: (claimed.renewedAt ?? 0) + 1_000 });
+    await fixture.settle(holding.verify(0));
     assert.deepEqual(events, []);
   });
 
   it("reports a stop request once, and keeps the lease", async () => {
-    const { claimed, holding, events } = await stage.holder("1");
+    const { claimed, holding, events } = await fixture.holder("1");
     const request = { by: "bob@desk", at: 5 };
-    await stage.write(withStopRequest(claimed, request));
-    await stage.pass(5 * minute);
+    await fixture.write(withStopRequest(claimed, request));
+    await fixture.pass(5 * minute);
     assert.deepEqual(events, [request]);
-    await stage.settle(holding.verify(0));
-    await stage.settle(holding.release());
-    assert.equal((await stage.read())?.holder, "");
+    await fixture.settle(holding.verify(0));
+    await fixture.settle(holding.release());
+    assert.equal((await fixture.read())?.holder, "");
   });
 
   for (const [kind, times] of [
@@ -194,15 +194,15 @@ describe("holdLease", () => {
     ["unreachable", 1],
   ] as const) {
     it(`tries each write ${times} times after ${kind}`, async () => {
-      const { holding, events } = await stage.holder("1", { leases });
+      const { holding, events } = await fixture.holder("1", { leases });
       let writes = 0;
       leases.replace = () => {
         writes += 1;
         return Promise.reject(new PortError({ kind, message: "not now" }));
       };
-      await stage.settle(holding.verify(0));
+      await fixture.settle(holding.verify(0));
       assert.equal(writes, times);
-      const message = await stage.settle(holding.leave("SIGTERM"));
+      const message = await fixture.settle(holding.leave("SIGTERM"));
       assert.match(message ?? "", /expires 2 min after its last renewal \(not now\)\.$/);
       assert.equal(writes, 2 * times);
       assert.deepEqual(events, []);
@@ -212,7 +212,7 @@ describe("holdLease", () => {
 
 describe("the lease of a terminating process", () => {
   const open = async () => {
-    const holder = await stage.holder("1");
+    const holder = await fixture.holder("1");
     holder.holding.inFlight.add("demo-worker-1");
     holder.holding.setRecord("{}");
     return holder;
@@ -221,10 +221,10 @@ describe("the lease of a terminating process", () => {
   it("is released if nothing is in progress, keeping other annotations", async () => {
     const { holding } = await open();
     const annotations = { "a.test/x": "y" };
-    await stage.write({ annotations });
-    const message = await stage.settle(holding.leave("SIGTERM"));
+    await fixture.write({ annotations });
+    const message = await fixture.settle(holding.leave("SIGTERM"));
     assert.equal(message, `In flight: demo-worker-1. T${lease.slice(1)} is released.`);
-    const left = await stage.read();
+    const left = await fixture.read();
     assert.equal(left?.holder, "");
     assert.deepEqual(left.annotations, { ...annotations, [recordAnnotation]: "{}" });
   });
@@ -232,9 +232,9 @@ describe("the lease of a terminating process", () => {
   it("is annotated as exited if an operation is still in progress", async () => {
     const { holding } = await open();
     holding.unsettled.add("the boot of w");
-    const message = await stage.settle(holding.leave("SIGTERM"));
+    const message = await fixture.settle(holding.leave("SIGTERM"));
     assert.match(message ?? "", /^In flight: demo-worker-1, the boot of w\. The lease \S+ is kept/);
-    const found = await stage.read();
+    const found = await fixture.read();
     assert.ok(found !== undefined && hasHolderEnded(found));
     assert.equal(inFlightOn(found), "demo-worker-1, the boot of w");
     assert.equal(found.annotations[recordAnnotation], "{}");
@@ -242,14 +242,14 @@ describe("the lease of a terminating process", () => {
 
   it("allows no further mutations or writes", async () => {
     const { holding, events } = await open();
-    await stage.settle(holding.leave("SIGTERM"));
+    await fixture.settle(holding.leave("SIGTERM"));
     const lost = { code: "LEASE_LOST", message: /SIGTERM/ };
-    await assert.rejects(stage.settle(holding.verify(5_000)), lost);
-    const next = await stage.settle(stage.upgrader("2").claim());
-    await stage.pass(10 * minute);
-    await stage.settle(holding.release());
-    assert.equal(await stage.settle(holding.leave("SIGTERM")), undefined);
-    assert.equal((await stage.read())?.holder, next.holder);
+    await assert.rejects(fixture.settle(holding.verify(5_000)), lost);
+    const next = await fixture.settle(fixture.upgrader("2").claim());
+    await fixture.pass(10 * minute);
+    await fixture.settle(holding.release());
+    assert.equal(await fixture.settle(holding.leave("SIGTERM")), undefined);
+    assert.equal((await fixture.read())?.holder, next.holder);
     assert.deepEqual(events, []);
   });
 
@@ -257,9 +257,9 @@ describe("the lease of a terminating process", () => {
     it(`is left alone if another run holds it, with ${unsettled.length} operations in progress`, async () => {
       const { holding } = await open();
       for (const each of unsettled) holding.unsettled.add(each);
-      const thief = await stage.write({ holder: "thief" });
-      await stage.settle(holding.leave("SIGTERM"));
-      assert.deepEqual(await stage.read(), thief);
+      const thief = await fixture.write({ holder: "thief" });
+      await fixture.settle(holding.leave("SIGTERM"));
+      assert.deepEqual(await fixture.read(), thief);
     });
   }
 });
@@ -285,39 +285,39 @@ describe("createQueue", () => {
 });
 
 describe("releaseLease", () => {
-  const claim = () => stage.settle(stage.upgrader("1").claim());
+  const claim = () => fixture.settle(fixture.upgrader("1").claim());
 
   it("removes the holder, even after a concurrent write", async () => {
     const claimed = await claim();
     const annotations = { "a.test/x": "y" };
-    await stage.write({ annotations });
-    await stage.settle(releaseLease(stage.ports, claimed, { [recordAnnotation]: "{}" }));
-    const left = await stage.read();
+    await fixture.write({ annotations });
+    await fixture.settle(releaseLease(fixture.ports, claimed, { [recordAnnotation]: "{}" }));
+    const left = await fixture.read();
     assert.deepEqual([left?.holder, left?.renewedAt], ["", undefined]);
     assert.deepEqual(left?.annotations, { ...annotations, [recordAnnotation]: "{}" });
   });
 
   it("leaves another holder's lease alone, and returns immediately if it was deleted", async () => {
     const claimed = await claim();
-    stage.remove();
-    const before = stage.clock.now();
-    await stage.settle(releaseLease(stage.ports, claimed));
-    assert.ok(stage.clock.now() - before < 1_000);
-    assert.deepEqual(stage.ports.reporter.lines, []);
-    await stage.settle(stage.upgrader("2").claim());
-    await stage.settle(releaseLease(stage.ports, claimed));
-    assert.match((await stage.read())?.holder ?? "", /run 2$/);
+    fixture.remove();
+    const before = fixture.clock.now();
+    await fixture.settle(releaseLease(fixture.ports, claimed));
+    assert.ok(fixture.clock.now() - before < 1_000);
+    assert.deepEqual(fixture.ports.reporter.lines, []);
+    await fixture.settle(fixture.upgrader("2").claim());
+    await fixture.settle(releaseLease(fixture.ports, claimed));
+    assert.match((await fixture.read())?.holder ?? "", /run 2$/);
   });
 
   it("tries six times, starting immediately, and reports the last error", async () => {
     const claimed = await claim();
     leases.refusal = new PortError({ kind: "unreachable", message: "not now" });
-    const [before, { calls }] = [stage.clock.now(), leases];
-    await stage.settle(releaseLease({ ...stage.ports, leases }, claimed));
-    const tookMs = stage.clock.now() - before;
+    const [before, { calls }] = [fixture.clock.now(), leases];
+    await fixture.settle(releaseLease({ ...fixture.ports, leases }, claimed));
+    const tookMs = fixture.clock.now() - before;
     assert.ok(tookMs >= 10_000 && tookMs < 12_000, String(tookMs));
     assert.equal(leases.calls - calls, 6);
-    const output = stage.ports.reporter.lines.map(({ text }) => text).join("\n");
+    const output = fixture.ports.reporter.lines.map(({ text }) => text).join("\n");
     assert.match(output, /could not be released \(not now\); it expires 2 min after/);
   });
 });

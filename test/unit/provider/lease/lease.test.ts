@@ -23,7 +23,7 @@ import {
   withoutHolder,
   withStopRequest,
 } from "../../../../provider/lease/lease";
-import { key } from "./lease-stage";
+import { key } from "./lease-fixture";
 
 const holder = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
 const lease: LeaseFacts = {

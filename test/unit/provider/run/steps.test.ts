@@ -86,7 +86,7 @@ describe("steps", () => {
 
   it("verify that the backup was recorded", async () => {
     const run = await simulate().start().begin();
-    const { proof } = steps.first[4];
-    await assert.rejects(async () => proof(run, 0), /BACKUP_MISSING/);
+    const { verify } = steps.first[4];
+    await assert.rejects(async () => verify(run, 0), /BACKUP_MISSING/);
   });
 });

@@ -22,7 +22,7 @@ export const machinePorts = {
 };
 
 export interface StoredSnapshot {
-  readonly folder: string;
+  readonly directory: string;
   /** The plaintext snapshot. */
   readonly file: Uint8Array;
   /** Path of the snapshot as it is stored. */
@@ -51,7 +51,7 @@ export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot>
   const remove = (): void => {
     rmSync(dir, { recursive: true });
   };
-  return { folder: dir, file, path, manifest, remove };
+  return { directory: dir, file, path, manifest, remove };
 }
 
 async function encrypt(file: Uint8Array, recipient: string): Promise<Uint8Array> {

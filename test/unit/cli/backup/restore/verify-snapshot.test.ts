@@ -68,13 +68,13 @@ describe("verifySnapshot", () => {
     await assert.rejects(verify(encrypted.path, "read", wrong), unreadable(/\.age: /));
     await assert.rejects(verify("/nowhere/a.snapshot"), unreadable(/it does not exist/));
     await assert.rejects(verify(`${plain.path}/a.snapshot`), unreadable(/not a directory/));
-    await assert.rejects(verify(plain.folder), unreadable(/It contains demo-1\.snapshot\./));
+    await assert.rejects(verify(plain.directory), unreadable(/It contains demo-1\.snapshot\./));
   });
 
   it("verifies a snapshot on a web server without revealing the signature", async () => {
     const server = createServer(({ url = "" }, response) => {
       const { pathname, searchParams } = new URL(url, "http://host");
-      const path = join(encrypted.folder, basename(pathname));
+      const path = join(encrypted.directory, basename(pathname));
       if (searchParams.get("signature") === "secret" && existsSync(path))
         response.end(readFileSync(path));
       else response.writeHead(403).end();
@@ -108,7 +108,7 @@ describe("verifySnapshot", () => {
   });
 
   it("reports a corrupt snapshot and a mismatched manifest", async () => {
-    const path = join(plain.folder, "damaged.snapshot");
+    const path = join(plain.directory, "damaged.snapshot");
     const damaged = readFileSync(plain.path);
     damaged[5_000] = (damaged[5_000] ?? 0) ^ 1;
     writeFileSync(path, damaged);
@@ -116,15 +116,15 @@ describe("verifySnapshot", () => {
     assert.deepEqual([bad.manifest, bad.found], ["unseen", undefined]);
     assert.match(bad.problems.join(), /match the checksum/);
 
-    writeFileSync(join(plain.folder, "other.snapshot"), plain.file);
+    writeFileSync(join(plain.directory, "other.snapshot"), plain.file);
     const other = { ...plain.manifest, etcd: { revision: 3, keys: 1 } };
-    writeFileSync(join(plain.folder, "other.manifest.json"), manifestText(other));
-    const differs = await verify(join(plain.folder, "other.snapshot"));
+    writeFileSync(join(plain.directory, "other.manifest.json"), manifestText(other));
+    const differs = await verify(join(plain.directory, "other.snapshot"));
     assert.equal(differs.manifest, "differs");
     assert.equal(differs.problems.length, 2);
 
-    writeFileSync(join(plain.folder, "db"), plain.file);
-    assert.equal((await verify(join(plain.folder, "db"))).manifest, "absent");
+    writeFileSync(join(plain.directory, "db"), plain.file);
+    assert.equal((await verify(join(plain.directory, "db"))).manifest, "absent");
   });
 
   it("throws BACKUP_UNTRIED if the restore could not run", async () => {

@@ -44,7 +44,7 @@ async function retain({ stores = [], others, store = () => ({}), ...given }: Giv
       talosAuthority: "a".repeat(64),
       clusterName: "demo",
       directory: backupDir,
-      keeping: { stores, retention },
+      storage: { stores, retention },
       needed: given.needed ?? (() => Promise.resolve([])),
       accepted: given.accepted ?? `${backupDir}/c.snapshot`,
     },
@@ -176,7 +176,7 @@ describe("retainBackups", () => {
     }
     await retainBackups(ports, {
       ...{ clusterUid: uid, clusterName: "demo", directory: backupDir, accepted: "" },
-      keeping: { stores: [], retention: undefined },
+      storage: { stores: [], retention: undefined },
       needed: () => Promise.resolve([]),
     });
     assert.equal(ports.files.contents.size, 6);

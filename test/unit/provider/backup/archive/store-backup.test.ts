@@ -115,7 +115,7 @@ function pendingBackup(
     facts: { ...exampleManifest, encryption: isEncrypted ? "age" : "none" },
     encrypt: isEncrypted ? invertBytes : undefined,
     plain: digestOfBytes(clear),
-    keeping: {
+    storage: {
       stores: stores.map((name) => dir(join(directory, name))),
       required: required ?? Math.max(1, stores.length),
     },
@@ -268,8 +268,8 @@ describe("storeBackup", () => {
         const backup = pendingBackup(directory, { stores: [], isEncrypted: true });
         rmSync(backup.files.machineConfigurations[0]?.path ?? "");
         const files = { ...backup.files, machineConfigurations: [] };
-        const keeping = { stores: [dir(store)], required: 1 };
-        await storeBackup(portsWith(), { ...backup, files, keeping });
+        const storage = { stores: [dir(store)], required: 1 };
+        await storeBackup(portsWith(), { ...backup, files, storage });
         assert.deepEqual(filesIn(directory), ["manifest.json", "snapshot.age"]);
       } finally {
         rmSync(store);
@@ -335,8 +335,8 @@ describe("storeBackup", () => {
         await withTempDirectory(async (directory) => {
           const backup = pendingBackup(directory, { stores, isEncrypted: true });
           writeFileSync(backup.files.snapshot.path, content);
-          const keeping = storeBackup(portsWith(), { ...backup, ...change });
-          await assert.rejects(keeping, (error) => message.test(String(error)));
+          const storage = storeBackup(portsWith(), { ...backup, ...change });
+          await assert.rejects(storage, (error) => message.test(String(error)));
           assert.equal(readFileSync(backup.files.snapshot.path, "utf8"), content);
           assert.deepEqual(filesIn(directory), ["cp-1.machine-configuration.yaml", "snapshot"]);
         });

@@ -12,7 +12,7 @@ import { invertBytes, quietPorts, withTempDirectory } from "../support";
 
 /** Returns the message and the remaining files when a backup fails after its snapshot was taken. */
 async function failing(error: Error, change: { readonly signal?: AbortSignal } = {}) {
-  const seen = { message: "", names: [""], folder: "" };
+  const seen = { message: "", names: [""], directory: "" };
   await withTempDirectory(async (dir) => {
     const base = join(dir, "demo");
     const failed = quarantineOnFailure(

@@ -110,7 +110,7 @@ async function take(
       deadlineMs: 600_000,
       proof: "checksum",
       countObjects: unexpected,
-      keeping: { stores: [], required: 1, encryption },
+      storage: { stores: [], required: 1, encryption },
       tool: "1.2.3",
       restorations: { assertReady: unexpected, restore: unexpected },
       ...change,

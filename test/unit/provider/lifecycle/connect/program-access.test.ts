@@ -12,13 +12,13 @@ const access = {
 };
 
 describe("withAccess", () => {
-  const seen: { folder: string; files: string[]; modes: number[] } = {
-    ...{ folder: "", files: [], modes: [] },
+  const seen: { directory: string; files: string[]; modes: number[] } = {
+    ...{ directory: "", files: [], modes: [] },
   };
   const outside: External = {
     run: ({ environment, secretsFolder = "" }) => {
       const paths = ["KUBECONFIG", "TALOSCONFIG"].map((name) => environment[name] ?? "");
-      seen.folder = secretsFolder;
+      seen.directory = secretsFolder;
       seen.files = paths.map((path) => readFileSync(path, "utf8"));
       seen.modes = [secretsFolder, ...paths].map((path) => statSync(path).mode & 0o777);
       assert.ok(paths.every((path) => dirname(path) === secretsFolder));
@@ -41,7 +41,7 @@ describe("withAccess", () => {
       contexts: { other: {}, demo: { endpoints: ["10.0.0.2"] } },
     });
     assert.deepEqual(seen.modes, [0o700, 0o600, 0o600]);
-    assert.equal(existsSync(seen.folder), false);
+    assert.equal(existsSync(seen.directory), false);
   });
 
   it("defaults talosctl to the hook's node if the talosconfig lists none", async () => {

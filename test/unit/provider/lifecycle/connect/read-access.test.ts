@@ -152,13 +152,13 @@ describe("reading credentials", () => {
   });
 });
 
-const folder = "/var/run/secrets/kubernetes.io/serviceaccount";
+const directory = "/var/run/secrets/kubernetes.io/serviceaccount";
 const inPod = { KUBERNETES_SERVICE_HOST: "10.96.0.1", HOSTNAME: "workspace-0" };
 
 function filesWith(texts: Readonly<Record<string, string>>) {
   const files = memoryFiles();
   for (const [name, text] of Object.entries(texts))
-    files.writeBytes(`${folder}/${name}`, Buffer.from(text));
+    files.writeBytes(`${directory}/${name}`, Buffer.from(text));
   return files;
 }
 
@@ -180,7 +180,7 @@ describe("readOwnPod", () => {
         .find(({ spec }) => (spec as { nodeName?: string }).nodeName === "demo-worker-1");
       assert.ok(pod);
       writeFileSync(join(directory, "token"), podToken(pod), { mode: 0o600 });
-      const ownPod = await readOwnPod({ files: systemFiles, variables: {}, folder: directory });
+      const ownPod = await readOwnPod({ files: systemFiles, variables: {}, directory });
       const pods = await kubernetesInspection(simulator.kubeconfig, { clock: systemClock }).pods();
       const [finding] = ownNode(buildFacts({ ownPod, pods }));
       assert.deepEqual([finding?.severity, finding?.node], ["blocker", "demo-worker-1"]);
@@ -228,7 +228,7 @@ const variables = { KUBERNETES_SERVICE_HOST: "10.96.0.1", KUBERNETES_SERVICE_POR
 function podFiles(names: readonly string[] = ["token", "ca.crt"]) {
   const files = memoryFiles();
   for (const name of names)
-    files.writeBytes(`${folder}/${name}`, Buffer.from(`${name} of a pod\n`));
+    files.writeBytes(`${directory}/${name}`, Buffer.from(`${name} of a pod\n`));
   return files;
 }
 
@@ -248,7 +248,7 @@ describe("readInCluster", () => {
         /KUBERNETES_SERVICE_PORT is not set/,
       ],
       [{ files: podFiles(["ca.crt"]), variables }, /there is no file .*serviceaccount\/token/],
-      [{ files: podFiles(["token"]), variables, folder }, /there is no file .*ca\.crt/],
+      [{ files: podFiles(["token"]), variables, directory }, /there is no file .*ca\.crt/],
       [
         { files: { readText: () => Promise.reject(new Error("not permitted")) }, variables },
         /a service account, and not permitted/,

@@ -97,7 +97,7 @@ describe("check", () => {
     await check({ talosVersion }, { clusterUid });
     await check({ talosVersion });
     const summary = "5 reboots, ~10 min: Talos 1.12.0 → 1.13.0. Every step: pulumi preview --diff";
-    const backup = `info: … backs up etcd to ${join(sim.folder, "backups")}, without backup.encryption.`;
+    const backup = `info: … backs up etcd to ${join(sim.directory, "backups")}, without backup.encryption.`;
     assertLike(sim.logs, [
       `info: Plan: ${summary}`,
       backup,
@@ -133,7 +133,7 @@ describe("check", () => {
   }
 
   it("uses the profile's schematic only with profileSchematic", async () => {
-    const profile = join(sim.folder, "profile.yaml");
+    const profile = join(sim.directory, "profile.yaml");
     const versions = "version: 1.12.0, kubernetes_version: 1.34.1";
     const schematic = "ab".repeat(32);
     writeFileSync(profile, `talos: { ${versions}, factory: { schematic_id: ${schematic} } }\n`);
@@ -187,7 +187,7 @@ describe("check", () => {
     assert.match(sim.logs.join(), /warning: .*CANNOT BE REACHED.*nothing answers/);
   });
 
-  const file = () => join(sim.folder, "file");
+  const file = () => join(sim.directory, "file");
   for (const [title, settings, reason] of [
     [
       "a downgrade",

@@ -29,10 +29,10 @@ async function logged(change: Partial<Request>): Promise<readonly string[]> {
     takenAt: now - 1_000,
   });
   const before = new Map(ports.files.contents);
-  const { backupKeeping } = buildRequest();
+  const { backupStorage } = buildRequest();
   const request = buildRequest({
     backupDirectory: backupDir,
-    backupKeeping: { ...backupKeeping, maxAgeMs: 60_000 },
+    backupStorage: { ...backupStorage, maxAgeMs: 60_000 },
     ...change,
   });
   const planned = await planFor(snapshot, request, { files: ports.files });
@@ -57,8 +57,8 @@ describe("logBackup", () => {
   });
 
   it("names the destinations of a new backup, and whether it is encrypted", async () => {
-    const { backupKeeping } = buildRequest();
-    assertLike(await logged({ backupKeeping }), [
+    const { backupStorage } = buildRequest();
+    assertLike(await logged({ backupStorage }), [
       `… backs up etcd to ${backupDir}, without backup.encryption.`,
     ]);
     const stores = [
@@ -66,7 +66,7 @@ describe("logBackup", () => {
       { kind: "module", module: "./vault.js", options: {} },
     ] as const;
     const encryption = { recipients: ["age1a"], passphrasePath: undefined };
-    assertLike(await logged({ backupKeeping: { ...backupKeeping, stores, encryption } }), [
+    assertLike(await logged({ backupStorage: { ...backupStorage, stores, encryption } }), [
       "… backs up etcd to /mnt/nas and ./vault.js, encrypted by backup.encryption.",
     ]);
   });
@@ -77,9 +77,9 @@ describe("logBackup", () => {
   });
 
   it("rejects invalid encryption settings", async () => {
-    const { backupKeeping } = buildRequest();
+    const { backupStorage } = buildRequest();
     const encryption = { recipients: [], passphrasePath: "/no/such/file" };
-    await assert.rejects(logged({ backupKeeping: { ...backupKeeping, encryption } }), {
+    await assert.rejects(logged({ backupStorage: { ...backupStorage, encryption } }), {
       code: "BACKUP_NOT_SEALED",
     });
   });

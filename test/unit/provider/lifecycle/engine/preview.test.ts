@@ -134,7 +134,7 @@ describe("previewUpgrade", () => {
   }
 
   it("closes the cluster on a failure too", async () => {
-    const profile = join(sim.folder, "absent.yaml");
+    const profile = join(sim.directory, "absent.yaml");
     await assert.rejects(
       previewUpgrade(buildRequest({ profile }), sim.dependencies),
       /no such file/,
@@ -143,7 +143,7 @@ describe("previewUpgrade", () => {
   });
 
   it("plans a profile update only if the profile has other versions", async () => {
-    const profile = join(sim.folder, "profile.yaml");
+    const profile = join(sim.directory, "profile.yaml");
     const kinds = async () => {
       const planned = await planFor(sim.snapshot, buildRequest({ profile }), sim.dependencies);
       return planned.plan.changes.map(({ kind }) => kind);

@@ -74,7 +74,7 @@ describe("upgrade", () => {
   });
 
   it("writes the report to the backup directory and outputs, and continues that of a killed run", async () => {
-    mkdirSync(join(sim.folder, "backups"));
+    mkdirSync(join(sim.directory, "backups"));
     const { run } = sim;
     const report = (outputs: Record<string, unknown>) => outputs["report"] as UpgradeReport;
     sim.run = async (upgradeRun) => {
@@ -89,7 +89,7 @@ describe("upgrade", () => {
     };
     await assert.rejects(start(request), /killed/);
     const partial = join(
-      sim.folder,
+      sim.directory,
       "backups",
       `.upgrade-20261123T100000Z-${clusterUid}.json.0123456789ab.part`,
     );
@@ -114,7 +114,7 @@ describe("upgrade", () => {
       ["1.12.0", "1.13.0"],
     );
     assert.equal(existsSync(partial), false);
-    const file = join(sim.folder, "backups", `upgrade-20261123T100000Z-${clusterUid}.json`);
+    const file = join(sim.directory, "backups", `upgrade-20261123T100000Z-${clusterUid}.json`);
     assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), report(outputs));
     // A run with nothing to do keeps the report.
     assert.deepEqual(report((await start(request, outputs)).outputs), report(outputs));
@@ -128,7 +128,7 @@ describe("upgrade", () => {
     [request, oneNode({ talosVersion: "1.13.0" }, newKubernetes), "2/6"],
   ] as const)
     it(`counts only the previous run's changes as done: ${count}`, async () => {
-      mkdirSync(join(sim.folder, "backups"));
+      mkdirSync(join(sim.directory, "backups"));
       const { run } = sim;
       sim.run = async (upgradeRun) => {
         upgradeRun.onStep?.("upgrade-kubernetes", { ...newRecord(), backup });
@@ -244,7 +244,7 @@ describe("upgrade", () => {
   });
 
   it("writes versions to the profile", async () => {
-    const profile = join(sim.folder, "profile.yaml");
+    const profile = join(sim.directory, "profile.yaml");
     writeFileSync(profile, "talos:\n  version: 1.12.0 # ours\n  kubernetes_version: 1.34.1\n");
     const plain = sim.run;
     sim.run = async (run) => {

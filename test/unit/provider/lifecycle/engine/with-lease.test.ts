@@ -310,7 +310,7 @@ describe("the record of a run", () => {
 
   it("replaces the records of earlier releases, which are removed on success", async () => {
     const { clusterUid } = sim.snapshot;
-    const backups = join(sim.folder, "backups");
+    const backups = join(sim.directory, "backups");
     mkdirSync(backups);
     const text = recordText(buildRecord({ clusterUid }));
     writeFileSync(join(backups, `journal-${clusterUid}.json`), text);

@@ -22,7 +22,7 @@ import { talosconfigText } from "./talosconfig-text";
 /** Fake dependencies for the lifecycle. The fields control what it sees and record what it does. */
 export interface FakeEnvironment {
   readonly dependencies: Dependencies;
-  readonly folder: string;
+  readonly directory: string;
   /** Valid inputs that request the snapshot's own versions. */
   readonly inputs: Record<string, unknown>;
   snapshot: ClusterSnapshot;
@@ -117,7 +117,7 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
   };
   const sim: FakeEnvironment = {
     dependencies,
-    folder: directory,
+    directory,
     inputs: {
       __provider: "the shell",
       __urn: "urn:pulumi:dev::project::type::cluster",

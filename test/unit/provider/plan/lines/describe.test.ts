@@ -43,9 +43,9 @@ describe("describePlan", () => {
   });
 
   it("says that a recent backup may be reused, but not which one", () => {
-    const { backupKeeping } = buildRequest();
+    const { backupStorage } = buildRequest();
     const lines = linesFor(buildSnapshot(), {
-      backupKeeping: { ...backupKeeping, maxAgeMs: 3.6e6 },
+      backupStorage: { ...backupStorage, maxAgeMs: 3.6e6 },
     });
     assertLike(lines[1], "back up etcd … unless … 3600 s");
   });

@@ -231,9 +231,9 @@ function states(
   if (path.kind === "refused") return [];
   let before = [...request.nodes];
   return path.hops.map((hop) => {
-    const stage = { hop, before, after: walk(before, hop, request) };
-    before = stage.after;
-    return stage;
+    const fixture = { hop, before, after: walk(before, hop, request) };
+    before = fixture.after;
+    return fixture;
   });
 }
 

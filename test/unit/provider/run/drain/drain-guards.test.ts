@@ -7,7 +7,7 @@ import {
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { simulate } from "../../../../simulation/simulate";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
-import { cordonOthers, newTask, node, settings, stageOf } from "./drain-stage";
+import { cordonOthers, newTask, node, settings, fixtureOf } from "./drain-fixture";
 
 type Call = "podsOnNode" | "budgets" | "nodes";
 
@@ -45,21 +45,21 @@ describe("requireNoCoveredPod", () => {
   ];
   for (const [title, pods, code] of cases) {
     it(`${code === undefined ? "allows" : "stops for"} ${title}`, async () => {
-      const { ports, settle } = stageOf({ pods: () => pods, budgets });
+      const { ports, settle } = fixtureOf({ pods: () => pods, budgets });
       const confirmed = settle(requireNoCoveredPod(ports, { node, replaced }));
       await (code === undefined ? confirmed : assert.rejects(confirmed, { code }));
     });
   }
 
   it("stops for a node that was uncordoned since its drain", async () => {
-    const { ports, settle, sim } = stageOf({ pods: () => [] });
+    const { ports, settle, sim } = fixtureOf({ pods: () => [] });
     armFault(sim, { kind: "operator-uncordons", node });
     const confirmed = settle(requireNoCoveredPod(ports, { node, replaced }));
     await assert.rejects(confirmed, { code: "DRAIN_OVERRULED" });
   });
 
   it("retries a failed request", async () => {
-    const { ports, settle } = stageOf({ pods: () => [] });
+    const { ports, settle } = fixtureOf({ pods: () => [] });
     for (const call of ["nodes", "podsOnNode", "budgets"] as const)
       await settle(requireNoCoveredPod(failingOnce(ports, call), { node, replaced }));
   });
@@ -76,7 +76,7 @@ describe("requireDrainAllowed", () => {
   });
 
   it("refuses a PDB if no other node is schedulable, unless another node in flight will be back", async () => {
-    const { ports, settle, sim } = stageOf();
+    const { ports, settle, sim } = fixtureOf();
     cordonOthers(sim);
     const check = (...inFlight: readonly string[]) =>
       settle(requireDrainAllowed(ports, newTask({ inFlight: new Set(inFlight) })));
@@ -86,7 +86,7 @@ describe("requireDrainAllowed", () => {
 
   it("names all PDBs of a pod that cannot be evicted, unless force-drain is allowed", async () => {
     const all = buildBudgetFacts({ name: "all", disruptionsAllowed: 1 });
-    const { ports, settle } = stageOf({ budgets: [buildBudgetFacts(), all] });
+    const { ports, settle } = fixtureOf({ budgets: [buildBudgetFacts(), all] });
     await assert.rejects(
       settle(requireDrainAllowed(ports, newTask())),
       /default\/web-1[^]*default\/all and default\/web[^]*Code: DRAIN_HAS_MANY_BUDGETS$/,
@@ -95,14 +95,14 @@ describe("requireDrainAllowed", () => {
   });
 
   it("retries a failed request", async () => {
-    const { ports, settle, clock } = stageOf();
+    const { ports, settle, clock } = fixtureOf();
     for (const call of ["podsOnNode", "budgets"] as const)
       await settle(requireDrainAllowed(failingOnce(ports, call), newTask()));
     assert.ok(clock.now() < 20_000, `${clock.now()} ms`);
   });
 
   it("refuses what the drain settings forbid, even with force-drain", async () => {
-    const { ports, settle } = stageOf({ pods: () => [buildPodFacts({ controller: undefined })] });
+    const { ports, settle } = fixtureOf({ pods: () => [buildPodFacts({ controller: undefined })] });
     const own = { ...settings, barePods: "refuse" } as const;
     await assert.rejects(
       settle(requireDrainAllowed(ports, newTask({ settings: own, allow: ["force-drain"] }))),

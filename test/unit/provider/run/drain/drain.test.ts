@@ -13,7 +13,14 @@ import { rowsOf } from "../../../../support/rows-of";
 import { cordonedNodes } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
-import { cordonOthers, newTask, node, settings, simulateWorkload, stageOf } from "./drain-stage";
+import {
+  cordonOthers,
+  newTask,
+  node,
+  settings,
+  simulateWorkload,
+  fixtureOf,
+} from "./drain-fixture";
 
 /** Drains the first worker of a simulated cluster, and returns the pods left on it. */
 async function drainWorker({ start, settle }: Simulation, task = newTask()) {
@@ -60,7 +67,7 @@ describe("drain", () => {
     ["an operator that takes more than an hour", operated, undefined, 62, "DRAIN_BLOCKED"],
   ] as const) {
     it(`${code === undefined ? "waits for" : "gives up on"} ${title}`, async () => {
-      const { ports, settle } = stageOf({
+      const { ports, settle } = fixtureOf({
         budgets,
         pods: ({ sim }) => (sim.clock.now() < leavesAfterMinutes * 60_000 ? [pod] : []),
       });
@@ -73,7 +80,7 @@ describe("drain", () => {
   for (const opensAtMs of [290_000, 299_900])
     it(`waits for a pod whose PDB allows the eviction ${settings.timeoutMs - opensAtMs} ms before the timeout`, async () => {
       let evictedAt = Infinity;
-      const { ports, settle } = stageOf({
+      const { ports, settle } = fixtureOf({
         budgets: [buildBudgetFacts({ disruptionsAllowed: 1 })],
         pods: ({ sim: { clock } }) => {
           if (clock.now() > evictedAt + 25_000) return [];
@@ -120,7 +127,7 @@ describe("drain", () => {
   }
 
   it("retries a refused eviction with backoff", async () => {
-    const { ports, settle, evictions } = stageOf();
+    const { ports, settle, evictions } = fixtureOf();
     const task = newTask();
     await assert.rejects(settle(drain(ports, task)), { code: "DRAIN_BLOCKED" });
     const pauses = evictions.slice(1, -1).map(({ at }, index) => at - (evictions[index]?.at ?? 0));
@@ -130,7 +137,7 @@ describe("drain", () => {
   });
 
   it("honours Retry-After, except for a last attempt at the timeout", async () => {
-    const { ports, settle, evictions } = stageOf({
+    const { ports, settle, evictions } = fixtureOf({
       budgets: [],
       evict: () => ({ kind: "refused", reason: "busy", retryAfterMs: 40_000 }),
     });
@@ -142,7 +149,7 @@ describe("drain", () => {
   });
 
   it("continues with the other evictions if one fails, and reports the failure", async () => {
-    const { ports, settle, evictions } = stageOf({
+    const { ports, settle, evictions } = fixtureOf({
       pods: () => [buildPodFacts(), buildPodFacts({ name: "web-2", uid: "uid-web-2" })],
       budgets: [],
       evict: () => {
@@ -160,13 +167,13 @@ describe("drain", () => {
     const evict = () => {
       throw new TypeError("broken");
     };
-    const { ports, settle } = stageOf({ evict });
+    const { ports, settle } = fixtureOf({ evict });
     await assert.rejects(settle(drain(ports, newTask())), TypeError);
   });
 
   it("does not evict a terminating pod, and names a stuck one with its finalizers", async () => {
     const stuck = buildPodFacts({ terminating: true, finalizers: ["example.com/keep"] });
-    const { ports, settle, evictions } = stageOf({ pods: () => [stuck] });
+    const { ports, settle, evictions } = fixtureOf({ pods: () => [stuck] });
     await assert.rejects(
       settle(drain(ports, newTask())),
       /default\/web-1 \(terminating; finalizers: example\.com\/keep\)[^]*Code: DRAIN_TIMED_OUT$/,
@@ -180,7 +187,7 @@ describe("drain", () => {
   ] as const) {
     it(title, async () => {
       let polls = 0;
-      const { ports, settle } = stageOf({
+      const { ports, settle } = fixtureOf({
         pods: ({ sim }) => {
           if (sim.clock.now() >= settings.timeoutMs) polls += 1;
           if (polls === 1 && isUncordoned) armFault(sim, { kind: "operator-uncordons", node });
@@ -206,18 +213,18 @@ describe("drain", () => {
   for (const [title = "", down = "", facts = "", code = "", deadlines = ""] of endings) {
     it(title, async () => {
       const toleratesCordon = facts.includes("tolerates cordon");
-      const stage = stageOf({ pods: () => [buildPodFacts({ toleratesCordon })] });
+      const fixture = fixtureOf({ pods: () => [buildPodFacts({ toleratesCordon })] });
       const others = down.split(" ").filter((number) => number !== "");
       const inFlight = new Set([node, ...others.map((number) => `demo-worker-${number}`)]);
-      if (facts.includes("all cordoned")) cordonOthers(stage.sim);
+      if (facts.includes("all cordoned")) cordonOthers(fixture.sim);
       if (facts.includes("back"))
-        stage.clock.after(60_000, () => {
+        fixture.clock.after(60_000, () => {
           inFlight.clear();
         });
-      const drained = drain(stage.ports, newTask({ inFlight }));
-      await assert.rejects(stage.settle(drained), { code });
-      const more = stage.clock.now() - Number(deadlines) * settings.timeoutMs;
-      assert.ok(more >= 0 && more < 10_000, `${stage.clock.now()} ms`);
+      const drained = drain(fixture.ports, newTask({ inFlight }));
+      await assert.rejects(fixture.settle(drained), { code });
+      const more = fixture.clock.now() - Number(deadlines) * settings.timeoutMs;
+      assert.ok(more >= 0 && more < 10_000, `${fixture.clock.now()} ms`);
     });
   }
 });
@@ -250,7 +257,7 @@ describe("drain with pods that tolerate the cordon", () => {
     ["explains why a repeatedly evicted pod is still on the node", false],
   ] as const) {
     it(title, async () => {
-      const { ports, settle, evictions } = stageOf({
+      const { ports, settle, evictions } = fixtureOf({
         pods: ({ evictions: { length } }) =>
           (isReadyElsewhere && length >= 10 ? ["web-2"] : ["web-1", "web-2"]).map((name) =>
             buildPodFacts({ name, uid: `${name}-${length}`, toleratesCordon: true }),
@@ -377,9 +384,14 @@ describe("forceDrain", () => {
       ["uid-0"],
     ],
     ["gives up on a pod that is stuck terminating", { pods: () => [leaving] }, false, []],
-  ] as readonly (readonly [string, Parameters<typeof stageOf>[0], boolean, readonly string[]])[]) {
+  ] as readonly (readonly [
+    string,
+    Parameters<typeof fixtureOf>[0],
+    boolean,
+    readonly string[],
+  ])[]) {
     it(title, async () => {
-      const { ports, settle, deleted } = stageOf(stubs);
+      const { ports, settle, deleted } = fixtureOf(stubs);
       assert.equal(await settle(forceDrain(ports, newTask({ allow }))), isEmptied);
       assert.deepEqual(deleted, deletions);
     });
@@ -390,7 +402,7 @@ describe("forceDrain", () => {
     ["stops deleting after a stop request", "RUN_STOPPED"],
   ] as const) {
     it(title, async () => {
-      const { ports, settle, deleted } = stageOf({
+      const { ports, settle, deleted } = fixtureOf({
         // Its controller starts another one each time.
         pods: ({ deleted: { length } }) => [buildPodFacts({ uid: `uid-${length}` })],
         evict: ({ sim }) => {
@@ -419,7 +431,7 @@ describe("forceDrain", () => {
 
   it("deletes pods whose replacement is starting only at the deadline", async () => {
     const budgets = [buildBudgetFacts({ currentHealthy: 1, desiredHealthy: 1 })];
-    const { ports, settle, clock } = stageOf({
+    const { ports, settle, clock } = fixtureOf({
       budgets,
       pods: ({ deleted }) => (deleted.length === 0 ? [buildPodFacts()] : []),
     });

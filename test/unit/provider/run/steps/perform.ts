@@ -13,5 +13,5 @@ export async function perform(
   const deadlineMs = step.deadlineMs(run.request, run.snapshot.nodes.length);
   step.precondition(run);
   await settle(step.action(run, deadlineMs));
-  await settle(step.proof(run, deadlineMs));
+  await settle(step.verify(run, deadlineMs));
 }

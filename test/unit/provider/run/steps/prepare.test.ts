@@ -104,8 +104,8 @@ describe("step back-up-etcd", () => {
     const stores = ["/mnt/near", "/mnt/far"].map(
       (directory) => ({ kind: "folder", directory }) as const,
     );
-    const backupKeeping = { ...localOnly, stores, required: 2 };
-    const simulation = simulate({ request: { backupKeeping } });
+    const backupStorage = { ...localOnly, stores, required: 2 };
+    const simulation = simulate({ request: { backupStorage } });
     const run = await simulation.start().begin();
     const opened: string[] = [];
     const open: typeof run.ports.backupStores.open = async (setting) => {

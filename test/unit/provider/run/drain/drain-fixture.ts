@@ -39,12 +39,12 @@ interface Stubs {
   readonly evict?: (scenario: Scenario) => EvictionResult;
 }
 
-interface Stage extends Scenario, Pick<Simulation, "clock" | "settle"> {
+interface Fixture extends Scenario, Pick<Simulation, "clock" | "settle"> {
   readonly ports: Ports;
 }
 
 /** A cluster whose first worker is cordoned, as for every drain. */
-export function stageOf(stubs: Stubs = {}): Stage {
+export function fixtureOf(stubs: Stubs = {}): Fixture {
   const simulation = simulateWorkload({});
   const { sim, clock, settle } = simulation;
   cordonByHuman(sim, node);

@@ -20,7 +20,7 @@ import {
 } from "./engine";
 
 /** A simulated cluster with the real engine and the real talosctl. */
-export interface Stage {
+export interface Fixture {
   readonly simulator: Simulator;
   readonly engine: Engine;
   /** Settings of every stack for this cluster. The versions are those that it runs at the start. */
@@ -42,7 +42,7 @@ export interface Stage {
   close(): void;
 }
 
-interface StageOptions {
+interface FixtureOptions {
   readonly sim?: SimulatorOptions["sim"];
   readonly engine?: EngineOptions;
   /** Default 1.13.0. */
@@ -55,9 +55,9 @@ interface StageOptions {
 const factor = 0.03;
 
 /** Starts a cluster, by default with one control-plane node and one worker. */
-export async function openStage(options: StageOptions = {}): Promise<Stage> {
+export async function openFixture(options: FixtureOptions = {}): Promise<Fixture> {
   const talosctl = await findTalosctl(options.talosctl ?? "1.13.0");
-  const directory = mkdtempSync(join(tmpdir(), "stage-sandbox-"));
+  const directory = mkdtempSync(join(tmpdir(), "engine-simulator-"));
   // A workload with a PDB would need a second worker.
   const sim = { controlPlanes: 1, workers: 1, workloads: [], ...options.sim };
   const { checker } = options;
@@ -73,7 +73,7 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
   const settings = {
     talosVersion: simulator.sim.options.talosVersion,
     kubernetesVersion: simulator.sim.options.kubernetesVersion,
-    backup: { directory: join(engine.folder, "backups") },
+    backup: { directory: join(engine.directory, "backups") },
     allow: ["control-plane-downtime"],
   };
   const start = (command: string): StartedCommand => {
@@ -109,12 +109,12 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
 }
 
 /** Changes that callers have made to the cluster so far, in order. */
-export function mutationsOf({ simulator }: Stage): readonly LogEntry[] {
+export function mutationsOf({ simulator }: Fixture): readonly LogEntry[] {
   return simulator.sim.log.filter(({ isMutation }) => isMutation);
 }
 
 /** What each node really runs, as `name Talos Kubernetes`. */
-export function runningOn({ simulator }: Stage): readonly string[] {
+export function runningOn({ simulator }: Fixture): readonly string[] {
   return [...simulator.sim.nodes.values()].map((node) => {
     const kubernetes = node.kubelet.image.replace(/^.*:v/, "");
     return `${node.name} ${node.running.talosVersion} ${kubernetes}`;
@@ -122,7 +122,7 @@ export function runningOn({ simulator }: Stage): readonly string[] {
 }
 
 /** Secrets of client and cluster: private keys and tokens. */
-export function secretsOf({ simulator }: Pick<Stage, "simulator">): readonly string[] {
+export function secretsOf({ simulator }: Pick<Fixture, "simulator">): readonly string[] {
   const machineConfigurations = [...simulator.sim.nodes.values()].map((node) => node.machineConfig);
   const texts = [simulator.talosconfig, simulator.kubeconfig, ...machineConfigurations];
   const secrets = texts.flatMap((text) =>
@@ -137,7 +137,7 @@ export function secretsOf({ simulator }: Pick<Stage, "simulator">): readonly str
 
 /** Resolves when the cluster's log has such an entry. */
 export function whenLogged(
-  { simulator: { sim } }: Stage,
+  { simulator: { sim } }: Fixture,
   matches: (entry: LogEntry) => boolean,
 ): Promise<void> {
   if (sim.log.some(matches)) return Promise.resolve();

@@ -43,15 +43,15 @@ const durations = {
   staticPodRestart: 2_000,
 };
 
-export interface StageOptions {
+export interface FixtureOptions {
   readonly sim?: CreateClusterOptions;
   readonly request?: Partial<Request>;
   /** Wraps the engine's ports. */
-  readonly ports?: (ports: InProcess, stage: Omit<Stage, "run" | "close">) => InProcess;
+  readonly ports?: (ports: InProcess, fixture: Omit<Fixture, "run" | "close">) => InProcess;
 }
 
 /** A simulated cluster with real etcd processes under load. */
-export interface Stage {
+export interface Fixture {
   readonly sim: SimulatedCluster;
   readonly etcd: RealEtcd;
   readonly leaders: FollowedLeaders;
@@ -64,7 +64,7 @@ export interface Stage {
   close(): Promise<void>;
 }
 
-export async function openStage(options: StageOptions): Promise<Stage> {
+export async function openFixture(options: FixtureOptions): Promise<Fixture> {
   const directory = await mkdtemp(join(tmpdir(), "quorum-"));
   const realTime = scaledClock(1);
   const simulatedTime = scaledClock(factor);
@@ -106,19 +106,19 @@ export async function openStage(options: StageOptions): Promise<Stage> {
       () => load.stop(),
     );
     const checker = watchInvariants(sim);
-    const stage = { sim, etcd, leaders, load, checker, urls };
-    return { ...stage, run: () => run(stage, options), close };
+    const fixture = { sim, etcd, leaders, load, checker, urls };
+    return { ...fixture, run: () => run(fixture, options), close };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-function run(stage: Omit<Stage, "run" | "close">, options: StageOptions): Promise<RunResult> {
-  const { sim, etcd } = stage;
+function run(fixture: Omit<Fixture, "run" | "close">, options: FixtureOptions): Promise<RunResult> {
+  const { sim, etcd } = fixture;
   const simulated = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
   const real = withRealEtcd(simulated, sim, etcd);
-  const ports = options.ports?.(real, stage) ?? real;
+  const ports = options.ports?.(real, fixture) ?? real;
   const request = buildRequest(options.request);
   return runUpgrade({
     ports,

@@ -2,16 +2,22 @@ import assert from "node:assert/strict";
 import type { RunResult } from "../../../provider/run/run-result";
 import { waitUntil } from "../wire/wait-until";
 import { describeLoad, handOffsIn, assertLoad, type LeaderReport, type LoadReport } from "./load";
-import { openStage, type Stage } from "./stage";
-import { type Disturbance, type Leg, type LegName, legs, type Scene } from "./legs";
+import { openFixture, type Fixture } from "./fixture";
+import {
+  type Disturbance,
+  type Scenario,
+  type ScenarioName,
+  scenarios,
+  type Checkpoint,
+} from "./scenarios";
 import { type EngineWatch, hasPrinted, watchEngine, watchRequests, type Witness } from "./witness";
 
 /** Minimum number of writes and reads. The actual number depends on the machine, so pauses are checked separately. */
 const leastLoad = 10;
 
 /** The measurements of a scenario. */
-interface LegReport extends LoadReport, LeaderReport {
-  readonly leg: LegName;
+interface ScenarioReport extends LoadReport, LeaderReport {
+  readonly scenario: ScenarioName;
   /** Real time of the run, in milliseconds. */
   readonly runMs: number;
   /** How long the disturbance delayed the upgrade. Undefined without one. */
@@ -19,29 +25,29 @@ interface LegReport extends LoadReport, LeaderReport {
 }
 
 /** Runs a scenario with the real engine and checks the result. On failure it cleans up and rejects. */
-export async function runLeg(name: LegName): Promise<LegReport> {
-  const leg: Leg = legs[name];
-  const runner = createRunner(leg);
-  const stage = await openStage({ ...leg.options, ports: runner.ports });
-  const witness = watchRequests(stage);
+export async function runScenario(name: ScenarioName): Promise<ScenarioReport> {
+  const scenario: Scenario = scenarios[name];
+  const runner = createRunner(scenario);
+  const fixture = await openFixture({ ...scenario.options, ports: runner.ports });
+  const witness = watchRequests(fixture);
   try {
     const began = performance.now();
-    const held = runner.begin(stage, witness);
-    const result = await Promise.race([stage.run(), witness.unsafeUpgrade, held.failed]);
+    const held = runner.begin(fixture, witness);
+    const result = await Promise.race([fixture.run(), witness.unsafeUpgrade, held.failed]);
     const runMs = performance.now() - began;
-    stage.checker.finish();
+    fixture.checker.finish();
     const report = {
-      leg: name,
+      scenario: name,
       runMs,
       heldMs: held.ms(),
-      handOffs: handOffsIn(stage.sim),
-      leaderChanges: stage.leaders.changes(),
-      ...(await stage.load.finish()),
+      handOffs: handOffsIn(fixture.sim),
+      leaderChanges: fixture.leaders.changes(),
+      ...(await fixture.load.finish()),
     };
-    assertResult({ leg, stage, result }, report);
+    assertResult({ scenario, fixture, result }, report);
     return report;
   } finally {
-    await stage.close();
+    await fixture.close();
   }
 }
 
@@ -50,8 +56,8 @@ interface Held {
   readonly failed: Promise<never>;
 }
 
-/** Connects the engine's ports, which exist only once the stage is ready, with the disturbance. */
-function createRunner(leg: Leg) {
+/** Connects the engine's ports, which exist only once the fixture is ready, with the disturbance. */
+function createRunner(scenario: Scenario) {
   let engine: EngineWatch | undefined;
   let onAttempt: (node: string) => Promise<void> = () => Promise.resolve();
   return {
@@ -59,7 +65,7 @@ function createRunner(leg: Leg) {
       engine = watchEngine(ports, (node) => onAttempt(node));
       return engine.ports;
     },
-    begin: (stage: Stage, witness: Witness): Held => {
+    begin: (fixture: Fixture, witness: Witness): Held => {
       let ms: number | undefined;
       let fail: (error: unknown) => void = () => undefined;
       const failed = new Promise<never>((_resolve, reject) => {
@@ -68,13 +74,13 @@ function createRunner(leg: Leg) {
       failed.catch(() => undefined);
       let isDisturbed = false;
       onAttempt = async (node) => {
-        if (isDisturbed || leg.disturb === undefined || engine === undefined) return;
+        if (isDisturbed || scenario.disturb === undefined || engine === undefined) return;
         isDisturbed = true;
-        const scene = { stage, engine, node, other: otherThan(stage, node) };
-        const disturbance = await leg.disturb(scene);
+        const checkpoint = { fixture, engine, node, other: otherThan(fixture, node) };
+        const disturbance = await scenario.disturb(checkpoint);
         if (disturbance === undefined) return;
         const began = performance.now();
-        hold(scene, disturbance, witness).then(() => {
+        hold(checkpoint, disturbance, witness).then(() => {
           ms = performance.now() - began;
         }, fail);
       };
@@ -84,7 +90,7 @@ function createRunner(leg: Leg) {
 }
 
 /** Another control-plane node whose member is not the leader. */
-function otherThan({ leaders }: Stage, node: string): string {
+function otherThan({ leaders }: Fixture, node: string): string {
   const found = [...leaders.statuses].find(
     ([name, { leaderId, memberId }]) => name !== node && leaderId !== memberId,
   );
@@ -93,7 +99,11 @@ function otherThan({ leaders }: Stage, node: string): string {
 }
 
 /** Keeps the disturbance active until it is cleared. The engine must have printed why it waits. */
-async function hold({ engine }: Scene, disturbance: Disturbance, witness: Witness): Promise<void> {
+async function hold(
+  { engine }: Checkpoint,
+  disturbance: Disturbance,
+  witness: Witness,
+): Promise<void> {
   witness.disturbances.add(disturbance.what);
   await disturbance.clear();
   witness.disturbances.delete(disturbance.what);
@@ -108,26 +118,33 @@ async function hold({ engine }: Scene, disturbance: Disturbance, witness: Witnes
 }
 
 function assertResult(
-  { leg, stage, result }: { readonly leg: Leg; readonly stage: Stage; readonly result: RunResult },
-  report: LegReport,
+  {
+    scenario,
+    fixture,
+    result,
+  }: { readonly scenario: Scenario; readonly fixture: Fixture; readonly result: RunResult },
+  report: ScenarioReport,
 ): void {
   assert.equal(result.kind === "failed" ? result.error.message : "done", "done");
-  const request = leg.options.request?.talosVersion;
-  for (const name of leg.nodes) {
+  const request = scenario.options.request?.talosVersion;
+  for (const name of scenario.nodes) {
     assert.equal(
-      `${name} ${stage.sim.nodes.get(name)?.running.talosVersion}`,
+      `${name} ${fixture.sim.nodes.get(name)?.running.talosVersion}`,
       `${name} ${request}`,
     );
   }
-  assert.deepEqual(stage.sim.violations, []);
+  assert.deepEqual(fixture.sim.violations, []);
   assert.ok((result.backup?.etcdRevision ?? 0) > 1, "the backup is not of the real member");
-  assert.equal(report.heldMs !== undefined, leg.disturb !== undefined && leg.ownLeaderMoves === 0);
-  assertLoad(report, { least: leastLoad, ownMoves: leg.ownLeaderMoves });
+  assert.equal(
+    report.heldMs !== undefined,
+    scenario.disturb !== undefined && scenario.ownLeaderMoves === 0,
+  );
+  assertLoad(report, { least: leastLoad, ownMoves: scenario.ownLeaderMoves });
 }
 
 /** The measurements of a scenario in one line. */
-export function describeLeg(report: LegReport): string {
-  const { leg, heldMs } = report;
+export function describeReport(report: ScenarioReport): string {
+  const { scenario, heldMs } = report;
   const held = heldMs === undefined ? [] : [`roll held ${Math.round(heldMs)} ms`];
-  return describeLoad(leg, report, held);
+  return describeLoad(scenario, report, held);
 }

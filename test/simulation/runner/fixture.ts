@@ -36,7 +36,7 @@ export interface Rival {
 }
 
 /** The state of a running scenario. */
-export interface Stage {
+export interface Fixture {
   readonly scenario: Scenario;
   readonly clock: VirtualClock;
   readonly sim: SimulatedCluster;
@@ -63,10 +63,10 @@ export interface Stage {
 const profilePath = join(programDirectory, "Pulumi.yaml");
 
 /** Creates the simulated cluster of a scenario, before its first run. */
-export async function openStage(
+export async function openFixture(
   scenario: Scenario,
   onTrace: (event: TraceEvent) => void = () => undefined,
-): Promise<Stage> {
+): Promise<Fixture> {
   const clock = virtualClock();
   const sim = createCluster(scenario.sim, clock);
   // An operator's cordon is intentional, so it is not repaired.
@@ -82,21 +82,21 @@ export async function openStage(
   traceCluster(sim, trace);
   const programs = ownPrograms(() => {
     const { from, to } = scenario.care?.closed ?? { from: 0, to: 0 };
-    return !stage.isCalm && clock.now() >= from && clock.now() < to;
+    return !fixture.isCalm && clock.now() >= from && clock.now() < to;
   });
   const faults = scheduleFaults(sim, scenario, {
     trace,
     controls: {
       startAnother: (waitSeconds) => {
-        stage.rivals.push(startRival(stage, waitSeconds));
+        fixture.rivals.push(startRival(fixture, waitSeconds));
       },
       interrupt: () => {
-        if (stage.running?.requestStop(ctrlC) === true) stage.history.noteInterrupt();
+        if (fixture.running?.requestStop(ctrlC) === true) fixture.history.noteInterrupt();
       },
     },
   });
   const access = { talosconfig: await talosconfig(), __provider: "simulated", __urn: "urn:demo" };
-  const stage: Stage = {
+  const fixture: Fixture = {
     scenario,
     clock,
     sim,
@@ -114,16 +114,16 @@ export async function openStage(
     trace,
     rivals: [],
   };
-  return stage;
+  return fixture;
 }
 
 const ctrlC: StopReason = { cause: "cancelled", reason: "the operator pressed Ctrl-C" };
 
 /** It has its own disk and its own state. Only the cluster is shared. */
-function startRival(stage: Stage, waitSeconds: number): Rival {
-  const { scenario, programs, clock, rivals } = stage;
-  const request = { ...stage.request, lease: { waitSeconds } };
-  const run = startUp(stage, {
+function startRival(fixture: Fixture, waitSeconds: number): Rival {
+  const { scenario, programs, clock, rivals } = fixture;
+  const request = { ...fixture.request, lease: { waitSeconds } };
+  const run = startUp(fixture, {
     name: `rival-${rivals.length + 1}`,
     subject: "rival",
     request,

@@ -1,5 +1,5 @@
 import type { CommandOutcome, StartedCommand } from "./engine";
-import { openStage, type Stage } from "./stage";
+import { openFixture, type Fixture } from "./fixture";
 
 /** How Talos is upgraded: before 1.13 one call does everything; since 1.13 talosctl installs, then reboots. */
 export type UpgradeApi = "legacy" | "lifecycle";
@@ -13,8 +13,8 @@ export interface Scenario {
 }
 
 /** A cluster with a stack, and newer versions requested. */
-export interface Scene {
-  readonly stage: Stage;
+export interface PendingUpgrade {
+  readonly fixture: Fixture;
   readonly scenario: Scenario;
   readonly request: Requested;
   /** The stack's configuration. */
@@ -47,28 +47,28 @@ const pairs = {
 /** The next run waits until the lease of a killed run has expired. */
 const lease = { durationSeconds: 15, waitSeconds: 240 };
 
-export async function openScene(scenario: Scenario): Promise<Scene> {
+export async function openPendingUpgrade(scenario: Scenario): Promise<PendingUpgrade> {
   const { api, controlPlanes, workers, upgradeType } = scenario;
   const { talosctl, from } = pairs[api];
-  const stage = await openStage({
+  const fixture = await openFixture({
     sim: { controlPlanes, workers, ...from },
     talosctl,
     checker: { controlPlaneMayStop: controlPlanes < 3 },
   });
   const request = requestOf(scenario);
-  await stage.openStack("dev");
-  const settings = { ...stage.settings, ...request, upgradeType, lease };
-  stage.engine.configure("dev", settings);
-  const up = () => stage.engine.start("dev", "up", "--yes", "--skip-preview");
+  await fixture.openStack("dev");
+  const settings = { ...fixture.settings, ...request, upgradeType, lease };
+  fixture.engine.configure("dev", settings);
+  const up = () => fixture.engine.start("dev", "up", "--yes", "--skip-preview");
   return {
-    stage,
+    fixture,
     scenario,
     request,
     settings,
     up,
     runUp: () => up().ended,
     close: () => {
-      stage.close();
+      fixture.close();
     },
   };
 }

@@ -39,7 +39,7 @@ export interface HoldingUpgrader extends Upgrader {
   readonly holding: HeldLease;
 }
 
-export interface LeaseStage extends StartedCluster {
+export interface LeaseFixture extends StartedCluster {
   upgrader(runId: string, options?: UpgraderOptions): Upgrader;
   /** An upgrader that has claimed the lease and renews it. */
   holder(runId: string, options?: UpgraderOptions): Promise<HoldingUpgrader>;
@@ -52,20 +52,20 @@ export interface LeaseStage extends StartedCluster {
 }
 
 /** A small simulated cluster, with helpers to create upgraders. */
-export function leaseStage(): LeaseStage {
+export function leaseFixture(): LeaseFixture {
   const started = startCluster({ controlPlanes: 1, workers: 1, workloads: [] });
   const { sim, ports, settle } = started;
-  const stage: LeaseStage = {
+  const fixture: LeaseFixture = {
     ...started,
     pass: (ms) => settle(ports.clock.sleep(ms)),
     read: () => settle(ports.leases.read(key)),
     write: async (facts) => {
-      const found = await stage.read();
+      const found = await fixture.read();
       if (found === undefined) throw new Error("There is no lease.");
       return settle(ports.leases.replace({ ...found, ...facts }));
     },
     holder: async (runId, options) => {
-      const upgrader = stage.upgrader(runId, options);
+      const upgrader = fixture.upgrader(runId, options);
       const claimed = await settle(upgrader.claim());
       return { ...upgrader, claimed, holding: upgrader.hold(claimed) };
     },
@@ -107,7 +107,7 @@ export function leaseStage(): LeaseStage {
       };
     },
   };
-  return stage;
+  return fixture;
 }
 
 export interface CutLeases extends Leases {

@@ -3,13 +3,13 @@ import {
   untilAccepted,
 } from "../../unit/simulator/processes/fixtures/join-as-learner";
 import { waitUntil } from "../wire/wait-until";
-import { requireMember, lead, type Stage, type StageOptions } from "./stage";
+import { requireMember, lead, type Fixture, type FixtureOptions } from "./fixture";
 import { type EngineWatch, hasPrinted } from "./witness";
 import { base64, etcdCall } from "./clients";
 
 /** The moment at which a control-plane node has been checked and is about to be upgraded. */
-export interface Scene {
-  readonly stage: Stage;
+export interface Checkpoint {
+  readonly fixture: Fixture;
   readonly engine: EngineWatch;
   /** The node that is about to be upgraded. */
   readonly node: string;
@@ -26,16 +26,16 @@ export interface Disturbance {
 }
 
 /** One scenario of an upgrade. */
-export interface Leg {
+export interface Scenario {
   readonly title: string;
-  readonly options: StageOptions;
+  readonly options: FixtureOptions;
   /** Nodes that must be upgraded in the end. */
   readonly nodes: readonly string[];
   /**
    * Called once at this moment, while the engine waits. Returns the disturbance to clear after the engine has waited
    * for it.
    */
-  readonly disturb?: (scene: Scene) => Promise<Disturbance | undefined>;
+  readonly disturb?: (checkpoint: Checkpoint) => Promise<Disturbance | undefined>;
   /** How often the disturbance itself changes the leader. */
   readonly ownLeaderMoves: number;
 }
@@ -48,25 +48,25 @@ const all = [first, second, "demo-control-plane-3"];
  * Three control-plane nodes, upgraded by one patch release through the lifecycle API, which does not check etcd
  * itself.
  */
-const small: StageOptions = {
+const small: FixtureOptions = {
   sim: { workers: 0, workloads: [], talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
   request: {
     upgradeType: "os",
     talosVersion: "1.13.9",
     kubernetesVersion: undefined,
     // The real members' snapshot has no Kubernetes objects to read.
-    backupProof: "checksum",
+    backupVerification: "checksum",
   },
 };
 
 /** The same, but only one follower is upgraded. */
-const oneNode: StageOptions = { ...small, request: { ...small.request, nodes: [second] } };
+const oneNode: FixtureOptions = { ...small, request: { ...small.request, nodes: [second] } };
 
 /**
  * In every scenario a reboot kills etcd with SIGKILL, and the first node's member starts as the leader.
  * `test/integration/quorum/wire-roll.slow.test.ts` upgrades a larger cluster without any disturbance.
  */
-export const legs = {
+export const scenarios = {
   controlPlane: {
     title: "three control-plane nodes, the first of them the leader",
     options: small,
@@ -101,9 +101,9 @@ export const legs = {
     disturb: moveLeader,
     ownLeaderMoves: 1,
   },
-} as const satisfies Readonly<Record<string, Leg>>;
+} as const satisfies Readonly<Record<string, Scenario>>;
 
-export type LegName = keyof typeof legs;
+export type ScenarioName = keyof typeof scenarios;
 
 /** The guard must refuse this many times before the disturbance is cleared. */
 const refusals = 3;
@@ -113,23 +113,23 @@ const keysPerEntry = 32;
 /** What the guard prints about a frozen member. */
 const frozenMessage = /waiting for etcd to be safe without it: .* not respond/;
 
-async function untilRefused({ stage, engine, node }: Scene, message: RegExp): Promise<void> {
-  const address = stage.sim.nodes.get(node)?.address ?? "";
+async function untilRefused({ fixture, engine, node }: Checkpoint, message: RegExp): Promise<void> {
+  const address = fixture.sim.nodes.get(node)?.address ?? "";
   const before = engine.statusCalls(address);
   const isRefused = (): boolean =>
     engine.statusCalls(address) > before + refusals && hasPrinted(engine, message);
   await waitUntil(`the guard refuses: ${message.source}`, isRefused);
 }
 
-function freeze(scene: Scene): Promise<Disturbance> {
-  const { stage, other } = scene;
-  const { process } = requireMember(stage.etcd, other);
+function freeze(checkpoint: Checkpoint): Promise<Disturbance> {
+  const { fixture, other } = checkpoint;
+  const { process } = requireMember(fixture.etcd, other);
   process.freeze();
   return Promise.resolve({
     what: `${other} is frozen`,
     message: frozenMessage,
     clear: async () => {
-      await untilRefused(scene, frozenMessage);
+      await untilRefused(checkpoint, frozenMessage);
       process.thaw();
     },
   });
@@ -139,17 +139,17 @@ function freeze(scene: Scene): Promise<Disturbance> {
  * Freezes the member while the others write, and thaws it, far behind, when the guard queries it. The witness checks
  * what the engine does from then on.
  */
-async function fallBehind(scene: Scene): Promise<Disturbance> {
-  const { stage, engine, other } = scene;
-  const { process } = requireMember(stage.etcd, other);
-  const living = stage.leaders.statuses;
+async function fallBehind(checkpoint: Checkpoint): Promise<Disturbance> {
+  const { fixture, engine, other } = checkpoint;
+  const { process } = requireMember(fixture.etcd, other);
+  const living = fixture.leaders.statuses;
   process.freeze();
   await waitUntil("the member is silent", () => !living.has(other));
   await writeMany(
-    [...living.keys()].map((name) => requireMember(stage.etcd, name).clientUrl),
+    [...living.keys()].map((name) => requireMember(fixture.etcd, name).clientUrl),
     6_000,
   );
-  const address = stage.sim.nodes.get(other)?.address ?? "";
+  const address = fixture.sim.nodes.get(other)?.address ?? "";
   return {
     what: `${other} is frozen, far behind`,
     message: frozenMessage,
@@ -190,10 +190,10 @@ function putsOf(entry: number): readonly object[] {
 }
 
 /** Removes the member of the other node and lets it join again. */
-async function rejoin(scene: Scene): Promise<Disturbance> {
-  const { stage, other } = scene;
-  const id = await joinAsLearner(stage.etcd, other);
-  const { statuses } = stage.leaders;
+async function rejoin(checkpoint: Checkpoint): Promise<Disturbance> {
+  const { fixture, other } = checkpoint;
+  const id = await joinAsLearner(fixture.etcd, other);
+  const { statuses } = fixture.leaders;
   await waitUntil("the learner knows the leader", () => {
     const status = statuses.get(other);
     return status?.isLearner === true && status.leaderId !== 0n;
@@ -205,8 +205,8 @@ async function rejoin(scene: Scene): Promise<Disturbance> {
     what: `${other} is a learner`,
     message,
     clear: async () => {
-      await untilRefused(scene, message);
-      const voter = [...stage.etcd.members.values()].find(({ name }) => name !== other);
+      await untilRefused(checkpoint, message);
+      const voter = [...fixture.etcd.members.values()].find(({ name }) => name !== other);
       if (voter === undefined) throw new Error("There is no other member.");
       // etcd promotes it only when it is in sync.
       await untilAccepted(() => voter.gateway.promote(id));
@@ -214,6 +214,6 @@ async function rejoin(scene: Scene): Promise<Disturbance> {
   };
 }
 
-async function moveLeader({ stage, node }: Scene): Promise<undefined> {
-  await lead(stage.etcd, node);
+async function moveLeader({ fixture, node }: Checkpoint): Promise<undefined> {
+  await lead(fixture.etcd, node);
 }
