@@ -212,6 +212,15 @@ const needBinaries = [
   "dist/test/unit/scripts/find-tools.test.js",
 ];
 
+// Quick specs that need no binary, but would take `npm test` beyond three minutes on two cores.
+const longSimulations = [
+  "dist/test/simulation/fixed-seeds.test.js",
+  "dist/test/simulation/interrupts/",
+  "dist/test/simulation/planted-faults.test.js",
+  "dist/test/simulation/record.test.js",
+  "dist/test/simulation/reference-clusters/",
+];
+
 // Too slow even for --all. Each has its own command in package.json.
 const onlyWhenNamed = [
   "dist/test/integration/matrix/",
@@ -227,10 +236,11 @@ export function selectSpecFiles(files: readonly string[], { only, tier }: Select
   }
   const regular = files.filter((file) => !onlyWhenNamed.some((path) => file.startsWith(path)));
   if (tier === "all") return regular;
+  const integration = [...needBinaries, ...longSimulations];
   return regular.filter(
     (file) =>
       !file.endsWith(".slow.test.js") &&
-      needBinaries.some((path) => file.startsWith(path)) === (tier === "integration"),
+      integration.some((path) => file.startsWith(path)) === (tier === "integration"),
   );
 }
 

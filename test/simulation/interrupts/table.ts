@@ -3,8 +3,8 @@ import { type CellEnd, type Interruption, runCell } from "./cell";
 import { nameOf, type Row } from "./rows";
 import { type EventKind, eventKinds } from "./record-events";
 
-/** The longest that a table of one file may take on a busy machine. */
-export const tableTimeoutMs = 3_600_000;
+/** Only catches hangs: the largest table takes half an hour of one core. */
+export const tableTimeoutMs = 4 * 3_600_000;
 
 /** Part of a table: each of its rows is interrupted in each of its ways. */
 interface TablePart {
