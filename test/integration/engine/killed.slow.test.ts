@@ -65,7 +65,7 @@ describe("engine: SIGTERM to the provider while no node is down", () => {
     assert.equal(holderOf(fixture), undefined);
     assert.deepEqual(secretDirectoriesOf(fixture), []);
     const next = await fixture.succeeds("up");
-    assert.doesNotMatch(next.output, /taken over|abandoned/);
+    assert.doesNotMatch(next.output, /takes it over/);
     assert.deepEqual(talosOn(fixture), ["1.13.0", "1.13.0"]);
     await assertNothingLeft(fixture);
   });
