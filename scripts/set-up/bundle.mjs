@@ -13,7 +13,7 @@ const bundledPackages = ["zod", "execa"];
 
 /**
  * Bundles the runtime into one file, which halves the time that every preview spends loading it. A long run then also
- * keeps its code if node_modules changes. It is not minified, so that stack traces keep their function names.
+ * keeps its code if node_modules changes. Names are not minified, so that stack traces keep them.
  */
 export async function bundleRuntime(root) {
   if (!existsSync(join(root, entry))) return;
@@ -28,6 +28,8 @@ export async function bundleRuntime(root) {
     bundle: true,
     platform: "node",
     target: "node20.19",
+    minifyWhitespace: true,
+    lineLimit: 120,
     external: packages.filter((name) => !bundledPackages.includes(name)),
     plugins: [adaptSources(root)],
     metafile: true,

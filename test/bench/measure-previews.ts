@@ -11,7 +11,7 @@ import { milliseconds, ratio, type Table } from "./table";
 
 const nodes = 5;
 /** The programs take turns, so that other work on the machine slows all of them. The fastest round counts. */
-const rounds = 5;
+const rounds = 15;
 const limit = 1.15;
 
 const emptyProgram = `

@@ -1,6 +1,7 @@
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { redact } from "../../errors/redact";
 import { type Clock, PortError, type PortFailure } from "../../ports";
-import { fetchThrough } from "../system/proxies";
+import { requestThrough } from "../system/proxies";
 import type { Finding } from "../../model/plan";
 import type { Version } from "../../model/version";
 import type { FactoryExtension, ImageFactory, ImageRegistry } from "../../ports/images";
@@ -15,12 +16,17 @@ export interface WebRequest {
 
 export interface WebResponse {
   readonly status: number;
-  readonly headers: Headers;
+  readonly headers: IncomingHttpHeaders;
   /** The final URL, after redirects. */
   readonly url: URL;
   readonly text: string;
 }
 
+const defaultHeaders = {
+  "user-agent": "pulumi-talos-upgrade",
+  accept: "*/*",
+  "accept-encoding": "identity",
+};
 const defaultDeadlineMs = 20_000;
 /** Delays between attempts, in milliseconds. */
 const retryDelaysMs: readonly number[] = [300, 1_000];
@@ -37,7 +43,7 @@ export async function sendRequest(request: WebRequest, options: WebOptions): Pro
   for (const wait of retryDelaysMs) {
     const response = await follow(request, options);
     if (!isTransient(response)) return response;
-    const retryAfterMs = Number(response.headers.get("retry-after") ?? 0) * 1000 || 0;
+    const retryAfterMs = Number(response.headers["retry-after"] ?? 0) * 1000 || 0;
     await options.clock.sleep(Math.min(Math.max(wait, retryAfterMs), maxRetryDelayMs));
   }
   return follow(request, options);
@@ -51,8 +57,8 @@ async function follow(request: WebRequest, options: WebOptions): Promise<WebResp
   let current = request;
   for (let redirects = 0; redirects <= maxRedirects; redirects++) {
     const response = await sendOnce(current, options);
-    const location = response.headers.get("location");
-    if (response.status < 300 || response.status >= 400 || location === null) return response;
+    const { location } = response.headers;
+    if (response.status < 300 || response.status >= 400 || location === undefined) return response;
     current = redirected(current, location);
   }
   throw failure(request.url, "redirected too many times");
@@ -70,37 +76,33 @@ function redirected(request: WebRequest, location: string): WebRequest {
   return { ...request, url, headers: Object.fromEntries(headers) };
 }
 
+/** Not with `fetch`: its first use loads a second HTTP client, which would add a tenth to the cost of a preview. */
 async function sendOnce(
   { method, url, headers, body }: WebRequest,
   options: WebOptions,
 ): Promise<WebResponse> {
   if (!isAllowed(url, options)) throw failure(url, "cannot be contacted over plain HTTP");
+  const signal = AbortSignal.timeout(options.deadlineMs ?? defaultDeadlineMs);
   try {
-    const init = {
-      method,
-      headers: { "user-agent": "pulumi-talos-upgrade", ...headers },
-      redirect: "manual" as const,
-      signal: AbortSignal.timeout(options.deadlineMs ?? defaultDeadlineMs),
-      ...(body === undefined ? {} : { body }),
-    };
-    const response = await fetchThrough(url, init, options.environment);
+    const init = { method, headers: { ...defaultHeaders, ...headers }, body, signal };
+    const response = await requestThrough(url, init, options.environment);
     return {
-      status: response.status,
+      status: response.statusCode ?? 0,
       headers: response.headers,
       url,
       text: await bodyOf(response, url),
     };
   } catch (error) {
     if (error instanceof PortError) throw error;
-    throw unreachable(url.host, error);
+    // A timeout while reading the body surfaces as a closed connection.
+    throw unreachable(url.host, signal.aborted ? signal.reason : error);
   }
 }
 
-async function bodyOf({ body }: Response, url: URL): Promise<string> {
-  if (body === null) return "";
-  const chunks: Uint8Array[] = [];
+async function bodyOf(response: IncomingMessage, url: URL): Promise<string> {
+  const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of body as AsyncIterable<Uint8Array>) {
+  for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes > maxBytes) throw failure(url, "returned more than 4 MiB");
     chunks.push(chunk);
@@ -142,19 +144,15 @@ const reasons: Readonly<Record<string, string>> = {
   EAI_AGAIN: "DNS lookup failed temporarily",
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection closed by the server",
-  UND_ERR_SOCKET: "connection closed by the server",
   EHOSTUNREACH: "no route to host",
   ENETUNREACH: "no route to host",
   ETIMEDOUT: "request timed out",
-  UND_ERR_CONNECT_TIMEOUT: "request timed out",
-  UND_ERR_HEADERS_TIMEOUT: "request timed out",
-  UND_ERR_BODY_TIMEOUT: "request timed out",
 };
 
 const certificateCode =
   /^(?:CERT_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO_SELF_SIGNED|HOSTNAME_MISMATCH|EPROTO)/;
 
-/** Converts an error from fetch to PortError `unreachable`. */
+/** Converts a connection error to PortError `unreachable`. */
 export function unreachable(host: string, error: unknown): PortError {
   const message = `${host} cannot be reached: ${reasonOf(error)}`;
   return new PortError({ kind: "unreachable", message }, { cause: error });
@@ -170,7 +168,7 @@ function reasonOf(error: unknown): string {
   return reasons[code] ?? (code === "" ? "connection failed" : `connection failed (${code})`);
 }
 
-/** fetch puts the code in `cause`, which is an AggregateError if the host has several addresses. */
+/** Node throws an AggregateError if the host has several addresses. */
 function codeOf(error: unknown): string {
   if (!(error instanceof Error)) return "";
   if ("code" in error && typeof error.code === "string") return error.code;

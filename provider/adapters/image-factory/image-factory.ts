@@ -198,7 +198,7 @@ export async function bearerToken(
   refused: WebResponse,
   options: WebOptions,
 ): Promise<string | undefined> {
-  const challenge = readChallenge(refused.headers.get("www-authenticate") ?? "");
+  const challenge = readChallenge(refused.headers["www-authenticate"] ?? "");
   const url = challenge && resolveAddress(challenge.realm, refused.url);
   if (challenge === undefined || url === undefined) return undefined;
   for (const [name, value] of challenge.parameters) url.searchParams.set(name, value);

@@ -153,37 +153,54 @@ export async function fetchThrough(
   variables: ProxyVariables = {},
   redirects = 5,
 ): Promise<Response> {
-  const server = { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port || 443) };
-  if (url.protocol !== "https:" || proxyFor(server, variables) === undefined) {
-    return fetch(url, init);
+  if (!isProxied(url, variables)) return fetch(url, init);
+  const response = await requestThrough(url, init, variables);
+  const status = response.statusCode ?? 0;
+  const { location } = response.headers;
+  if (init.redirect !== "manual" && location !== undefined && redirects > 0) {
+    response.resume();
+    return fetchThrough(new URL(location, url), init, variables, redirects - 1);
   }
-  const agent = agents.get(variables) ?? proxyAgent(variables);
-  agents.set(variables, agent);
-  const { body, headers, method = "GET", signal } = init;
+  const isEmpty = init.method === "HEAD" || [204, 205, 304].includes(status);
+  if (isEmpty) response.resume();
+  return new Response(isEmpty ? null : (Readable.toWeb(response) as ReadableStream), {
+    status,
+    headers: Object.entries(response.headersDistinct).flatMap(([name, values = []]) =>
+      values.map((value): [string, string] => [name, value]),
+    ),
+  });
+}
+
+/** Sends one request, through the proxy that talosctl would use if there is one. Does not follow redirects. */
+export async function requestThrough(
+  url: URL,
+  { body, headers, method = "GET", signal }: Omit<FetchOptions, "redirect">,
+  variables: ProxyVariables = {},
+): Promise<IncomingMessage> {
+  const agent = isProxied(url, variables) ? agentOf(variables) : undefined;
+  const send = url.protocol === "http:" ? requestPlain : requestSecure;
   try {
-    const request = requestSecure(url, { agent, method, headers, ...(signal && { signal }) });
+    const request = send(url, { agent, method, headers, ...(signal && { signal }) });
     // An aborted request emits its error only once the proxy has responded, after the wait below has ended.
     request.on("error", () => undefined);
     request.end(body);
     const [response] = (await once(request, "response", { signal })) as [IncomingMessage];
-    const status = response.statusCode ?? 0;
-    const { location } = response.headers;
-    if (init.redirect !== "manual" && location !== undefined && redirects > 0) {
-      response.resume();
-      return await fetchThrough(new URL(location, url), init, variables, redirects - 1);
-    }
-    const isEmpty = method === "HEAD" || [204, 205, 304].includes(status);
-    if (isEmpty) response.resume();
-    return new Response(isEmpty ? null : (Readable.toWeb(response) as ReadableStream), {
-      status,
-      headers: Object.entries(response.headersDistinct).flatMap(([name, values = []]) =>
-        values.map((value): [string, string] => [name, value]),
-      ),
-    });
+    return response;
   } catch (error) {
     // Node wraps the abort reason.
     throw signal?.aborted === true ? signal.reason : error;
   }
+}
+
+function isProxied({ protocol, hostname, port }: URL, variables: ProxyVariables): boolean {
+  const server = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) };
+  return protocol === "https:" && proxyFor(server, variables) !== undefined;
+}
+
+function agentOf(variables: ProxyVariables): Agent {
+  const agent = agents.get(variables) ?? proxyAgent(variables);
+  agents.set(variables, agent);
+  return agent;
 }
 
 /** A TLS server. An IPv6 address has no brackets. */

@@ -1,5 +1,13 @@
 import { gunzipSync } from "node:zlib";
-import { type CallOptions, type Client, Metadata } from "@grpc/grpc-js";
+import {
+  type CallOptions,
+  type Client,
+  InterceptingCall,
+  type Interceptor,
+  Metadata,
+  status,
+  type StatusObject,
+} from "@grpc/grpc-js";
 import { extract } from "tar-stream";
 import { PortError, timeOfDay } from "../../ports";
 import { renewable, type RequestLimiter } from "../../ports/requests";
@@ -114,14 +122,33 @@ function collectResponses<Shape extends Fields>(
   const read = (bytes: Buffer): Message<Shape> => decode(response, bytes);
   return new Promise((resolve, reject) => {
     const received: Message<Shape>[] = [];
+    const interceptors = [divertFailure(reject)];
     client
-      .makeServerStreamRequest(path, encode, read, request, metadata, options)
+      .makeServerStreamRequest(path, encode, read, request, metadata, { ...options, interceptors })
       .on("data", (message: Message<Shape>) => received.push(message))
       .on("error", reject)
       .on("end", () => {
         resolve(received);
       });
   });
+}
+
+/**
+ * Passes a failed status to `onFailure` instead of the call's stream. grpc-js would format two stack traces for it, for
+ * which Pulumi's source-map-support parses source maps: a tenth of the cost of a preview, where NotFound is normal.
+ */
+function divertFailure(onFailure: (error: Error) => void): Interceptor {
+  const onReceiveStatus = (result: StatusObject, next: (result: StatusObject) => void): void => {
+    const { code, details } = result;
+    if (code !== status.OK) onFailure(Object.assign(new Error(details), { code, details }));
+    next({ ...result, code: status.OK });
+  };
+  return (options, nextCall) =>
+    new InterceptingCall(nextCall(options), {
+      start: (metadata, _listener, next) => {
+        next(metadata, { onReceiveStatus });
+      },
+    });
 }
 
 function machineCalls(invoke: Invoke) {

@@ -113,8 +113,6 @@ export const imageFactoryParsers = (): readonly Parser[] => [
   readsText(
     "statusError",
     ["invalid schematic: field customisation not found", "<html>"],
-    (text) =>
-      statusError({ status: 400, headers: new Headers(), url: new URL("https://a.b"), text })
-        .message,
+    (text) => statusError({ status: 400, headers: {}, url: new URL("https://a.b"), text }).message,
   ),
 ];

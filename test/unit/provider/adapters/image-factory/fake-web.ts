@@ -16,6 +16,7 @@ export type Responder = (request: {
 }) =>
   | { status: number; headers?: Record<string, string | undefined>; body?: string }
   | "silence"
+  | "stall"
   | "break";
 
 export interface FakeWeb {
@@ -56,6 +57,10 @@ function listener(respond: Responder, asked: string[]): RequestListener {
     asked.push(`${method} ${path}`);
     const reply = respond({ method, path, headers: request.headers });
     if (reply === "silence") return;
+    if (reply === "stall") {
+      response.writeHead(200).write("part");
+      return;
+    }
     if (reply === "break") {
       request.socket.destroy();
       return;

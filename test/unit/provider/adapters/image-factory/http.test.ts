@@ -60,7 +60,7 @@ describe("sendRequest", () => {
 
   it("reports an unreachable host with the reason, without retrying", async () => {
     const clock = recordingClock();
-    const requesting = (response: "break" | "silence", deadlineMs?: number) => () =>
+    const requesting = (response: "break" | "silence" | "stall", deadlineMs?: number) => () =>
       withWeb(
         () => response,
         (web) => get(web, "/", { clock, ...(deadlineMs === undefined ? {} : { deadlineMs }) }),
@@ -74,6 +74,7 @@ describe("sendRequest", () => {
     for (const [message, fail] of [
       [/connection closed/, requesting("break")],
       [/request timed out$/, requesting("silence", 50)],
+      [/request timed out$/, requesting("stall", 50)],
       [/not trusted \(\w+\); .* NODE_EXTRA_CA_CERTS/, distrusted],
       [/connection refused$/, refused],
     ] as const)
@@ -141,7 +142,7 @@ describe("sendRequest", () => {
 
 describe("statusError", () => {
   const error = (status: number, text = "") =>
-    statusError({ status, text, headers: new Headers(), url: new URL("https://a.local/x") });
+    statusError({ status, text, headers: {}, url: new URL("https://a.local/x") });
 
   it("maps statuses to error kinds", () => {
     assert.deepEqual(
@@ -164,16 +165,15 @@ describe("statusError", () => {
   });
 });
 
-/** As undici throws it. */
 function failed(code: string): Error {
-  return new TypeError("fetch failed", { cause: Object.assign(new Error("x"), { code }) });
+  return Object.assign(new Error("x"), { code });
 }
 
 describe("unreachable", () => {
   for (const [code, message] of [
     ["ENOTFOUND", /DNS lookup failed$/],
     ["ECONNREFUSED", /connection refused$/],
-    ["UND_ERR_CONNECT_TIMEOUT", /request timed out$/],
+    ["ETIMEDOUT", /request timed out$/],
     ["DEPTH_ZERO_SELF_SIGNED_CERT", /is not trusted \(DEPTH_ZERO_SELF_SIGNED_CERT\)/],
     ["ERR_TLS_CERT_ALTNAME_INVALID", /not trusted/],
     ["ESOMETHING", /connection failed \(ESOMETHING\)$/],
@@ -186,8 +186,7 @@ describe("unreachable", () => {
   }
 
   it("unwraps an AggregateError", () => {
-    const both = new AggregateError([Object.assign(new Error("x"), { code: "ECONNREFUSED" })]);
-    const error = unreachable("a", new TypeError("fetch failed", { cause: both }));
+    const error = unreachable("a", new AggregateError([failed("ECONNREFUSED")]));
     assert.match(error.message, /refused/);
     assert.match(unreachable("a", "what").message, /connection failed$/);
   });

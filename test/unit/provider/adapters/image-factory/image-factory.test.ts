@@ -206,7 +206,7 @@ function tokenFor(
   return withWeb(responses, async ({ host, requests: asked }) => {
     const [, port = ""] = host.split(":");
     const header = challenge.replace("HOST", host).replace("PORT", port);
-    const headers = new Headers({ "www-authenticate": header });
+    const headers = { "www-authenticate": header };
     const url = new URL(`http://${host}/v2/a/manifests/v1`);
     return [await bearerToken({ status: 401, headers, url, text: "" }, options), asked];
   });
