@@ -92,9 +92,9 @@ function backupText({ backup, unread }: Status, now: number): string {
     return unread.length > 0
       ? "Cannot determine whether it has an etcd backup.\n"
       : "No etcd backup of it was found.\n";
-  const { manifest, snapshotPlace } = backup;
+  const { manifest, snapshotLocation } = backup;
   const age = describeDuration(Math.max(0, now - manifest.takenAt));
-  return `Last etcd backup: ${age} ago, ${printable(snapshotPlace)}\n`;
+  return `Last etcd backup: ${age} ago, ${printable(snapshotLocation)}\n`;
 }
 
 /** What `status --json` prints. */
@@ -116,7 +116,7 @@ export function statusAsJson(status: Status, now: number): object {
     backup:
       backup === undefined
         ? null
-        : { place: backup.snapshotPlace, takenAt: timeAsJson(backup.manifest.takenAt) },
+        : { place: backup.snapshotLocation, takenAt: timeAsJson(backup.manifest.takenAt) },
     problem: describeFailures(unread).trim() || null,
   };
 }

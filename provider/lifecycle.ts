@@ -93,7 +93,7 @@ export const dependencies: Dependencies = {
   prepareTalosctl: (request) => prepareTalosctl(request, { environment: readEnvironment }),
   rehearse: (input) =>
     preflightUpgrade(input, {
-      ...{ clock, images, withTalosctl: provideTalosctl, outside: external },
+      ...{ clock, images, withTalosctl: provideTalosctl, external },
       readOwnPod: () => readOwnPod({ files, variables }),
     }),
   beforeEnd: beforeProcessEnd,
@@ -107,7 +107,7 @@ export const dependencies: Dependencies = {
   ...(variables[temporaryDirectoriesVariable] === undefined ? { readMounts } : {}),
   restorations: openRestorations({ clock, environment: readEnvironment }),
   backupStores: backupStores({ files, clock }),
-  outside: external,
+  external,
   toolVersion: ownVersion(),
   images,
   patchCache: patchCache(cacheDirectory, { files: systemFiles, clock }),
@@ -121,8 +121,11 @@ export const dependencies: Dependencies = {
   run: async (upgrade) => (await import("./run/run.js")).runUpgrade(upgrade),
 };
 
-/** The name under which 0.2.0 exported `dependencies`. */
-export const joints: Dependencies = dependencies;
+/** `dependencies` under the names that 0.2.0 exported. */
+export const joints: Dependencies & { readonly outside: Dependencies["external"] } = {
+  ...dependencies,
+  outside: external,
+};
 
 /** What the serialized provider (shell.ts) in every state forwards to. The name `v1` and its methods must never change. */
 export const v1 = createLifecycle(dependencies);

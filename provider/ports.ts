@@ -104,7 +104,7 @@ export interface TalosApi {
   /** The admin kubeconfig from Talos. Secret. */
   kubeconfig(): Promise<string>;
   /** The endpoints other than the given node; all endpoints if that cannot be determined. */
-  endpointsBeside(node: string): Promise<readonly string[]>;
+  otherEndpoints(node: string): Promise<readonly string[]>;
   close(): void;
 }
 
@@ -400,7 +400,7 @@ export interface Ports {
   readonly files: Files;
   readonly restorations: Restorations;
   readonly backupStores: BackupStores;
-  readonly outside: External;
+  readonly external: External;
 }
 
 /** The external dependencies of a backup. */

@@ -9,7 +9,11 @@ import type { Clock, Ports, Reporter } from "../provider/ports";
 import type { KubernetesInspection, TalosInspection } from "../provider/ports/inspection";
 import type { Journals, Leases } from "../provider/ports/leases";
 import { withCallLogging } from "./in-process/record-calls";
-import { createLifeline, type Lifeline, requireKubernetesApi } from "./in-process/lifeline";
+import {
+  createProcessLifetime,
+  type ProcessLifetime,
+  requireKubernetesApi,
+} from "./in-process/process-lifetime";
 import {
   backupStoresPort,
   filesOnDisk,
@@ -38,7 +42,7 @@ export interface InProcessOptions {
   readonly talosctlFault?: (command: TalosctlCommand) => TalosctlFault | undefined;
   readonly onLine?: (line: ReportedLine) => void;
   /** The user's external commands and servers. By default they all succeed. */
-  readonly outside?: ExternalStubs;
+  readonly external?: ExternalStubs;
   /** Identifies this process in the log if there are several: the run ID in its lease. */
   readonly process?: string;
 }
@@ -61,32 +65,32 @@ export interface InProcess extends Ports {
 
 /** Creates the engine's ports for a simulated cluster. They take no real time. */
 export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions): InProcess {
-  const lifeline = createLifeline(sim);
+  const lifetime = createProcessLifetime(sim);
   const files = filesOnDisk(sim, options.files ?? memoryFiles());
-  const clock = simulatedClockPort(sim, lifeline);
-  const kubernetes = { clock, client: simulatedClient(sim, lifeline, clock) };
+  const clock = simulatedClockPort(sim, lifetime);
+  const kubernetes = { clock, client: simulatedClient(sim, lifetime, clock) };
   const ports: InProcess = {
-    talos: talosApiPort(sim, lifeline),
+    talos: talosApiPort(sim, lifetime),
     talosctl: talosctlPort({
       sim,
-      lifeline,
+      lifetime,
       files,
       clientVersion: options.talosctlVersion,
       fault: options.talosctlFault ?? (() => undefined),
     }),
     kubernetes: kubernetesApi("", kubernetes),
-    talosInspection: talosInspectionPort(sim, lifeline),
+    talosInspection: talosInspectionPort(sim, lifetime),
     kubernetesInspection: kubernetesInspection("", kubernetes),
     leases: kubernetesLeases("", kubernetes),
     journals: kubernetesJournals("", kubernetes),
     clock,
     reporter: recordingReporter(sim, options.onLine),
     files,
-    restorations: restorationsPort(sim, lifeline, files),
+    restorations: restorationsPort(sim, lifetime, files),
     backupStores: backupStoresPort(files),
-    outside: externalPort(lifeline, options.outside),
+    external: externalPort(lifetime, options.external),
     kill: () => {
-      lifeline.cut();
+      lifetime.kill();
     },
   };
   return options.process === undefined ? ports : withCallLogging(sim, options.process, ports);
@@ -95,7 +99,7 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
 const latencyMs = 2;
 
 /** A client for the engine's Kubernetes adapters that calls the simulated API directly. */
-function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock) {
+function simulatedClient(sim: SimulatedCluster, lifetime: ProcessLifetime, clock: Clock) {
   const setting = {
     sim,
     operations: { evictPod },
@@ -107,7 +111,7 @@ function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock
     path: string,
     body?: { readonly mediaType: string; readonly value: object },
   ): Promise<unknown> => {
-    await lifeline.wait(latencyMs + kubernetesDelay(sim));
+    await lifetime.wait(latencyMs + kubernetesDelay(sim));
     requireKubernetesApi(sim);
     const url = new URL(path, "https://kubernetes");
     try {
@@ -168,10 +172,10 @@ export function recordingReporter(
 }
 
 /** The engine's clock: simulated time plus the local clock's offset when the engine started. */
-export function simulatedClockPort(sim: SimulatedCluster, lifeline: Lifeline): Clock {
+export function simulatedClockPort(sim: SimulatedCluster, lifetime: ProcessLifetime): Clock {
   const offset = clockOffset(sim);
   return {
     now: () => simulationEpoch + sim.clock.now() + offset,
-    sleep: (ms) => lifeline.wait(ms),
+    sleep: (ms) => lifetime.wait(ms),
   };
 }

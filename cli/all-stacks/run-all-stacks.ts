@@ -30,8 +30,8 @@ export async function runAllStacks(asJson: boolean, terminal: Terminal): Promise
 }
 
 async function listStacks(terminal: Terminal): Promise<string> {
-  const words = ["stack", "ls", "--json", "--fully-qualify-stack-names", "--non-interactive"];
-  const { exitCode, stdout, stderr, notStarted } = await runPulumi(words, terminal);
+  const args = ["stack", "ls", "--json", "--fully-qualify-stack-names", "--non-interactive"];
+  const { exitCode, stdout, stderr, notStarted } = await runPulumi(args, terminal);
   if (exitCode === 0) return stdout;
   const reason = notStarted === undefined ? stderr.trim() : "pulumi is not on PATH";
   const problem = `pulumi stack ls failed: ${reason || "it timed out"}`;

@@ -129,7 +129,7 @@ function nameWithUid({ name, uid }: Cluster): string {
 }
 
 function describeBackup(
-  { manifest, snapshotPlace, size, isComplete }: LocatedBackup,
+  { manifest, snapshotLocation, size, isComplete }: LocatedBackup,
   nameOf: (cluster: Cluster) => string,
 ): string {
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
@@ -137,7 +137,7 @@ function describeBackup(
   const occasion = upgrade === undefined ? "" : `, ${occasions[upgrade]}`;
   const encrypted = encryption === "none" ? "" : ", encrypted";
   const missing = isComplete ? "" : ", INCOMPLETE: files are missing or truncated";
-  return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${range(versions.talos, highest.talos)}, Kubernetes ${range(versions.kubernetes, highest.kubernetes)}${occasion}, revision ${String(etcd.revision)}, verification level ${proof}${encrypted}, ${String(size)} bytes${missing}: ${snapshotPlace}`;
+  return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${range(versions.talos, highest.talos)}, Kubernetes ${range(versions.kubernetes, highest.kubernetes)}${occasion}, revision ${String(etcd.revision)}, verification level ${proof}${encrypted}, ${String(size)} bytes${missing}: ${snapshotLocation}`;
 }
 
 const occasions = {
@@ -181,10 +181,15 @@ export function listFailureAsJson({ message }: Failure): ListingAsJson {
   return { backups: [], failures: [{ place: null, reason: message }] };
 }
 
-function backupAsJson({ manifest, snapshotPlace, size, isComplete }: LocatedBackup): BackupAsJson {
+function backupAsJson({
+  manifest,
+  snapshotLocation,
+  size,
+  isComplete,
+}: LocatedBackup): BackupAsJson {
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
   return {
-    place: snapshotPlace,
+    place: snapshotLocation,
     cluster: { name: cluster.name, uid: cluster.uid },
     talos: versions.talos,
     kubernetes: versions.kubernetes,

@@ -50,9 +50,9 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
       resolve(forOutput(errorResult(error, terminal), terminal));
     });
   });
-  const words = process.argv.slice(2);
+  const args = process.argv.slice(2);
   const result = await Promise.race([
-    executeCommandLine(words, { commands, version: ownVersion() }, terminal),
+    executeCommandLine(args, { commands, version: ownVersion() }, terminal),
     crash,
   ]);
   progress.end();
@@ -78,11 +78,11 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
  * escaped. Never throws.
  */
 export async function executeCommandLine(
-  words: readonly string[],
+  args: readonly string[],
   program: Omit<Program, "columns">,
   terminal: Terminal,
 ): Promise<CommandResult> {
-  return forOutput(await dispatch(words, program, terminal), terminal);
+  return forOutput(await dispatch(args, program, terminal), terminal);
 }
 
 function forOutput(
@@ -97,12 +97,12 @@ function forOutput(
 }
 
 async function dispatch(
-  words: readonly string[],
+  args: readonly string[],
   program: Omit<Program, "columns">,
   terminal: Terminal,
 ): Promise<CommandResult> {
-  rememberSecrets(JSON.stringify(words));
-  const parsed = parseCommandLine(words, {
+  rememberSecrets(JSON.stringify(args));
+  const parsed = parseCommandLine(args, {
     ...program,
     columns: terminal.widths.stdout === undefined ? 80 : terminal.columns,
   });

@@ -97,12 +97,12 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
     return { kind: "ready", run };
   };
   const file = given.positional;
-  if (file !== undefined) return ready(() => lookInFile(resolvePath(directory, file)));
+  if (file !== undefined) return ready(() => findInFile(resolvePath(directory, file)));
   const directoryFlag = given.texts.get("directory");
   const namesStack = given.texts.has("stack") || given.texts.has("stack-file");
   if (directoryFlag !== undefined && !namesStack)
     return ready(() =>
-      lookInDirectory({ directory: resolvePath(directory, directoryFlag) }, given, terminal),
+      findInDirectory({ directory: resolvePath(directory, directoryFlag) }, given, terminal),
     );
   // Loaded on demand, because they import the argument schema.
   const { findStack } = await import("../plan/find-stack.js");
@@ -123,7 +123,7 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
     directoryFlag === undefined
       ? read.request.backupDirectory
       : resolvePath(directory, directoryFlag);
-  return ready(() => lookInDirectory({ directory: backups, source }, given, terminal));
+  return ready(() => findInDirectory({ directory: backups, source }, given, terminal));
 }
 
 /** NaN if invalid. A time without a zone would depend on the machine, and one in milliseconds would hide every run. */
@@ -133,7 +133,7 @@ function readTime(text: string | undefined): number | undefined {
   return /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)$/.test(text) ? Date.parse(text) : NaN;
 }
 
-async function lookInDirectory(
+async function findInDirectory(
   { directory, source }: { readonly directory: string; readonly source?: StackSource | undefined },
   given: ParsedArguments,
   terminal: Terminal,
@@ -168,7 +168,7 @@ function noteOn(others: readonly FoundReport[]): string {
   return `This is the newest report. Other clusters have reports too:\n${lines.join("")}`;
 }
 
-async function lookInFile(file: string): Promise<Lookup | Unusable> {
+async function findInFile(file: string): Promise<Lookup | Unusable> {
   const text = await systemFiles.readText(file, fileLimits.stateExport);
   if (text === undefined) return { problem: `${file}: there is no such file.` };
   const { readReport } = await import("../../provider/report/report.js");

@@ -126,7 +126,7 @@ function node(
           ],
     kubernetesReady: true,
     unschedulable: false,
-    cordonMark: undefined,
+    cordonState: undefined,
     cordonedByTalos: false,
     labels: {},
     lock: undefined,

@@ -112,31 +112,34 @@ export function planAsMarkdown(view: PlanView, context: ReviewContext): string {
 }
 
 function verdict(view: PlanView, context: ReviewContext, findings: readonly Finding[]): Markdown {
-  const say = (title: Markdown, ...text: readonly Markdown[]): Markdown =>
+  const outcome = (title: Markdown, ...text: readonly Markdown[]): Markdown =>
     blocks(heading(title, context.stack), ...text);
   const { hops, hazards } = view.plan;
   const summary = hops.length === 0 ? gfm`` : summaryOf(hops, context);
   if (verdictOf(view) === "refused")
-    return say(gfm`⛔ Upgrade refused`, gfm`${code("pulumi up")} would fail before any change:`);
+    return outcome(
+      gfm`⛔ Upgrade refused`,
+      gfm`${code("pulumi up")} would fail before any change:`,
+    );
   if (isUpgradeInProgress(findings))
-    return say(
+    return outcome(
       gfm`⏳ Another upgrade is running`,
       gfm`**What is pending is not known** until it ends. Plan again then.`,
     );
   if (verdictOf(view) === "nothing")
-    return say(
+    return outcome(
       gfm`➖ No upgrade planned`,
       gfm`${code("pulumi up")} would **change nothing**. The nodes run ${running(context)}. If you expected an upgrade, check the stack's versions. No preflight checks ran.`,
     );
   const closed = view.findings.find(({ code }) => code === gateClosed);
   if (view.gate !== undefined && closed !== undefined)
-    return say(
+    return outcome(
       gateTitle(view.gate),
       gfm`${code(closed.message)}<br>${code(closed.remedy)}`,
       summary,
     );
   if (hops.length === 0)
-    return say(
+    return outcome(
       gfm`🔧 No version change`,
       gfm`${code("pulumi up")} would run only the steps below.`,
     );
@@ -145,7 +148,7 @@ function verdict(view: PlanView, context: ReviewContext, findings: readonly Find
     ...(hazards.length > 0 ? [counted(hazards.length, "hazard")] : []),
     ...(warnings > 0 ? [counted(warnings, "warning")] : []),
   ];
-  return say(
+  return outcome(
     risks.length === 0
       ? gfm`✅ Ready to upgrade`
       : gfm`⚠️ Upgrade with ${plain(risks.join(" and "))}`,

@@ -18,9 +18,9 @@ export async function readStackConfig(
   stack: string | undefined,
   options: PulumiOptions,
 ): Promise<string> {
-  const words = ["config", "--json", "--show-secrets", "--non-interactive"];
+  const args = ["config", "--json", "--show-secrets", "--non-interactive"];
   const { exitCode, stdout, stderr, notStarted } = await runPulumi(
-    stack === undefined ? words : [...words, "--stack", stack],
+    stack === undefined ? args : [...args, "--stack", stack],
     options,
   );
   if (exitCode !== 0) {
@@ -66,7 +66,7 @@ export async function selectedStackName(options: PulumiOptions): Promise<string 
 
 /** Does not throw if pulumi fails. Its output may contain secrets. */
 export async function runPulumi(
-  words: readonly string[],
+  args: readonly string[],
   { directory, variables = {} }: PulumiOptions,
 ) {
   // Loaded on demand, because offline commands do not need it.
@@ -76,7 +76,7 @@ export async function runPulumi(
   );
   const environment = { ...Object.fromEntries(known), PULUMI_SKIP_UPDATE_CHECK: "true" };
   return runChild(
-    { path: "pulumi", arguments: words, environment, directory },
+    { path: "pulumi", arguments: args, environment, directory },
     { deadlineMs, hasSecretOutput: true },
   );
 }

@@ -121,7 +121,7 @@ function copyNode(node: Node, { workerGroups }: Request): CopiedNode {
     }),
     labels: Object.fromEntries(Object.entries(node.labels).filter(([key]) => keys.has(key))),
     // A run first removes the cordon that an interrupted one has left.
-    unschedulable: node.unschedulable && node.cordonMark !== "false",
+    unschedulable: node.unschedulable && node.cordonState !== "false",
     ...(node.lock !== undefined && { isLocked: true }),
   };
 }

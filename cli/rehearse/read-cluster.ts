@@ -72,7 +72,7 @@ async function inspect(
     const now = timeOfDay(dependencies.clock);
     const [copy, tried] = await Promise.all([
       readCopy(cluster, { snapshot, plan: planned.plan, request, given, matrix }),
-      probeExternal(request, { cluster: name, now, kubernetes, outside: dependencies.outside }),
+      probeExternal(request, { cluster: name, now, kubernetes, external: dependencies.external }),
     ]);
     return { copy, tried };
   } finally {

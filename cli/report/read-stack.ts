@@ -43,9 +43,9 @@ export async function readStack(
 }
 
 async function exportState(stack: string | undefined, terminal: Terminal): Promise<unknown> {
-  const words = ["stack", "export", "--non-interactive"];
+  const args = ["stack", "export", "--non-interactive"];
   const { exitCode, stdout, stderr } = await runPulumi(
-    stack === undefined ? words : [...words, "--stack", stack],
+    stack === undefined ? args : [...args, "--stack", stack],
     terminal,
   );
   if (exitCode === 0) return parseJson(stdout);

@@ -10,7 +10,7 @@ export async function previewChecks(
   checks: readonly HealthCheck[],
   clients: {
     readonly kubernetes: Pick<KubernetesApi, "objects">;
-    readonly outside: Pick<External, "run" | "send">;
+    readonly external: Pick<External, "run" | "send">;
   },
 ): Promise<readonly Finding[]> {
   const [commands, others] = [true, false].map((isCommand) =>
@@ -38,7 +38,7 @@ export async function previewChecks(
 /** Warns about missing executables of hooks and health checks. Not a blocker: an earlier hook may install them. */
 export async function previewExecutables(
   { hooks, healthChecks, programDirectory }: Request,
-  outside: Pick<External, "problemWithProgram">,
+  external: Pick<External, "problemWithProgram">,
 ): Promise<readonly Finding[]> {
   const all = [...Object.values(hooks).flat(), ...healthChecks];
   const commands = new Map(
@@ -46,7 +46,7 @@ export async function previewExecutables(
   );
   const findings = await Promise.all(
     [...commands.values()].map(async (command): Promise<readonly Finding[]> => {
-      const problem = await outside.problemWithProgram(command, programDirectory);
+      const problem = await external.problemWithProgram(command, programDirectory);
       if (problem === undefined) return [];
       return [
         {

@@ -31,7 +31,7 @@ export async function runPrometheusCheck(
   const get: Get = async (path) => {
     const { href } = new URL(`${check.url.replace(/\/+$/, "")}/api/v1/`);
     const request = { method: "GET", url: href + path, deadlineMs: requestMs } as const;
-    return (await clients.kubernetes?.callService?.(request)) ?? clients.outside.send(request);
+    return (await clients.kubernetes?.callService?.(request)) ?? clients.external.send(request);
   };
   try {
     const failure = await evaluate(get, check);

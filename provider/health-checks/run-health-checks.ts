@@ -10,7 +10,7 @@ import { type CheckFailure, runPrometheusCheck } from "./prometheus";
 
 interface Clients {
   readonly kubernetes: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
-  readonly outside: Pick<External, "run" | "send">;
+  readonly external: Pick<External, "run" | "send">;
   /** Aborts running commands. */
   readonly signal?: AbortSignal;
   /** Fail queries while a restarted Prometheus warms up. Default: false. */
@@ -142,10 +142,10 @@ function problemWith(
 
 async function problemWithCommand(
   { command, timeoutMs }: CommandCheck,
-  { outside, signal }: Clients,
+  { external, signal }: Clients,
 ): Promise<string | undefined> {
   const deadlineMs = Math.min(timeoutMs, maxCommandMs);
-  const { exitCode, outcome } = await outside.run({
+  const { exitCode, outcome } = await external.run({
     ...{ command, environment: {}, deadlineMs },
     ...(signal && { signal }),
   });

@@ -73,13 +73,13 @@ export type AnnotationChanges =
 export function recordAnnotations(
   record: LeaseRecord,
   node: string,
-  { marks, since }: { readonly marks: AnnotationChanges; readonly since: number },
+  { changes, since }: { readonly changes: AnnotationChanges; readonly since: number },
 ): LeaseRecord {
-  if ("hasTaints" in marks) return withTaints(record, marks.hasTaints);
-  if (Object.keys(marks).length === 0) return record;
+  if ("hasTaints" in changes) return withTaints(record, changes.hasTaints);
+  if (Object.keys(changes).length === 0) return record;
   const empty = { node, since, cordon: undefined, attempt: undefined, fallback: undefined };
   const known = record.nodes.find((each) => each.node === node) ?? empty;
-  const changed: AnnotatedNode = { ...known, ...marks };
+  const changed: AnnotatedNode = { ...known, ...changes };
   const others = record.nodes.filter((each) => each.node !== node);
   const isAnnotated = (changed.cordon ?? changed.attempt ?? changed.fallback) !== undefined;
   return { ...record, nodes: isAnnotated ? [...others, changed] : others };

@@ -138,7 +138,7 @@ export interface Dependencies {
   readonly missingMount: (directory: string) => Promise<string | undefined>;
   readonly restorations: Restorations;
   readonly backupStores: BackupStores;
-  readonly outside: External;
+  readonly external: External;
   /** The version of this package. */
   readonly toolVersion: string;
   /** Resolves a file's symbolic links. Throws if it does not exist. */

@@ -144,7 +144,7 @@ export interface Node {
   readonly kubernetesReady: boolean;
   readonly unschedulable: boolean;
   /** Value of our annotation on a node that we cordoned and have not restored. */
-  readonly cordonMark: string | undefined;
+  readonly cordonState: string | undefined;
   /** Talos' own drain left its annotation `talos.dev/cordoned`. */
   readonly cordonedByTalos: boolean;
   /** Present if the Node has `waitingTaint`. */
@@ -247,10 +247,10 @@ export const talosCordonAnnotation = "talos.dev/cordoned";
 /** Whether the node is schedulable once the cordons of a killed run are undone, which a run does first. */
 export function takesPods({
   unschedulable,
-  cordonMark: annotation,
+  cordonState: annotation,
 }: {
   readonly unschedulable: boolean;
-  readonly cordonMark: string | undefined;
+  readonly cordonState: string | undefined;
 }): boolean {
   return !unschedulable || annotation === "false";
 }

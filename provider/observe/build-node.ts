@@ -60,7 +60,7 @@ export function buildNode(sources: NodeSources): Node {
     ),
     kubernetesReady: kubernetes.ready,
     unschedulable: kubernetes.unschedulable,
-    cordonMark: annotations[cordonAnnotation],
+    cordonState: annotations[cordonAnnotation],
     cordonedByTalos: annotations[talosCordonAnnotation] === "true",
     ...(kubernetes.hasWaitingTaint && { hasWaitingTaint: kubernetes.hasWaitingTaint }),
     labels: kubernetes.labels,

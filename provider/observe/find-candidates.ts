@@ -209,5 +209,5 @@ export function isSchedulableNode({
   unschedulable,
   annotations,
 }: KubernetesNodeFacts): boolean {
-  return ready && takesPods({ unschedulable, cordonMark: annotations[cordonAnnotation] });
+  return ready && takesPods({ unschedulable, cordonState: annotations[cordonAnnotation] });
 }

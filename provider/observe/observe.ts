@@ -31,7 +31,7 @@ interface ObservePorts extends Pick<Ports, "talos" | "clock"> {
 interface ObserveOptions {
   readonly onCandidates?: OnCandidates | undefined;
   /** Cluster-wide reads that are already in flight. By default `observe` starts them. */
-  readonly whole?: ClusterReads | undefined;
+  readonly reads?: ClusterReads | undefined;
 }
 
 interface NodeRead {
@@ -64,14 +64,14 @@ type Reading =
 export async function observe(
   ports: ObservePorts,
   request: Pick<Request, "nodes" | "nodeSelector">,
-  { onCandidates, whole = startClusterReads(ports) }: ObserveOptions = {},
+  { onCandidates, reads = startClusterReads(ports) }: ObserveOptions = {},
 ): Promise<ClusterSnapshot> {
-  const { candidates, kubernetesNodes, strays, gone } = await findNodes(ports, request, whole);
+  const { candidates, kubernetesNodes, strays, gone } = await findNodes(ports, request, reads);
   onCandidates?.(candidates);
   const limit = requestLimiter(maxConcurrentNodes);
   const [systemPods, clusterUid, results, views] = await Promise.all([
-    whole.systemPods,
-    whole.clusterUid,
+    reads.systemPods,
+    reads.clusterUid,
     Promise.all(candidates.map((candidate) => limit(() => read(ports, candidate)))),
     readEtcdViews(ports, controlPlaneAddresses(candidates)),
   ]);

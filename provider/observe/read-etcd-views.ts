@@ -26,9 +26,9 @@ export async function readEtcdViews(
   ]);
   if (alarms === undefined) return [];
   const views = results.flatMap((view) => (view === undefined ? [] : [{ ...view, alarms }]));
-  const ask = async (view: EtcdViewAt) =>
+  const readStatus = async (view: EtcdViewAt) =>
     (await ignorePortError(talos.etcdStatus(view.address))) ?? view;
-  return waitForCatchUp({ clock, ask }, views);
+  return waitForCatchUp({ clock, readStatus }, views);
 }
 
 /** Queries the default endpoint first, then each member in turn until one responds. */

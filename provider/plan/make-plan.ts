@@ -149,12 +149,12 @@ function refuseDowntime(snapshot: ClusterSnapshot, line: string): Refusal {
 /** Nodes that an interrupted run left cordoned, sorted by name. */
 export function planCordons(snapshot: ClusterSnapshot): readonly RestoreCordon[] {
   return snapshot.nodes
-    .filter(({ cordonMark }) => cordonMark !== undefined)
+    .filter(({ cordonState }) => cordonState !== undefined)
     .toSorted((left, right) => (left.name < right.name ? -1 : 1))
-    .map(({ name, cordonMark, unschedulable }) => ({
+    .map(({ name, cordonState, unschedulable }) => ({
       kind: "restore-cordon",
       node: name,
-      staysCordoned: unschedulable && cordonMark === "true",
+      staysCordoned: unschedulable && cordonState === "true",
     }));
 }
 

@@ -19,7 +19,7 @@ export interface ExternalCommand {
   /** Receives each line that it prints, redacted. */
   readonly onLine?: (line: string) => void;
   /** A directory to remove if this process is killed while the command runs. */
-  readonly secretsFolder?: string;
+  readonly secretsDirectory?: string;
 }
 
 export interface ExternalCommandResult {
@@ -62,7 +62,7 @@ export interface StopReason {
  */
 export interface Stopping {
   reason(): StopReason | undefined;
-  ask(request: StopReason): void;
+  requestStop(request: StopReason): void;
   /** Aborted by every request except a deadline or a closed window, which let the current step finish. */
   readonly signal: AbortSignal;
 }

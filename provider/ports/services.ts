@@ -16,7 +16,7 @@ export type ServiceRequest = Omit<ExternalRequest, "deadlineMs">;
 export interface HttpClients {
   /** Without it, every request is sent directly. */
   readonly kubernetes?: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
-  readonly outside: Pick<External, "send">;
+  readonly external: Pick<External, "send">;
 }
 
 /**
@@ -24,7 +24,7 @@ export interface HttpClients {
  * forbids the proxy, the request is sent directly too: a run in a pod resolves these names itself. Throws PortError.
  */
 export async function sendRequest(
-  { kubernetes, outside }: HttpClients,
+  { kubernetes, external }: HttpClients,
   request: ExternalRequest,
 ): Promise<ExternalResponse> {
   try {
@@ -32,9 +32,9 @@ export async function sendRequest(
     if (response !== undefined) return response;
   } catch (error) {
     if (!isRefusedByApiServer(error)) throw error;
-    return outside.send(request).catch(() => Promise.reject(error));
+    return external.send(request).catch(() => Promise.reject(error));
   }
-  return outside.send(request);
+  return external.send(request);
 }
 
 export function isRefusedByApiServer(error: unknown): error is PortError {

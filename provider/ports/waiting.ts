@@ -113,7 +113,10 @@ const attempts = 10;
  * that keeps up therefore passes even under constant writes.
  */
 export async function waitForCatchUp<View extends Progress>(
-  { clock, ask }: { readonly clock: Pick<Clock, "sleep">; readonly ask: QueryStatus<View> },
+  {
+    clock,
+    readStatus,
+  }: { readonly clock: Pick<Clock, "sleep">; readonly readStatus: QueryStatus<View> },
   views: readonly View[],
 ): Promise<readonly View[]> {
   let latest = views;
@@ -123,7 +126,7 @@ export async function waitForCatchUp<View extends Progress>(
     latest = await Promise.all(
       latest.map(async (view) => {
         if (!isBehind(view)) return view;
-        const { raftAppliedIndex } = await ask(view);
+        const { raftAppliedIndex } = await readStatus(view);
         return { ...view, raftAppliedIndex };
       }),
     );

@@ -74,7 +74,7 @@ export interface RejectedConfiguration {
   /** Names of the nodes with a configuration of this shape, sorted. */
   readonly nodes: readonly string[];
   /** The validation error, with all values redacted. */
-  readonly complaint: string;
+  readonly reason: string;
 }
 
 /** The input of all preflight rules. Contains no secrets. A fact is undefined if it was unreadable or not needed. */

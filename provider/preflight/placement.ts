@@ -38,12 +38,12 @@ export function rescheduleCheck(facts: Facts): (pod: PlacedPodFacts) => boolean 
   const { capacities, snapshot, persistentVolumes = [] } = facts;
   if (capacities === undefined) return () => true;
   const cordonAnnotations = new Map(
-    snapshot.nodes.map(({ name, cordonMark }) => [name, cordonMark]),
+    snapshot.nodes.map(({ name, cordonState }) => [name, cordonState]),
   );
   const destinations = destinationsOf(facts).filter(
     ({ capacity: { node, unschedulable } }) =>
       isUnreadable(node, facts) ||
-      takesPods({ unschedulable, cordonMark: cordonAnnotations.get(node) }),
+      takesPods({ unschedulable, cordonState: cordonAnnotations.get(node) }),
   );
   const taints = new Map(capacities.map((capacity) => [capacity.node, capacity.taints]));
   const localClaims = memoize(Infinity, (node) => volumesOnlyOn(node, persistentVolumes));
@@ -112,7 +112,8 @@ function isSchedulable({ node, unschedulable }: NodeCapacityFacts, facts: Facts)
   if (isUnreadable(node, facts)) return true;
   const known = facts.snapshot.nodes.find(({ name }) => name === node);
   return (
-    takesPods({ unschedulable, cordonMark: known?.cordonMark }) && known?.kubernetesReady !== false
+    takesPods({ unschedulable, cordonState: known?.cordonState }) &&
+    known?.kubernetesReady !== false
   );
 }
 

@@ -42,13 +42,13 @@ async function validateGroup(
   const [first] = nodes;
   if (first === undefined) return [];
   const { address, name } = first;
-  const complaint = await attempt({
+  const reason = await attempt({
     what: "the machine configuration",
     node: name,
     read: async () => validate(await ports.talos.machineConfiguration(address), modeOf(first)),
   });
-  if (complaint === undefined) return [];
-  return [{ nodes: nodes.map((node) => node.name), complaint: redactValues(complaint) }];
+  if (reason === undefined) return [];
+  return [{ nodes: nodes.map((node) => node.name), reason: redactValues(reason) }];
 }
 
 function groupKey(node: Node): string {
@@ -74,10 +74,10 @@ const unknownDocument = /"([A-Z]\w*)" "(v\w+)": not registered/g;
  * of the configuration as YAML, including values, and it quotes what it cannot parse (observed with `talosctl validate`
  * 1.9.5 to 1.13.0).
  */
-export function redactValues(complaint: string): string {
+export function redactValues(reason: string): string {
   const parts: string[] = [];
   let isYaml = false;
-  for (const line of complaint.split("\n")) {
+  for (const line of reason.split("\n")) {
     isYaml &&= !isHeading(line);
     parts.push(isYaml ? keyIn(line) : line.trim().replace(/^\* /, ""));
     isYaml ||= line.endsWith("unknown keys found during decoding:");

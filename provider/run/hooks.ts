@@ -77,7 +77,7 @@ async function runCommand(
   { command, timeoutMs }: Extract<Hook, { kind: "command" }>,
   facts: HookFacts,
 ): Promise<void> {
-  const { clock, outside, reporter } = run.ports;
+  const { clock, external, reporter } = run.ports;
   const isBefore = facts.moment.startsWith("before");
   const subject = facts.node === undefined ? "" : `${facts.node}: `;
   const what = `${facts.moment} hook ${executableOf(command)}`;
@@ -85,7 +85,7 @@ async function runCommand(
   reporter.status(`${subject}waiting for the ${what}`);
   const environment = variablesOf(facts);
   const start = () =>
-    outside.run({
+    external.run({
       ...{ command, environment, deadlineMs: timeoutMs },
       onLine: (line) => reporter.detail?.(`${subject}${what}: ${line}`),
       // Cleanup hooks are not interrupted.

@@ -14,7 +14,7 @@ interface StoppingOptions {
 
 /** Creates the stop state for a run that starts now. */
 export function createStopping({ clock, deadlineMs }: StoppingOptions): Stopping {
-  const ending = new AbortController();
+  const controller = new AbortController();
   const until = deadlineMs === undefined ? Infinity : clock.now() + deadlineMs;
   let first: StopReason | undefined;
   return {
@@ -22,11 +22,11 @@ export function createStopping({ clock, deadlineMs }: StoppingOptions): Stopping
       if (clock.now() >= until) first ??= overdue(deadlineMs ?? 0);
       return first;
     },
-    ask: (request) => {
+    requestStop: (request) => {
       if (first === undefined || request.cause === "lease-lost") first = request;
-      if (request.cause !== "deadline") ending.abort();
+      if (request.cause !== "deadline") controller.abort();
     },
-    signal: ending.signal,
+    signal: controller.signal,
   };
 }
 

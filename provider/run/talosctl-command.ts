@@ -48,7 +48,7 @@ export async function waitForExit(
 }
 
 // talosctl normally exits as soon as it is interrupted. After this time it is abandoned.
-const endingMs = 30_000;
+const exitWaitMs = 30_000;
 
 export type Unstalled =
   | { readonly kind: "ended"; readonly result: CommandResult }
@@ -66,17 +66,17 @@ export async function endWhenStalled(
   start: (options: CommandOptions) => Promise<CommandResult>,
 ): Promise<Unstalled> {
   let lastLineAt: number | undefined;
-  const ending = new AbortController();
+  const controller = new AbortController();
   const onLine = (): void => {
     lastLineAt = clock.now();
   };
-  const command = startCommand(start({ deadlineMs, signal: ending.signal, onLine }));
+  const command = startCommand(start({ deadlineMs, signal: controller.signal, onLine }));
   while (!command.hasEnded()) {
     await Promise.race([clock.sleep(pauseMs), command.ended]);
     if (lastLineAt === undefined || clock.now() - lastLineAt < stalledMs || command.hasEnded())
       continue;
-    ending.abort();
-    await Promise.race([clock.sleep(endingMs), command.ended]);
+    controller.abort();
+    await Promise.race([clock.sleep(exitWaitMs), command.ended]);
     return { kind: "stalled" };
   }
   const failure = command.failure();
@@ -94,14 +94,14 @@ const maxLineLength = 300;
  * manifests there, which may contain Secrets.
  */
 export function describeOutcome(result: CommandResult): string {
-  const words = lastErrorLines(result.stderr, maxLines)
+  const errorLines = lastErrorLines(result.stderr, maxLines)
     .map((line) => withoutQuote(line).slice(0, maxLineLength))
     .join(" | ");
   const { explanation } = result;
-  if (explanation === undefined || words.includes(explanation)) {
-    return words === "" ? ending(result) : `${ending(result)}: ${words}`;
+  if (explanation === undefined || errorLines.includes(explanation)) {
+    return errorLines === "" ? describeExit(result) : `${describeExit(result)}: ${errorLines}`;
   }
-  return `${ending(result)}: ${explanation}${words === "" ? "" : ` (${words})`}`;
+  return `${describeExit(result)}: ${explanation}${errorLines === "" ? "" : ` (${errorLines})`}`;
 }
 
 /**
@@ -111,7 +111,7 @@ function withoutQuote(line: string): string {
   return line.replace(/(Invalid value): .*(?=: [^:]*$)/, "$1");
 }
 
-function ending(result: CommandResult): string {
+function describeExit(result: CommandResult): string {
   if (result.timedOut) return `talosctl timed out after ${describeDuration(result.durationMs)}`;
   if (result.exitCode !== undefined) return `talosctl exited with code ${result.exitCode}`;
   return `talosctl was killed by ${result.signal ?? "a signal"}`;

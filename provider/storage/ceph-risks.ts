@@ -86,7 +86,7 @@ function clusterOf(cluster: Fields, pods: readonly Fields[]): Cluster {
   };
 }
 
-function statusRisks(cluster: Cluster, { node, down: away, now }: NodeOutage): readonly Reason[] {
+function statusRisks(cluster: Cluster, { node, down, now }: NodeOutage): readonly Reason[] {
   const { status, osds, monitors } = cluster;
   const hasOsd = osds.some(isOn([node]));
   if (!hasOsd && !monitors.some(isOn([node]))) return [];
@@ -95,7 +95,7 @@ function statusRisks(cluster: Cluster, { node, down: away, now }: NodeOutage): r
   if (!hasOsd) return [];
   // The OSD pod of a drained node is unscheduled until that node is back.
   const downOsd =
-    away.length === 0 ? undefined : osds.find((pod) => isOn([undefined, ...away])(pod));
+    down.length === 0 ? undefined : osds.find((pod) => isOn([undefined, ...down])(pod));
   if (downOsd !== undefined) {
     const where = nodeOf(downOsd) ?? "a node that is down";
     return [{ kind: "last-copy", reason: `Ceph has OSDs on the node and on ${where}` }];
@@ -146,13 +146,13 @@ function changedAt(pod: Fields): number {
 /** Quorum is a majority of all monitors, including those that are down. */
 function monitorRisks(
   { status, monitors }: Cluster,
-  { node, down: away }: NodeOutage,
+  { node, down }: NodeOutage,
 ): readonly Reason[] {
   const all = [...groupBy(monitors, monitorOf).values()];
   const others = all.filter((pods) => !pods.some(isOn([node])));
   if (others.length === all.length) return [];
   const healthy = others.filter((pods) =>
-    pods.some((pod) => isReady(pod) && !isOn(away)(pod)),
+    pods.some((pod) => isReady(pod) && !isOn(down)(pod)),
   ).length;
   // A running monitor does not vote until it has synchronized.
   const isOneOut = "MON_DOWN" in fieldsOf(status["details"]);

@@ -83,7 +83,7 @@ export async function longhornRisks(
   const usable = policies.filter((policy) =>
     volumes.every((volume) =>
       piecesOf(volume).every(({ node }) => {
-        const at = { ...context, policy, node: String(node), away: [] };
+        const at = { ...context, policy, node: String(node), down: [] };
         return (
           !context.up.has(at.node) ||
           !volumeRisk(volume, piecesOf(volume), at).some(isBlockedPermanently)
@@ -152,26 +152,26 @@ function volumeRisk(
   pieces: readonly Piece[],
   context: Context,
 ): readonly StorageRisk[] {
-  const { node, down: away, up } = context;
+  const { node, down, up } = context;
   const elsewhere = pieces.filter((piece) => piece.node !== node);
   const unclear = unclearVolume(volume, { pieces, isHere: elsewhere.length < pieces.length });
   if (unclear !== undefined) return [{ kind: "unclear", reason: unclear, command }];
   if (elsewhere.length === pieces.length) return [];
   const here = pieces.filter((piece) => piece.node === node && piece.isHealthy).length;
   const healthy = elsewhere.filter(({ isHealthy }) => isHealthy);
-  const staying = healthy.filter((piece) => up.has(piece.node) && !isAmong(away, piece));
+  const staying = healthy.filter((piece) => up.has(piece.node) && !isAmong(down, piece));
   const needed = shardsNeeded(volume);
   if (needed > 1)
     return here === 0 || staying.length >= needed
       ? []
       : [shardRisk(volume, elsewhere.length >= needed)];
   const targets = targetsOf(volume, elsewhere, context);
-  const canMove = targets.some((name) => !away.includes(name));
+  const canMove = targets.some((name) => !down.includes(name));
   if (context.policy === "block-for-eviction" && (!canMove || here === 0 || staying.length > 0))
     return [evictionRisk(volume, { canMove, isTargetDown: targets.length > 0 })];
   if (here === 0 || staying.some((piece) => !context.cordoned.has(piece.node))) return [];
   const drain = lastReplicaDrain(volume, { ...context, canMove });
-  const isOneDown = healthy.some((piece) => isAmong(away, piece));
+  const isOneDown = healthy.some((piece) => isAmong(down, piece));
   if (staying.length > 0) {
     const reason = `${describeVolume(volume)} has its other healthy replicas only on cordoned nodes`;
     const kind = isOneDown ? "last-copy" : "only-copy";

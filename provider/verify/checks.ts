@@ -151,7 +151,7 @@ export const cordonsRestored: Check = {
 
 // A previously cordoned node may have been uncordoned by hand, which is fine.
 function cordonProblems(node: Node): readonly string[] {
-  if (node.cordonMark !== undefined) return [`${node.name} still has the upgrade's cordon`];
+  if (node.cordonState !== undefined) return [`${node.name} still has the upgrade's cordon`];
   // Talos leaves its annotation on a node that was uncordoned by hand, where it is harmless (v1.13.0
   // internal/app/machined/pkg/controllers/k8s/node_apply.go, ApplyCordoned).
   if (node.cordonedByTalos && node.unschedulable)

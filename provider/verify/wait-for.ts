@@ -224,14 +224,14 @@ interface RetriedRequest<T> {
  */
 export async function withRetry<T>(
   ports: Pick<Ports, "clock" | "reporter">,
-  { node, what, request: ask }: RetriedRequest<T>,
+  { node, what, request }: RetriedRequest<T>,
 ): Promise<T> {
   const result = await waitFor(ports, {
     node,
     what,
     deadlineMs: retryTimeoutMs,
     intervalMs: retryIntervalMs,
-    poll: async () => ({ kind: "passed", value: await ask() }),
+    poll: async () => ({ kind: "passed", value: await request() }),
   });
   if (result.kind === "passed") return result.value;
   const reason = `${node}: waited for ${what}: ${result.lastReason}`;

@@ -18,15 +18,15 @@ import {
 import { isFactoryUnreachable } from "../cluster/faults/install-faults";
 import type { SimulatedCluster } from "../cluster/types";
 import { ClusterError } from "../cluster/cluster-error";
-import { withPortErrors, type Lifeline } from "./lifeline";
+import { withPortErrors, type ProcessLifetime } from "./process-lifetime";
 
 /** One round trip over the internet, in milliseconds. */
 const latencyMs = 80;
 
 /** The simulated image factory, under each of its host names. */
-export function imageFactoryPort(sim: SimulatedCluster, lifeline: Lifeline): ImageFactory {
+export function imageFactoryPort(sim: SimulatedCluster, lifetime: ProcessLifetime): ImageFactory {
   const request = async <T>(factory: string, respond: () => T): Promise<T> => {
-    await lifeline.wait(latencyMs);
+    await lifetime.wait(latencyMs);
     if (isFactoryUnreachable(sim) || !factoryHosts(sim).has(factory)) {
       const message = `${factory} cannot be reached: request timed out`;
       throw new PortError({ kind: "unreachable", message });
@@ -48,10 +48,10 @@ export function imageFactoryPort(sim: SimulatedCluster, lifeline: Lifeline): Ima
 }
 
 /** The simulated registries: the factory's, ghcr.io, registry.k8s.io and any other that the nodes pull from. */
-export function imageRegistryPort(sim: SimulatedCluster, lifeline: Lifeline): ImageRegistry {
+export function imageRegistryPort(sim: SimulatedCluster, lifetime: ProcessLifetime): ImageRegistry {
   return {
     exists: async (reference) => {
-      await lifeline.wait(latencyMs);
+      await lifetime.wait(latencyMs);
       const image = parseImageReference(reference);
       const registry = image?.registry ?? "docker.io";
       if (isFactoryUnreachable(sim)) {
@@ -75,19 +75,19 @@ const runMs = 1_000;
 const sendMs = 50;
 
 export function externalPort(
-  lifeline: Pick<Lifeline, "wait">,
+  lifetime: Pick<ProcessLifetime, "wait">,
   stubs: ExternalStubs = {},
 ): External {
   return {
     run: async (program) => {
       // A command that has started takes effect even if the engine is killed meanwhile.
       const end = stubs.run?.(program) ?? { exitCode: 0, outcome: "it exited with code 0" };
-      await lifeline.wait(runMs);
+      await lifetime.wait(runMs);
       return end;
     },
     problemWithProgram: () => Promise.resolve(undefined),
     send: async (request) => {
-      await lifeline.wait(sendMs);
+      await lifetime.wait(sendMs);
       return stubs.send?.(request) ?? { status: 200, text: "{}" };
     },
   };

@@ -11,7 +11,7 @@ import { FileError } from "../../provider/ports/file-error";
 import { isDiskFull } from "../cluster/faults/upgrader-faults";
 import { internalsOf } from "../cluster/internals";
 import type { SimulatedCluster } from "../cluster/types";
-import type { Lifeline } from "./lifeline";
+import type { ProcessLifetime } from "./process-lifetime";
 
 export interface MemoryFiles extends Files {
   /** File contents by path. */
@@ -156,13 +156,13 @@ const restoreMs = 1_500;
 /** Restores only unmodified snapshots that this cluster served. Needs free disk space. */
 export function restorationsPort(
   sim: SimulatedCluster,
-  lifeline: Lifeline,
+  lifetime: ProcessLifetime,
   files: Pick<Files, "size" | "readBytes">,
 ): Restorations {
   return {
     assertReady: () => Promise.resolve(),
     restore: async ({ path, prefixes }) => {
-      await lifeline.wait(restoreMs);
+      await lifetime.wait(restoreMs);
       if (isDiskFull(sim)) return { kind: "untried", reason: "no space left on device" };
       const size = (await files.size(path)) ?? 0;
       const digest = createHash("sha256")

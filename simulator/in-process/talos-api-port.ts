@@ -20,16 +20,21 @@ import { controlPlanesOf, findNode } from "../cluster/nodes";
 import type { KubernetesObject } from "../cluster/object-store";
 import { persistentConfiguration } from "../cluster/sequences/configuration-work";
 import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../cluster/types";
-import { withPortErrors, type Lifeline, reachAnyControlPlaneNode, reachNode } from "./lifeline";
+import {
+  withPortErrors,
+  type ProcessLifetime,
+  reachAnyControlPlaneNode,
+  reachNode,
+} from "./process-lifetime";
 
 /** One round trip on a local network, in milliseconds. */
 const latencyMs = 2;
 
 /** The Talos API port, backed by the simulated cluster. */
-export function talosApiPort(sim: SimulatedCluster, lifeline: Lifeline): TalosApi {
+export function talosApiPort(sim: SimulatedCluster, lifetime: ProcessLifetime): TalosApi {
   const query = async <T>(node: string, read: (found: SimulatedNode) => T): Promise<T> => {
-    await lifeline.wait(latencyMs);
-    if (sim.faults.size > 0) await awaitApidDelay(sim, lifeline, node);
+    await lifetime.wait(latencyMs);
+    if (sim.faults.size > 0) await awaitApidDelay(sim, lifetime, node);
     return withPortErrors(() => read(respondingNode(sim, reachNode(sim, node))));
   };
   return {
@@ -42,8 +47,8 @@ export function talosApiPort(sim: SimulatedCluster, lifeline: Lifeline): TalosAp
         requireAdministrator(sim);
         return kubeconfigOf(sim);
       }),
-    endpointsBeside: async (node) => {
-      await lifeline.wait(latencyMs);
+    otherEndpoints: async (node) => {
+      await lifetime.wait(latencyMs);
       const endpoints = controlPlanesOf(sim).map(({ address }) => address);
       const others = endpoints.filter((address) => address !== node);
       return others.length > 0 ? others : endpoints;
@@ -58,12 +63,12 @@ const callTimeoutMs = 10_000;
 /** Waits for apid's delay. @throws PortError if it exceeds the timeout. */
 async function awaitApidDelay(
   sim: SimulatedCluster,
-  lifeline: Lifeline,
+  lifetime: ProcessLifetime,
   node: string,
 ): Promise<void> {
   const ms = apidDelayOf(sim, findNode(sim, node)?.name ?? "");
   if (ms === 0) return;
-  await lifeline.wait(Math.min(ms, callTimeoutMs));
+  await lifetime.wait(Math.min(ms, callTimeoutMs));
   if (ms < callTimeoutMs) return;
   throw new PortError({ kind: "unreachable", message: `${node} gave no answer in time` });
 }
@@ -77,7 +82,7 @@ function machineReads(
   TalosApi,
   | "members"
   | "kubeconfig"
-  | "endpointsBeside"
+  | "otherEndpoints"
   | "close"
   | "etcdStatus"
   | "etcdMembers"
@@ -217,10 +222,13 @@ function kubeconfigOf(sim: SimulatedCluster): string {
 }
 
 /** The Talos API reads of the preflight checks, backed by the simulated cluster. */
-export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): TalosInspection {
+export function talosInspectionPort(
+  sim: SimulatedCluster,
+  lifetime: ProcessLifetime,
+): TalosInspection {
   return {
     volumes: async (node) => {
-      await lifeline.wait(latencyMs);
+      await lifetime.wait(latencyMs);
       return withPortErrors(() =>
         partitionsOf(sim, reachNode(sim, node)).map(({ label, sizeBytes }) => ({
           label,
@@ -229,7 +237,7 @@ export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): 
       );
     },
     isConfigurationStaged: async (node) => {
-      await lifeline.wait(latencyMs);
+      await lifetime.wait(latencyMs);
       return withPortErrors(() => {
         const found = reachNode(sim, node);
         requireAdministrator(sim);
@@ -238,7 +246,7 @@ export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): 
       });
     },
     manifests: async () => {
-      await lifeline.wait(latencyMs);
+      await lifetime.wait(latencyMs);
       return withPortErrors(() =>
         bootstrapManifests(sim, reachAnyControlPlaneNode(sim)).map(manifestFacts),
       );

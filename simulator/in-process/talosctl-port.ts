@@ -9,7 +9,7 @@ import { forfeitLeadership as forfeit, snapshotEtcd } from "../cluster/operation
 import { recordEvent } from "../cluster/record";
 import type { SimulatedCluster } from "../cluster/types";
 import { ClusterError } from "../cluster/cluster-error";
-import type { Lifeline } from "./lifeline";
+import type { ProcessLifetime } from "./process-lifetime";
 import type { MemoryFiles } from "./memory-files";
 import {
   CommandFailure,
@@ -35,7 +35,7 @@ export type TalosctlFault =
 
 interface TalosctlContext {
   readonly sim: SimulatedCluster;
-  readonly lifeline: Lifeline;
+  readonly lifetime: ProcessLifetime;
   readonly files: MemoryFiles;
   readonly clientVersion: string;
   /** Called at the end of each command to select a fault. */
@@ -258,7 +258,7 @@ export function cutShort(command: RunningCommand, name: TalosctlCommand): Runnin
     };
     return { ms: inner.ms, end: () => inner.end() ?? interruption() };
   };
-  return { ...command, ...waitsOf(command.lifeline, pause) };
+  return { ...command, ...waitsOf(command.lifetime, pause) };
 }
 
 function earlyEndOf(sim: SimulatedCluster, command: TalosctlCommand) {

@@ -198,7 +198,7 @@ export const workersDownLimit: Invariant = {
       onChange(change) {
         disruptions.observe(change);
         health.observe(change);
-        counts.hear(change);
+        counts.applyChange(change);
         const entry = ourEntryOf(change);
         if (entry?.action !== "down" || sim.nodes.get(entry.node ?? "")?.role !== "worker") return;
         const down = [...sim.nodes.values()].filter(
@@ -228,7 +228,7 @@ function trackWorkerCount(sim: SimulatedCluster) {
     return Math.max(...states.slice(Math.max(0, first)).map(({ workers }) => workers));
   };
   return {
-    hear(change: SimulatedChange): void {
+    applyChange(change: SimulatedChange): void {
       const workers = workersIn(sim);
       if (states.at(-1)?.workers !== workers)
         states = [...states, { at: sim.clock.now(), workers }];

@@ -102,7 +102,7 @@ const renewInterval = 10_000;
 
 function renewedAt(sim: SimulatedCluster, node: SimulatedNode): number {
   const now = sim.clock.now();
-  const heard = silenceOf(sim, node) === "reporting" ? now : (node.kubelet.silentSince ?? now);
-  const sinceStart = Math.max(0, heard - node.lastUpAt);
-  return heard - (sinceStart % renewInterval);
+  const lastSeen = silenceOf(sim, node) === "reporting" ? now : (node.kubelet.silentSince ?? now);
+  const sinceStart = Math.max(0, lastSeen - node.lastUpAt);
+  return lastSeen - (sinceStart % renewInterval);
 }

@@ -53,10 +53,10 @@ export function createObjectSync(setting: MirrorSetting): ObjectSync {
   let writing: string | undefined;
   let isStopped = false;
 
-  const hear = (type: string, real: KubernetesObject): void => {
+  const applyChange = (type: string, real: KubernetesObject): void => {
     const id = textOf(keyOf(real));
     const again = (): void => {
-      hear(type, real);
+      applyChange(type, real);
     };
     if (isStopped || gone.has(real.metadata.uid ?? "") || isServerManaged(real)) return;
     if (writing === id) {
@@ -91,7 +91,7 @@ export function createObjectSync(setting: MirrorSetting): ObjectSync {
         waiting?.();
       }
     },
-    applyEvent: hear,
+    applyEvent: applyChange,
     stop: () => {
       isStopped = true;
     },

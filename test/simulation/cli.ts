@@ -63,7 +63,7 @@ async function main(): Promise<number> {
   if (values?.reference !== undefined)
     return reference(Number(values.from), Number(values.reference));
   const scenario = values?.scenario ?? values?.story;
-  if (scenario !== undefined) return replay(JSON.parse(scenario) as Scenario);
+  if (scenario !== undefined) return replayJson(scenario);
   if (values?.seed !== undefined) return replaySeed(Number(values.seed), values.shrink);
   if (values?.runs === undefined && values?.minutes === undefined) {
     print(usage);
@@ -75,6 +75,31 @@ async function main(): Promise<number> {
     minutes: Number(values.minutes ?? Number.POSITIVE_INFINITY),
   });
 }
+
+/** Refuses unknown keys, because a replay that ignores part of its scenario would pass for the wrong reason. */
+async function replayJson(json: string): Promise<number> {
+  const scenario = JSON.parse(json) as Scenario;
+  const unknown = Object.keys(scenario).filter((key) => !Object.hasOwn(scenarioKeys, key));
+  if (unknown.length === 0) return replay(scenario);
+  print(
+    `Unknown keys in the scenario: ${unknown.join(", ")}. Nothing was run. Its keys are: ${Object.keys(scenarioKeys).join(", ")}.`,
+  );
+  return 2;
+}
+
+const scenarioKeys: Readonly<Record<keyof Scenario, true>> = {
+  seed: true,
+  sim: true,
+  defects: true,
+  request: true,
+  faults: true,
+  actions: true,
+  kills: true,
+  refreshes: true,
+  checksAndStorage: true,
+  addOns: true,
+  destroys: true,
+};
 
 async function replaySeed(seed: number, shrinks: boolean): Promise<number> {
   const scenario = generateScenario(seed);

@@ -29,14 +29,14 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
   [
     "a worker counted as upgraded because another node answered for it",
     "205 1+2 1.13.0/1.34.1 1.13.9/1.34.3",
-    { faults: [answersFor("demo-worker-2", "demo-control-plane-1")] },
+    { faults: [respondsFor("demo-worker-2", "demo-control-plane-1")] },
   ],
   [
     "a worker counted as the canary because another node answered for it, and the others started together",
     "1156 3+3 1.13.0/1.34.1 1.13.9/1.34.3",
     {
       request: { workers: { parallel: 6 } },
-      faults: [answersFor("demo-worker-3", "demo-control-plane-2")],
+      faults: [respondsFor("demo-worker-3", "demo-control-plane-2")],
     },
   ],
   [
@@ -238,14 +238,17 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     {
       faults: [
         plan({ kind: "upgrade-mutex-held" }),
-        answersFor("demo-control-plane-1", "demo-control-plane-3", { kind: "event", number: 3250 }),
+        respondsFor("demo-control-plane-1", "demo-control-plane-3", {
+          kind: "event",
+          number: 3250,
+        }),
       ],
     },
   ],
   [
     "a node was reported as not rebooted because its earlier boot id had come from another node",
     "4989 1+2 1.13.0/1.34.1 1.13.9/1.34.3",
-    { faults: [answersFor("demo-worker-1", "demo-worker-2")] },
+    { faults: [respondsFor("demo-worker-1", "demo-worker-2")] },
   ],
   [
     "a new machine with the name of a drained node had its pods evicted again and again",
@@ -273,7 +276,7 @@ function plan(fault: PlannedFault["fault"], when: Partial<PlannedFault> = {}): P
   return { fault, begins: atOnce, ...when };
 }
 
-function answersFor(node: string, instead: string, begins = atOnce): PlannedFault {
+function respondsFor(node: string, instead: string, begins = atOnce): PlannedFault {
   return plan({ kind: "apid-answers-for-another", node, instead }, { begins });
 }
 

@@ -38,7 +38,7 @@ async function runUp(fixture: Fixture, { name, stack, calls, until }: Up): Promi
   const run = startUp(fixture, {
     name,
     stack,
-    outside: { run: ({ command: [program = ""] }) => void calls.push(program) },
+    external: { run: ({ command: [program = ""] }) => void calls.push(program) },
     onLine: (text) => {
       if (until !== undefined && text.includes(until)) isKilled = true;
     },

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { cordonAnnotation } from "../../provider/model/node";
 import { inProcessPorts } from "../../simulator/in-process";
 import { imageFactoryPort, imageRegistryPort } from "../../simulator/in-process/external-port";
-import { createLifeline } from "../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../simulator/in-process/process-lifetime";
 import { createCluster } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
 import { leaseHolders } from "./interrupts/check-cell";
@@ -61,10 +61,10 @@ const scenario = scenarioOf({
 function allCalls(): readonly string[] {
   const sim = createCluster({}, virtualClock());
   const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
-  const lifeline = createLifeline(sim);
+  const lifetime = createProcessLifetime(sim);
   const images = {
-    registry: imageRegistryPort(sim, lifeline),
-    factory: imageFactoryPort(sim, lifeline),
+    registry: imageRegistryPort(sim, lifetime),
+    factory: imageFactoryPort(sim, lifetime),
   };
   return Object.entries({ ...ports, ...images })
     .filter(([port]) => !["clock", "reporter", "restorations"].includes(port))

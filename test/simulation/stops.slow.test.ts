@@ -58,7 +58,7 @@ async function stopsSafely(moment: number, cause: StopCause): Promise<boolean> {
   const listener = (): void => {
     if (downAtRequest !== undefined || sim.log.length < moment) return;
     downAtRequest = downs(sim);
-    engine.upgrade.stopping.ask({ cause, reason: `test asks at ${String(moment)}` });
+    engine.upgrade.stopping.requestStop({ cause, reason: `test asks at ${String(moment)}` });
   };
   sim.listeners.add(listener);
   const result = await engine.run();

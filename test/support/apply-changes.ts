@@ -30,7 +30,7 @@ function applyChange(snapshot: ClusterSnapshot, change: PendingChange): ClusterS
         ...snapshot,
         nodes: snapshot.nodes.map((node) =>
           node.name === change.node
-            ? { ...node, cordonMark: undefined, unschedulable: change.staysCordoned }
+            ? { ...node, cordonState: undefined, unschedulable: change.staysCordoned }
             : node,
         ),
       };

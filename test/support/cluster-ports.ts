@@ -117,7 +117,7 @@ function kubernetesNodeOf(node: Node): KubernetesNodeFacts {
     osImage: `Talos (v${node.talosVersion})`,
     labels: {},
     annotations: {
-      ...(node.cordonMark === undefined ? {} : { [cordonAnnotation]: node.cordonMark }),
+      ...(node.cordonState === undefined ? {} : { [cordonAnnotation]: node.cordonState }),
       ...(node.cordonedByTalos ? { [talosCordonAnnotation]: "true" } : {}),
     },
   };

@@ -10,12 +10,12 @@ export interface LoopbackProxy {
 
 /** A test proxy. It connects every request to this port on loopback, whatever the target. */
 export async function startLoopbackProxy(port: number): Promise<LoopbackProxy> {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const sockets = new Set<Socket>();
   const server = createServer();
   server.on("connect", ({ url = "", headers }, client: Socket, head: Buffer) => {
     const [, credential = ""] = (headers["proxy-authorization"] ?? "").split(" ");
-    asked.push([url, Buffer.from(credential, "base64").toString()].join(" ").trim());
+    requests.push([url, Buffer.from(credential, "base64").toString()].join(" ").trim());
     const upstream = connect(port, "127.0.0.1", () => {
       client.write("HTTP/1.1 200 Connection established\r\n\r\n");
       upstream.write(head);
@@ -26,12 +26,12 @@ export async function startLoopbackProxy(port: number): Promise<LoopbackProxy> {
       socket.on("error", () => undefined);
     }
   });
-  return listening(server, { scheme: "http", asked, sockets });
+  return listening(server, { scheme: "http", requests, sockets });
 }
 
 /** The same as a SOCKS 5 proxy, such as `ssh -D`. It hangs up on HTTP (RFC 1928). */
 export async function startLoopbackSocks(port: number): Promise<LoopbackProxy> {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const sockets = new Set<Socket>();
   const server = createTcpServer((client) => {
     sockets.add(client);
@@ -42,7 +42,7 @@ export async function startLoopbackSocks(port: number): Promise<LoopbackProxy> {
       client.once("data", (request) => {
         // A name follows its length.
         const name = request[3] === 3 ? request.subarray(5, -2).toString() : "an address";
-        asked.push(`${name}:${String(request.readUInt16BE(request.length - 2))}`);
+        requests.push(`${name}:${String(request.readUInt16BE(request.length - 2))}`);
         const upstream = connect(port, "127.0.0.1", () => {
           client.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
           client.pipe(upstream).pipe(client);
@@ -52,7 +52,7 @@ export async function startLoopbackSocks(port: number): Promise<LoopbackProxy> {
       });
     });
   });
-  return listening(server, { scheme: "socks5", asked, sockets });
+  return listening(server, { scheme: "socks5", requests, sockets });
 }
 
 /** A proxy that accepts connections and never responds. */
@@ -62,19 +62,19 @@ export async function startHangingProxy(scheme: "http" | "socks5"): Promise<Loop
     sockets.add(client);
     client.on("error", () => undefined);
   });
-  return listening(server, { scheme, asked: [], sockets });
+  return listening(server, { scheme, requests: [], sockets });
 }
 
 async function listening(
   server: Server,
-  { scheme, asked, sockets }: { scheme: string; asked: string[]; sockets: Set<Socket> },
+  { scheme, requests, sockets }: { scheme: string; requests: string[]; sockets: Set<Socket> },
 ): Promise<LoopbackProxy> {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const address = server.address();
   const own = typeof address === "object" && address !== null ? address.port : 0;
   return {
     url: `${scheme}://127.0.0.1:${String(own)}`,
-    requests: asked,
+    requests,
     stop: () => {
       for (const socket of sockets) socket.destroy();
       server.close();

@@ -42,7 +42,7 @@ const nodeFacts = fc.record(
     ),
     extensions: mostly<Node["extensions"]>([], [{ name: "iscsi-tools", version: "v0.2.0" }]),
     unschedulable: fc.boolean(),
-    cordonMark: mostly<string | undefined>(undefined, "true", "false"),
+    cordonState: mostly<string | undefined>(undefined, "true", "false"),
     install: fc.record(
       {
         image: fc.constantFrom(

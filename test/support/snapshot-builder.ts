@@ -105,7 +105,7 @@ export function buildNode(shape: NodeShape, facts: Partial<Node> = {}): Node {
     components: isControlPlane ? buildComponents(kubernetesVersion) : [],
     kubernetesReady: true,
     unschedulable: false,
-    cordonMark: undefined,
+    cordonState: undefined,
     cordonedByTalos: false,
     labels: {},
     lock: undefined,

@@ -42,7 +42,7 @@ export interface RecoveryNode {
   /** Undefined if unknown. */
   readonly address: string | undefined;
   /** Whether its Talos API is reachable. */
-  readonly answers: boolean;
+  readonly isReachable: boolean;
   /** The machine configuration stored with the snapshot. */
   readonly configuration: BackupFile | undefined;
 }
@@ -67,7 +67,7 @@ export type Origin =
 export function recoveryScript(recovery: Recovery): string {
   const { nodes } = recovery;
   const addressed = nodes.filter(hasAddress);
-  const alive = addressed.filter(({ answers }) => answers);
+  const alive = addressed.filter(({ isReachable }) => isReachable);
   // If no node is reachable now, some may be by the time the script runs.
   const wiped = alive.length === 0 ? addressed : alive;
   const absent = nodes.filter((node) => !wiped.some(({ name }) => name === node.name));
@@ -320,8 +320,8 @@ function bootstrapStep(recovery: Recovery, [first]: readonly AddressedNode[]): S
   };
 }
 
-function talosctl({ context }: Recovery, address: string, ...words: readonly string[]): string {
-  return shellLine(...talosctlCommand(context), "--nodes", address, ...words);
+function talosctl({ context }: Recovery, address: string, ...args: readonly string[]): string {
+  return shellLine(...talosctlCommand(context), "--nodes", address, ...args);
 }
 
 type AddressedNode = RecoveryNode & { readonly address: string };

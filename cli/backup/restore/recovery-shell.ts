@@ -66,8 +66,8 @@ export function shellWord(text: string): string {
   return /^[A-Za-z0-9_./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-export function shellLine(...words: readonly string[]): string {
-  return words.map(shellWord).join(" ");
+export function shellLine(...args: readonly string[]): string {
+  return args.map(shellWord).join(" ");
 }
 
 /** Replaces control characters, so that the text cannot escape a shell comment. */

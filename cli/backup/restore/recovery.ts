@@ -63,10 +63,10 @@ export async function findRecoveryNodes(sources: Sources): Promise<readonly Reco
   const names = new Set(seen.map(({ name }) => name));
   // Without discovery, endpoints cannot be matched with the names in the manifest.
   const missing =
-    discovered.length === 0 && seen.some((node) => node.answers)
+    discovered.length === 0 && seen.some((node) => node.isReachable)
       ? []
       : (sources.manifest?.members ?? []).filter(({ name }) => !names.has(name));
-  const absent = missing.map(({ name }) => ({ name, address: undefined, answers: false }));
+  const absent = missing.map(({ name }) => ({ name, address: undefined, isReachable: false }));
   return [...seen, ...absent]
     .map((node) => ({ ...node, configuration: configurationOf(sources, node.name) }))
     .sort((left, right) => (left.name < right.name ? -1 : 1));
@@ -91,10 +91,10 @@ function asNode(endpoint: string): FoundNode {
 async function probeAddresses(
   talos: Pick<TalosApi, "version">,
   { name, addresses }: FoundNode,
-): Promise<Pick<RecoveryNode, "name" | "address" | "answers">> {
+): Promise<Pick<RecoveryNode, "name" | "address" | "isReachable">> {
   const tried = await Promise.all(addresses.map((address) => isReachable(talos, address)));
   const reachable = addresses.find((_address, index) => tried[index]);
-  return { name, address: reachable ?? addresses[0], answers: reachable !== undefined };
+  return { name, address: reachable ?? addresses[0], isReachable: reachable !== undefined };
 }
 
 async function isReachable(talos: Pick<TalosApi, "version">, address: string): Promise<boolean> {

@@ -260,7 +260,7 @@ function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: In
     rollout: where(isRollingOut),
     starting: where(({ replicas }) => replicas.some(({ ready }) => !ready)),
     failing: where(({ failing }) => failing.length > 0),
-    outside: where(({ pods }) => pods.some((pod) => isOutside(pod, live))),
+    external: where(({ pods }) => pods.some((pod) => isOutside(pod, live))),
     finishing: finishing.filter(isAwaited).map(nameOf),
     placement: where(({ replicas }) => replicas.some(isConstrained)),
     // On a single node every workload is reported as paused.

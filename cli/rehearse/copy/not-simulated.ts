@@ -5,7 +5,7 @@ const gaps = {
   rollout: "Rollouts in progress are simulated as if they were paused",
   starting: "Pods that are not ready now are simulated as ready",
   failing: "Failing or unschedulable pods are simulated as if they never recover",
-  outside: "Pods on nodes that are not part of the simulation are left out",
+  external: "Pods on nodes that are not part of the simulation are left out",
   finishing: "The wait for pods that must finish before their node is drained is not simulated",
   placement:
     "Pod affinity, topology spread and zonal volumes are not simulated, so these pods may have fewer nodes to move to",

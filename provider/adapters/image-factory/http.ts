@@ -85,7 +85,7 @@ async function sendOnce(
   const signal = AbortSignal.timeout(options.deadlineMs ?? defaultDeadlineMs);
   try {
     const init = { method, headers: { ...defaultHeaders, ...headers }, body, signal };
-    const response = await requestThrough(url, init, options.environment);
+    const response = await (options.transport ?? requestThrough)(url, init, options.environment);
     return {
       status: response.statusCode ?? 0,
       headers: response.headers,
@@ -190,6 +190,8 @@ export interface WebOptions {
   readonly mirrors?: Readonly<Record<string, string>>;
   /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** Sends one request. Uses the network by default. */
+  readonly transport?: typeof requestThrough;
 }
 
 /** The base URL of a host. Uses HTTPS except for loopback and `insecure` hosts. */

@@ -115,8 +115,8 @@ function refusalFinder(read: ReadCluster): KubernetesInspection["refusal"] {
     if (resource === undefined) return undefined;
     const path = `${pathOf(manifest, resource)}?${dryRun}`;
     try {
-      await read(`dry-run ${manifest.kind} ${manifest.name}`, ({ query: ask }) =>
-        ask({
+      await read(`dry-run ${manifest.kind} ${manifest.name}`, ({ query }) =>
+        query({
           ...{ method: "PATCH", contentType: "application/apply-patch+yaml" },
           ...{ path, body: manifest.object },
         }),

@@ -64,7 +64,7 @@ const inheritedVariables =
   /^(?:HOME|PATH|TMPDIR|LANG|LC_ALL|SSL_CERT_(?:FILE|DIR)|(?:https?|no|all)_proxy|XDG_\w+)$/i;
 
 async function run(
-  { command, environment, deadlineMs, signal, onLine, secretsFolder }: ExternalCommand,
+  { command, environment, deadlineMs, signal, onLine, secretsDirectory }: ExternalCommand,
   variables: ExternalOptions["variables"],
 ): Promise<ExternalCommandResult> {
   const { runChild } = await import("./run-child.js");
@@ -73,7 +73,7 @@ async function run(
   const inherited = Object.entries(variables).filter(([name]) => inheritedVariables.test(name));
   const end = await runChild(
     {
-      ...{ path, arguments: argv, supervision: { ...(secretsFolder && { secretsFolder }) } },
+      ...{ path, arguments: argv, supervision: { ...(secretsDirectory && { secretsDirectory }) } },
       environment: { ...Object.fromEntries(inherited), ...environment },
     },
     { deadlineMs, ...(signal && { signal }), ...(onLine && { onLine }) },

@@ -19,7 +19,7 @@ export interface Program {
 
 /** What to remove if this process is killed while the child runs. */
 export interface Supervision {
-  readonly secretsFolder?: string;
+  readonly secretsDirectory?: string;
   /** A file that the child is writing. */
   readonly unfinishedFile?: string;
 }
@@ -28,7 +28,7 @@ export interface ChildOptions extends CommandOptions {
   /** Time from SIGINT to SIGKILL, 10000 by default. */
   readonly graceMs?: number;
   /** How long after the deadline to wait for a child that cannot be killed, 60000 by default. */
-  readonly patienceMs?: number;
+  readonly killWaitMs?: number;
   /** Returns stdout complete and unredacted. The caller must never log it. */
   readonly hasSecretOutput?: boolean;
 }
@@ -61,7 +61,7 @@ const readingMs = 1_000;
 export async function runChild(program: Program, options: ChildOptions): Promise<ChildResult> {
   // Loaded lazily: execa takes almost as long to load as the rest of a preview, and many previews run no command.
   const { execa } = await import("execa");
-  const { deadlineMs, signal, onLine, graceMs = 10_000, patienceMs = 60_000 } = options;
+  const { deadlineMs, signal, onLine, graceMs = 10_000, killWaitMs = 60_000 } = options;
   const { hasSecretOutput = false } = options;
   const { file, argv, settings } = launchOf(program, graceMs);
   const [stdout, stderr] = [watchLines(onLine, hasSecretOutput), watchLines(onLine)];
@@ -86,7 +86,7 @@ export async function runChild(program: Program, options: ChildOptions): Promise
     setTimeout(() => setImmediate(release), readingMs).unref();
   });
   // Even SIGKILL cannot end a process that is blocked on a dead disk, and execa would wait forever.
-  const end = await withTimeout(deadlineMs + patienceMs, child).catch(() => undefined);
+  const end = await withTimeout(deadlineMs + killWaitMs, child).catch(() => undefined);
   const isInterrupted = end === undefined || end.timedOut || end.isCanceled;
   return {
     notStarted:
@@ -112,11 +112,11 @@ function launchOf({ path, arguments: args, supervision }: Program, graceMs: numb
     const settings = { stdin: "ignore", forceKillAfterDelay: graceMs } as const;
     return { file: path, argv: args, settings };
   }
-  const { secretsFolder = "", unfinishedFile = "" } = supervision;
+  const { secretsDirectory = "", unfinishedFile = "" } = supervision;
   const supervisor = join(__dirname, "supervisor.js");
   return {
     file: process.execPath,
-    argv: [supervisor, String(graceMs), secretsFolder, unfinishedFile, path, ...args],
+    argv: [supervisor, String(graceMs), secretsDirectory, unfinishedFile, path, ...args],
     // A separate session, so that signals from Pulumi or a terminal do not end the supervisor before its child.
     settings: {
       stdin: "pipe",

@@ -51,7 +51,7 @@ export function makeTemporaryDirectory(parent: string = tmpdir()): TemporaryDire
   return {
     path,
     write: (name, text) => writePrivate(join(path, name), text),
-    transientFile: (name, text) => lentFile(join(path, name), text),
+    transientFile: (name, text) => transientFile(join(path, name), text),
     remove: () => {
       removeNow(path);
       if (live.size === 0) stopWatching();
@@ -84,7 +84,7 @@ function writePrivate(file: string, text: string): string {
   return file;
 }
 
-function lentFile(path: string, text: string): TransientFile {
+function transientFile(path: string, text: string): TransientFile {
   let users = 0;
   return {
     path,

@@ -37,7 +37,7 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
     ...machineReads(client),
     ...clusterReads(resources),
     ...nodeReads(resources),
-    endpointsBeside: otherEndpointsFinder(access.endpoints, resources),
+    otherEndpoints: otherEndpointsFinder(access.endpoints, resources),
     close,
   };
 }
@@ -178,7 +178,7 @@ async function unlessAbsent<T>(read: Promise<T>): Promise<T | undefined> {
 function otherEndpointsFinder(
   endpoints: readonly Endpoint[],
   resources: Resources,
-): TalosApi["endpointsBeside"] {
+): TalosApi["otherEndpoints"] {
   const known = new Map<Endpoint | string, string>();
   const nameOf = async (key: Endpoint | string, target: Target): Promise<string | undefined> => {
     const name = known.get(key) ?? (await nodenameOf(resources, target).catch(() => ""));

@@ -28,7 +28,7 @@ interface TalosctlOptions {
   /** This process's environment variables. talosctl receives only those that it needs. */
   readonly environment: Readonly<Record<string, string>>;
   /** A directory with secrets, such as the talosconfig, to remove if this process is killed during a command. */
-  readonly secretsFolder?: string;
+  readonly secretsDirectory?: string;
 }
 
 /** Timeout of `version --client`. Generous, to allow for a first start from a slow disk. */
@@ -39,8 +39,8 @@ export function talosctl(options: TalosctlOptions): Talosctl {
   let cachedVersion: Promise<Version> | undefined;
   const version = (): Promise<Version> =>
     (cachedVersion ??= readVersion(options.path, options.environment));
-  const { secretsFolder } = options;
-  const supervised = secretsFolder === undefined ? {} : { secretsFolder };
+  const { secretsDirectory } = options;
+  const supervised = secretsDirectory === undefined ? {} : { secretsDirectory };
   const program = { path: options.path, environment: options.environment };
   const run = async (
     argv: readonly string[],

@@ -30,7 +30,7 @@ export type Listing =
 
 export type LocatedBackup = StoredBackup & {
   /** Path or URL of the snapshot. */
-  readonly snapshotPlace: string;
+  readonly snapshotLocation: string;
 };
 
 /** Lists the backups of all clusters in each store, with a failure entry for each unreadable store or manifest. */
@@ -56,7 +56,7 @@ async function listOne(
       });
       const located = backups.map((backup) => ({
         ...backup,
-        snapshotPlace: store.placeOf(backup.manifest.snapshot.name),
+        snapshotLocation: store.placeOf(backup.manifest.snapshot.name),
       }));
       return [{ kind: "listed", place: store.place, backups: located }, ...failed];
     });

@@ -24,7 +24,7 @@ interface S3Limits {
   /** Maximum time without traffic in either direction. */
   readonly idleMs: number;
   /** Time until the response starts. Enough to send 5 MiB at 18 KiB/s. */
-  readonly answerMs: number;
+  readonly responseMs: number;
   readonly attempts: number;
 }
 
@@ -33,7 +33,7 @@ export const s3Limits: S3Limits = {
   credentialsMs: 60_000,
   connectMs: 10_000,
   idleMs: 60_000,
-  answerMs: 300_000,
+  responseMs: 300_000,
   attempts: 4,
 };
 
@@ -109,7 +109,7 @@ function configuration(
       httpsAgent: proxyAgent(variables),
       connectionTimeout: limits.connectMs,
       socketTimeout: limits.idleMs,
-      requestTimeout: limits.answerMs,
+      requestTimeout: limits.responseMs,
       throwOnRequestTimeout: true,
     },
   };

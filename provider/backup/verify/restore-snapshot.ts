@@ -47,7 +47,7 @@ export async function restoreSnapshot(
       path,
       arguments: given,
       directory: directories.sockets,
-      secretsFolder: directories.data,
+      secretsDirectory: directories.data,
       deadlineMs: remainingMs(),
       signal: task.signal,
     });
@@ -202,7 +202,7 @@ export interface ProcessTask {
   /** Working directory. */
   readonly directory: string;
   /** Removed if this process is killed while the child runs. */
-  readonly secretsFolder: string;
+  readonly secretsDirectory: string;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -216,22 +216,22 @@ interface RunningProcess {
 
 /** Starts a supervised process with an empty environment. */
 export function runProcess(task: ProcessTask): RunningProcess {
-  const { path, arguments: given, directory, secretsFolder, deadlineMs, signal } = task;
-  const ending = new AbortController();
+  const { path, arguments: given, directory, secretsDirectory, deadlineMs, signal } = task;
+  const controller = new AbortController();
   const command = { path, arguments: given, environment: {}, directory };
   const child = runChild(
-    { ...command, supervision: { secretsFolder } },
+    { ...command, supervision: { secretsDirectory } },
     {
       deadlineMs,
       graceMs: 2_000,
-      signal: AbortSignal.any([ending.signal, ...(signal === undefined ? [] : [signal])]),
+      signal: AbortSignal.any([controller.signal, ...(signal === undefined ? [] : [signal])]),
     },
   );
-  const ended = child.then((end) => (ending.signal.aborted ? undefined : failureOf(end, task)));
+  const ended = child.then((end) => (controller.signal.aborted ? undefined : failureOf(end, task)));
   return {
     ended,
     end: async () => {
-      ending.abort();
+      controller.abort();
       await ended;
     },
   };

@@ -123,7 +123,7 @@ interface KubernetesClients {
   readonly throughTalos: KubernetesApi | undefined;
   readonly endpointForTalosctl: OpenCluster["endpointForTalosctl"];
   /** Responses prefetched for the first observation. */
-  readonly prefetched: { readonly whole: ClusterReads; readonly requestedAt: number };
+  readonly prefetched: { readonly reads: ClusterReads; readonly requestedAt: number };
 }
 
 /** Checks that both APIs are reachable, and meanwhile prefetches what every observation starts with. */
@@ -158,7 +158,7 @@ async function connect(
   const throughTalos =
     givenKubeconfig === undefined ? undefined : kubernetesApi(ownKubeconfig, apiOptions);
   const clusterUid = inUse.clusterUid();
-  const whole = { members, ...startKubernetesReads(inUse, clusterUid) };
+  const reads = { members, ...startKubernetesReads(inUse, clusterUid) };
   verified.uid = await clusterUid.catch((error: unknown) => {
     throw toUnreachable(error, "Kubernetes API");
   });
@@ -173,7 +173,7 @@ async function connect(
       givenKubeconfig === undefined
         ? undefined
         : () => endpointForTalosctl({ given: givenKubeconfig, own: ownKubeconfig }, apiOptions),
-    prefetched: { whole, requestedAt },
+    prefetched: { reads, requestedAt },
   };
 }
 
@@ -204,7 +204,7 @@ function observation(
   let isVerified = false;
   const takePrefetched = prefetchedOnce(prefetched, clock);
   return async (onCandidates) => {
-    const options = { onCandidates, whole: takePrefetched() };
+    const options = { onCandidates, reads: takePrefetched() };
     const snapshot = await observe({ talos, kubernetes: inUse, clock }, request, options);
     if (!isVerified) {
       await assertSameCluster({ snapshot, talos, inUse, throughTalos }).catch((error: unknown) => {
@@ -218,14 +218,14 @@ function observation(
 
 /** Returns the prefetched responses once, and only while they are fresh. */
 function prefetchedOnce(
-  { whole, requestedAt }: KubernetesClients["prefetched"],
+  { reads, requestedAt }: KubernetesClients["prefetched"],
   clock: Clock,
 ): () => ClusterReads | undefined {
   let isTaken = false;
   return () => {
     const isFresh = !isTaken && clock.now() - requestedAt <= freshMs;
     isTaken = true;
-    return isFresh ? whole : undefined;
+    return isFresh ? reads : undefined;
   };
 }
 

@@ -28,7 +28,7 @@ export function withAccess(
           TALOSCONFIG: directory.write("talosconfig", talosconfig),
           ...command.environment,
         };
-        return external.run({ ...command, environment, secretsFolder: directory.path });
+        return external.run({ ...command, environment, secretsDirectory: directory.path });
       });
       return running.catch((error: unknown) => {
         if (!(error instanceof UpgradeError)) throw error;

@@ -91,12 +91,12 @@ interface StoppingPorts {
 export function openStopping({ timeouts }: Request, ports: StoppingPorts): OpenStopping {
   const { clock, reporter, source } = ports;
   const stopping = createStopping({ clock, deadlineMs: timeouts.runMs });
-  const ask = (request: StopReason): void => {
+  const requestStop = (request: StopReason): void => {
     if (!stopping.signal.aborted) reporter.warn(describe(request));
-    stopping.ask(request);
+    stopping.requestStop(request);
   };
-  const end = source?.(ask);
-  return { ...stopping, ask, end: () => end?.() };
+  const end = source?.(requestStop);
+  return { ...stopping, requestStop, end: () => end?.() };
 }
 
 function describe({ reason }: StopReason): string {

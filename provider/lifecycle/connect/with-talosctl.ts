@@ -69,7 +69,7 @@ export async function withTalosctl<T>(
             talosconfigPath: file.path,
             context: request.context,
             environment: environment.variables,
-            secretsFolder: directory.path,
+            secretsDirectory: directory.path,
           };
           return { talosctl: talosctl(given), withTalosconfigFile: (command) => file.use(command) };
         },
@@ -144,8 +144,8 @@ export function freshTalosctl({ text, read, open }: FreshTalosctl): Talosctl {
   const run = async <T>(command: (talosctl: Talosctl) => Promise<T>): Promise<T> => {
     const now = await read().catch(() => current.text);
     if (now !== current.text) current = { text: now, ...open(now) };
-    const { talosctl, withTalosconfigFile: whileLent } = current;
-    return whileLent(() => command(talosctl));
+    const { talosctl, withTalosconfigFile } = current;
+    return withTalosconfigFile(() => command(talosctl));
   };
   return {
     path: current.talosctl.path,

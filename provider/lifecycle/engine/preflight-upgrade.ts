@@ -24,7 +24,7 @@ export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
   readonly images: ImagePorts;
   readonly withTalosctl: Dependencies["withTalosctl"];
-  readonly outside: External;
+  readonly external: External;
   /** The pod that this process runs in, if any. Default: none. */
   readonly readOwnPod?: () => Promise<OwnPod | undefined>;
 }
@@ -41,13 +41,13 @@ export async function preflightUpgrade(
   dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
   const { request, cluster } = input;
-  const { outside } = dependencies;
+  const { external } = dependencies;
   const isGood = (version: Version): boolean => isGoodPatch(input.matrix, version);
   const [onCluster, releases, ownChecks, programs, storage, advisories] = await Promise.all([
     checkWithTalosctl(input, dependencies),
     checkReleases({ ...input, isGood }, dependencies.images),
-    previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, outside }),
-    previewExecutables(request, outside),
+    previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, external }),
+    previewExecutables(request, external),
     previewStorage({ ...input, now: timeOfDay(dependencies.clock) }),
     clusterAdvisories(input),
   ]);

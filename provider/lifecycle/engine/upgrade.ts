@@ -270,7 +270,7 @@ async function runUpgrade(
   dependencies: Dependencies,
 ): Promise<ReportedResult> {
   const { clock, files, restorations, backupStores, toolVersion } = dependencies;
-  const outside = withAccess(dependencies.outside, cluster.readAccess);
+  const external = withAccess(dependencies.external, cluster.readAccess);
   const { talos, kubernetes } = cluster;
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const durations = await readDurations(location, files);
@@ -317,7 +317,7 @@ async function runUpgrade(
         const result = await dependencies.run({
           ports: guard({
             talosctl: withKubernetesEndpoint(talosctl, cluster),
-            ...{ talos, kubernetes, clock, files, restorations, backupStores, outside },
+            ...{ talos, kubernetes, clock, files, restorations, backupStores, external },
             reporter: { ...recorder.reporter, ...(log && { detail: log.write }) },
           }),
           request,

@@ -84,7 +84,7 @@ export async function withLease(
   const unregister = dependencies.beforeEnd?.((by) => {
     const reason = `this process was ended by ${by}`;
     const left = holding.leave(reason);
-    stopping.ask({ cause: "cancelled", reason });
+    stopping.requestStop({ cause: "cancelled", reason });
     return left;
   });
   try {
@@ -101,10 +101,10 @@ export async function withLease(
 function listenerFor(stopping: Stopping): LeaseListener {
   return {
     onLost: (reason) => {
-      stopping.ask({ cause: "lease-lost", reason });
+      stopping.requestStop({ cause: "lease-lost", reason });
     },
     onStopRequested: (request) => {
-      stopping.ask({ cause: "stop-requested", reason: describe(request) });
+      stopping.requestStop({ cause: "stop-requested", reason: describe(request) });
     },
   };
 }
@@ -148,8 +148,8 @@ async function withRecord(
   };
   const result = await work({
     guard: (ports) =>
-      guardPorts(ports, holding, (node, marks) => {
-        note(recordAnnotations(record, node, { marks, since: clock.now() }));
+      guardPorts(ports, holding, (node, changes) => {
+        note(recordAnnotations(record, node, { changes, since: clock.now() }));
       }),
     onStep: (name, { backup }) => {
       if (backup === undefined) return;

@@ -159,9 +159,9 @@ export function skippedWorkers({ snapshot }: Facts): readonly Finding[] {
 }
 
 /** Our annotation records whether the node was already cordoned. Talos annotates the nodes that it drains itself. */
-function isCordonedByHuman({ unschedulable, cordonMark, cordonedByTalos }: Node): boolean {
+function isCordonedByHuman({ unschedulable, cordonState, cordonedByTalos }: Node): boolean {
   if (!unschedulable || cordonedByTalos) return false;
-  return cordonMark === undefined || cordonMark === "true";
+  return cordonState === undefined || cordonState === "true";
 }
 
 /** The finding code for "no maintenance window is open". */

@@ -143,11 +143,11 @@ function localFinding(node: string, pods: readonly string[]): Finding {
  * #304).
  */
 export function rejectedConfigurations({ rejected }: Facts): readonly Finding[] {
-  return rejected.map(({ nodes, complaint }) => ({
+  return rejected.map(({ nodes, reason }) => ({
     code: "configuration-rejected",
     severity: "blocker",
     node: nodes.length === 1 ? nodes[0] : undefined,
-    message: `The target's talosctl rejects the machine configuration of ${listed(nodes)}: ${complaint}.`,
+    message: `The target's talosctl rejects the machine configuration of ${listed(nodes)}: ${reason}.`,
     remedy: "Correct it with talosctl edit machineconfig before the upgrade.",
   }));
 }

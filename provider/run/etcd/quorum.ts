@@ -160,7 +160,7 @@ function memberReader(run: RunState): () => Promise<ControlPlaneStatus> {
     const queried = nodes;
     const readStatus = ({ node }: EtcdView) =>
       talos.etcdStatus(queried.find(({ name }) => name === node)?.address ?? node);
-    const etcd = await waitForCatchUp({ clock, ask: readStatus }, await readEtcd(talos, queried));
+    const etcd = await waitForCatchUp({ clock, readStatus }, await readEtcd(talos, queried));
     return { etcd, nodes: queried, unreadable };
   };
   return async () => {

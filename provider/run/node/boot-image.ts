@@ -130,17 +130,17 @@ export async function installAndReboot(
 ): Promise<Installed> {
   const { change } = installation;
   const bootId = await bootIdWithRetry(ports, change);
-  const ending = new AbortController();
-  const command = startCommand(upgrade(ports, installation, ending.signal));
+  const controller = new AbortController();
+  const command = startCommand(upgrade(ports, installation, controller.signal));
   try {
     const endCommand = (): void => {
-      ending.abort();
+      controller.abort();
     };
     const reboot = await waitForReboot(ports, { ...installation, bootId, command, endCommand });
     await waitForExit(ports.clock, command, lingerMs);
     return { reboot, leftBoot: bootId };
   } finally {
-    ending.abort();
+    controller.abort();
   }
 }
 
@@ -150,7 +150,7 @@ async function upgrade(
   signal: AbortSignal,
 ): Promise<CommandResult> {
   const { address, image, legacy } = change;
-  const endpoints = await ports.talos.endpointsBeside(address);
+  const endpoints = await ports.talos.otherEndpoints(address);
   ports.reporter.begins?.({ of: "node", name: change.node, does: "installs" });
   ports.reporter.status(`${change.node}: upgrading to Talos ${change.to}`);
   return ports.talosctl.upgrade(

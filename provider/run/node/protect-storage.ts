@@ -107,7 +107,7 @@ export async function parallelStorageRisks(
 async function readRisksWithRetry(
   run: RunState,
   node: string,
-  away: readonly string[],
+  down: readonly string[],
 ): Promise<readonly StorageRisk[]> {
   const asRisk = (error: unknown): readonly StorageRisk[] => {
     const isCall =
@@ -120,12 +120,12 @@ async function readRisksWithRetry(
   return withRetry(run.ports, {
     node,
     what: "its volumes to be listed",
-    request: () => readRisks(run, node, away).catch(asRisk),
+    request: () => readRisks(run, node, down).catch(asRisk),
   }).catch(asRisk);
 }
 
-function readRisks({ ports }: RunState, node: string, away: readonly string[]) {
-  return storageRisks(ports.kubernetes, { node, down: away, now: timeOfDay(ports.clock) });
+function readRisks({ ports }: RunState, node: string, down: readonly string[]) {
+  return storageRisks(ports.kubernetes, { node, down, now: timeOfDay(ports.clock) });
 }
 
 /** Whether waiting may resolve the risk. */

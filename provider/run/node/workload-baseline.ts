@@ -111,7 +111,7 @@ export async function requireRecovery(
   const affected = losses.filter(({ isDeleted }) => !isDeleted).map(({ node }) => node);
   const cordoned = run.snapshot.nodes
     .filter(({ name }) => affected.includes(name))
-    .filter(({ unschedulable, cordonMark }) => unschedulable && cordonMark !== "false");
+    .filter(({ unschedulable, cordonState }) => unschedulable && cordonState !== "false");
   const isDown = losses.some(({ workloads }) => workloads.some((each) => each.isDown));
   throw new UpgradeError(code === "NODE_HAS_LESS" && isDown ? "LAST_REPLICA_NOT_BACK" : code, {
     values: {

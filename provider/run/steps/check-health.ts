@@ -230,9 +230,9 @@ export function failingHealthCheck(output: string): HealthCheck | undefined {
  */
 export function isAboutCordons(
   check: string,
-  cordoned: readonly Pick<Node, "cordonMark">[],
+  cordoned: readonly Pick<Node, "cordonState">[],
 ): boolean {
   if (check === "all k8s nodes to report schedulable") return cordoned.length > 0;
-  const leftByUs = cordoned.some(({ cordonMark }) => cordonMark !== undefined);
+  const leftByUs = cordoned.some(({ cordonState }) => cordonState !== undefined);
   return check === "coredns to report ready" && leftByUs;
 }

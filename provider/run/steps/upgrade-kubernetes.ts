@@ -116,21 +116,21 @@ async function runTalosctl(
 ): Promise<CommandResult | undefined> {
   const { address } = requireControlPlaneNode(run);
   const images = customRepositories(run.snapshot.nodes);
-  const ending = new AbortController();
+  const controller = new AbortController();
   const command = startCommand(
     run.ports.talosctl.upgradeKubernetes(
       { node: address, from: lowestOfPods(run) ?? from, to, prune, images },
       {
         deadlineMs,
         // An interrupt stops talosctl between two of its changes, as Ctrl-C would.
-        signal: AbortSignal.any([ending.signal, run.stopping.signal]),
+        signal: AbortSignal.any([controller.signal, run.stopping.signal]),
         onLine: kubernetesProgressReporter(run.ports.reporter),
       },
     ),
   );
   await waitUntilDoneOrEnded(run, command, to);
   await waitForExit(run.ports.clock, command, lingerMs);
-  ending.abort();
+  controller.abort();
   const failure = command.failure();
   if (failure !== undefined) throw failure;
   return command.result();

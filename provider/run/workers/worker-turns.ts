@@ -72,7 +72,7 @@ function nodeNamed(name: string, nodes: ClusterSnapshot["nodes"]): Pick<Node, "l
  */
 export function workerLimit(
   parallelism: Parallelism,
-  nodes: readonly Pick<Node, "role" | "unschedulable" | "cordonMark">[],
+  nodes: readonly Pick<Node, "role" | "unschedulable" | "cordonState">[],
 ): number {
   const workers = nodes.filter(({ role }) => role === "worker");
   const schedulable = workers.filter((worker) => !staysCordoned(worker)).length;
@@ -85,9 +85,9 @@ export function workerLimit(
 
 function staysCordoned({
   unschedulable,
-  cordonMark,
-}: Pick<Node, "unschedulable" | "cordonMark">): boolean {
-  return unschedulable && cordonMark !== "false";
+  cordonState,
+}: Pick<Node, "unschedulable" | "cordonState">): boolean {
+  return unschedulable && cordonState !== "false";
 }
 
 type WorkerTurn =

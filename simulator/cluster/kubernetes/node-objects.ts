@@ -237,8 +237,8 @@ export function withHeartbeat(sim: SimulatedCluster, object: KubernetesObject): 
   const node = sim.nodes.get(object.metadata.name);
   const status = object.status as NodeStatus | undefined;
   if (node === undefined || status?.conditions === undefined) return object;
-  const heard = sim.clock.now() - (node.kubelet.isReporting ? 0 : silentFor(sim, node));
-  const at = heard - (Math.max(0, heard - node.lastUpAt) % statusReportInterval);
+  const lastSeen = sim.clock.now() - (node.kubelet.isReporting ? 0 : silentFor(sim, node));
+  const at = lastSeen - (Math.max(0, lastSeen - node.lastUpAt) % statusReportInterval);
   const known = heartbeats.get(object);
   if (known?.at === at) return known.view;
   const conditions = status.conditions.map((condition) => {

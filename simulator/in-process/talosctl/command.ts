@@ -6,7 +6,7 @@ import { findNode } from "../../cluster/nodes";
 import type { MemoryObjectStore } from "../../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
 import { ClusterError } from "../../cluster/cluster-error";
-import type { Lifeline } from "../lifeline";
+import type { ProcessLifetime } from "../process-lifetime";
 
 /** A pause of a command: its length in milliseconds, and the error, if any, that ends the command after it. */
 interface Pause {
@@ -17,7 +17,7 @@ interface Pause {
 /** The output streams and timers of a running talosctl command. */
 export interface RunningCommand {
   readonly sim: SimulatedCluster;
-  readonly lifeline: Lifeline;
+  readonly lifetime: ProcessLifetime;
   readonly stdout: (line: string) => void;
   readonly stderr: (line: string) => void;
   /** @throws Ended if the command is cancelled or times out meanwhile. */
@@ -38,11 +38,11 @@ class Ended extends Error {}
 
 /** Runs a simulated talosctl. The exit code is 1 for CommandFailure or ClusterError, and undefined after a signal. */
 export async function runCommand(
-  context: { readonly sim: SimulatedCluster; readonly lifeline: Lifeline },
+  context: { readonly sim: SimulatedCluster; readonly lifetime: ProcessLifetime },
   options: CommandOptions,
   body: (command: RunningCommand) => Promise<void>,
 ): Promise<CommandResult> {
-  const { sim, lifeline } = context;
+  const { sim, lifetime } = context;
   const started = sim.clock.now();
   const output = { stdout: "", stderr: "" };
   const print = (stream: "stdout" | "stderr") => (line: string) => {
@@ -58,10 +58,10 @@ export async function runCommand(
   };
   const command: RunningCommand = {
     sim,
-    lifeline,
+    lifetime,
     stdout: print("stdout"),
     stderr: print("stderr"),
-    ...waitsOf(lifeline, pause),
+    ...waitsOf(lifetime, pause),
   };
   const end = await endOf(command, body);
   const isAborted = options.signal?.aborted === true;
@@ -94,12 +94,12 @@ async function endOf(
 
 /** Builds a command's wait functions from `pause`. */
 export function waitsOf(
-  lifeline: Lifeline,
+  lifetime: ProcessLifetime,
   pause: RunningCommand["pause"],
 ): Pick<RunningCommand, "pause" | "wait" | "waitUntil"> {
   const waitUntil: RunningCommand["waitUntil"] = (pauseMs, holds) => {
     let current = pause(pauseMs);
-    return lifeline.repeat(current.ms, () => {
+    return lifetime.repeat(current.ms, () => {
       const end = current.end();
       if (end !== undefined) throw end;
       if (holds()) return undefined;

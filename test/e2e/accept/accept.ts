@@ -147,9 +147,9 @@ async function openAccess(
   if (request.kubeconfig === undefined) {
     const [endpoint = ""] = await endpointsOf({ talosctl, talosconfig });
     const args = ["-n", endpoint, "kubeconfig", kubeconfig, "--merge=false"];
-    const { isGood, errorText: complaint } = await runTalosctl({ talosctl, talosconfig }, args);
+    const { isGood, errorText } = await runTalosctl({ talosctl, talosconfig }, args);
     if (!isGood)
-      throw new Error(`Cannot get a kubeconfig from Talos. Pass --kubeconfig.\n${complaint}`);
+      throw new Error(`Cannot get a kubeconfig from Talos. Pass --kubeconfig.\n${errorText}`);
   }
   return { talosctl, kubectl: "kubectl", talosconfig, kubeconfig };
 }

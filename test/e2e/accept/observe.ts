@@ -45,8 +45,8 @@ export async function observeCluster(
         seconds: minutes * 60 + 30,
       });
       const observed = Promise.all(nodes.map((node) => observeTalos(access, node)));
-      const { isGood, errorText: complaint } = await health;
-      return { nodes: await observed, unready, healthError: isGood ? "" : lastLineOf(complaint) };
+      const { isGood, errorText } = await health;
+      return { nodes: await observed, unready, healthError: isGood ? "" : lastLineOf(errorText) };
     }
     await setTimeout(5_000);
   }
@@ -109,14 +109,14 @@ async function observeKubernetes(
 
 /** Retries while the API moves to another node. */
 async function list<T>(access: Access, command: readonly string[]): Promise<readonly T[]> {
-  let complaint = "";
+  let errorText = "";
   for (let attempt = 0; attempt < 10; attempt += 1) {
     const result = await runKubectl(access, [...command, "--output=json"]);
     if (result.isGood) return (JSON.parse(result.text) as { readonly items: readonly T[] }).items;
-    complaint = result.errorText;
+    errorText = result.errorText;
     await setTimeout(3_000);
   }
-  throw new Error(`kubectl ${command.join(" ")}: ${complaint}`);
+  throw new Error(`kubectl ${command.join(" ")}: ${errorText}`);
 }
 
 function staticPodsOn(name: string, pods: readonly ApiPod[]): Readonly<Record<string, string>> {

@@ -107,8 +107,8 @@ async function readContinuously(access: Access, pace: Pace, acknowledged: readon
     const newest = acknowledged.at(-1);
     if (newest !== undefined) {
       const get = [...namespace, "get", "configmap", newest, "--output=name"];
-      const { isGood, errorText: complaint } = await runKubectl(access, get, { seconds: 10 });
-      const isStale = complaint.includes("(NotFound)");
+      const { isGood, errorText } = await runKubectl(access, get, { seconds: 10 });
+      const isStale = errorText.includes("(NotFound)");
       if (isGood || isStale) reads += 1;
       if (isStale) stale += 1;
     }

@@ -256,8 +256,8 @@ async function withPdbCheck(access: Access, upgrade: () => Promise<void>): Promi
 }
 
 async function requireSuccess(result: Promise<CommandResult>): Promise<void> {
-  const { isGood, errorText: complaint } = await result;
-  assert.ok(isGood, complaint);
+  const { isGood, errorText } = await result;
+  assert.ok(isGood, errorText);
 }
 
 const metadata = { name: "web", namespace: "default" };

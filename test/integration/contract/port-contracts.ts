@@ -92,8 +92,8 @@ export function customObjectsContract(cluster: () => KubernetesUnderTest): void 
     skipAfterHooks: false,
   });
   const reasons = async (...checks: readonly HealthCheck[]): Promise<readonly string[]> => {
-    const outside = { run: refuse, send: refuse };
-    const failed = await runHealthChecks(checks, { kubernetes: cluster().api, outside });
+    const external = { run: refuse, send: refuse };
+    const failed = await runHealthChecks(checks, { kubernetes: cluster().api, external });
     return failed.map(({ reason }) => reason);
   };
 

@@ -115,10 +115,10 @@ async function runQuery(
   return describe(await runTalosctl({ talosctl, talosconfig }, args, { seconds: 60 }));
 }
 
-function describe({ isGood, text, errorText: complaint }: CommandResult): readonly string[] {
+function describe({ isGood, text, errorText }: CommandResult): readonly string[] {
   const documents = text.split(/^(?=\{$)/m).filter((document) => document.startsWith("{\n"));
   const printed = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
-  const lines = [...printed, ...(isGood ? [] : ["exit code 1"]), ...complaint.split("\n")]
+  const lines = [...printed, ...(isGood ? [] : ["exit code 1"]), ...errorText.split("\n")]
     .map((line) => mask(line).trim())
     .filter((line) => line !== "" && !nondeterministic.test(line));
   return [...new Set(lines)];

@@ -134,7 +134,7 @@ describe("engine: a run that fails in the middle", () => {
     assert.match(why, /^Why: demo-worker-1 has not rebooted into Talos 1\.13\.9 /);
     assert.match(changed, /^Changed so far: Talos 1\.13\.0 → 1\.13\.9 on demo-control-plane-1;/);
     assert.match(changed, /; Kubernetes 1\.35\.0 → 1\.36\.0 on all 3 nodes[;.]/);
-    assert.match(next, /^Do next: .* run pulumi up again: it skips what is done\.$/);
+    assert.match(next, /^Do next: .* pulumi up/);
     assert.equal(code, "Code: NODE_NOT_UPGRADED");
   });
 

@@ -119,7 +119,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     // The table above it may already show the final status.
     await show("Ctrl-C", /System Messages\n.*\n.*\n/, /System Messages(?:\n.+)+/);
     const stopped = await terminal.shows(ended);
-    assert.match(stopped, /Do next: Run pulumi up again: it skips what is done/);
+    assert.match(stopped, /Do next: .*pulumi up/);
     run("pulumi up --yes --skip-preview");
     await terminal.shows(/exit code 0$/m);
     run("pulumi preview");

@@ -110,7 +110,7 @@ async function runInterrupted(
   const count = (event: RecordedEvent): void => {
     if (event.number !== moment || state.isKilled || run.outcome !== undefined) return;
     state.injectedAt = event;
-    trace("killed", `${interruption.name} at event ${event.number}: ${event.words}`);
+    trace("killed", `${interruption.name} at event ${event.number}: ${event.description}`);
     state.consequence = interruption.inject(interrupted, event);
   };
   const onEvent = (event: RecordedEvent): void => {
@@ -123,8 +123,8 @@ async function runInterrupted(
   let writes = 0;
   const beforeWrite = (path: string): void => {
     writes += 1;
-    const words = `before ${path} is written`;
-    if (interruption.at === "write") count({ number: writes, kind: "file", words });
+    const description = `before ${path} is written`;
+    if (interruption.at === "write") count({ number: writes, kind: "file", description });
   };
   const files = recordEvents(sim, fixture.files, { onEvent, beforeWrite });
   const stack = interruption.losesState === true ? newStack() : fixture.stack;

@@ -8,7 +8,7 @@ export interface RecordedEvent {
   /** Kind of event, for the tables. */
   readonly kind: EventKind;
   /** Such as `upgrade demo-worker-1`. */
-  readonly words: string;
+  readonly description: string;
 }
 
 /** Kinds of events, in the order of a run. */
@@ -18,7 +18,7 @@ export const eventKinds = [
   "backup",
   "pull",
   "Kubernetes",
-  "mark",
+  "annotation",
   "drain",
   "leader",
   "upgrade",
@@ -44,29 +44,33 @@ export function recordEvents(
   { onEvent, beforeWrite = () => undefined }: EventListeners,
 ): MemoryFiles {
   let number = 0;
-  const emit = (kind: EventKind, words: string): void => {
+  const emit = (kind: EventKind, description: string): void => {
     number += 1;
-    onEvent({ number, kind, words });
+    onEvent({ number, kind, description });
   };
   sim.listeners.add((change) => {
     if (change.kind !== "log") return;
     const { entry } = change;
     emit(kindOf(entry), [entry.action, entry.node, entry.detail].filter(Boolean).join(" "));
   });
-  return observedFiles(filesOnDisk(sim, files), beforeWrite, (words) => {
+  return observedFiles(filesOnDisk(sim, files), beforeWrite, (description) => {
     // `check` writes the patch cache, before there is a run that could be interrupted.
-    if (!words.includes(" /cache/")) emit("file", words);
+    if (!description.includes(" /cache/")) emit("file", description);
   });
 }
 
 function observedFiles(
   files: MemoryFiles,
   beforeWrite: (path: string) => void,
-  emit: (words: string) => void,
+  emit: (description: string) => void,
 ): MemoryFiles {
-  const observed = async <T>(words: string, path: string, write: () => Promise<T>): Promise<T> => {
+  const observed = async <T>(
+    description: string,
+    path: string,
+    write: () => Promise<T>,
+  ): Promise<T> => {
     const result = await write();
-    emit(`${words} ${path}`);
+    emit(`${description} ${path}`);
     return result;
   };
   return {
@@ -110,17 +114,17 @@ const kinds: Readonly<Record<string, EventKind>> = {
 };
 
 /** Classifies an `acts` log entry by its first words. */
-const actWords: readonly (readonly [RegExp, EventKind])[] = [
+const actPatterns: readonly (readonly [RegExp, EventKind])[] = [
   [/^upgrades Kubernetes/, "Kubernetes"],
   [/^upgrades/, "upgrade"],
-  [/^annotates/, "mark"],
+  [/^annotates/, "annotation"],
   [/^takes the leadership/, "leader"],
 ];
 
 function kindOf({ action, detail }: LogEntry): EventKind {
-  if (action === "acts") return actWords.find(([word]) => word.test(detail))?.[1] ?? "drain";
+  if (action === "acts") return actPatterns.find(([word]) => word.test(detail))?.[1] ?? "drain";
   if (detail.startsWith("Lease ")) return "lease";
-  const kind = kinds[action] ?? (action.startsWith("kubernetes-") ? "mark" : undefined);
+  const kind = kinds[action] ?? (action.startsWith("kubernetes-") ? "annotation" : undefined);
   if (kind === undefined) throw new Error(`Unknown kind of event: ${action} ${detail}`);
   return kind;
 }

@@ -76,9 +76,9 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   RUN_STOPPED: isStopJustified,
   // The user's own checks and storage.
   HEALTH_CHECK_CLOSED: ({ scenario, startedAt, sim }) =>
-    scenario.care !== undefined &&
-    scenario.care.closed.from <= sim.clock.now() &&
-    scenario.care.closed.to >= startedAt,
+    scenario.checksAndStorage !== undefined &&
+    scenario.checksAndStorage.closed.from <= sim.clock.now() &&
+    scenario.checksAndStorage.closed.to >= startedAt,
   STORAGE_NOT_READY: ({ sim }) => volumeReplicas(sim).some(({ failedAt }) => failedAt !== ""),
   LEASE_TAKEOVER_UNSAFE: (seen, reason) =>
     (seen.wasKilledBefore || seen.actions.has("broken-lease")) &&

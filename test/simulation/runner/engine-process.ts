@@ -26,7 +26,7 @@ import {
   type InProcessOptions,
   type ReportedLine,
 } from "../../../simulator/in-process";
-import { createLifeline } from "../../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../../simulator/in-process/process-lifetime";
 import { imageFactoryPort, imageRegistryPort } from "../../../simulator/in-process/external-port";
 import type { MemoryFiles } from "../../../simulator/in-process/memory-files";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
@@ -58,7 +58,7 @@ export interface ProcessOptions {
   /** What the process reads about its own pod. Default: it does not run in the cluster. */
   readonly readOwnPod?: PreflightDependencies["readOwnPod"];
   /** The user's own programs and servers. Default: all succeed. */
-  readonly outside?: InProcessOptions["outside"];
+  readonly external?: InProcessOptions["external"];
   /** The network between the process and the cluster. Default: always up. */
   readonly network?: Network;
 }
@@ -78,7 +78,7 @@ export const programDirectory = realpathSync(process.cwd());
 /** Starts the real lifecycle on ports in memory. */
 export function startProcess(options: ProcessOptions): EngineProcess {
   const { sim, files, onLine } = options;
-  const lifeline = createLifeline(sim);
+  const lifetime = createProcessLifetime(sim);
   let isDead = false;
   const life: Life = {
     step: () => {
@@ -90,15 +90,15 @@ export function startProcess(options: ProcessOptions): EngineProcess {
   const inner = severable(
     inProcessPorts(sim, {
       ...{ talosctlVersion: "1.13.0", files, onLine, process: options.name },
-      ...(options.outside && { outside: options.outside }),
+      ...(options.external && { external: options.external }),
     }),
     options.network,
   );
   const killable = <Port extends object>(name: string, port: Port): Port =>
     mortal(withSilentCalls(name, port, { clock: inner.clock, isSilent: options.isSilent }), life);
   const images = {
-    registry: killable("registry", imageRegistryPort(sim, lifeline)),
-    factory: killable("factory", imageFactoryPort(sim, lifeline)),
+    registry: killable("registry", imageRegistryPort(sim, lifetime)),
+    factory: killable("factory", imageFactoryPort(sim, lifetime)),
   };
   const dependencies = inMemoryDependencies(portsOf(inner, killable), images, options);
   return {
@@ -107,7 +107,7 @@ export function startProcess(options: ProcessOptions): EngineProcess {
     kill: () => {
       isDead = true;
       inner.kill();
-      lifeline.cut();
+      lifetime.kill();
     },
   };
 }
@@ -150,10 +150,10 @@ function inMemoryDependencies(
       openStopping(request, { clock, reporter, ...(source === undefined ? {} : { source }) }),
     openCluster: (request) => openInMemory(ports, request),
     withTalosctl,
-    outside: ports.outside,
+    external: ports.external,
     rehearse: (rehearsal) =>
       preflightUpgrade(rehearsal, {
-        ...{ clock, images, withTalosctl, outside: ports.outside },
+        ...{ clock, images, withTalosctl, external: ports.external },
         ...(readOwnPod === undefined ? {} : { readOwnPod }),
       }),
     ...(beforeEnd === undefined ? {} : { beforeEnd }),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
-import { createLifeline } from "../../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../../simulator/in-process/process-lifetime";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { scenarioOf } from "../scenario/scenario";
@@ -65,9 +65,9 @@ describe("a process that is killed", () => {
     const clock = virtualClock();
     const sim = createCluster({ controlPlanes: 1, workers: 0 }, clock);
     while (clock.advanceToNext());
-    const lifeline = createLifeline(sim);
-    void lifeline.wait(60_000);
-    lifeline.cut();
+    const lifetime = createProcessLifetime(sim);
+    void lifetime.wait(60_000);
+    lifetime.kill();
     assert.equal(clock.advanceToNext(), false);
   });
 

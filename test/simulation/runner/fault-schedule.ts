@@ -24,7 +24,7 @@ interface Planned {
   readonly begins: Trigger;
   readonly lastsMs: number | undefined;
   readonly action: ActionKind | undefined;
-  readonly words: string;
+  readonly description: string;
   /** Returns the function that undoes it. */
   readonly begin: () => () => void;
 }
@@ -47,12 +47,12 @@ export function scheduleFaults(
     const end = clears.get(each);
     if (end === undefined) return;
     clears.delete(each);
-    trace("fault cleared", each.words);
+    trace("fault cleared", each.description);
     end();
   };
   const arm = (each: Planned): void => {
     if (!waiting.delete(each)) return;
-    trace("fault armed", each.words);
+    trace("fault armed", each.description);
     if (each.action !== undefined) done.add(each.action);
     clears.set(each, each.begin());
     if (each.lastsMs !== undefined) {
@@ -85,7 +85,7 @@ export function scheduleFaults(
   const matchText = (text: string): void => {
     for (const each of [...waiting]) {
       const { begins } = each;
-      if (begins.kind !== "words" || !text.includes(begins.words)) continue;
+      if (begins.kind !== "text" || !text.includes(begins.text)) continue;
       const times = (matches.get(each) ?? 0) + 1;
       matches.set(each, times);
       if (times === begins.times) arm(each);
@@ -126,14 +126,14 @@ function plannedIn(
       begins,
       lastsMs,
       action: undefined,
-      words: JSON.stringify(fault),
+      description: JSON.stringify(fault),
       begin: () => armFault(sim, fault),
     })),
     ...actions.map(({ action, begins, lastsMs }) => ({
       begins,
       lastsMs,
       action: action.kind,
-      words: JSON.stringify(action),
+      description: JSON.stringify(action),
       begin: () => performAction(sim, action, controls),
     })),
   ];

@@ -75,13 +75,13 @@ export async function openFixture(
     return defect.kind === "human-cordon" ? [] : [clear];
   });
   for (const name of scenario.addOns ?? []) addOns[name](sim);
-  if (scenario.care !== undefined) installLonghorn(sim, scenario.care);
+  if (scenario.checksAndStorage !== undefined) installLonghorn(sim, scenario.checksAndStorage);
   const trace: Trace = (subject, text, node) => {
     onTrace({ at: clock.now(), subject, text, node });
   };
   traceCluster(sim, trace);
   const programs = ownPrograms(() => {
-    const { from, to } = scenario.care?.closed ?? { from: 0, to: 0 };
+    const { from, to } = scenario.checksAndStorage?.closed ?? { from: 0, to: 0 };
     return !fixture.isCalm && clock.now() >= from && clock.now() < to;
   });
   const faults = scheduleFaults(sim, scenario, {
@@ -128,7 +128,7 @@ function startRival(fixture: Fixture, waitSeconds: number): Rival {
     subject: "rival",
     request,
     files: diskWith(scenario),
-    outside: programs.outside,
+    external: programs.external,
   });
   return { run, request, startedAt: clock.now(), isChecked: false };
 }
@@ -172,7 +172,7 @@ function firstProfile({ sim }: Scenario): string {
 
 /** The user's own programs in a scenario: the health check `is-well`, and the hooks `set` and `clear`. */
 interface OwnPrograms {
-  readonly outside: ExternalStubs;
+  readonly external: ExternalStubs;
   /** Whether `set` has run and `clear` has not run since. */
   readonly isSet: () => boolean;
   /** A node's upgrade may start only if `is-well` passed the last time it ran. */
@@ -183,7 +183,7 @@ function ownPrograms(isClosed: () => boolean): OwnPrograms {
   let isSet = false;
   let hasPassed = true;
   return {
-    outside: {
+    external: {
       run: ({ command: [name] }) => {
         if (name !== "is-well") {
           isSet = name === "set";

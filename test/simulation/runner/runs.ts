@@ -142,7 +142,7 @@ export async function runProcess<Result>(
     fixture.trace("killed", `our process, at its event ${events}`);
   };
   sim.listeners.add(onEvent);
-  const start = { name: String(fixture.ends.length + 1), outside: programs.outside };
+  const start = { name: String(fixture.ends.length + 1), external: programs.external };
   const run = startWork(fixture, { ...start, onCall: onEvent, onLine: faults.onLine }, work);
   fixture.running = run;
   try {

@@ -13,7 +13,7 @@ const interferencePercent = 3;
 const deadlinePercent = 1;
 const moreFaultsPercent = 15;
 const windowPercent = 2;
-const carePercent = 5;
+const checksAndStoragePercent = 5;
 const addOnPercent = 12;
 // Keeps these random numbers apart from those of every other scenario.
 const streamOffset = 7_000_003;
@@ -34,7 +34,7 @@ export function withRareCases(scenario: Scenario, move: Move): Scenario {
     ? withMoreFaults(random, limited, move)
     : limited;
   const opened = happens(random, windowPercent) ? withWindow(random, tried) : tried;
-  if (happens(random, carePercent)) return withChecksAndHooks(random, opened);
+  if (happens(random, checksAndStoragePercent)) return withChecksAndHooks(random, opened);
   return happens(random, addOnPercent)
     ? { ...opened, addOns: drawAddOns(random, scenario.sim.workers) }
     : opened;
@@ -52,7 +52,7 @@ function withChecksAndHooks(random: Random, scenario: Scenario): Scenario {
   return {
     ...scenario,
     request: { ...scenario.request, hooks, healthChecks, storage: "wait" },
-    care: { closed, rebuildMs: 60_000 * random.integer(15) },
+    checksAndStorage: { closed, rebuildMs: 60_000 * random.integer(15) },
   };
 }
 
@@ -144,8 +144,8 @@ export const logTexts = {
   nodeUpgraded: ": runs Talos",
 };
 
-function afterWords(words: string): Trigger {
-  return { kind: "words", words, times: 1 };
+function afterText(text: string): Trigger {
+  return { kind: "text", text, times: 1 };
 }
 
 /** Whether the upgrade reboots nodes, if nothing prevents it. */
@@ -177,7 +177,7 @@ function growingPool({
   return {
     request: { ...scenario.request, workers: { parallel: 1 } },
     faults: [],
-    actions: [{ action, begins: afterWords(logTexts.resolveImages) }],
+    actions: [{ action, begins: afterText(logTexts.resolveImages) }],
     kills: [],
   };
 }
@@ -188,7 +188,7 @@ function otherNodesCordoned(input: RareCaseInput): Partial<Scenario> | undefined
   const workers = namesOf(sim, "worker");
   if (workers.length === 0 || sim.nodes.size > 8 || !movesTalos(move, scenario)) return undefined;
   const last = oneOf(random, workers);
-  const begins = afterWords(logTexts.upgradeWorkers);
+  const begins = afterText(logTexts.upgradeWorkers);
   const others = [...sim.nodes.keys()].filter((node) => node !== last);
   const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
   return {
@@ -242,7 +242,7 @@ function reelectedLeader({
 /** A node goes down and stays down while we check whether the lease of a killed run is abandoned. */
 function nodeDownAfterKill({ random, sim }: RareCaseInput): Partial<Scenario> {
   const node = oneOf(random, [...sim.nodes.keys()]);
-  const begins = afterWords(logTexts.leaseAbandoned);
+  const begins = afterText(logTexts.leaseAbandoned);
   const lastsMs = 30 * minute;
   return {
     kills: [{ run: 1, event: 200 + random.integer(2_000), pauseMs: 1_000 }],
@@ -265,7 +265,7 @@ function leaseExpiresDuringHandOff({
 }: RareCaseInput): Partial<Scenario> | undefined {
   const node = leaderOf(sim);
   if (node === undefined || !movesTalos(move, scenario)) return undefined;
-  const begins = afterWords(logTexts.leaderHandOff);
+  const begins = afterText(logTexts.leaderHandOff);
   const lastsMs = minute * (12 + random.integer(30));
   return {
     request: { ...scenario.request, lease: { durationSeconds: 15 } },
@@ -298,8 +298,8 @@ function workerGoesFirst({ random, sim }: RareCaseInput): Partial<Scenario> | un
   if (workers.length === 0) return undefined;
   const node = oneOf(random, workers);
   const begins = choose<Trigger>(random, [
-    [1, afterWords(logTexts.upgradeWorkers)],
-    [1, { kind: "words", words: logTexts.uncordoned, times: 1 + random.integer(5) }],
+    [1, afterText(logTexts.upgradeWorkers)],
+    [1, { kind: "text", text: logTexts.uncordoned, times: 1 + random.integer(5) }],
   ]);
   return { faults: [{ fault: { kind: "operator-removes-worker", node }, begins }] };
 }
@@ -313,7 +313,7 @@ function stuckAnnotation({
 }: RareCaseInput): Partial<Scenario> | undefined {
   if (!movesTalos(move, scenario)) return undefined;
   const node = oneOf(random, [...sim.nodes.keys()]);
-  const begins = afterWords(node + logTexts.nodeUpgraded);
+  const begins = afterText(node + logTexts.nodeUpgraded);
   const lastsMs = minute * (3 + random.integer(5));
   return { faults: [{ fault: { kind: "patch-conflicts", node }, begins, lastsMs }] };
 }

@@ -41,7 +41,7 @@ export interface Scenario {
   /** Numbers of the runs before which the operator refreshes. */
   readonly refreshes: readonly number[];
   /** The user's own health check and Longhorn. Default: the cluster has neither. */
-  readonly care?: ChecksAndStorage;
+  readonly checksAndStorage?: ChecksAndStorage;
   /** Default: none. */
   readonly addOns?: readonly AddOn[];
   /** Whether the scenario ends with `pulumi destroy`. */
@@ -103,8 +103,8 @@ export type Trigger =
   | { readonly kind: "log"; readonly action: string; readonly times: number }
   /** At this event, counting all calls of ports and changes of the simulated cluster. */
   | { readonly kind: "event"; readonly number: number }
-  /** When this many of our lines have contained the words. */
-  | { readonly kind: "words"; readonly words: string; readonly times: number }
+  /** When this many of our lines have contained the text. */
+  | { readonly kind: "text"; readonly text: string; readonly times: number }
   /** When we have printed this many lines that end in a full stop, as the titles of steps do. */
   | { readonly kind: "line"; readonly number: number };
 

@@ -28,16 +28,16 @@ describe("stop and unlock, on a cluster", function () {
     rmSync(directory, { recursive: true });
   });
 
-  const run = (...words: readonly string[]) =>
-    execa("node", [program, ...words, "--talosconfig", simulator.talosconfigPath], {
+  const run = (...args: readonly string[]) =>
+    execa("node", [program, ...args, "--talosconfig", simulator.talosconfigPath], {
       cwd: directory,
       reject: false,
       stdin: "ignore",
     });
 
   it("report that the lease is not held", async () => {
-    for (const words of [["stop"], ["unlock"], ["unlock", "--yes"]]) {
-      const { exitCode, stdout, stderr } = await run(...words);
+    for (const args of [["stop"], ["unlock"], ["unlock", "--yes"]]) {
+      const { exitCode, stdout, stderr } = await run(...args);
       assert.deepEqual(
         [exitCode, stdout, stderr],
         [0, "The lease kube-system/pulumi-talos-upgrade is not held.", ""],

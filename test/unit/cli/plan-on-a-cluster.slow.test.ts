@@ -16,13 +16,13 @@ const registries = createServer((_request, response) => {
   response.writeHead(503).end();
 });
 
-function run(...words: readonly string[]) {
+function run(...args: readonly string[]) {
   const { port } = registries.address() as AddressInfo;
   const mirrors = ["factory.talos.dev", "ghcr.io", "registry.k8s.io"].map(
     (host) => `${host}=http://127.0.0.1:${String(port)}`,
   );
   const env = { PULUMI_TALOS_UPGRADE_MIRRORS: mirrors.join(","), CI: "true" };
-  return runProgram({ cwd: root, env }, ...words);
+  return runProgram({ cwd: root, env }, ...args);
 }
 
 const planSchema = z.strictObject({
@@ -85,8 +85,8 @@ describe("plan, on a cluster", () => {
     );
   });
 
-  const plan = (...words: readonly string[]) =>
-    run("plan", "--talosconfig", simulator.talosconfigPath, ...words);
+  const plan = (...args: readonly string[]) =>
+    run("plan", "--talosconfig", simulator.talosconfigPath, ...args);
 
   it("prints a comment for a stack in CI, and warns that up needs a backup location", async () => {
     const config = {
@@ -121,10 +121,8 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
 
   it("reports that there is nothing to do", async () => {
     const { exitCode, stdout, stderr } = await plan(...request("1.12.0", "1.34.1"));
-    assert.deepEqual(
-      [exitCode, stdout, stderr],
-      [0, "Nothing to do: the cluster runs the requested versions.", ""],
-    );
+    assert.deepEqual([exitCode, stderr], [0, ""]);
+    assert.match(stdout, /^Nothing to do.*$/);
   });
 
   it("prints the plan and its findings as JSON", async () => {

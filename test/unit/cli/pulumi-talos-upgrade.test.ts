@@ -7,7 +7,7 @@ import { z } from "zod";
 import { program, refusal, runProgram, version } from "./run-program";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-talos-upgrade-"));
-const run = (...words: readonly string[]) => runProgram({ cwd: directory }, ...words);
+const run = (...args: readonly string[]) => runProgram({ cwd: directory }, ...args);
 
 const pathSchema = z.strictObject({
   hops: z.array(z.strictObject({ talos: version, kubernetes: version, reason: z.string() })),
@@ -92,12 +92,12 @@ describe("the pulumi-talos-upgrade executable", () => {
     const called = join(directory, "pulumi-talos-upgrade");
     const call = [process.execPath, program].map((path) => JSON.stringify(path)).join(" ");
     writeFileSync(called, `#!/bin/sh\nexec ${call} "$@"\n`, { mode: 0o755 });
-    const complete = async (...words: readonly string[]) => {
-      const quoted = [called, ...words].map((word) => `"${word}"`).join(" ");
+    const complete = async (...args: readonly string[]) => {
+      const quoted = [called, ...args].map((word) => `"${word}"`).join(" ");
       const lines = [
         `source "${script}"`,
         `COMP_WORDS=(${quoted})`,
-        `COMP_CWORD=${String(words.length)}`,
+        `COMP_CWORD=${String(args.length)}`,
         "_pulumi_talos_upgrade",
         'printf "%s\\n" "${COMPREPLY[@]}"',
       ];

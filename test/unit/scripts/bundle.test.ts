@@ -11,11 +11,11 @@ describe("the bundled runtime", () => {
   const readText = (...path: readonly string[]): string => readFileSync(join(...path), "utf8");
 
   it("finds the package's version, and runs a command through the supervisor", async () => {
-    const { toolVersion, outside } = (load(file) as typeof lifecycle).dependencies;
+    const { toolVersion, external } = (load(file) as typeof lifecycle).dependencies;
     const { version } = load("pulumi-talos-upgrade/package.json") as { version: string };
     assert.equal(toolVersion, version);
     const command = ["sh", "-c", "exit 3"];
-    const { exitCode } = await outside.run({ command, environment: {}, deadlineMs: 60_000 });
+    const { exitCode } = await external.run({ command, environment: {}, deadlineMs: 60_000 });
     assert.equal(exitCode, 3);
   });
 

@@ -5,7 +5,7 @@ import {
   runInVirtualTime,
   simulatedClockPort,
 } from "../../../simulator/in-process";
-import { createLifeline } from "../../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../../simulator/in-process/process-lifetime";
 import { settle, timestampOf, virtualClock } from "../../../simulator/cluster/clocks";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
 
@@ -70,7 +70,7 @@ describe("simulatedClockPort", () => {
   it("agrees with the timestamps of Kubernetes objects", async () => {
     const clock = virtualClock();
     const sim = createCluster({}, clock);
-    const port = simulatedClockPort(sim, createLifeline(sim));
+    const port = simulatedClockPort(sim, createProcessLifetime(sim));
     await settle(clock, port.sleep(90_000));
     assert.equal(new Date(port.now()).toISOString(), timestampOf(sim).replace("Z", ".000Z"));
   });

@@ -184,12 +184,12 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
     for (const { name, address } of cluster().controlPlanes) {
       const others = [...endpoints].filter(([node]) => node !== name);
       assert.deepEqual(
-        await api().endpointsBeside(address),
+        await api().otherEndpoints(address),
         others.map(([, endpoint]) => endpoint),
       );
     }
     const worker = nodeAt(cluster().workers, 0).address;
-    assert.deepEqual(await api().endpointsBeside(worker), [...endpoints.values()]);
+    assert.deepEqual(await api().otherEndpoints(worker), [...endpoints.values()]);
   });
 }
 

@@ -36,14 +36,9 @@ export function restoreHelpSuite(pair: WirePair): void {
       const manifest = snapshot.replace(/\.snapshot$/, ".manifest.json");
       const original = readFileSync(manifest, "utf8");
       writeFileSync(manifest, original.replace(/(?<="talosAuthority": ")[^"]+/, "0".repeat(64)));
-      const words = [
-        "restore-help",
-        snapshot,
-        "--talosconfig",
-        cluster().simulator.talosconfigPath,
-      ];
+      const args = ["restore-help", snapshot, "--talosconfig", cluster().simulator.talosconfigPath];
       const print = (...more: readonly string[]) =>
-        execa("node", [program, ...words, ...more], { reject: false });
+        execa("node", [program, ...args, ...more], { reject: false });
       const refused = await print();
       assert.deepEqual([refused.exitCode, refused.stdout], [1, ""]);
       assert.match(refused.stderr, /Code: BACKUP_FOREIGN/);
@@ -75,9 +70,9 @@ export function restoreHelpSuite(pair: WirePair): void {
 /** Takes a backup, and returns the path of its snapshot. */
 async function takeBackup(cluster: WireCluster, pair: WirePair): Promise<string> {
   const { talosconfigPath } = cluster.simulator;
-  const words = ["backup", "--talosconfig", talosconfigPath, "--directory", "backups", "--json"];
+  const args = ["backup", "--talosconfig", talosconfigPath, "--directory", "backups", "--json"];
   const { path } = await talosctlOf(pair);
-  const { stdout } = await execa("node", [program, ...words], {
+  const { stdout } = await execa("node", [program, ...args], {
     cwd: cluster.scratch,
     env: { PULUMI_TALOS_UPGRADE_TALOSCTL: path },
   });
@@ -87,8 +82,8 @@ async function takeBackup(cluster: WireCluster, pair: WirePair): Promise<string>
 }
 
 async function restoreHelp({ simulator, scratch }: WireCluster, snapshot: string): Promise<string> {
-  const words = ["restore-help", snapshot, "--talosconfig", simulator.talosconfigPath];
-  const { stdout } = await execa("node", [program, ...words], { cwd: scratch });
+  const args = ["restore-help", snapshot, "--talosconfig", simulator.talosconfigPath];
+  const { stdout } = await execa("node", [program, ...args], { cwd: scratch });
   return stdout;
 }
 

@@ -48,7 +48,7 @@ describe("list-backups", () => {
   it("shows mixed versions and the upgrade phase of a backup", () => {
     const highestVersions = { ...exampleManifest.versions, talos: "1.99.0" };
     const manifest = { ...exampleManifest, highestVersions, upgrade: "resumed" } as const;
-    const backups = [{ base: "b", manifest, size: 1, isComplete: true, snapshotPlace: "/b" }];
+    const backups = [{ base: "b", manifest, size: 1, isComplete: true, snapshotLocation: "/b" }];
     const listed = [{ kind: "listed", place: "/", backups }] as const;
     assert.match(describeListings(listed), /to 1\.99\.0 \(mixed\), Kubernetes [\d.]+, .*resumed/);
     const [json] = listingsAsJson(listed).backups;
@@ -72,14 +72,14 @@ const listings: readonly Listing[] = [
         manifest: exampleManifest,
         size: 9_100,
         isComplete: true,
-        snapshotPlace: "/backups/demo-4193.snapshot.age",
+        snapshotLocation: "/backups/demo-4193.snapshot.age",
       },
       {
         base: "demo-4100",
         manifest: { ...exampleManifest, takenAt: exampleManifest.takenAt - 1_000 },
         size: 100,
         isComplete: false,
-        snapshotPlace: "/backups/demo-4100.snapshot.age",
+        snapshotLocation: "/backups/demo-4100.snapshot.age",
       },
     ],
   },

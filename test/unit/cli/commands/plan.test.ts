@@ -12,9 +12,9 @@ import { assertInert, hostile } from "../command-line/parse-markdown";
 const directory = mkdtempSync(join(tmpdir(), "plan-command-"));
 const request = ["--talos", "1.13.0", "--kubernetes", "1.35.1"];
 
-const run = (...words: readonly string[]) =>
+const run = (...args: readonly string[]) =>
   executeCommandLine(
-    ["plan", ...words],
+    ["plan", ...args],
     { commands: [planCommand], version: "1.2.3" },
     plainTerminal(directory),
   );
@@ -26,8 +26,8 @@ describe("plan", () => {
   });
 
   it("reports all validation errors at once", async () => {
-    const words = ["--talos", "1.13", "--upgrade-type", "all", "--talosconfg", "x", "now"];
-    const { exitCode, stdout, stderr } = await run(...words);
+    const args = ["--talos", "1.13", "--upgrade-type", "all", "--talosconfg", "x", "now"];
+    const { exitCode, stdout, stderr } = await run(...args);
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
     assertLike(
       stderr.split("\n").filter((line) => line.startsWith("  ")),
@@ -65,8 +65,8 @@ describe("plan", () => {
   });
 
   it("prints a comment on failure, with the arguments as text", async () => {
-    for (const words of [["--stack-file", hostile], [hostile]]) {
-      const { exitCode, stdout } = await run(...request, ...words, "--markdown");
+    for (const args of [["--stack-file", hostile], [hostile]]) {
+      const { exitCode, stdout } = await run(...request, ...args, "--markdown");
       assert.equal(exitCode, 1);
       assert.match(stdout, /^### ❌/);
       await assertInert(stdout);
@@ -89,11 +89,11 @@ describe("plan", () => {
       join(directory, "Pulumi.dev.yaml"),
       `config:\n  cluster:talosconfig: ${secret}\n  cluster:kubeconfig: ${secret}\n`,
     );
-    for (const words of [
+    for (const args of [
       ["--talosconfig", "talosconfig"],
       ["--stack-file", "Pulumi.dev.yaml"],
     ]) {
-      const { exitCode, stdout, stderr } = await run(...request, ...words, "--json");
+      const { exitCode, stdout, stderr } = await run(...request, ...args, "--json");
       assert.equal(exitCode, 1);
       assert.ok(!`${stdout}${stderr}`.includes(secret));
     }

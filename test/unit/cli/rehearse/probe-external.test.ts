@@ -9,15 +9,15 @@ describe("probeExternal", () => {
       objects: () => Promise.resolve([]),
       callService: () => Promise.resolve({ status: 200, text: '{"silenceID":"7"}' }),
     };
-    const outside = { send: () => Promise.resolve({ status: 502, text: "" }) };
-    const context = { cluster: "production", now: 0, kubernetes, outside };
+    const external = { send: () => Promise.resolve({ status: 502, text: "" }) };
+    const context = { cluster: "production", now: 0, kubernetes, external };
     const [tried] = await probeExternal({ ...buildRequest(), silences }, context);
     assert.equal(tried?.isGood, true);
   });
 
   it("sends a test message, and gives a silence back", async () => {
     const sent: string[] = [];
-    const outside = {
+    const external = {
       send: ({ method, url }: { method: string; url: string }) => {
         sent.push(`${method} ${url}`);
         const isGone = url.includes("gone");
@@ -33,7 +33,7 @@ describe("probeExternal", () => {
       },
       silences: { alertmanager: "http://alerts.example/", matchers: [] },
     };
-    const tried = await probeExternal(request, { cluster: "production", now: 0, outside });
+    const tried = await probeExternal(request, { cluster: "production", now: 0, external });
     assert.deepEqual(
       tried.map(({ isGood, text, remedy }) => [isGood, text, remedy]),
       [

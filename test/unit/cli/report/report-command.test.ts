@@ -51,17 +51,17 @@ describe("the report command", () => {
     rmSync(root, { recursive: true });
   });
 
-  const run = (...words: readonly string[]) =>
+  const run = (...args: readonly string[]) =>
     executeCommandLine(
-      ["report", ...words],
+      ["report", ...args],
       { commands: [reportCommand], version: "0.0.0" },
       {
         ...plainTerminal(project),
         variables: { PATH: [root, process.env["PATH"]].join(delimiter) },
       },
     );
-  const shown = async (...words: readonly string[]): Promise<unknown> => {
-    const { stdout, exitCode } = await run("--json", ...words);
+  const shown = async (...args: readonly string[]): Promise<unknown> => {
+    const { stdout, exitCode } = await run("--json", ...args);
     return exitCode === 1 ? undefined : JSON.parse(stdout);
   };
   const store = (...reports: readonly UpgradeReport[]): void => {
@@ -86,7 +86,7 @@ describe("the report command", () => {
   describe("for CI", () => {
     const failed = { ...prod, runs: prod.runs.map((run) => ({ ...run, problem: "It broke." })) };
     const later = ["--since", "2027-01-02T11:00:01+01:00"];
-    const cases: readonly [words: readonly string[], exitCode: number, stdout: RegExp][] = [
+    const cases: readonly [args: readonly string[], exitCode: number, stdout: RegExp][] = [
       [["--markdown", "--since", "1798884000"], 0, /^### ❌ Upgrade/],
       [["--markdown", ...later], 0, /^### ➖/],
       [["--json", ...later], 1, /^$/],
@@ -101,13 +101,13 @@ describe("the report command", () => {
       [["--json", "--page", "a.html"], 1, /^$/],
       [["--prometheus", ...later], 1, /^$/],
     ];
-    for (const [words, exitCode, stdout] of cases) {
-      it(`exits with ${exitCode} for ${words.join(" ")}`, async () => {
+    for (const [args, exitCode, stdout] of cases) {
+      it(`exits with ${exitCode} for ${args.join(" ")}`, async () => {
         store(failed);
         setState("prod");
         mkdirSync(join(project, "org/infra"), { recursive: true });
         writeFileSync(join(project, "org/infra/new.state.json"), "{}");
-        const result = await run(...words);
+        const result = await run(...args);
         assert.equal(result.exitCode, exitCode, result.stderr);
         assert.match(result.stdout, stdout);
       });
@@ -120,7 +120,7 @@ describe("the report command", () => {
     reportOf("prod", 5, { clusterUid: "uid-elsewhere", project: "other" }),
   ];
 
-  for (const [title, outputs, words] of [
+  for (const [title, outputs, args] of [
     ["--stack", { clusterUid: prod.clusterUid }, ["--stack", "prod"]],
     ["the selected stack", { clusterUid: prod.clusterUid }, []],
     ["a stack whose first run was killed", undefined, ["--stack", "prod"]],
@@ -130,9 +130,9 @@ describe("the report command", () => {
     it(`shows no other stack's report: ${title}`, async () => {
       setState("prod", outputs);
       store(...newerOfOthers);
-      assert.equal(await shown(...words), undefined);
+      assert.equal(await shown(...args), undefined);
       store(reportOf("prod", 1), prod);
-      assert.deepEqual(await shown(...words), prod);
+      assert.deepEqual(await shown(...args), prod);
     });
 
   it("shows no report of a cluster that is not the one in the stack's state", async () => {
@@ -174,8 +174,8 @@ describe("the report command", () => {
     assert.match((await run()).stdout, /^Rehearsed/m);
   });
 
-  for (const words of [[], ["--json"], ["--page", "page.html"]])
-    it(`shows the files of 0.2.0, with advice and exit code 2 only while unfinished: ${words.join(" ")}`, async () => {
+  for (const args of [[], ["--json"], ["--page", "page.html"]])
+    it(`shows the files of 0.2.0, with advice and exit code 2 only while unfinished: ${args.join(" ")}`, async () => {
       setState("prod", { clusterUid: oldClusterUid });
       writeFileSync(join(directory, "rehearsal.json"), oldFile("rehearsal"));
       for (const [name, code] of [
@@ -183,8 +183,8 @@ describe("the report command", () => {
         ["report-resumed", 0],
       ] as const) {
         writeFileSync(join(directory, oldReportName), oldFile(name));
-        const { exitCode, stdout } = await run(...words);
-        const text = words[0] === "--page" ? readFileSync(stdout.trim(), "utf8") : stdout;
+        const { exitCode, stdout } = await run(...args);
+        const text = args[0] === "--page" ? readFileSync(stdout.trim(), "utf8") : stdout;
         assert.deepEqual([exitCode, text.includes("Do next")], [code, code === 2]);
         assert.match(text, /before demo-worker-2 went down/);
         assert.doesNotMatch(text, /rehearsed/i);

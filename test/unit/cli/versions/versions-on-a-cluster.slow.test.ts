@@ -18,15 +18,15 @@ describe("versions, on a cluster", () => {
   const stackFile = (): string => readFileSync(join(directory, file), "utf8");
   const access = "config:\n  p:talosconfigPath: sandbox/talosconfig\n";
 
-  const run = (...words: readonly string[]) => {
+  const run = (...args: readonly string[]) => {
     const env = {
       PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
       XDG_CACHE_HOME: join(directory, "cache"),
     };
-    return runProgram({ cwd: directory, env }, ...words, "--stack-file", file, "--json");
+    return runProgram({ cwd: directory, env }, ...args, "--stack-file", file, "--json");
   };
-  const versions = async (...words: readonly string[]) => {
-    const { exitCode, stdout } = await run("versions", ...words);
+  const versions = async (...args: readonly string[]) => {
+    const { exitCode, stdout } = await run("versions", ...args);
     return { exitCode, ...(JSON.parse(stdout) as SurveyAsJson) };
   };
 

@@ -1,3 +1,5 @@
+import type { IncomingMessage } from "node:http";
+import { Readable } from "node:stream";
 import {
   bearerToken,
   imageFactory,
@@ -8,7 +10,8 @@ import { sendRequest, statusError } from "../../../../provider/adapters/image-fa
 import { schematicExtensions } from "../../../../provider/adapters/image-factory/check-schematic-changes";
 import { type Parser, readsJson, readsText, readsYaml } from "../parser";
 
-const options = { clock: { sleep: () => Promise.resolve() }, mirrors: {} };
+let queued: readonly FakeResponse[] = [];
+const options = { clock: { sleep: () => Promise.resolve() }, mirrors: {}, transport };
 const host = "factory.talos.dev";
 
 interface FakeResponse {
@@ -17,34 +20,20 @@ interface FakeResponse {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Runs `work` while every server returns these responses. */
-async function withResponses<T>(
-  responses: readonly FakeResponse[],
-  work: () => Promise<T>,
-): Promise<T> {
-  const { fetch } = globalThis;
-  let requests = 0;
-  globalThis.fetch = () => {
-    const response = responses[Math.min(requests, responses.length - 1)];
-    requests += 1;
-    return Promise.resolve(responseOf(response ?? { status: 404, text: "" }));
-  };
-  try {
-    return await work();
-  } finally {
-    globalThis.fetch = fetch;
-  }
+/** Runs `work` while every server returns these responses, and then repeats the last. */
+function withResponses<T>(responses: readonly FakeResponse[], work: () => Promise<T>): Promise<T> {
+  queued = responses;
+  return work();
 }
 
-/** Only the used parts of a Response: creating real ones would take most of the time. */
-function responseOf({ status, text, headers = {} }: FakeResponse): Response {
-  const bytes = Buffer.from(text);
-  const body = (async function* () {
-    await Promise.resolve();
-    yield bytes;
-  })();
-  const get = (name: string): string | null => headers[name] ?? null;
-  return { status, headers: { get }, body } as unknown as Response;
+function transport(): Promise<IncomingMessage> {
+  const { status, text, headers = {} } = queued[0] ?? { status: 404, text: "" };
+  if (queued.length > 1) queued = queued.slice(1);
+  const response = Object.assign(Readable.from([Buffer.from(text)]), {
+    statusCode: status,
+    headers,
+  });
+  return Promise.resolve(response as IncomingMessage);
 }
 
 const withResponse = <T>(text: string, work: () => Promise<T>): Promise<T> =>
@@ -98,7 +87,7 @@ export const imageFactoryParsers = (): readonly Parser[] => [
       ),
     );
   }),
-  readsText("ask", ["https://ghcr.io/v2/", "/v2/b", "//cdn/a"], (text) => {
+  readsText("sendRequest", ["https://ghcr.io/v2/", "/v2/b", "//cdn/a"], (text) => {
     const moved = { status: 307, text, headers: { location: text } };
     const busy = { status: 503, text, headers: { "retry-after": text } };
     return withResponses([moved, busy, { status: 200, text }], () =>

@@ -62,7 +62,7 @@ export const runParsers = (): readonly Parser[] => [
     return [
       readUpgradeAnnotations({ [attemptAnnotation]: text }, booted),
       readUpgradeAnnotations({ [fallbackAnnotation]: text }, booted),
-      takesPods({ unschedulable: true, cordonMark: text }),
+      takesPods({ unschedulable: true, cordonState: text }),
     ];
   }),
 ];

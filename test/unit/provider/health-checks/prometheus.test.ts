@@ -37,7 +37,7 @@ describe("the response to a Prometheus check", () => {
     it(title, async () => {
       const [failure] = await runHealthChecks(checksOf("up"), {
         kubernetes: { objects: () => Promise.resolve([]) },
-        outside: { run: () => assert.fail(), send: () => Promise.resolve(response) },
+        external: { run: () => assert.fail(), send: () => Promise.resolve(response) },
       });
       if (reason === undefined) assert.equal(failure, undefined);
       else assert.match(failure?.reason ?? "", reason);
@@ -90,7 +90,7 @@ async function upgradeWithRestart(scenario: Scenario) {
       data: { ...empty, result: isActive && isSelected ? [{ value: [0, "1"] }] : [] },
     });
   };
-  const result = await start({ outside: { send } }).run();
+  const result = await start({ external: { send } }).run();
   const outcome = result.kind === "failed" ? result.error.code : result.kind;
   return { outcome, upgraded: upgraded(), heldMinutes: Math.floor(heldMs / minute) };
 }
@@ -131,7 +131,7 @@ describe("a run that restarts the Prometheus of a check", () => {
       if (clock.now() > 40 * minute) run.record.inFlight.clear();
       return clock.now() > 42 * minute ? json({ data: empty }) : json({}, 503);
     };
-    const run = await start({ outside: { send } }).begin();
+    const run = await start({ external: { send } }).begin();
     run.record.inFlight.add("demo-worker-1");
     await assert.doesNotReject(settle(requireHealthChecks(run, "before demo-worker-2 went down")));
   });

@@ -33,12 +33,12 @@ describe("runHealthChecks", () => {
     lists = [];
   });
 
-  const failuresOf = async (checks: readonly unknown[], outside: Partial<External> = {}) => {
+  const failuresOf = async (checks: readonly unknown[], external: Partial<External> = {}) => {
     const objects = (selection: ObjectSelection): Promise<readonly Fields[] | undefined> => {
       lists.push(selection);
       return Promise.resolve(selection.kind === "Deployment" ? deployments : undefined);
     };
-    const clients = { kubernetes: { objects }, outside: { ...offline, ...outside } };
+    const clients = { kubernetes: { objects }, external: { ...offline, ...external } };
     const failed = await runHealthChecks(healthChecks.parse(checks), clients);
     return failed.map(({ reason }) => reason);
   };
@@ -118,7 +118,7 @@ describe("runHealthChecks", () => {
     const evaluate = async (callService: ServiceProxy["callService"]) => {
       const kubernetes = { objects: () => Promise.resolve([]), callService };
       const checks = healthChecks.parse([{ prometheus }]);
-      return (await runHealthChecks(checks, { kubernetes, outside: offline }))[0]?.reason;
+      return (await runHealthChecks(checks, { kubernetes, external: offline }))[0]?.reason;
     };
     const body = '{"data":{"resultType":"vector","result":[]}}';
     assert.equal(await evaluate(() => Promise.resolve({ status: 200, text: body })), undefined);
@@ -141,7 +141,7 @@ describe("runHealthChecks", () => {
   it("never prints the content of a Secret", async () => {
     const objects = () => Promise.resolve([{ metadata: { name: "s" }, data: { key: "hunter2" } }]);
     const secret = { apiVersion: "v1", kind: "Secret", expr: 'object.data.key == ""' };
-    const clients = { kubernetes: { objects }, outside: offline };
+    const clients = { kubernetes: { objects }, external: offline };
     const [failed] = await runHealthChecks(healthChecks.parse([secret]), clients);
     assertLike(failed?.reason, "Secret s: … not true");
   });

@@ -17,7 +17,7 @@ const options = { deadlineMs: 1_800_000 };
 const image = "ghcr.io/siderolabs/installer:v1.13.0";
 
 /** Guarded ports whose lease verification is the given function. */
-function guarded(prove: () => Promise<void> = () => Promise.resolve()) {
+function guarded(verify: () => Promise<void> = () => Promise.resolve()) {
   const started = startCluster({ workloads: [] });
   const verifications: number[] = [];
   const holding: HeldLease = {
@@ -25,7 +25,7 @@ function guarded(prove: () => Promise<void> = () => Promise.resolve()) {
     unsettled: new Set(),
     verify: (freshMs) => {
       verifications.push(freshMs);
-      return prove();
+      return verify();
     },
     setRecord: () => undefined,
     publishProgress: () => ({ notifyChanged: () => undefined }),
@@ -195,8 +195,8 @@ describe("guardPorts", () => {
   it("delays a command until the lease is verified, and fails if it never is", async () => {
     let failures = 3;
     const unreachable = new PortError({ kind: "unreachable", message: "the API server is down" });
-    const prove = () => (failures-- > 0 ? Promise.reject(unreachable) : Promise.resolve());
-    const { guard, settle } = guarded(prove);
+    const verify = () => (failures-- > 0 ? Promise.reject(unreachable) : Promise.resolve());
+    const { guard, settle } = guarded(verify);
     await settle(guard.talosctl.forfeitLeadership("10.5.0.2", options));
     failures = Infinity;
     await assert.rejects(settle(guard.talosctl.forfeitLeadership("10.5.0.2", options)), {

@@ -207,7 +207,7 @@ describe("describePreviousRun", () => {
 describe("recordAnnotations", () => {
   it("stores whether nodes have taints, which the next run reports", () => {
     const set = (before: LeaseRecord, hasTaints: boolean) =>
-      recordAnnotations(before, "w-1", { marks: { hasTaints }, since: 0 });
+      recordAnnotations(before, "w-1", { changes: { hasTaints }, since: 0 });
     const tainted = set(buildRecord(), true);
     assert.equal(set(tainted, true), tainted);
     assert.match(describePreviousRun(parseRecord(recordText(tainted)) ?? assert.fail()), /taint/);
@@ -233,15 +233,15 @@ describe("recordAnnotations", () => {
       { attempt: undefined },
     ];
     const annotated = steps.reduce(
-      (record, marks, at) => recordAnnotations(record, "w-1", { marks, since: at }),
+      (record, changes, at) => recordAnnotations(record, "w-1", { changes, since: at }),
       empty,
     );
     assert.deepEqual(annotationsOf(annotated), [["w-1", 0, undefined, undefined, "fallback"]]);
-    const off = recordAnnotations(annotated, "w-1", { marks: { fallback: undefined }, since: 9 });
+    const off = recordAnnotations(annotated, "w-1", { changes: { fallback: undefined }, since: 9 });
     assert.deepEqual(off.nodes, []);
   });
 
   it("returns the same record if nothing changes", () => {
-    assert.equal(recordAnnotations(empty, "w-1", { marks: {}, since: 0 }), empty);
+    assert.equal(recordAnnotations(empty, "w-1", { changes: {}, since: 0 }), empty);
   });
 });

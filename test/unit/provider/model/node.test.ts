@@ -41,9 +41,9 @@ describe("the cordon annotations", () => {
 
 describe("takesPods", () => {
   it("is true for a schedulable node and for one that only we cordoned", () => {
-    assert.ok(takesPods({ unschedulable: false, cordonMark: undefined }));
-    assert.ok(takesPods({ unschedulable: true, cordonMark: "false" }));
-    assert.ok(!takesPods({ unschedulable: true, cordonMark: "true" }));
-    assert.ok(!takesPods({ unschedulable: true, cordonMark: undefined }));
+    assert.ok(takesPods({ unschedulable: false, cordonState: undefined }));
+    assert.ok(takesPods({ unschedulable: true, cordonState: "false" }));
+    assert.ok(!takesPods({ unschedulable: true, cordonState: "true" }));
+    assert.ok(!takesPods({ unschedulable: true, cordonState: undefined }));
   });
 });

@@ -52,9 +52,9 @@ describe("buildNode", () => {
 
   it("distinguishes our cordon from one by Talos", async () => {
     const ours = await joined("worker", { "talos-upgrade.pulumi.com/cordoned": "false" });
-    assert.deepEqual([ours.cordonMark, ours.cordonedByTalos], ["false", false]);
+    assert.deepEqual([ours.cordonState, ours.cordonedByTalos], ["false", false]);
     const theirs = await joined("worker", { "talos.dev/cordoned": "true" });
-    assert.deepEqual([theirs.cordonMark, theirs.cordonedByTalos], [undefined, true]);
+    assert.deepEqual([theirs.cordonState, theirs.cordonedByTalos], [undefined, true]);
   });
 });
 

@@ -61,7 +61,7 @@ describe("observe", () => {
     components: buildComponents("1.35.0"),
     kubernetesReady: false,
     unschedulable: true,
-    cordonMark: "true",
+    cordonState: "true",
     cordonedByTalos: true,
   });
   const plain = buildSnapshot({ kubeProxy: false, eachNode: { schematic: undefined } });
@@ -227,7 +227,7 @@ describe("observe", () => {
     const deaf = () => Promise.reject(unreachable("asked again"));
     const kubernetes = { nodes: deaf, systemPods: deaf, clusterUid: deaf };
     const talos = { ...ports.talos, members: deaf };
-    const snapshot = await observe({ ...ports, talos, kubernetes }, everything, { whole: reads });
+    const snapshot = await observe({ ...ports, talos, kubernetes }, everything, { reads });
     assert.deepEqual(withoutConfigurations(snapshot), cluster);
   });
 

@@ -28,7 +28,7 @@ describe("sendRequest", () => {
   ] as const)
     it(title, async () => {
       const kubernetes = { objects: () => Promise.resolve([]), callService };
-      const outcome = await sendRequest({ kubernetes, outside: { send } }, request).then(
+      const outcome = await sendRequest({ kubernetes, external: { send } }, request).then(
         ({ text }) => text,
         (error: unknown) => (error as PortError).kind,
       );

@@ -23,7 +23,7 @@ describe("rescheduleCheck", () => {
 
   it("excludes a manually cordoned node, but not one that an interrupted run left cordoned", () => {
     assert.equal(rescheduleCheck(buildFacts({ capacities: cordoned }))(pod), false);
-    const snapshot = withNode(buildSnapshot(), "demo-worker-2", { cordonMark: "false" });
+    const snapshot = withNode(buildSnapshot(), "demo-worker-2", { cordonState: "false" });
     assert.equal(rescheduleCheck(buildFacts({ capacities: cordoned, snapshot }))(pod), true);
   });
 

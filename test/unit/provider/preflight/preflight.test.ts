@@ -176,9 +176,9 @@ describe("runPreflight", () => {
 
   it("reports no value from a machine configuration", async () => {
     // Output of talosctl 1.13.0 validate for a configuration with an unknown key.
-    const complaint =
+    const reason =
       "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    bogusKey: sup3rs3cret\n";
-    const findings = await runPreflight(inputOf(healthyCluster({ validationError: complaint })));
+    const findings = await runPreflight(inputOf(healthyCluster({ validationError: reason })));
     assert.equal(JSON.stringify(findings).includes("sup3rs3cret"), false);
     assert.ok(findings[0]?.message.includes("bogusKey"));
   });

@@ -39,7 +39,7 @@ describe("readRejected", () => {
     );
     assert.deepEqual(queried, ["metal machine: {}", "metal machine: {}"]);
     assert.deepEqual(
-      rejected.map(({ nodes, complaint }) => [nodes.length, complaint]),
+      rejected.map(({ nodes, reason }) => [nodes.length, reason]),
       [
         [3, "not registered"],
         [500, "not registered"],
@@ -104,10 +104,10 @@ describe("redactValues", () => {
   });
 
   it("keeps the errors that follow unknown keys", () => {
-    const complaint =
+    const stderr =
       "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    a: b\n\n1 error occurred:\n\t* etcd config is only allowed on control plane machines\n";
     assert.match(
-      redactValues(complaint),
+      redactValues(stderr),
       /decoding: machine a 1 error occurred: etcd config is only allowed on control plane machines$/,
     );
   });
@@ -146,8 +146,8 @@ describe("redactValues", () => {
   it("never leaks the value of an unknown key", () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[a-z0-9]{8,40}$/), (value) => {
-        const complaint = `error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nx:\n    y: ${value}Z\n`;
-        assert.equal(redactValues(complaint).includes(`${value}Z`), false);
+        const stderr = `error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nx:\n    y: ${value}Z\n`;
+        assert.equal(redactValues(stderr).includes(`${value}Z`), false);
       }),
     );
   });

@@ -230,7 +230,7 @@ describe("the user's health checks in a run", () => {
     const { sim: live, start } = simulate({ sim, request: { healthChecks: [check] } });
     const passesAt = live.clock.now() + 7 * minute;
     const run = () => (live.clock.now() < passesAt ? failed : undefined);
-    const result = await start({ outside: { run } }).run();
+    const result = await start({ external: { run } }).run();
     assert.equal(result.kind, "done");
     const first = live.log.find(({ isMutation }) => isMutation);
     assert.ok((first?.at ?? 0) >= passesAt + 10_000, `changed at ${String(first?.at)}`);
@@ -241,7 +241,7 @@ describe("the user's health checks in a run", () => {
     const isUpgraded = () =>
       [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
     const result = await start({
-      outside: { run: () => (isUpgraded() ? failed : undefined) },
+      external: { run: () => (isUpgraded() ? failed : undefined) },
     }).run();
     assert.ok(result.kind === "failed");
     assert.match(
@@ -266,14 +266,14 @@ describe("the user's health checks in a run", () => {
       const isFailing = name === "other" ? minutes >= 9 && minutes < 12 : minutes < 9;
       return isFailing ? failed : undefined;
     };
-    assert.equal((await start({ outside: { run } }).run()).kind, "done");
+    assert.equal((await start({ external: { run } }).run()).kind, "done");
   });
 
   it("stop the run if one is flapping", async () => {
     const { start } = simulate({ sim, request: { healthChecks: [check] } });
     let calls = 0;
     const run = () => ((calls += 1) % 2 === 0 ? undefined : failed);
-    const result = await start({ outside: { run } }).run();
+    const result = await start({ external: { run } }).run();
     assert.ok(result.kind === "failed" && result.error.code === "HEALTH_CHECK_CLOSED");
   });
 
@@ -282,11 +282,11 @@ describe("the user's health checks in a run", () => {
     const { start } = simulate({ sim, request: { healthChecks } });
     let isInterrupted = false;
     const run = ({ signal }: ExternalCommand) => {
-      engine.upgrade.stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
+      engine.upgrade.stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
       isInterrupted = signal?.aborted === true;
       return { exitCode: undefined, outcome: "it was ended" };
     };
-    const engine = start({ outside: { run } });
+    const engine = start({ external: { run } });
     const result = await engine.run();
     assert.ok(result.kind === "failed" && result.error.code === "RUN_STOPPED");
     assert.ok(isInterrupted);
@@ -309,6 +309,6 @@ describe("the user's health checks in a run", () => {
         [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
       const run = ({ command: [name] }: ExternalCommand) =>
         name === check.command[0] && isUpgraded() ? failed : undefined;
-      assert.equal((await start({ outside: { run } }).run()).kind, kind);
+      assert.equal((await start({ external: { run } }).run()).kind, kind);
     });
 });

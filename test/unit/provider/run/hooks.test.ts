@@ -37,7 +37,7 @@ function startRun({ url }: Pick<Alertmanager, "url">, kubernetes?: ServiceProxy)
     ports: {
       clock,
       kubernetes,
-      outside: systemExternal({ clock: systemClock, variables: {}, searchPath: [] }),
+      external: systemExternal({ clock: systemClock, variables: {}, searchPath: [] }),
       reporter: { info: (line: string) => logged.push(line) },
     },
     request: { silences: { alertmanager: `${url}/`, matchers } },
@@ -137,7 +137,7 @@ describe("hooks in a run", () => {
       calls.push([name, node, outcome].filter((part) => part !== "").join(" "));
       return fails(name as HookMoment, node) ? failed : undefined;
     };
-    const result = await start({ outside: { run } }).run();
+    const result = await start({ external: { run } }).run();
     return { calls, live, result };
   };
 
@@ -190,7 +190,7 @@ describe("hooks in a run", () => {
       texts.push((body as { readonly text: string }).text);
       return { status: 500, text: "" };
     };
-    const engine = start({ outside: { send } });
+    const engine = start({ external: { send } });
     assert.equal((await engine.run()).kind, "done");
     assert.deepEqual(texts, [
       `demo: upgrade started: ${versions}`,
@@ -204,7 +204,7 @@ describe("hooks in a run", () => {
   it("escape the text of a webhook for Slack, and reach a Service through the API server", async () => {
     const afterRun: Hook[] = [{ kind: "webhook", url: "http://chat.tools.svc/hook" }];
     const { start } = simulate({ sim, request: { hooks: { ...hooks, afterRun } } });
-    const engine = start({ outside: { run: () => ({ exitCode: 1, outcome: "<node> & co" }) } });
+    const engine = start({ external: { run: () => ({ exitCode: 1, outcome: "<node> & co" }) } });
     const bodies: Record<string, string>[] = [];
     const callService: ServiceProxy["callService"] = ({ body }) => {
       bodies.push(body as Record<string, string>);
@@ -235,7 +235,7 @@ describe("hooks in a run", () => {
       };
       const outcome = `rebalancing${" on a node".repeat(20_000)}`;
       const run = () => ({ exitCode: 1, outcome });
-      const result = await start({ outside: { send, run } }).run();
+      const result = await start({ external: { send, run } }).run();
       assert.ok(result.kind === "failed" && result.error.code === code);
       const { text = "", next = "?", ...facts } = bodies.at(-1) ?? {};
       assert.deepEqual(
@@ -268,7 +268,7 @@ describe("a running hook", () => {
     const reporter = { ...activity.reporter, detail: (line: string) => seen.push(line) };
     await runHooks(
       {
-        ports: { outside: { run }, reporter },
+        ports: { external: { run }, reporter },
         request: { hooks: { beforeNode: [hook("gate")] } },
         stopping: {},
       } as unknown as RunState,

@@ -102,7 +102,7 @@ function keysOf(snapshot: ReturnType<typeof buildSnapshot>): readonly string[] {
 
 describe("changeKey", () => {
   it("is unique for each change of a plan", () => {
-    const left = { unschedulable: true, cordonMark: "false" };
+    const left = { unschedulable: true, cordonState: "false" };
     const keys = keysOf(withNode(buildSnapshot(), "demo-worker-1", left));
     assert.equal(new Set(keys).size, keys.length);
   });

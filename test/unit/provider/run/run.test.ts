@@ -59,7 +59,7 @@ const stopAt =
   (name: string): Change =>
   ({ stopping }) => ({
     onStep: (step) => {
-      if (step === name) stopping.ask(stop);
+      if (step === name) stopping.requestStop(stop);
     },
   });
 
@@ -194,7 +194,7 @@ describe("runUpgrade", () => {
     return { ports: { ...ports, talosctl } };
   };
   const stopBefore: Change = ({ stopping }) => {
-    stopping.ask(stop);
+    stopping.requestStop(stop);
     return {};
   };
   for (const [title, change, error, steps] of [
@@ -503,8 +503,8 @@ describe("a run with optional settings", () => {
         outcomes.push(environment["UPGRADE_OUTCOME"]);
         return { exitCode: outcomes.length > failures ? 0 : 1, outcome: "it ended" };
       };
-      const { upgrade } = simulation.start({ outside: { run } });
-      upgrade.stopping.ask({ cause, reason: "it is over" });
+      const { upgrade } = simulation.start({ external: { run } });
+      upgrade.stopping.requestStop({ cause, reason: "it is over" });
       const result = await simulation.settle(runUpgrade({ ...upgrade, areHooksLeft: true }));
       assert.equal(result.kind, "failed");
       assert.deepEqual(
@@ -524,7 +524,7 @@ describe("a run with optional settings", () => {
       sent.push(request);
       return { status: 200, text: '{"silenceID":"s-1"}' };
     };
-    assertDone(await simulateSmall({ silences }).start({ outside: { send } }).run());
+    assertDone(await simulateSmall({ silences }).start({ external: { send } }).run());
     const [first, second] = sent
       .filter(({ method }) => method === "POST")
       .map(({ body }) => body as { id?: string; matchers: unknown });
@@ -537,6 +537,6 @@ describe("a run with optional settings", () => {
     const send = () => {
       throw new Error("no response");
     };
-    assertDone(await simulateSmall({ silences }).start({ outside: { send } }).run());
+    assertDone(await simulateSmall({ silences }).start({ external: { send } }).run());
   });
 });

@@ -15,18 +15,18 @@ describe("createStopping", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
     assert.equal(stopping.reason(), undefined);
     assert.equal(stopping.signal.aborted, false);
-    stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
-    stopping.ask({ cause: "engine-gone", reason: "Pulumi is gone" });
+    stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
+    stopping.requestStop({ cause: "engine-gone", reason: "Pulumi is gone" });
     assert.deepEqual(stopping.reason(), { cause: "cancelled", reason: "Pulumi was interrupted" });
     assert.equal(stopping.signal.aborted, true);
   });
 
   it("prefers a lost lease to an earlier request", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
-    stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
+    stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
     const lost = { cause: "lease-lost", reason: "bob has it" } as const;
-    stopping.ask(lost);
-    stopping.ask({ cause: "stop-requested", reason: "carol asked" });
+    stopping.requestStop(lost);
+    stopping.requestStop({ cause: "stop-requested", reason: "carol asked" });
     assert.deepEqual(stopping.reason(), lost);
   });
 
@@ -44,7 +44,7 @@ describe("createStopping", () => {
   it("aborts the current change on a request after the deadline", () => {
     const stopping = createStopping({ clock: { now: () => 10 }, deadlineMs: 0 });
     assert.equal(stopping.reason()?.cause, "deadline");
-    stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
+    stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
     assert.equal(stopping.reason()?.cause, "deadline");
     assert.equal(stopping.signal.aborted, true);
   });
@@ -98,7 +98,7 @@ describe("withinWindows", () => {
     const stopping = withinWindows(createStopping({ clock }), [night], { clock });
     now = 60 * minute;
     assert.equal(stopping.reason()?.cause, "window-closed");
-    stopping.ask({ cause: "lease-lost", reason: "bob has it" });
+    stopping.requestStop({ cause: "lease-lost", reason: "bob has it" });
     assert.equal(stopping.reason()?.cause, "lease-lost");
     assert.equal(stopping.signal.aborted, true);
   });
@@ -113,7 +113,7 @@ describe("throwIfStopped", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
     throwIfStopped({ stopping }, "before worker-2 went down");
     assert.equal(stopError({ stopping }, "before worker-2 went down"), undefined);
-    stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
+    stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
     assert.throws(() => {
       throwIfStopped({ stopping }, "before worker-2 went down");
     }, /Pulumi was interrupted[^]*before worker-2 went down[^]*pulumi up[^]*Code: RUN_STOPPED$/);

@@ -57,8 +57,8 @@ async function risksOf(policy: string, nodeCell: string, volumeCell: string) {
   };
   const objects = ({ apiVersion, kind }: ObjectSelection) =>
     Promise.resolve(all[apiVersion === "v1" ? `v1 ${kind}` : kind]);
-  const away = nodes.flatMap(([name = "", state]) => (state === "away" ? [name] : []));
-  return (await longhornRisks({ objects }, { node: "a", down: away, now: 0 })) ?? [];
+  const down = nodes.flatMap(([name = "", state]) => (state === "away" ? [name] : []));
+  return (await longhornRisks({ objects }, { node: "a", down, now: 0 })) ?? [];
 }
 
 describe("longhornRisks", () => {

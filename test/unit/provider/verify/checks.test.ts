@@ -66,7 +66,7 @@ const live: Readonly<Record<string, Partial<CheckSubject>>> = {
   "old kube-proxy": proxy({ version: "1.33.1" }),
   "no CoreDNS": coredns(undefined),
   "1 of 2 CoreDNS": coredns({ desired: 2, ready: 1 }),
-  "our cordon": node({ unschedulable: true, cordonMark: "false" }),
+  "our cordon": node({ unschedulable: true, cordonState: "false" }),
   "Talos' cordon": node({ unschedulable: true, cordonedByTalos: true }),
   "only Talos' annotation": node({ cordonedByTalos: true }),
   "a human's cordon": node({ unschedulable: true }),

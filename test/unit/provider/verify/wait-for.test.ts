@@ -111,14 +111,14 @@ describe("waitFor", () => {
   it("polls once more after a poll that spanned the deadline", async () => {
     const clock = virtualClock();
     let polls = 0;
-    const look = (): Promise<PollResult<string>> =>
+    const poll = (): Promise<PollResult<string>> =>
       new Promise((resolve) => {
         const response = polls++ === 0 ? no() : yes();
         clock.after(response.kind === "waiting" ? 200_000 : 0, () => {
           resolve(response);
         });
       });
-    const { result, tookMs } = await waitWith([no], { poll: look }, clock);
+    const { result, tookMs } = await waitWith([no], { poll }, clock);
     assert.deepEqual([result.kind, polls, tookMs], ["passed", 2, 200_000]);
   });
 
@@ -126,11 +126,11 @@ describe("waitFor", () => {
     for (const overAfterMs of [1_000, 20_000, 90_000]) {
       let polls = 0;
       const clock = virtualClock();
-      const look = (): Promise<PollResult<string>> => {
+      const poll = (): Promise<PollResult<string>> => {
         polls += 1;
         return Promise.resolve(clock.now() >= overAfterMs ? yes() : no());
       };
-      const { tookMs } = await waitWith([yes], { poll: look }, clock);
+      const { tookMs } = await waitWith([yes], { poll }, clock);
       assert.ok(tookMs <= overAfterMs * 1.1 + 250, `${overAfterMs}: ${tookMs} ms`);
       assert.ok(polls <= 60, `${polls} looks`);
     }
@@ -145,8 +145,8 @@ describe("waitFor", () => {
         resolve();
       });
     });
-    const look = (): Promise<PollResult<string>> => Promise.resolve(isOver ? yes() : no());
-    const { tookMs } = await waitWith([yes], { poll: look, wakeUp }, clock);
+    const poll = (): Promise<PollResult<string>> => Promise.resolve(isOver ? yes() : no());
+    const { tookMs } = await waitWith([yes], { poll, wakeUp }, clock);
     assert.equal(tookMs, 61_234);
   });
 
@@ -256,7 +256,7 @@ describe("withRetry", () => {
     const { settle, start, clock } = simulate();
     const request = () => Promise.reject(silent);
     await assert.rejects(
-      settle(withRetry(start().ports, { node: "w-1", what: "a response", request: request })),
+      settle(withRetry(start().ports, { node: "w-1", what: "a response", request })),
       /w-1: waited for a response: connection refused[^]*Code: CLUSTER_CALL_FAILED$/,
     );
     assert.ok(clock.now() >= 120_000 && clock.now() < 130_000, String(clock.now()));
@@ -267,7 +267,7 @@ describe("withRetry", () => {
     const request = () =>
       Promise.reject(new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: "w-1" } }));
     await assert.rejects(
-      settle(withRetry(start().ports, { node: "w-1", what: "a response", request: request })),
+      settle(withRetry(start().ports, { node: "w-1", what: "a response", request })),
       { code: "NODE_LEFT_KUBERNETES" },
     );
     assert.ok(clock.now() < 1_000, String(clock.now()));

@@ -7,7 +7,7 @@ import {
   restorationsPort,
 } from "../../../../simulator/in-process/memory-files";
 import { armFault } from "../../../../simulator/cluster/faults";
-import { createLifeline } from "../../../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../../../simulator/in-process/process-lifetime";
 import { snapshotEtcd } from "../../../../simulator/cluster/operations/etcd";
 import { smallCluster } from "../cluster/fixtures/small-cluster";
 import { startCluster } from "./start-cluster";
@@ -110,7 +110,7 @@ describe("restorationsPort", () => {
   it("restores only unmodified snapshots of the cluster, and needs disk space", async () => {
     const { sim, controlPlane, play } = smallCluster();
     const files = memoryFiles();
-    const port = restorationsPort(sim, createLifeline(sim), files);
+    const port = restorationsPort(sim, createProcessLifetime(sim), files);
     const file = snapshotEtcd(sim, controlPlane(1));
     files.writeBytes("/good", file);
     const damaged = Uint8Array.from(file);

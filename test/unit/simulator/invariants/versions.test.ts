@@ -76,8 +76,8 @@ const toKubernetes =
   };
 
 const kubernetes = { kubernetesVersion: "1.33.0" };
-const kubeletWent = [/demo-worker-1 kubelet went from 1\.33\.0/];
-const talosWent = [/demo-worker-1 Talos went from /];
+const kubeletChanged = [/demo-worker-1 kubelet went from 1\.33\.0/];
+const talosChanged = [/demo-worker-1 Talos went from /];
 const old = { talosVersion: "1.11.0" };
 const young = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
 
@@ -89,20 +89,20 @@ describeInvariant(oneMinorAtATime, {
   "fails if Kubernetes skips a minor": {
     sim: kubernetes,
     act: toKubernetes("1.35.0"),
-    found: kubeletWent,
+    found: kubeletChanged,
   },
   "fails if Kubernetes goes back a minor": {
     sim: kubernetes,
     act: toKubernetes("1.32.0"),
-    found: kubeletWent,
+    found: kubeletChanged,
   },
-  "fails if Talos skips a minor": { sim: old, act: jump("1.13.0"), found: talosWent },
+  "fails if Talos skips a minor": { sim: old, act: jump("1.13.0"), found: talosChanged },
   "allows Talos to skip a minor with talosMinorsPerUpgrade": {
     sim: old,
     act: jump("1.13.0"),
     options: { talosMinorsPerUpgrade: 2 },
   },
-  "fails if Talos goes back a minor": { sim: young, act: jump("1.12.11"), found: talosWent },
+  "fails if Talos goes back a minor": { sim: young, act: jump("1.12.11"), found: talosChanged },
   "allows Talos to go back a minor with talosMayGoBack": {
     sim: young,
     act: jump("1.12.11"),
@@ -112,7 +112,7 @@ describeInvariant(oneMinorAtATime, {
     sim: young,
     act: jump("1.11.6"),
     options: { talosMayGoBack: true },
-    found: talosWent,
+    found: talosChanged,
   },
 });
 

@@ -25,7 +25,7 @@ const validity = {
   notAfter: new Date(Date.now() + hour),
 };
 
-interface Answer {
+interface FakeResponse {
   readonly code: number;
   readonly body: string;
 }
@@ -53,7 +53,7 @@ async function setUp() {
   opened.push(api.close, realClock.close);
   const clientOf = (commonName: string, group: string) =>
     authority.issueClient({ commonName, organizations: [group] }, validity);
-  const get = async (path: string, client: Client = {}): Promise<Answer> => {
+  const get = async (path: string, client: Client = {}): Promise<FakeResponse> => {
     const { certificate: cert, privateKey: key } = client;
     const options = { agent: new Agent(), ca: authority.certificate, cert, key };
     const call = request(`${api.address}${path}`, options).end();
@@ -87,7 +87,7 @@ describe("openKubernetesApi", () => {
     setApiServers(sim, false);
     await assert.rejects(get("/readyz"), { code: "ECONNREFUSED" });
     setApiServers(sim, true);
-    const retried = async (): Promise<Answer> => {
+    const retried = async (): Promise<FakeResponse> => {
       for (;;) {
         const answer = await get("/readyz").catch(() => undefined);
         if (answer) return answer;
@@ -99,10 +99,10 @@ describe("openKubernetesApi", () => {
   it("responds late while a fault delays it", async () => {
     const { sim, clock, get } = await setUp();
     armFault(sim, { kind: "kubernetes-api-slow", ms: 5_000 });
-    let isAnswered = false;
-    const answer = get("/readyz").finally(() => (isAnswered = true));
+    let hasResponded = false;
+    const answer = get("/readyz").finally(() => (hasResponded = true));
     await waitUntil("the request has come", () => sim.fired.has("kubernetes-api-slow"));
-    assert.equal(isAnswered, false);
+    assert.equal(hasResponded, false);
     clock.advance(5_000);
     assert.equal((await answer).code, 200);
   });

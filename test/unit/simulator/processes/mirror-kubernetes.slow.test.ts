@@ -59,12 +59,12 @@ describe("mirrorKubernetes", function () {
     assert.match(servers.mirror.refusals.join(" "), /^ConfigMap default\/Not a name: 422 /);
     const [member] = servers.etcd.members.values();
     let found: string | undefined;
-    const look = (): boolean => {
+    const poll = (): boolean => {
       void member?.gateway.get("/registry/configmaps/default/a-name").then((value) => {
         found = value;
       });
       return found !== undefined;
     };
-    await waitUntil("the next one is written", look);
+    await waitUntil("the next one is written", poll);
   });
 });

@@ -161,12 +161,12 @@ describe("a mirrored object", () => {
   });
 
   it("has only client-specified fields, without owners that lack a uid", () => {
-    const said = clientFieldsOf(pod);
-    assert.equal(said.status, undefined);
-    assert.deepEqual((said.metadata as typeof pod.metadata).ownerReferences, [
+    const output = clientFieldsOf(pod);
+    assert.equal(output.status, undefined);
+    assert.deepEqual((output.metadata as typeof pod.metadata).ownerReferences, [
       { apiVersion: "apps/v1", kind: "ReplicaSet", name: "r", uid: "2" },
     ]);
-    assert.equal((said.metadata as typeof pod.metadata).uid, undefined);
+    assert.equal((output.metadata as typeof pod.metadata).uid, undefined);
   });
 
   it("allows only metadata changes for a pod", () => {

@@ -26,7 +26,7 @@ describe("realProcess", () => {
     });
     assert.equal(process.isRunning(), false);
     let printed = "";
-    const look = (): boolean => {
+    const poll = (): boolean => {
       void readFile(logPath, "utf8").then(
         (text) => (printed = text),
         () => undefined,
@@ -37,7 +37,7 @@ describe("realProcess", () => {
       process.start();
       process.start();
       assert.deepEqual([process.isRunning(), process.starts()], [true, time]);
-      await waitUntil("it has printed", look);
+      await waitUntil("it has printed", poll);
       process.freeze();
       assert.equal(process.isFrozen(), true);
       process.thaw();

@@ -39,11 +39,11 @@ export const exampleRecovery: Recovery = {
   talosconfigPath: "/srv/talosconfig",
   context: undefined,
   nodes: [
-    { name: "demo-cp-1", address: "10.5.0.2", answers: true, configuration: undefined },
+    { name: "demo-cp-1", address: "10.5.0.2", isReachable: true, configuration: undefined },
     {
       name: "demo-cp-2",
       address: "10.5.0.3",
-      answers: false,
+      isReachable: false,
       configuration: exampleManifest.machineConfigurations[0],
     },
   ],
@@ -56,5 +56,5 @@ export const bareRecovery: Recovery = {
   manifest: undefined,
   encryption: { kind: "none" },
   hasChecksum: true,
-  nodes: [{ name: "10.5.0.2", address: "10.5.0.2", answers: false, configuration: undefined }],
+  nodes: [{ name: "10.5.0.2", address: "10.5.0.2", isReachable: false, configuration: undefined }],
 };

@@ -59,7 +59,7 @@ describe("recoveryScript", () => {
   });
 
   it("targets all known nodes if none is reachable", () => {
-    const nodes = exampleRecovery.nodes.map((node) => ({ ...node, answers: false }));
+    const nodes = exampleRecovery.nodes.map((node) => ({ ...node, isReachable: false }));
     const commands = commandsOf({ ...exampleRecovery, nodes }).join("\n");
     assert.match(commands, /wipe 10\.5\.0\.2/);
     assert.match(commands, /wipe 10\.5\.0\.3/);
@@ -139,8 +139,8 @@ describe("recoveryScript", () => {
     const [node] = bareRecovery.nodes;
     assert.ok(node);
     const nodes = [
-      { ...node, answers: true },
-      { ...node, name: "cp-2", answers: false, address: undefined },
+      { ...node, isReachable: true },
+      { ...node, name: "cp-2", isReachable: false, address: undefined },
     ];
     const refused = await runWith(lost, {}, { nodes });
     assert.equal(refused.exitCode, 1);

@@ -125,11 +125,11 @@ describe("findRecoveryNodes", () => {
       };
       const nodes = await findRecoveryNodes({ talos, manifest: undefined, ...given });
       assert.deepEqual(
-        nodes.map(({ name, address = "-", answers, configuration }) =>
+        nodes.map(({ name, address = "-", isReachable, configuration }) =>
           [
             name,
             address,
-            ...(answers ? ["reachable"] : []),
+            ...(isReachable ? ["reachable"] : []),
             ...(configuration ? ["configured"] : []),
           ].join(" "),
         ),

@@ -17,7 +17,7 @@ import {
   imageFactoryPort,
   imageRegistryPort,
 } from "../../../../../simulator/in-process/external-port";
-import { createLifeline } from "../../../../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../../../../simulator/in-process/process-lifetime";
 import { createSchematic } from "../../../../../simulator/cluster/factory/schematics";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
@@ -39,11 +39,11 @@ interface Fixture {
 /** A simulated cluster whose factory and registry record their queries. */
 function createFixture(): Fixture {
   const { sim, play } = smallCluster();
-  const lifeline = createLifeline(sim);
+  const lifetime = createProcessLifetime(sim);
   const queries: string[] = [];
   const ports: ImagePorts = {
-    factory: imageFactoryPort(sim, lifeline),
-    registry: imageRegistryPort(sim, lifeline),
+    factory: imageFactoryPort(sim, lifetime),
+    registry: imageRegistryPort(sim, lifetime),
   };
   const recording = <T extends object>(port: T): T =>
     Object.fromEntries(

@@ -31,9 +31,9 @@ export async function withWeb<T>(
   respond: Responder,
   work: (web: FakeWeb) => Promise<T>,
 ): Promise<T> {
-  const asked: string[] = [];
-  const server = createServer(listener(respond, asked));
-  return serve(server, (host) => work({ host, requests: asked }));
+  const requests: string[] = [];
+  const server = createServer(listener(respond, requests));
+  return serve(server, (host) => work({ host, requests }));
 }
 
 /** Runs `work` with a fake HTTPS server whose certificate is untrusted. */
@@ -42,19 +42,19 @@ export async function withUntrustedWeb<T>(work: (web: FakeWeb) => Promise<T>): P
   const authority = await createCertificateAuthority("stranger", validity);
   const names = { dnsNames: ["localhost"], addresses: ["127.0.0.1"] };
   const { certificate, privateKey } = await authority.issueServer(names, validity);
-  const asked: string[] = [];
+  const requests: string[] = [];
   const server = createSecureServer(
     { cert: certificate, key: privateKey },
-    listener(() => ({ status: 200 }), asked),
+    listener(() => ({ status: 200 }), requests),
   );
-  return serve(server, (host) => work({ host, requests: asked }));
+  return serve(server, (host) => work({ host, requests }));
 }
 
-function listener(respond: Responder, asked: string[]): RequestListener {
+function listener(respond: Responder, requests: string[]): RequestListener {
   return (request: IncomingMessage, response: ServerResponse) => {
     const method = request.method ?? "";
     const path = request.url ?? "";
-    asked.push(`${method} ${path}`);
+    requests.push(`${method} ${path}`);
     const reply = respond({ method, path, headers: request.headers });
     if (reply === "silence") return;
     if (reply === "stall") {

@@ -143,10 +143,10 @@ describe("imageRegistry", () => {
         path.startsWith("/token")
           ? { status: 200, body: '{"token":"t"}' }
           : { status: 401, headers: { "www-authenticate": "Bearer realm=/token" } },
-      async ({ host, requests: asked }) => {
+      async ({ host, requests }) => {
         const registry = imageRegistry({ clock });
         await assert.rejects(registry.exists(`${host}/a:v1`), { kind: "not-permitted" });
-        assert.equal(asked.length, 3);
+        assert.equal(requests.length, 3);
       },
     ));
 
@@ -160,9 +160,9 @@ describe("imageRegistry", () => {
           return { status: 401, headers: { "www-authenticate": "Bearer realm=/token" } };
         return { status: method === "HEAD" ? 405 : 200 };
       },
-      async ({ host, requests: asked }) => {
+      async ({ host, requests }) => {
         assert.equal(await imageRegistry({ clock }).exists(`${host}/a:v1`), true);
-        assert.equal(asked.at(-1), "GET /v2/b/manifests/v1");
+        assert.equal(requests.at(-1), "GET /v2/b/manifests/v1");
       },
     ));
 });
@@ -203,12 +203,12 @@ function tokenFor(
   challenge: string,
   responses: Responder,
 ): Promise<[string | undefined, readonly string[]]> {
-  return withWeb(responses, async ({ host, requests: asked }) => {
+  return withWeb(responses, async ({ host, requests }) => {
     const [, port = ""] = host.split(":");
     const header = challenge.replace("HOST", host).replace("PORT", port);
     const headers = { "www-authenticate": header };
     const url = new URL(`http://${host}/v2/a/manifests/v1`);
-    return [await bearerToken({ status: 401, headers, url, text: "" }, options), asked];
+    return [await bearerToken({ status: 401, headers, url, text: "" }, options), requests];
   });
 }
 
@@ -216,12 +216,12 @@ describe("bearerToken", () => {
   const challenge = 'Bearer realm="http://HOST/token",service="s",scope="repository:a/b:pull"';
 
   it("is fetched from the challenge's realm, with its service and scope", async () => {
-    const [token, asked] = await tokenFor(challenge, () => ({
+    const [token, requests] = await tokenFor(challenge, () => ({
       status: 200,
       body: '{"token":"t"}',
     }));
     assert.equal(token, "t");
-    assert.deepEqual(asked, ["GET /token?service=s&scope=repository%3Aa%2Fb%3Apull"]);
+    assert.deepEqual(requests, ["GET /token?service=s&scope=repository%3Aa%2Fb%3Apull"]);
   });
 
   it("accepts access_token, several challenges and unquoted values", async () => {

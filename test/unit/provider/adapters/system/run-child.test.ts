@@ -70,7 +70,7 @@ describe("runChild", () => {
   it("stops waiting for a process that survives SIGKILL", async () => {
     // The streams stay open, as they would for an unkillable process.
     const script = "setsid sleep 5 & echo up; wait";
-    const options = { deadlineMs: 1_000, graceMs: 0, patienceMs: 500 };
+    const options = { deadlineMs: 1_000, graceMs: 0, killWaitMs: 500 };
     const { exitCode, timedOut, stdout, durationMs } = await run(["sh", "-c", script], options);
     assert.deepEqual([exitCode, timedOut, stdout], [undefined, true, "up\n"]);
     assert.ok(durationMs < 4_000, String(durationMs));

@@ -35,7 +35,7 @@ describe("supervisor", () => {
       arguments: args,
       environment: { PATH: "/bin:/usr/bin", HOME: directory },
       supervision: {
-        secretsFolder: join(directory, "secrets"),
+        secretsDirectory: join(directory, "secrets"),
         unfinishedFile: join(directory, "half"),
       },
     };

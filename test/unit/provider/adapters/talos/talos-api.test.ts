@@ -206,13 +206,13 @@ describe("talos api", () => {
     });
 
     it("finds the endpoints of other nodes", async () => {
-      assert.deepEqual(await api.endpointsBeside("10.5.0.2"), [second.endpoint.text]);
-      assert.deepEqual(await api.endpointsBeside("10.5.0.3"), [first.endpoint.text]);
+      assert.deepEqual(await api.otherEndpoints("10.5.0.2"), [second.endpoint.text]);
+      assert.deepEqual(await api.otherEndpoints("10.5.0.3"), [first.endpoint.text]);
     });
 
     it("caches endpoint and node names", async () => {
       const before = first.calls.length + second.calls.length;
-      await api.endpointsBeside("10.5.0.2");
+      await api.otherEndpoints("10.5.0.2");
       assert.equal(first.calls.length + second.calls.length, before);
     });
   });
@@ -240,7 +240,7 @@ describe("talos api", () => {
         assert.deepEqual(await api.extensions("n"), []);
         await assert.rejects(api.nodename("n"), { kind: "not-found" });
         await assert.rejects(api.machineStatus("n"), { kind: "other", message: /not valid YAML/ });
-        assert.deepEqual(await api.endpointsBeside("n"), [apid.endpoint.text]);
+        assert.deepEqual(await api.otherEndpoints("n"), [apid.endpoint.text]);
       });
     });
 

@@ -21,7 +21,7 @@ describe("listStored", () => {
     assert.ok(listing?.kind === "listed");
     assert.equal(listing.place, backupDir);
     assert.deepEqual(
-      listing.backups.map(({ base, snapshotPlace }) => [base, snapshotPlace]),
+      listing.backups.map(({ base, snapshotLocation }) => [base, snapshotLocation]),
       [
         ["other-2", `${backupDir}/other-2.snapshot`],
         ["demo-1", `${backupDir}/demo-1.snapshot`],

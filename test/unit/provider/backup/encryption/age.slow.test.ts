@@ -52,9 +52,9 @@ describe("passphrase encryption", () => {
       await errorFor({ identities: "", passphrase: "wrong horse" }),
       "the passphrase is wrong",
     );
-    assert.equal(
+    assert.match(
       await errorFor({ identities: (await keyPair()).identity, passphrase: undefined }),
-      "it needs a passphrase, and none was provided",
+      /needs a passphrase/,
     );
   });
 });

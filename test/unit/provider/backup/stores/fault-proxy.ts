@@ -16,7 +16,7 @@ export const shortLimits = {
   ...s3Limits,
   connectMs: 10_000,
   idleMs: 10_000,
-  answerMs: 60_000,
+  responseMs: 60_000,
   attempts: 1,
 };
 

@@ -138,7 +138,7 @@ describe("describeObject", () => {
 });
 
 describe("a store that accepts connections but never responds", () => {
-  const limits = { ...s3Limits, connectMs: 1_000, idleMs: 300, answerMs: 1_000, attempts: 2 };
+  const limits = { ...s3Limits, connectMs: 1_000, idleMs: 300, responseMs: 1_000, attempts: 2 };
   const nothing: ProxyFault = { kind: "answer", status: 200, body: "<ListBucketResult/>" };
   const begun: ProxyFault = {
     kind: "answer",
@@ -195,7 +195,7 @@ describe("a store that accepts connections but never responds", () => {
 });
 
 const credentials = { accessKeyId: "key", secretAccessKey: "secret-key" };
-const limits = { ...s3Limits, connectMs: 10_000, idleMs: 10_000, answerMs: 60_000, attempts: 1 };
+const limits = { ...s3Limits, connectMs: 10_000, idleMs: 10_000, responseMs: 60_000, attempts: 1 };
 
 const refusals: Readonly<Record<string, Refusal>> = {
   "Backblaze B2": {

@@ -97,7 +97,7 @@ function run(dir: string, script: string, given: Partial<ProcessTask> = {}) {
     path: writeScript(join(dir, "program"), script),
     arguments: [],
     directory: dir,
-    secretsFolder: dir,
+    secretsDirectory: dir,
     deadlineMs: 30_000,
     signal: undefined,
     ...given,

@@ -15,20 +15,20 @@ describe("withAccess", () => {
   const seen: { directory: string; files: string[]; modes: number[] } = {
     ...{ directory: "", files: [], modes: [] },
   };
-  const outside: External = {
-    run: ({ environment, secretsFolder = "" }) => {
+  const external: External = {
+    run: ({ environment, secretsDirectory = "" }) => {
       const paths = ["KUBECONFIG", "TALOSCONFIG"].map((name) => environment[name] ?? "");
-      seen.directory = secretsFolder;
+      seen.directory = secretsDirectory;
       seen.files = paths.map((path) => readFileSync(path, "utf8"));
-      seen.modes = [secretsFolder, ...paths].map((path) => statSync(path).mode & 0o777);
-      assert.ok(paths.every((path) => dirname(path) === secretsFolder));
+      seen.modes = [secretsDirectory, ...paths].map((path) => statSync(path).mode & 0o777);
+      assert.ok(paths.every((path) => dirname(path) === secretsDirectory));
       return Promise.resolve({ exitCode: 0, outcome: "done" });
     },
     problemWithProgram: () => Promise.resolve(undefined),
     send: () => Promise.reject(new Error("unexpected request")),
   };
   const run = (environment: ExternalCommand["environment"]) =>
-    withAccess(outside, () => Promise.resolve(access)).run({
+    withAccess(external, () => Promise.resolve(access)).run({
       ...{ command: ["kubectl"], environment, deadlineMs: 1 },
     });
 

@@ -241,7 +241,7 @@ describe("readInCluster", () => {
   });
 
   it("reports what is missing outside a cluster", async () => {
-    const outside: readonly [Parameters<typeof readInCluster>[0], RegExp][] = [
+    const external: readonly [Parameters<typeof readInCluster>[0], RegExp][] = [
       [{ files: podFiles(), variables: {} }, /KUBERNETES_SERVICE_HOST is not set/],
       [
         { files: podFiles(), variables: { ...variables, KUBERNETES_SERVICE_PORT: "" } },
@@ -254,7 +254,7 @@ describe("readInCluster", () => {
         /a service account, and not permitted/,
       ],
     ];
-    for (const [host, reason] of outside) {
+    for (const [host, reason] of external) {
       await assert.rejects(readInCluster(host), (error: Error) => {
         assert.match(error.message, reason);
         assert.match(error.message, /Code: KUBECONFIG_UNREADABLE$/);

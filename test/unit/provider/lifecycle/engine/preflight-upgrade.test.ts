@@ -56,7 +56,7 @@ async function preflight({ cluster = planned(), talosctl, exists = true }: Setup
         extensions: () => Promise.resolve([]),
       },
     },
-    outside: externalPort({ wait: () => Promise.resolve() }),
+    external: externalPort({ wait: () => Promise.resolve() }),
     withTalosctl: (_selection, work) => {
       if (talosctl instanceof UpgradeError) return Promise.reject(talosctl);
       const validateConfiguration = () => Promise.resolve(talosctl ?? commandResult(0));

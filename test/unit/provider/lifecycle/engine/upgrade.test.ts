@@ -366,7 +366,7 @@ describe("a dead run's Lease when nothing is pending", () => {
   it("stays, without an error, if the run is stopped", async () => {
     await seizeLease(sim, { durationMs: minute });
     const stopping = createStopping({ clock: { now: () => sim.now } });
-    stopping.ask({ cause: "cancelled", reason: "test asks" });
+    stopping.requestStop({ cause: "cancelled", reason: "test asks" });
     assert.deepEqual(await clear({ stopping }), { passed: 0, isAlone: false });
     assert.match(live().holder, /^bob/);
     assert.match(sim.logs.join("\n"), /info: Cannot clean up/);

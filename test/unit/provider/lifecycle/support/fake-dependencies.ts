@@ -101,7 +101,7 @@ export async function fakeEnvironment(): Promise<FakeEnvironment> {
     assertCanHoldBackups,
     restorations: unusedPort(),
     backupStores: unusedPort(),
-    outside: unusedPort(),
+    external: unusedPort(),
     toolVersion: "0.0.0",
     placeOf: resolveFile,
     missingMount: () => Promise.resolve(undefined),

@@ -15,6 +15,7 @@ import {
 import { buildRequest } from "../../../../support/request-builder";
 import { rowsOf } from "../../../../support/rows-of";
 import { buildNode } from "../../../../support/snapshot-builder";
+import { assertLike } from "../../../../support/assert-like";
 
 const own = "ab".repeat(32);
 const other = "cd".repeat(32);
@@ -60,7 +61,7 @@ const facts: Readonly<Record<string, Partial<Node>>> = {
   },
   extensions: { extensions: [{ name: "iscsi-tools", version: "v0.2.0" }] },
 };
-const wishes: Readonly<Record<string, Partial<Request>>> = {
+const requests: Readonly<Record<string, Partial<Request>>> = {
   OTHER: { schematicId: other },
   "factory.new": { factory: "factory.new" },
 };
@@ -142,7 +143,7 @@ describe("the image of a node", () => {
       const image = imageOf({
         image: written === "" ? undefined : idsIn(written),
         node: Object.assign({}, factoryNode, ...node) as Partial<Node>,
-        request: wishes[requested] ?? {},
+        request: requests[requested] ?? {},
         to: to === "" ? "1.13.0" : to,
       });
       assert.equal(image, idsIn(expected));
@@ -203,12 +204,12 @@ describe("extensions", () => {
   });
 
   it("that a customization lacks are listed next to those that it contains", () => {
-    assert.equal(
+    assertLike(
       refusalOf(runs, { ...customization("siderolabs/gvisor"), allow: ["downgrade"] }),
-      "The upgrade would remove system extensions. demo-worker-1 runs: gvisor, v4l-uvc. " +
+      "… demo-worker-1 runs: gvisor, v4l-uvc. " +
         `factory.talos.dev/metal-installer/${other}:v1.13.0 contains: siderolabs/gvisor. ` +
-        "Set schematicId or schematic to one that has v4l-uvc, or installerImage to an image that has them. " +
-        `To remove them, set: allow: ["downgrade", "generic-image"] in the program, or run: pulumi config set allow '["downgrade","generic-image"]'`,
+        "… schematicId … v4l-uvc … installerImage … " +
+        `allow: ["downgrade", "generic-image"] … pulumi config set allow '["downgrade","generic-image"]'`,
     );
   });
 

@@ -95,9 +95,9 @@ describe("describePlan", () => {
   it("lists the cordons of an earlier run, including a node that was already cordoned", () => {
     const facts = { unschedulable: true } as const;
     const snapshot = withNode(
-      withNode(buildSnapshot(done), "demo-worker-1", { ...facts, cordonMark: "false" }),
+      withNode(buildSnapshot(done), "demo-worker-1", { ...facts, cordonState: "false" }),
       "demo-worker-2",
-      { ...facts, cordonMark: "true" },
+      { ...facts, cordonState: "true" },
     );
     assertLike(linesFor(snapshot), [
       "back up etcd …",
@@ -166,7 +166,7 @@ describe("the lines of a large cluster", () => {
     const nodes = base.nodes.map((node, index) => ({
       ...node,
       schematic: { id: index.toString(16).padStart(3, "0").padEnd(64, "0"), factory: undefined },
-      cordonMark: "false",
+      cordonState: "false",
     }));
     const lines = linesFor({ ...base, nodes }, { ...farRequest, schematicId: "ab".repeat(32) });
     assert.ok(lines.length <= 40, String(lines.length));

@@ -110,13 +110,13 @@ describe("rule manual-cordons", () => {
 
   it("notes a cordon that is not ours, and one that was there before ours", () => {
     assert.deepEqual(found({ unschedulable: true }), noted);
-    assert.deepEqual(found({ unschedulable: true, cordonMark: "true" }), noted);
+    assert.deepEqual(found({ unschedulable: true, cordonState: "true" }), noted);
   });
 
   it("ignores cordons by this tool and by Talos", () => {
-    assert.deepEqual(found({ unschedulable: true, cordonMark: "false" }), []);
+    assert.deepEqual(found({ unschedulable: true, cordonState: "false" }), []);
     assert.deepEqual(found({ unschedulable: true, cordonedByTalos: true }), []);
-    assert.deepEqual(found({ unschedulable: false, cordonMark: "true" }), []);
+    assert.deepEqual(found({ unschedulable: false, cordonState: "true" }), []);
   });
 });
 

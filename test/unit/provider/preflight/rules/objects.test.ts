@@ -140,8 +140,8 @@ describe("rule refused-pods", () => {
 describe("rule rejected-configurations", () => {
   it("names the node, or the first of many", () => {
     const rejected = [
-      { nodes: ["a"], complaint: "unknown keys found" },
-      { nodes: ["b", "c", "d", "e"], complaint: "not registered" },
+      { nodes: ["a"], reason: "unknown keys found" },
+      { nodes: ["b", "c", "d", "e"], reason: "not registered" },
     ];
     assertLike(
       rejectedConfigurations(buildFacts({ rejected })).map(({ node, message }) => [node, message]),

@@ -167,7 +167,7 @@ describe("lastReplicasAlone", () => {
 
   it("is cancelled by a stop request", async () => {
     const { run, lastNames } = await begin(Infinity);
-    run.stopping.ask({ cause: "cancelled", reason: "ctrl-c" });
+    run.stopping.requestStop({ cause: "cancelled", reason: "ctrl-c" });
     await assert.rejects(lastNames(), { code: "RUN_STOPPED" });
   });
 });

@@ -106,7 +106,7 @@ describe("requireImage", () => {
   it("reports a stop request before or during the pull", async () => {
     const request = { cause: "cancelled", reason: "Pulumi was interrupted" } as const;
     const early = await beginRoll();
-    early.run.stopping.ask(request);
+    early.run.stopping.requestStop(request);
     await assert.rejects(
       early.simulation.settle(requireImage(early.run, early.change, deadlineMs)),
       /before demo-worker-1 got its image[^]*Code: RUN_STOPPED$/,
@@ -115,7 +115,7 @@ describe("requireImage", () => {
 
     const { simulation, run, change } = await beginRoll();
     simulation.clock.after(100, () => {
-      run.stopping.ask(request);
+      run.stopping.requestStop(request);
     });
     await assert.rejects(
       simulation.settle(requireImage(run, change, deadlineMs)),

@@ -161,7 +161,7 @@ describe("upgradeNode", () => {
       sim.nodes.get("demo-worker-1")?.images.system.clear();
       return { exitCode: 0, outcome: "" };
     };
-    const begun = await simulation.start({ outside: { run } }).begin();
+    const begun = await simulation.start({ external: { run } }).begin();
     await upgradeFirst(simulation, begun, "upgrade-worker");
     assert.match(
       mutations(sim).join("\n"),
@@ -206,7 +206,7 @@ describe("upgradeNode", () => {
   it("does not touch a node after a stop request", async () => {
     const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
-    run.stopping.ask(stop);
+    run.stopping.requestStop(stop);
     await assert.rejects(
       upgradeFirst(simulation, run, "upgrade-worker"),
       /before demo-worker-1 went down[^]*Code: RUN_STOPPED$/,
@@ -223,7 +223,7 @@ describe("upgradeNode", () => {
     let calls = 0;
     // The last request before the upgrade lists the PDBs of the remaining pods.
     const budgets: typeof run.ports.kubernetes.budgets = async () => {
-      if (await isDrained()) run.stopping.ask(stop);
+      if (await isDrained()) run.stopping.requestStop(stop);
       calls += 1;
       return run.ports.kubernetes.budgets();
     };

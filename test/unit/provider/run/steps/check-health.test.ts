@@ -129,7 +129,7 @@ describe("step check-health", () => {
 
   it("reports an interrupted talosctl as a stop, not a failure", async () => {
     const { simulation, run } = await beginWith((stopping) => {
-      stopping.ask({ cause: "cancelled", reason: "the user cancelled it" });
+      stopping.requestStop({ cause: "cancelled", reason: "the user cancelled it" });
       return Promise.resolve(failed);
     });
     await assert.rejects(
@@ -174,8 +174,8 @@ describe("failingHealthCheck", () => {
 });
 
 describe("isAboutCordons", () => {
-  const ours = [{ cordonMark: "false" }];
-  const human = [{ cordonMark: undefined }];
+  const ours = [{ cordonState: "false" }];
+  const human = [{ cordonState: undefined }];
 
   it("attributes the last check to any cordon", () => {
     const name = "all k8s nodes to report schedulable";

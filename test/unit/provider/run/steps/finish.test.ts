@@ -37,7 +37,7 @@ describe("step verify-cluster", () => {
   it("reports the lost lease if that is why changes are pending", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    run.stopping.ask({ cause: "lease-lost", reason: "somebody has taken it" });
+    run.stopping.requestStop({ cause: "lease-lost", reason: "somebody has taken it" });
     await assert.rejects(perform(simulation, run, verifyCluster), { code: "LEASE_LOST" });
   });
 

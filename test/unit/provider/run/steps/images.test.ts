@@ -57,7 +57,7 @@ describe("step pull-installer-images", () => {
     const simulation = simulate(reached);
     const run = await simulation.start().begin();
     run.record.backup = backup;
-    run.stopping.ask({ cause: "cancelled", reason: "the user cancelled it" });
+    run.stopping.requestStop({ cause: "cancelled", reason: "the user cancelled it" });
     const pulls: string[] = [];
     const pullImage: typeof run.ports.talosctl.pullImage = (node, ...given) => {
       pulls.push(node);
@@ -84,7 +84,7 @@ describe("step pull-installer-images", () => {
       });
     const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage } };
     clock.after(10_000, () => {
-      run.stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
+      run.stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
     });
     await assert.rejects(
       perform(simulation, { ...run, ports }, pullInstallerImages),

@@ -115,7 +115,7 @@ describe("step back-up-etcd", () => {
         write: async (name, _content, { signal }) => {
           opened.push(`${store.place}/${name}`);
           // Hangs until the signal aborts it.
-          run.stopping.ask({ cause: "cancelled", reason: "the engine was interrupted" });
+          run.stopping.requestStop({ cause: "cancelled", reason: "the engine was interrupted" });
           await new Promise((_resolve, reject) => {
             const end = (): void => {
               reject(new Error("aborted"));
@@ -141,7 +141,7 @@ describe("step back-up-etcd", () => {
     let calls = 0;
     const etcdSnapshot: typeof run.ports.talosctl.etcdSnapshot = (_node, _path, options) => {
       calls += 1;
-      run.stopping.ask({ cause: "stop-requested", reason: "somebody asked" });
+      run.stopping.requestStop({ cause: "stop-requested", reason: "somebody asked" });
       assert.equal(options.signal?.aborted, true);
       return Promise.resolve(buildCommandResult({ exitCode: undefined, signal: "SIGINT" }));
     };

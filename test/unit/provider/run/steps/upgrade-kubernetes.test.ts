@@ -118,7 +118,7 @@ describe("step upgrade-kubernetes", () => {
     [
       "permission to continue",
       ({ stopping }) => {
-        stopping.ask(stop);
+        stopping.requestStop(stop);
       },
       /before Kubernetes was changed[^]*Code: RUN_STOPPED$/,
     ],
@@ -184,7 +184,7 @@ describe("step upgrade-kubernetes", () => {
     [
       "reports the stop and what is missing if talosctl was interrupted",
       ({ stopping }) => {
-        stopping.ask(stop);
+        stopping.requestStop(stop);
         return Promise.resolve(interrupted);
       },
       /Kubernetes to 1\.35\.1.*interrupted; still missing[^]*Code: RUN_STOPPED$/,

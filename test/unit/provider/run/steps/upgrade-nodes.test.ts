@@ -114,7 +114,7 @@ describe("step upgrade-workers", () => {
     const simulation = simulateWorkers(2);
     const run = await simulation.start().begin();
     run.record.backup = backup;
-    run.stopping.ask({ cause: "cancelled", reason: "the user cancelled it" });
+    run.stopping.requestStop({ cause: "cancelled", reason: "the user cancelled it" });
     await assert.rejects(
       perform(simulation, run, upgradeWorkers),
       /before demo-worker-1 went down[^]*Code: RUN_STOPPED$/,

@@ -151,10 +151,10 @@ describe("workerLimit", () => {
 
   it("counts a worker that only the run has cordoned as schedulable", () => {
     const parallel = { kind: "count", count: 3 } as const;
-    const ours = { unschedulable: true, cordonMark: "false" };
+    const ours = { unschedulable: true, cordonState: "false" };
     const snapshot = withNode(buildSnapshot({ workers: 4 }), "demo-worker-1", ours);
     assert.equal(workerLimit(parallel, snapshot.nodes), 3);
-    const humans = withNode(snapshot, "demo-worker-1", { ...ours, cordonMark: "true" });
+    const humans = withNode(snapshot, "demo-worker-1", { ...ours, cordonState: "true" });
     assert.equal(workerLimit(parallel, humans.nodes), 2);
   });
 

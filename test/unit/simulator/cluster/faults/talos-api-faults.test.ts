@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { reachNode } from "../../../../../simulator/in-process/lifeline";
+import { reachNode } from "../../../../../simulator/in-process/process-lifetime";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import {
   respondingNode,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { CommandResult } from "../../../../../provider/ports";
 import { simulatedClockPort } from "../../../../../simulator/in-process";
-import { createLifeline } from "../../../../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../../../../simulator/in-process/process-lifetime";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import {
@@ -30,13 +30,13 @@ describe("clock-jumps", () => {
     const before = ports.clock.now();
     const clear = armFault(sim, { kind: "clock-jumps", ms: -60_000 });
     assert.equal(ports.clock.now(), before);
-    const later = simulatedClockPort(sim, createLifeline(sim));
+    const later = simulatedClockPort(sim, createProcessLifetime(sim));
     assert.equal(later.now(), before - 60_000);
     assert.equal(sim.fired.get("clock-jumps"), 1);
     assert.equal(sim.clock.now(), 0);
     clear();
     assert.equal(later.now(), before - 60_000);
-    assert.equal(simulatedClockPort(sim, createLifeline(sim)).now(), before);
+    assert.equal(simulatedClockPort(sim, createProcessLifetime(sim)).now(), before);
   });
 
   it("adds up the offsets of several faults", () => {

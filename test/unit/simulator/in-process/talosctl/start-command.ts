@@ -1,5 +1,5 @@
 import type { CommandOptions, CommandResult } from "../../../../../provider/ports";
-import { createLifeline } from "../../../../../simulator/in-process/lifeline";
+import { createProcessLifetime } from "../../../../../simulator/in-process/process-lifetime";
 import {
   runCommand,
   type RunningCommand,
@@ -12,6 +12,6 @@ export function runIn(
   body: (command: RunningCommand) => Promise<void>,
   options: Partial<CommandOptions> = {},
 ): Promise<CommandResult> {
-  const place = { sim, lifeline: createLifeline(sim) };
+  const place = { sim, lifetime: createProcessLifetime(sim) };
   return settle(runCommand(place, { deadlineMs: 3_600_000, ...options }, body));
 }

@@ -211,7 +211,7 @@ describe("callerReader", () => {
 // v1.13.0 internal/app/machined/pkg/system/services/machined.go.
 describe("mayCall", () => {
   // The roles, what they may call, and what they may not.
-  const rights = rowsOf(`
+  const permissions = rowsOf(`
     os:admin       | machine.MachineService/Upgrade machine.LifecycleService/Upgrade |
     os:operator    | machine.MachineService/Reboot | machine.MachineService/Upgrade machine.MachineService/Read
     os:reader      | cosi.resource.State/List      | machine.MachineService/EtcdSnapshot
@@ -219,7 +219,7 @@ describe("mayCall", () => {
     os:etcd:backup os:reader | machine.MachineService/Version |
                    |                               | machine.MachineService/Version
   `);
-  for (const [roles = "", allowed = "", refused = ""] of rights)
+  for (const [roles = "", allowed = "", refused = ""] of permissions)
     it(`enforces the permissions of ${roles === "" ? "no role" : roles}`, () => {
       const callable = `${allowed} ${refused}`
         .split(" ")

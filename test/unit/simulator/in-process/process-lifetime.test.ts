@@ -1,47 +1,47 @@
 import assert from "node:assert/strict";
 import type { PortError, PortFailure } from "../../../../provider/ports";
 import {
-  createLifeline,
+  createProcessLifetime,
   withPortErrors,
   reachNode,
   requireKubernetesApi,
-} from "../../../../simulator/in-process/lifeline";
+} from "../../../../simulator/in-process/process-lifetime";
 import { settle, virtualClock } from "../../../../simulator/cluster/clocks";
 import { createCluster } from "../../../../simulator/cluster/create-cluster";
 import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../../../../simulator/cluster/cluster-error";
 
-describe("createLifeline", () => {
+describe("createProcessLifetime", () => {
   it("resolves waits only until it is cut", async () => {
     const clock = virtualClock();
-    const lifeline = createLifeline(createCluster({}, clock));
-    await settle(clock, lifeline.wait(1_000));
+    const lifetime = createProcessLifetime(createCluster({}, clock));
+    await settle(clock, lifetime.wait(1_000));
     assert.equal(clock.now(), 1_000);
     const reached: string[] = [];
-    void lifeline.wait(10).then(() => reached.push("begun before"));
-    lifeline.cut();
-    void lifeline.wait(10).then(() => reached.push("begun after"));
+    void lifetime.wait(10).then(() => reached.push("begun before"));
+    lifetime.kill();
+    void lifetime.wait(10).then(() => reached.push("begun after"));
     await settle(clock, new Promise<void>((resolve) => void clock.after(100, resolve)));
     assert.deepEqual(reached, []);
-    assert.equal(lifeline.isCut, true);
+    assert.equal(lifetime.isKilled, true);
   });
 
   it("repeats a poll until it finishes or throws, and stops once it is cut", async () => {
     const clock = virtualClock();
-    const lifeline = createLifeline(createCluster({}, clock));
+    const lifetime = createProcessLifetime(createCluster({}, clock));
     let polls = 0;
     await settle(
       clock,
-      lifeline.repeat(10, () => (++polls < 3 ? 10 : undefined)),
+      lifetime.repeat(10, () => (++polls < 3 ? 10 : undefined)),
     );
     assert.deepEqual([polls, clock.now()], [3, 30]);
-    const failing = lifeline.repeat(10, () => {
+    const failing = lifetime.repeat(10, () => {
       throw new Error("no");
     });
     await assert.rejects(settle(clock, failing), /^Error: no$/);
-    void lifeline.repeat(10, () => (polls += 1));
-    lifeline.cut();
-    void lifeline.repeat(10, () => (polls += 1));
+    void lifetime.repeat(10, () => (polls += 1));
+    lifetime.kill();
+    void lifetime.repeat(10, () => (polls += 1));
     clock.advance(100);
     assert.equal(polls, 3);
   });

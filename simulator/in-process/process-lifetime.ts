@@ -6,23 +6,23 @@ import { findNode } from "../cluster/nodes";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../cluster/cluster-error";
 
-/** The lifetime of a simulated engine process. Once it is cut, the engine stops as a killed process would. */
-export interface Lifeline {
-  /** Waits for `ms` simulated milliseconds. Never resolves once the lifeline is cut. */
+/** The lifetime of a simulated engine process. After `kill`, its waits never end. */
+export interface ProcessLifetime {
+  /** Waits for `ms` simulated milliseconds. Never resolves after `kill`. */
   wait(ms: number): Promise<void>;
-  /** Polls like the clock's `repeat`, until `poll` returns undefined or throws. Never resolves once cut. */
+  /** Polls like the clock's `repeat`, until `poll` returns undefined or throws. Never resolves after `kill`. */
   repeat(ms: number, poll: () => number | undefined): Promise<void>;
-  cut(): void;
-  readonly isCut: boolean;
+  kill(): void;
+  readonly isKilled: boolean;
 }
 
-export function createLifeline(sim: SimulatedCluster): Lifeline {
-  let isCut = false;
+export function createProcessLifetime(sim: SimulatedCluster): ProcessLifetime {
+  let isKilled = false;
   const timers = new Set<{ cancel(): void }>();
   return {
     wait: (ms) =>
       new Promise((resolve) => {
-        if (isCut) return;
+        if (isKilled) return;
         const timer = sim.clock.after(ms, () => {
           timers.delete(timer);
           resolve();
@@ -31,7 +31,7 @@ export function createLifeline(sim: SimulatedCluster): Lifeline {
       }),
     repeat: (ms, poll) =>
       new Promise((resolve, reject) => {
-        if (isCut) return;
+        if (isKilled) return;
         const timer = sim.clock.repeat(ms, () => {
           try {
             const next = poll();
@@ -45,13 +45,13 @@ export function createLifeline(sim: SimulatedCluster): Lifeline {
         });
         timers.add(timer);
       }),
-    cut: () => {
-      isCut = true;
+    kill: () => {
+      isKilled = true;
       for (const timer of timers) timer.cancel();
       timers.clear();
     },
-    get isCut() {
-      return isCut;
+    get isKilled() {
+      return isKilled;
     },
   };
 }
