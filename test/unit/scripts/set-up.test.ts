@@ -61,7 +61,7 @@ describe("set-up", () => {
     writeScript(
       join(root, "bin/npm"),
       "echo call >> calls",
-      // The second process waits for the lock with this folder.
+      // The second process waits for the lock with this directory.
       "until ls -d scratch/set-up.lock.*-* >/dev/null 2>&1; do sleep 0.05; done",
       "sleep 0.5; mkdir -p node_modules/@typescript/native/bin",
       "cp compiler.js node_modules/@typescript/native/bin/tsc",
