@@ -10,7 +10,10 @@ import { type SimulatorProcess, startSimulatorProcess } from "./programs";
 import { milliseconds, ratio, type Table } from "./table";
 
 const nodes = 5;
-/** The programs take turns, so that other work on the machine slows all of them. The fastest round counts. */
+/**
+ * The programs take turns, and each is compared with the empty one of its own round. On a shared host, speed drifts by
+ * more than the difference between the programs, so the fastest times of different rounds cannot be compared.
+ */
 const rounds = 15;
 const limit = 1.15;
 
@@ -95,30 +98,42 @@ interface Engines {
   readonly pending: Engine;
 }
 
+type Round = Readonly<Record<keyof Engines, number>>;
+
 async function table({ empty, reached, pending }: Engines): Promise<Table> {
-  const times = { empty: Infinity, reached: Infinity, pending: Infinity };
-  for (let round = 0; round < rounds; round += 1) {
-    times.empty = Math.min(times.empty, await preview(empty));
-    times.reached = Math.min(times.reached, await preview(reached));
-    times.pending = Math.min(times.pending, await preview(pending));
+  const measured: Round[] = [];
+  while (measured.length < rounds) {
+    measured.push({
+      empty: await preview(empty),
+      reached: await preview(reached),
+      pending: await preview(pending),
+    });
   }
+  const time = (name: keyof Round): string =>
+    milliseconds(
+      quantile(
+        measured.map((round) => round[name]),
+        0.5,
+      ),
+    );
+  const row = (title: string, name: keyof Round): string[] => {
+    const ratios = measured.map((round) => round[name] / round.empty);
+    const quartiles = [0.25, 0.75].map((share) => quantile(ratios, share).toFixed(2));
+    return [title, time(name), ratio(quantile(ratios, 0.5), 1, limit), quartiles.join(" to ")];
+  };
   return {
-    title: `pulumi preview, fastest of ${String(rounds)} in turns, cluster of ${String(nodes)} nodes`,
-    columns: ["program", "time", "÷ empty"],
+    title: `pulumi preview, median of ${String(rounds)} in turns, cluster of ${String(nodes)} nodes`,
+    columns: ["program", "time", "÷ empty", "quartiles"],
     rows: [
-      ["an empty dynamic resource", milliseconds(times.empty), ""],
-      [
-        "ours, nothing pending",
-        milliseconds(times.reached),
-        ratio(times.reached, times.empty, limit),
-      ],
-      [
-        "ours, Talos one minor up",
-        milliseconds(times.pending),
-        ratio(times.pending, times.empty, limit),
-      ],
+      ["an empty dynamic resource", time("empty"), "", ""],
+      row("ours, nothing pending", "reached"),
+      row("ours, Talos one minor up", "pending"),
     ],
   };
+}
+
+function quantile(values: readonly number[], share: number): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length * share)] ?? NaN;
 }
 
 async function preview(engine: Engine): Promise<number> {
