@@ -168,9 +168,10 @@ function nodeUpgradeTime(): number {
   return podTermination + install + stopServices + boot + rejoin;
 }
 
-/** Waiting time of the quorum guards before drain and reboot, and of the checks afterwards. */
-function guardOfControlPlaneNode(): number {
-  return 2 * (guardPasses - 1) * guardIntervalMs + verificationTime();
+/** Waiting time for the quorum guards before drain and reboot, then for the static pods and the checks. */
+function waitsOfControlPlaneNode(): number {
+  const guards = 2 * (guardPasses - 1) * guardIntervalMs;
+  return guards + defaultDurations.staticPodsReady + verificationTime();
 }
 
 function verificationTime(): number {
@@ -187,7 +188,7 @@ function criticalPath({ controlPlanes, workers, parallel }: RollSize): number {
   const pulls = Math.ceil((controlPlanes + workers) / pullsAtOnce);
   return (
     pulls * defaultDurations.pullImage +
-    controlPlanes * (nodeUpgradeTime() + guardOfControlPlaneNode()) +
+    controlPlanes * (nodeUpgradeTime() + waitsOfControlPlaneNode()) +
     waves * (nodeUpgradeTime() + verificationTime()) +
     verificationTime()
   );
