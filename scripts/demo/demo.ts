@@ -31,7 +31,7 @@ export async function main(
 
 const runners = { upgrade: runWithRealTools, storage: runStorage, rehearse: runRehearsal };
 
-const heartbeatMs = 10_000;
+const heartbeatMs = process.stdout.isTTY ? 10_000 : 60_000;
 
 interface BackgroundTask<Result> {
   /** Waits for the result, and prints progress from now on. */
