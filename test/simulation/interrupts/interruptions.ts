@@ -89,7 +89,7 @@ function networkCut(length: keyof typeof cuts): Interruption {
       return {
         // The next run uses the same network, so it must wait.
         afterwards: async () => {
-          while (network.isKilled) await pass(fixture, 10_000);
+          while (network.isCut) await pass(fixture, 10_000);
         },
       };
     },

@@ -95,7 +95,7 @@ async function hangingCommand(clock: Clock, args: readonly unknown[]): Promise<u
 
 /** The network between our machine and the cluster. */
 export interface Network {
-  readonly isKilled: boolean;
+  readonly isCut: boolean;
   /** Breaks open connections. The cluster still carries out what it has received. */
   cut(): void;
   restore(): void;
@@ -104,21 +104,21 @@ export interface Network {
 }
 
 export function openNetwork(): Network {
-  let isKilled = false;
+  let isCut = false;
   let breaking = new AbortController();
   return {
-    get isKilled() {
-      return isKilled;
+    get isCut() {
+      return isCut;
     },
     get connections() {
       return breaking.signal;
     },
     cut: () => {
-      isKilled = true;
+      isCut = true;
       breaking.abort();
     },
     restore: () => {
-      isKilled = false;
+      isCut = false;
       breaking = new AbortController();
     },
   };
@@ -158,7 +158,7 @@ function severed<Port extends object>(port: Port, link: Link): Port {
   return withMethods(port, (name, call) => {
     if (localCalls.includes(name)) return call;
     return (...args) => {
-      if (link.network.isKilled) return unreachable(link);
+      if (link.network.isCut) return unreachable(link);
       const { connections } = link.network;
       const response = call(...args);
       return response instanceof Promise ? unlessBroken(response, connections, link) : response;
@@ -194,7 +194,7 @@ async function overLink(
 ): Promise<unknown> {
   const options = args.at(-1) as CommandOptions;
   const started = clock.now();
-  if (network.isKilled) {
+  if (network.isCut) {
     await clock.sleep(Math.min(callTimeoutMs, options.deadlineMs));
     return broken(clock.now() - started);
   }

@@ -204,12 +204,12 @@ describe("claimLease", () => {
 
   it("fails if the lease cannot be read, but tolerates a brief API outage", async () => {
     const leases = cutLeases(fixture.ports.leases);
-    leases.isKilled = true;
+    leases.isCut = true;
     const first = fixture.upgrader("1", { leases });
     await assert.rejects(fixture.settle(first.claim()), { kind: "unreachable" });
     const waiting = first.claim();
     await fixture.pass(30_000);
-    leases.isKilled = false;
+    leases.isCut = false;
     assert.match((await fixture.settle(waiting)).holder, /run 1$/);
   });
 

@@ -57,9 +57,9 @@ describe("holdLease", () => {
     await fixture.settle(holding.verify(5_000));
     assert.equal(await recordOn(), "one");
     holding.setRecord("two");
-    leases.isKilled = true;
+    leases.isCut = true;
     await assert.rejects(fixture.settle(holding.verify(5_000)), { kind: "unreachable" });
-    leases.isKilled = false;
+    leases.isCut = false;
     await fixture.pass(minute);
     assert.equal(await recordOn(), "two");
   });
@@ -67,11 +67,11 @@ describe("holdLease", () => {
   it("retries writing the record while the lease has not expired", async () => {
     const { holding } = await fixture.holder("1", { leases });
     holding.setRecord("one");
-    leases.isKilled = true;
+    leases.isCut = true;
     const verification = holding.verify(5_000);
     await fixture.pass(5_000);
     assert.equal(await recordOn(), undefined);
-    leases.isKilled = false;
+    leases.isCut = false;
     await fixture.settle(verification);
     assert.equal(await recordOn(), "one");
   });
@@ -164,9 +164,9 @@ describe("holdLease", () => {
 
   it("loses the lease if another run took it over during an API outage", async () => {
     const { holding } = await fixture.holder("1", { leases });
-    leases.isKilled = true;
+    leases.isCut = true;
     await fixture.settle(fixture.upgrader("2").claim({ waitMs: 10 * minute }));
-    leases.isKilled = false;
+    leases.isCut = false;
     const lost = { code: "LEASE_LOST", message: /taken by alice@laptop/ };
     await assert.rejects(fixture.settle(holding.verify(0)), lost);
   });

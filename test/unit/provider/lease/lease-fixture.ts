@@ -111,7 +111,7 @@ export function leaseFixture(): LeaseFixture {
 }
 
 export interface CutLeases extends Leases {
-  isKilled: boolean;
+  isCut: boolean;
   /** The error with which every update fails. */
   refusal: Error | undefined;
   /** Number of reads and writes. */
@@ -124,7 +124,7 @@ export function cutLeases(leases: Leases): CutLeases {
     throw new PortError({ kind: "unreachable", message: "the API server is down" });
   };
   const cut: CutLeases = {
-    isKilled: false,
+    isCut: false,
     refusal: undefined,
     calls: 0,
     read: async (lease) => (countCall(), leases.read(lease)),
@@ -137,7 +137,7 @@ export function cutLeases(leases: Leases): CutLeases {
   };
   const countCall = (): void => {
     cut.calls += 1;
-    if (cut.isKilled) throwUnreachable();
+    if (cut.isCut) throwUnreachable();
   };
   return cut;
 }

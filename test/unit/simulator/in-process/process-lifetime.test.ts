@@ -12,7 +12,7 @@ import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { ClusterError, type SimulatedErrorCode } from "../../../../simulator/cluster/cluster-error";
 
 describe("createProcessLifetime", () => {
-  it("resolves waits only until it is cut", async () => {
+  it("resolves waits only until it is killed", async () => {
     const clock = virtualClock();
     const lifetime = createProcessLifetime(createCluster({}, clock));
     await settle(clock, lifetime.wait(1_000));
@@ -26,7 +26,7 @@ describe("createProcessLifetime", () => {
     assert.equal(lifetime.isKilled, true);
   });
 
-  it("repeats a poll until it finishes or throws, and stops once it is cut", async () => {
+  it("repeats a poll until it finishes or throws, and stops once it is killed", async () => {
     const clock = virtualClock();
     const lifetime = createProcessLifetime(createCluster({}, clock));
     let polls = 0;
