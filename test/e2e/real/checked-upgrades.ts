@@ -83,6 +83,18 @@ export async function until(what: string, probe: () => Promise<boolean>): Promis
   }
 }
 
+/**
+ * A new kubelet minor restarts the static pods, and recreates their mirror pods up to a minute later. A preview in those
+ * seconds reports the cluster as unhealthy.
+ */
+async function requireEmptyPreview(engine: Engine): Promise<void> {
+  const preview = () => engine.run("dev", "preview", "--expect-no-changes");
+  const first = await preview();
+  if (!/ kube-\S+ on \S+ is not ready/.test(first.output)) return void succeed(first);
+  await setTimeout(20_000);
+  succeed(await preview());
+}
+
 export async function openUpgrades({ directory, registry }: RealCluster): Promise<CheckedUpgrades> {
   const access: Access = {
     talosctl: join(directory, "bin", "talosctl"),
@@ -117,7 +129,7 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
         talosVersion: wanted.talos,
         kubernetesVersion: wanted.kubernetes,
         backup: { directory: join(engine.directory, "backups") },
-        // The lease of a killed run is taken over after two minutes.
+        // The Lease of a killed run is taken over after two minutes.
         lease: { waitSeconds: 300 },
         ...settings,
       });
@@ -180,7 +192,7 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
         findings.filter(({ isGood }) => !isGood),
         [],
       );
-      succeed(await engine.run("dev", "preview", "--expect-no-changes"));
+      await requireEmptyPreview(engine);
     },
   };
 }

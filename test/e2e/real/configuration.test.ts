@@ -47,7 +47,7 @@ describe("Kubernetes images in the machine configuration of real Talos nodes", f
     // The kube-apiserver of this version exits at once: see nodes/build.sh.
     upgrades.request({ ...wanted, kubernetes: "1.35.2" }, settings);
     const output = fail(await upgrades.up().ended);
-    assert.match(output, /flag provided but not defined/);
+    assert.match(output, /logged: Error: unknown flag: --removed-flag/);
     assert.equal((await runKubectl(access, ["get", "--raw=/version"])).isGood, false);
 
     const [command = ""] = /talosctl .*patch .*'$/m.exec(output) ?? [];

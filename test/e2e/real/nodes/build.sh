@@ -165,12 +165,13 @@ build_kubernetes_images() {
 J
 }
 
-# Images of a Kubernetes version whose kube-apiserver is another program, which exits with an error. An upgrade stops there.
+# build_broken_kubernetes VERSION REAL: images of VERSION, in which the kube-apiserver of REAL gets a flag that it does not know
 build_broken_kubernetes() {
   local layer=$cache/layers/broken-apiserver name
-  mkdir -p "$layer/usr/local/bin"; ln -f "$cache/bin/etcd" "$layer/usr/local/bin/kube-apiserver"
+  rm -rf "$layer"; mkdir -p "$layer"/usr/local/{bin,lib}; ln "$cache/bin/kubernetes-$2" "$layer/usr/local/lib/kube-apiserver"
+  install -m 755 /dev/stdin "$layer/usr/local/bin/kube-apiserver" <<< $'#!/bin/sh\nexec /usr/local/lib/kube-apiserver "$@" --removed-flag'
   for name in kube-{apiserver,controller-manager,scheduler,proxy} siderolabs/kubelet; do
-    image <<< "[{\"names\":[\"$name:v$1\"],\"layers\":[\"$layer\"],\"config\":{}}]"
+    image <<< "[{\"names\":[\"$name:v$1\"],\"layers\":[\"$cache/debian\",\"$layer\"],\"config\":{}}]"
   done
 }
 
@@ -204,6 +205,6 @@ build() {
     step "kubernetes-$version" "$modules"/kubernetes/* -- build_kubernetes "$version"
     step "images-$version" "$here"/{image.mjs,kubelet} "$done"/{debian,"kubernetes-$version"} -- build_kubernetes_images "$version"
   done
-  step broken-kubernetes "$here/image.mjs" "$done/etcd" -- build_broken_kubernetes 1.35.2
+  step broken-kubernetes "$here/image.mjs" "$done"/{debian,"kubernetes-$version"} -- build_broken_kubernetes 1.35.2 "$version"
   exec {lock}>&-
 }
