@@ -135,7 +135,16 @@ export function groupVersionOf({ group, version }: Pick<ApiResource, "group" | "
 /** The built-in resources, those of CustomResourceDefinitions, and the deprecated ones that defects add. */
 export function servedResources(sim: SimulatedCluster): readonly ApiResource[] {
   const definitions = internalsOf(sim).store.peekAll("CustomResourceDefinition");
-  return [...deprecatedResources(sim), ...apiResources, ...definitions.flatMap(definedResources)];
+  return [...deprecatedResources(sim), ...apiResources, ...definitions.flatMap(cachedResources)];
+}
+
+/** Every request needs them. The store replaces an object instead of changing it. */
+const resourcesByDefinition = new WeakMap<KubernetesObject, readonly ApiResource[]>();
+
+function cachedResources(definition: KubernetesObject): readonly ApiResource[] {
+  const resources = resourcesByDefinition.get(definition) ?? definedResources(definition);
+  resourcesByDefinition.set(definition, resources);
+  return resources;
 }
 
 function deprecatedResources(sim: SimulatedCluster): ApiResource[] {
