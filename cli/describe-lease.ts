@@ -17,7 +17,7 @@ import {
 } from "../provider/lease/restored";
 import { activitiesOn, holderState, recordOfHolder, withStepTitle } from "./run-status";
 
-export const howToResume = "Run pulumi up to take over the lease and continue.";
+export const howToResume = "Run pulumi up to take over the Lease and continue.";
 
 /** Describes the holder, its liveness, progress, current step and backup, one per line. */
 export function describeLease(lease: LeaseFacts, now: number, etcd: RaftIndexes = []): string {
@@ -40,7 +40,7 @@ export function describeLease(lease: LeaseFacts, now: number, etcd: RaftIndexes 
     ...(record === undefined ? [] : describeProgress(withStepTitle(record), lease)),
     ...(stop === undefined ? [] : [`${stop.by} has asked it to stop.`]),
   ];
-  const title = `The lease ${leaseName(lease)} is held by ${holderOf(lease)}.`;
+  const title = `The Lease ${leaseName(lease)} is held by ${holderOf(lease)}.`;
   return `${[title, ...details].join("\n  ")}\n`;
 }
 
@@ -49,7 +49,7 @@ function describeRenewal(lease: LeaseFacts, now: number): string {
   const state = holderState(lease, now);
   if (state === "dead") return `That run was terminated. ${howToResume}`;
   if (renewedAt === undefined || durationMs === undefined)
-    return "The lease does not show whether its holder is alive. To find out, run status --watch.";
+    return "The Lease does not show whether its holder is alive. To find out, run status --watch.";
   const duration = describeDuration(durationMs);
   if (state === "running")
     return `Renewed ${renewedWhen(lease, now)}; without a renewal it counts as abandoned after ${duration}.`;

@@ -25,7 +25,7 @@ const question =
 /** Prompts for confirmation; undefined without a terminal. */
 type Confirm = ((question: string) => Promise<boolean>) | undefined;
 
-/** Shows the holder and breaks the lease after confirmation, unless another run has acquired it in the meantime. */
+/** Shows the holder and breaks the Lease after confirmation, unless another run has acquired it in the meantime. */
 export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise<CommandResult> {
   const { leases, request, clock } = access;
   const found = await leases.read(request);
@@ -34,11 +34,11 @@ export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise
   const { describeLease } = await import("./describe-lease.js");
   const shown = describeLease(found, clock.now());
   if (confirm === undefined)
-    return refused(shown, "Confirmation requires a terminal. To break the lease, add --yes.");
+    return refused(shown, "Confirmation requires a terminal. To break the Lease, add --yes.");
   if (!(await confirm(`${shown}${question}`))) return refused("", "Nothing was changed.");
   const isBroken = await replaceWhileHeld(leases, found, withoutHolder);
   return isBroken
-    ? succeeded("The lease is broken. The next pulumi up skips completed changes.\n")
+    ? succeeded("The Lease is broken. The next pulumi up skips completed changes.\n")
     : refused("", "Its holder released it, or another run took it. Nothing was changed.");
 }
 
@@ -56,7 +56,7 @@ export function isHeld(lease: LeaseFacts | undefined): lease is LeaseFacts {
 }
 
 export function describeFree(key: LeaseKey): string {
-  return `The lease ${leaseName(key)} is not held.\n`;
+  return `The Lease ${leaseName(key)} is not held.\n`;
 }
 
 const { talosconfig, context, kubeconfig } = argumentFlags;
@@ -75,7 +75,7 @@ export interface LeaseAccess {
   readonly clock: Pick<Clock, "now">;
 }
 
-/** Placeholders for commands that need only the lease. */
+/** Placeholders for commands that need only the Lease. */
 export const anyVersions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 const access = [
@@ -128,7 +128,7 @@ export function currentUser(): string {
   return `${who}@${host}`;
 }
 
-/** Annotates the lease with a stop request, which the holder sees at its next renewal. */
+/** Annotates the Lease with a stop request, which the holder sees at its next renewal. */
 export function requestStop(
   { leases, request, clock }: LeaseAccess,
   by: string,
@@ -150,10 +150,10 @@ export function requestStop(
 /** When and how the holder reacts to a stop request. */
 export function describeNotice({ durationMs }: LeaseFacts, request: LeaseRequest): string {
   const within = describeDuration((durationMs ?? request.durationMs) / 3);
-  return `If it is alive, it notices within ${within}. It then starts no new change, finishes the current node and releases the lease.`;
+  return `If it is alive, it notices within ${within}. It then starts no new change, finishes the current node and releases the Lease.`;
 }
 
-/** Repeats a read and a write of the lease if another client has written it in between. */
+/** Repeats a read and a write of the Lease if another client has written it in between. */
 export async function retryOnConflict<Result>(update: () => Promise<Result>): Promise<Result> {
   for (let attempt = 1; ; attempt += 1) {
     try {

@@ -19,7 +19,7 @@ export function explainPause(pause: Pause): string {
   return `${describePause(pause)}. pulumi up changes nothing until you run: npx pulumi-talos-upgrade resume`;
 }
 
-/** Stores a pause on the lease. An existing pause is replaced only if there is a new reason. */
+/** Stores a pause on the Lease. An existing pause is replaced only if there is a new reason. */
 export function pauseUpgrades(
   { leases, request, clock }: LeaseAccess,
   { by, reason }: Omit<Pause, "time">,
@@ -48,7 +48,7 @@ const free = {
   annotations: {},
 };
 
-/** Removes the pause from the lease. */
+/** Removes the pause from the Lease. */
 export function resumeUpgrades({ leases, request }: LeaseAccess): Promise<CommandResult> {
   return retryOnConflict(async () => {
     const lease = await leases.read(request);

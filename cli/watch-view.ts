@@ -60,7 +60,7 @@ function headOf({ state, lease, at, remainingMs }: Frame): readonly string[] {
   const updated = `Started ${heldSince(lease, at)} ago, updated ${renewedWhen(lease, at)}`;
   if (state !== "stale") return [...progressLines(lease), by, updated];
   const left = describeDuration(remainingMs);
-  return [`The run may be dead. Waiting ${left} more for it to renew its lease.`, by, updated];
+  return [`The run may be dead. Waiting ${left} more for it to renew its Lease.`, by, updated];
 }
 
 function progressLines(lease: LeaseFacts): readonly string[] {
@@ -140,7 +140,7 @@ export function describeOutcome(frame: LastFrame): CommandResult {
       );
     case "dead":
       return failure(
-        "The run no longer renews its lease, so it is dead or cut off from the cluster.",
+        "The run no longer renews its Lease, so it is dead or cut off from the cluster.",
         ...left,
         howToResume,
       );

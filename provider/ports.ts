@@ -257,10 +257,10 @@ export interface PodFacts {
   readonly finalizers: readonly string[];
   /** The scheduler may put it on a cordoned node. */
   readonly toleratesCordon: boolean;
-  /** Present if it ends by itself, as pods of Jobs and CI runners do. */
+  /** Present if it is not restarted, like pods of Jobs and CI runners. `willFinish` also knows the exceptions. */
   readonly runsToCompletion?: true;
   /** Present during a run if `drain.leave` selects it. */
-  readonly isLeft?: true;
+  readonly staysOnNode?: true;
   /** Why it makes no progress towards Ready, such as `Unschedulable` or `CrashLoopBackOff`; absent otherwise. */
   readonly stalled?: string;
   /** Present while it terminates: how long it may take. */
@@ -374,9 +374,11 @@ export interface Reporter {
   /** Receives every line of command output, for the run's log. Without it, they are dropped. */
   detail?(line: string): void;
   /** Records the start of a phase of the cluster, a node or a workload, for the timeline. */
-  begins?(beginning: PhaseStart): void;
+  phaseStarted?(phase: PhaseStart): void;
   /** Counts the eviction or deletion of a pod, for the report. `workload` is such as `Deployment default/web`. */
   evicted?(workload: string): void;
+  /** Counts a new primary of an application such as `default/db`, for the report. */
+  switchedOver?(application: string): void;
   /** Names a wait from its start, until the returned function is called. Nothing is printed for a short one. */
   waits?(wait: { readonly what: string; readonly node?: string | undefined }): () => void;
 }

@@ -43,7 +43,7 @@ export interface InProcessOptions {
   readonly onLine?: (line: ReportedLine) => void;
   /** The user's external commands and servers. By default they all succeed. */
   readonly external?: ExternalStubs;
-  /** Identifies this process in the log if there are several: the run ID in its lease. */
+  /** Identifies this process in the log if there are several: the run ID in its Lease. */
   readonly process?: string;
 }
 

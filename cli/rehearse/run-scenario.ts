@@ -2,6 +2,7 @@ import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { type UpgradeError, collapseFullStops } from "../../provider/errors/upgrade-error";
 import { recordReport } from "../../provider/lifecycle/engine/record-report";
+import type { AddOn } from "../../provider/model/add-on";
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
 import type { UpgradeReport } from "../../provider/model/state";
@@ -23,8 +24,9 @@ import { restoreReleases } from "./saved-releases";
 import { type ClusterCopy, describeChange } from "./cluster-copy";
 import { buildSimulated } from "./copy/build-cluster";
 import { requestOf } from "./copy/copy-request";
-import { releasingAddOn } from "./copy/install-pdbs";
-import { leftLabels } from "./copy/install-workloads";
+import { releasingKind } from "./copy/install-pdbs";
+import { roleLabel } from "./copy/install-primaries";
+import { leftLabels, untrackedLabel } from "./copy/install-workloads";
 import { highestVersion } from "../../provider/model/version";
 import { requestedVersions } from "./copy/copy-request";
 
@@ -208,8 +210,16 @@ function quickClock(clock: Clock, pace: number): Clock {
   return pacedClock(quick, pace);
 }
 
+/** Describes the copied workloads to the run, as add-ons do in the live cluster. */
+const simulatedAddOn: AddOn = {
+  name: "rehearsal",
+  pods: [{ labels: untrackedLabel, perNode: true }, { labels: roleLabel }],
+  primary: { labels: [`${roleLabel}=primary`], switchover: "never" },
+  pdbs: [{ ownerKind: releasingKind, release: "on-cordon" }],
+};
+
 function simulatedRequest(copy: ClusterCopy): Request {
-  const request = { ...requestOf(copy), addOns: [releasingAddOn] };
+  const request = { ...requestOf(copy), addOns: [simulatedAddOn] };
   const leaves = copy.workloads.some(({ isLeft }) => isLeft);
   return leaves ? { ...request, unevictedPods: { matchLabels: leftLabels } } : request;
 }

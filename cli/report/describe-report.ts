@@ -247,7 +247,8 @@ export function factsOf(report: UpgradeReport, { rows }: Chart): readonly Fact[]
       ]),
     ...(problem === undefined ? [] : [["Stopped", problem] as const]),
     ...waits,
-    ...evictionFacts(report),
+    ...tallyFacts("Switchovers", report.switchovers),
+    ...tallyFacts("Evictions", report.evictions),
     ...backupFacts(report),
     ...(passed.length === 0
       ? []
@@ -259,17 +260,17 @@ export function factsOf(report: UpgradeReport, { rows }: Chart): readonly Fact[]
   ];
 }
 
-/** A line for each workload, the most evictions first. */
-function evictionFacts({ evictions }: UpgradeReport): readonly Fact[] {
-  if (evictions === undefined || evictions.total === 0) return [];
-  const { total, workloads } = evictions;
+/** A line for each workload, the highest count first. */
+function tallyFacts(title: string, tally: UpgradeReport["evictions"]): readonly Fact[] {
+  if (tally === undefined || tally.total === 0) return [];
+  const { total, workloads } = tally;
   const lines = workloads
     .toSorted((left, right) => right.count - left.count || (left.name < right.name ? -1 : 1))
     .map(({ name, count }) => `${name}: ${count}`);
   const rest = workloads.reduce((left, { count }) => left - count, total);
   return [
     [
-      "Evictions",
+      title,
       [`${total} in total`, ...lines, ...(rest > 0 ? [`other workloads: ${rest}`] : [])].join("\n"),
     ],
   ];

@@ -34,6 +34,14 @@ export function isLongLived(addOns: readonly AddOn[], pod: Pod): boolean {
   return findPodRule(addOns, pod)?.longLived === true;
 }
 
+/** Whether the pod ends by itself. */
+export function willFinish(
+  addOns: readonly AddOn[],
+  pod: Pod & Pick<PodFacts, "runsToCompletion">,
+): boolean {
+  return pod.runsToCompletion === true && !isLongLived(addOns, pod);
+}
+
 /** Whether the pod serves only its own node, so that its eviction is no outage. */
 export function isPerNode(addOns: readonly AddOn[], pod: Pod): boolean {
   return findPodRule(addOns, pod)?.perNode === true;

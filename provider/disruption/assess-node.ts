@@ -1,5 +1,5 @@
 import { knownAddOns } from "../add-ons/catalogue";
-import { isPerNode } from "../add-ons/match";
+import { isPerNode, willFinish } from "../add-ons/match";
 import type { AddOn } from "../model/add-on";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Request } from "../model/request";
@@ -95,7 +95,7 @@ export function assessNode<Pod extends PodFacts>(
   return {
     node,
     obstacles: [
-      ...evicted.flatMap((pod) => protectionsOf(pod, request.drain)),
+      ...evicted.flatMap((pod) => protectionsOf(pod, drain)),
       ...overlappingPdbs(evicted, drain.pdbs),
       ...coverages.flatMap((coverage) => pdbObstacles(coverage, drain)),
       ...runningJobs(staying, request.brokenPods),
@@ -151,8 +151,12 @@ interface Drain<Pod extends PodFacts> extends ClusterView<Pod> {
 }
 
 /** `kubectl drain` asks for --force and --delete-emptydir-data for the same pods. */
-function protectionsOf(pod: PodFacts, settings: Request["drain"]): readonly ProtectedPod[] {
-  const outlook = pod.runsToCompletion === true ? "finishing" : "never";
+function protectionsOf<Pod extends PodFacts>(
+  pod: Pod,
+  { request, addOns }: Drain<Pod>,
+): readonly ProtectedPod[] {
+  const settings = request.drain;
+  const outlook = willFinish(addOns, pod) ? "finishing" : "never";
   const isBare = settings.barePods === "refuse" && pod.controller === undefined;
   const hasData = settings.localData === "refuse" && pod.hasLocalData;
   return [
@@ -198,7 +202,7 @@ function mustMove<Pod extends PodFacts>(
   drain: Drain<Pod>,
 ): readonly Pod[] {
   if (!drain.isAlone && isReleasedByOperator(coverage, drain.addOns)) return [];
-  const pods = coverage.pods.filter(({ runsToCompletion }) => runsToCompletion !== true);
+  const pods = coverage.pods.filter((pod) => !willFinish(drain.addOns, pod));
   return pods.length > disruptionLimit(coverage, drain) ? pods : [];
 }
 
@@ -233,7 +237,7 @@ function findOutages<Pod extends PodFacts>(
   const isServing = (pod: Pod): boolean =>
     pod.ready &&
     !pod.terminating &&
-    pod.runsToCompletion !== true &&
+    !willFinish(drain.addOns, pod) &&
     ![undefined, "Job"].includes(pod.controller?.kind) &&
     !isPerNode(drain.addOns, pod);
   // A PDB that lets some replicas go but not all makes the drain wait for replacements, unless force-drain overrides it.

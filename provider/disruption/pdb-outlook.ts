@@ -1,4 +1,4 @@
-import { findPdbRelease, findPrimaryRule } from "../add-ons/match";
+import { findPdbRelease, findPrimaryRule, willFinish } from "../add-ons/match";
 import type { AddOn, PrimaryRule } from "../model/add-on";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Request } from "../model/request";
@@ -44,7 +44,7 @@ export function pdbOutlook(
   brokenPods: Request["brokenPods"],
 ): Outlook {
   const { pdb, pods } = coverage;
-  if (pods.every(({ runsToCompletion }) => runsToCompletion === true)) return "finishing";
+  if (pods.every((pod) => willFinish(addOns, pod))) return "finishing";
   const isFailing = (pod: PodFacts): boolean => isStalled(pod, brokenPods);
   const primary = switchoverRule(coverage, addOns);
   if (primary !== undefined) return switchoverOutlook(coverage, primary, isFailing);

@@ -8,7 +8,7 @@ import { type PollResult, waitFor } from "../verify/wait-for";
 import { hasHolderEnded, heldError, holderOf, renewalOf } from "./lease";
 
 const pollIntervalMs = 5_000;
-/** How long errors reading or writing the lease are retried. */
+/** How long errors reading or writing the Lease are retried. */
 const retryTimeoutMs = 60_000;
 
 export interface LeasePorts {
@@ -17,7 +17,7 @@ export interface LeasePorts {
   readonly reporter: Reporter;
 }
 
-/** A run that waits for another run to release the lease. */
+/** A run that waits for another run to release the Lease. */
 export interface LeaseWait {
   readonly request: LeaseRequest;
   readonly observe: () => Promise<ClusterSnapshot>;
@@ -27,15 +27,15 @@ export interface LeaseWait {
   readonly interruption: () => UpgradeError | undefined;
 }
 
-/** Whether the lease that was just read may be acquired. If not, the caller reads it again on the next poll. */
+/** Whether the Lease that was just read may be acquired. If not, the caller reads it again on the next poll. */
 export type MayBeTaken = (found: LeaseFacts) => Promise<boolean>;
 
 /**
- * Repeats `attempt` until it returns a value. While the holder renews the lease, this fails, or waits if the user asked
- * for that. A lease that was not renewed for its duration, by the local clock, may be taken over once the cluster is
+ * Repeats `attempt` until it returns a value. While the holder renews the Lease, this fails, or waits if the user asked
+ * for that. A Lease that was not renewed for its duration, by the local clock, may be taken over once the cluster is
  * stable. If the holder has annotated that it exited, the duration is not waited for.
  *
- * @throws UpgradeError LEASE_HELD, LEASE_TAKEOVER_UNSAFE or the interruption's error; PortError if the lease cannot be
+ * @throws UpgradeError LEASE_HELD, LEASE_TAKEOVER_UNSAFE or the interruption's error; PortError if the Lease cannot be
  * read or written.
  */
 export async function awaitTurn<T>(
@@ -72,7 +72,7 @@ function createTakeoverCheck(ports: LeasePorts, turn: LeaseWait): MayBeTaken {
     }
     if (stableAtRenewal === renewalOf(found)) return true;
     await waitAfterDeadHolder(ports, turn, found);
-    // That took minutes, so the lease may have another holder by now.
+    // That took minutes, so the Lease may have another holder by now.
     stableAtRenewal = renewalOf(found);
     return false;
   };
@@ -109,7 +109,7 @@ function reportOrRefuseWait(
   const { mayBeAbandoned, remainingMs, watchedMs } = seen;
   if (!mayBeAbandoned && watchedMs >= request.waitMs)
     throw heldError(found, { now: clock.now(), remainingMs });
-  const whose = `the lease of ${holderOf(found)}`;
+  const whose = `the Lease of ${holderOf(found)}`;
   const left = describeDuration(remainingMs);
   reporter.status(
     mayBeAbandoned
@@ -125,10 +125,10 @@ function isTransient(error: unknown): boolean {
   return error instanceof PortError && transientKinds.includes(error.kind);
 }
 
-/** Upper bound on the duration that a lease may claim. */
+/** Upper bound on the duration that a Lease may claim. */
 const maxDurationMs = 3_600_000;
 
-/** The state of a lease, derived from all observations of it. */
+/** The state of a Lease, derived from all observations of it. */
 interface LeaseStatus {
   /** It was observed for its full duration without a renewal. */
   readonly isAbandoned: boolean;

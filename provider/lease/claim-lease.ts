@@ -18,7 +18,7 @@ export interface Claim extends LeaseWait {
 }
 
 /**
- * Acquires the lease as soon as `awaitTurn` allows it. A free lease is acquired immediately.
+ * Acquires the Lease as soon as `awaitTurn` allows it. A free Lease is acquired immediately.
  *
  * @throws UpgradeError LEASE_HELD, LEASE_FORBIDDEN, LEASE_TAKEOVER_UNSAFE or the interruption's error; PortError if the
  * lease cannot be read.
@@ -42,13 +42,13 @@ export async function claimLease(ports: LeasePorts, claim: Claim): Promise<Lease
       return ours;
     });
   } catch (error) {
-    // The write may have succeeded with its response lost. In that case only this run can release the lease.
+    // The write may have succeeded with its response lost. In that case only this run can release the Lease.
     if (writes.length > 0) await releaseIfHeld(ports, claim);
     throw translateError(error, claim);
   }
 }
 
-/** Replaces the resource version that was read, so a holder that has renewed since then keeps the lease. */
+/** Replaces the resource version that was read, so a holder that has renewed since then keeps the Lease. */
 function take(ports: LeasePorts, claim: Claim, found: LeaseFacts): Promise<LeaseFacts> {
   const { annotations } = withoutHolder(found);
   const transitions = found.transitions + 1;
@@ -59,12 +59,12 @@ function reportTakeover({ reporter }: LeasePorts, found: LeaseFacts): void {
   if (found.holder === "") return;
   const inFlight = inFlightOn(found);
   reporter.warn(
-    `The lease ${leaseName(found)} of ${holderOf(found)} was ${hasHolderEnded(found) ? "left by its holder" : "abandoned"}. This run takes it over${inFlight === "" ? "" : `; in flight: ${inFlight}`}.`,
+    `The Lease ${leaseName(found)} of ${holderOf(found)} was ${hasHolderEnded(found) ? "left by its holder" : "abandoned"}. This run takes it over${inFlight === "" ? "" : `; in flight: ${inFlight}`}.`,
   );
 }
 
 async function releaseIfHeld(ports: LeasePorts, { request, holder }: Claim): Promise<void> {
-  // If the lease cannot be read, it is left to expire.
+  // If the Lease cannot be read, it is left to expire.
   const found = await ports.leases.read(request).catch(() => undefined);
   if (found?.holder === holderIdentity(holder)) await releaseLease(ports, found);
 }
@@ -91,7 +91,7 @@ function translateError(error: unknown, { request }: Claim): unknown {
 }
 
 /**
- * Waits until no other run holds the lease, and removes a dead holder from it. Returns whether there was a holder.
+ * Waits until no other run holds the Lease, and removes a dead holder from it. Returns whether there was a holder.
  *
  * @throws The errors of `awaitTurn`.
  */
@@ -112,5 +112,5 @@ export async function waitForRelease(ports: LeasePorts, turn: LeaseWait): Promis
 function describeClearing(lease: LeaseFacts): string {
   const inFlight = inFlightOn(lease);
   const was = inFlight === "" ? "" : `; in flight: ${inFlight}`;
-  return `The lease ${leaseName(lease)} of ${holderOf(lease)} was abandoned. This run releases it${was}.`;
+  return `The Lease ${leaseName(lease)} of ${holderOf(lease)} was abandoned. This run releases it${was}.`;
 }

@@ -12,7 +12,7 @@ export interface FoundRecord {
   readonly record: LeaseRecord | undefined;
   /** Why an existing record could not be read, as a clause. */
   readonly unread: readonly string[];
-  /** Deletes the record, and throws if that fails. Absent for the lease, and if there is no record. */
+  /** Deletes the record, and throws if that fails. Absent for the Lease, and if there is no record. */
   readonly remove?: () => Promise<void>;
 }
 
@@ -24,7 +24,7 @@ interface LegacySources {
 }
 
 /**
- * Reads the two copies of the run record that earlier releases stored: a ConfigMap next to the lease, and a file in the
+ * Reads the two copies of the run record that earlier releases stored: a ConfigMap next to the Lease, and a file in the
  * backup directory. Never throws.
  */
 export async function readEarlierFormats(sources: LegacySources): Promise<readonly FoundRecord[]> {

@@ -11,7 +11,7 @@ import { readPause } from "./pause";
 
 /** What earlier runs left behind. */
 export interface EarlierRuns {
-  /** The records of unfinished runs, without duplicates. The lease's comes first. */
+  /** The records of unfinished runs, without duplicates. The Lease's comes first. */
   readonly records: readonly LeaseRecord[];
   /** The nodes that any earlier run left annotated, without duplicates. */
   readonly nodes: readonly AnnotatedNode[];
@@ -39,7 +39,7 @@ export async function readEarlierRuns(
   const reading = leases.read(lease);
   const read = async () => (await reading)?.annotations[recordAnnotation];
   const [onLease, earlier] = await Promise.all([
-    readRecordFrom(`the lease ${leaseName(lease)}`, { read }),
+    readRecordFrom(`the Lease ${leaseName(lease)}`, { read }),
     readEarlierFormats({ request, clusterUid, ...sources }),
   ]);
   const found: readonly FoundRecord[] = [onLease, ...earlier];

@@ -6,7 +6,7 @@ import { waitFor } from "../verify/wait-for";
 import type { HeldLease } from "./hold-lease";
 import type { AnnotationChanges } from "./lease-record";
 
-/** Evictions and annotations come in bursts. A lease renewed this recently is not renewed again for them. */
+/** Evictions and annotations come in bursts. A Lease renewed this recently is not renewed again for them. */
 const freshMs = 5_000;
 /** How long to wait for the Kubernetes API before a command that does not itself need it. */
 const apiTimeoutMs = 600_000;
@@ -18,7 +18,7 @@ const intervalMs = 5_000;
 export type RecordAnnotations = (node: string, changes: AnnotationChanges) => void;
 
 /**
- * Wraps the ports of a run that holds the lease. Before each mutation it verifies that the lease is still held and
+ * Wraps the ports of a run that holds the Lease. Before each mutation it verifies that the Lease is still held and
  * carries the current run record. Reads and Events are not affected.
  *
  * In addition to their own errors, mutations throw UpgradeError LEASE_LOST, and talosctl commands LEASE_UNPROVEN.
@@ -40,7 +40,7 @@ function guardKubernetes(
   heldLease: HeldLease,
   recordAnnotations: RecordAnnotations,
 ): KubernetesApi {
-  const { inFlight } = heldLease;
+  const { operations } = heldLease;
   const tainted = new Set<string>();
   // A request without a response may still take effect.
   const guarded = async <T>(
@@ -71,7 +71,7 @@ function guardKubernetes(
     ...kubernetes,
     patchNode: (node, patch) =>
       withRecordedAnnotations(node, patch.annotations, async () => {
-        if (typeof patch.annotations[cordonAnnotation] === "string") inFlight.add(node);
+        if (typeof patch.annotations[cordonAnnotation] === "string") operations.add(node);
         await guarded(`a change of ${node}`, 0, () => kubernetes.patchNode(node, patch));
       }),
     annotateNode: (node, annotations) =>
@@ -124,21 +124,21 @@ function trackedChanges(annotations: Annotations): {
  * A node is done once its cordon is removed. Reboots are tracked by address, so they are cleared when all nodes are
  * done.
  */
-function settle({ inFlight, unconfirmed }: HeldLease, node: string): void {
-  inFlight.delete(node);
-  if (inFlight.size === 0) unconfirmed.clear();
+function settle({ operations, unconfirmed }: HeldLease, node: string): void {
+  operations.delete(node);
+  if (operations.size === 0) unconfirmed.clear();
 }
 
 function guardTalosctl(ports: Ports, heldLease: HeldLease): Talosctl {
   const { talosctl } = ports;
   const guarded = async <T>(what: string, run: () => Promise<T>): Promise<T> => {
-    heldLease.inFlight.add(what);
+    heldLease.operations.add(what);
     try {
       await verifyLeaseOrWait(ports, heldLease);
       heldLease.unconfirmed.add(what);
       return await run();
     } finally {
-      heldLease.inFlight.delete(what);
+      heldLease.operations.delete(what);
       heldLease.unconfirmed.delete(what);
     }
   };
@@ -162,7 +162,7 @@ function guardTalosctl(ports: Ports, heldLease: HeldLease): Talosctl {
 }
 
 /**
- * Verifies the lease before an operation that does not itself need the Kubernetes API, waiting for the API if
+ * Verifies the Lease before an operation that does not itself need the Kubernetes API, waiting for the API if
  * necessary.
  *
  * @throws UpgradeError LEASE_LOST, LEASE_UNPROVEN.
@@ -172,7 +172,7 @@ export async function verifyLeaseOrWait(
   heldLease: HeldLease,
 ): Promise<void> {
   const result = await waitFor(ports, {
-    what: "confirmation that this run still holds the cluster's lease",
+    what: "confirmation that this run still holds the cluster's Lease",
     deadlineMs: apiTimeoutMs,
     intervalMs,
     poll: async () => {

@@ -30,24 +30,24 @@ const progressIntervalMs = 10_000;
 
 /** Each callback is called at most once. */
 export interface LeaseListener {
-  /** The lease is permanently lost. The reason is a sentence without a full stop. */
+  /** The Lease is permanently lost. The reason is a sentence without a full stop. */
   readonly onLost: (reason: string) => void;
   readonly onStopRequested: (request: StopRequest | Pause) => void;
 }
 
 interface ProgressPublisher {
-  /** Renews the lease early, so that watchers see the new progress. */
+  /** Renews the Lease early, so that watchers see the new progress. */
   readonly notifyChanged: () => void;
 }
 
-/** An acquired lease. It is renewed in the background until it is released. */
+/** An acquired Lease. It is renewed in the background until it is released. */
 export interface HeldLease {
   /**
-   * Call before a mutation. Renews the lease, unless the last renewal is less than `freshMs` old and included the
-   * current record. If the renewal fails, the lease still counts as held until it expires by the local clock, and an
+   * Call before a mutation. Renews the Lease, unless the last renewal is less than `freshMs` old and included the
+   * current record. If the renewal fails, the Lease still counts as held until it expires by the local clock, and an
    * unwritten record is retried until then.
    *
-   * @throws UpgradeError LEASE_LOST. If the lease has expired or lacks the record and cannot be renewed: PortError, or
+   * @throws UpgradeError LEASE_LOST. If the Lease has expired or lacks the record and cannot be renewed: PortError, or
    * the UpgradeError for unusable credentials.
    */
   verify(freshMs: number): Promise<void>;
@@ -57,17 +57,17 @@ export interface HeldLease {
    */
   setRecord(record: string): void;
   /** What is being changed now. Shown to the next holder if this process dies. */
-  readonly inFlight: Set<string>;
+  readonly operations: Set<string>;
   /** Operations that continue without this process. The next run must wait for the cluster to stabilize first. */
   readonly unconfirmed: Set<string>;
   /** Sets the source of the progress that each renewal publishes. */
   publishProgress(progress: () => RunProgress): ProgressPublisher;
-  /** Releases the lease, however the run ended. Never throws. */
+  /** Releases the Lease, however the run ended. Never throws. */
   release(): Promise<void>;
   /**
-   * Gives up the lease because the process is exiting, and blocks further mutations. If an operation continues without
-   * this process, the holder stays on the lease, annotated as exited. Returns a sentence that describes the result, or
-   * undefined if the lease was no longer held. Never throws.
+   * Gives up the Lease because the process is exiting, and blocks further mutations. If an operation continues without
+   * this process, the holder stays on the Lease, annotated as exited. Returns a sentence that describes the result, or
+   * undefined if the Lease was no longer held. Never throws.
    */
   leave(reason: string): Promise<string | undefined>;
 }
@@ -77,12 +77,12 @@ interface Held {
   readonly holder: string;
   readonly durationMs: number;
   readonly listener: LeaseListener;
-  readonly inFlight: Set<string>;
+  readonly operations: Set<string>;
   readonly unconfirmed: Set<string>;
   live: LeaseFacts;
   /** When the last successful renewal was sent. */
   verifiedAt: number;
-  /** The current run record and the last one written to the lease. Undefined until one is set. */
+  /** The current run record and the last one written to the Lease. Undefined until one is set. */
   record: string | undefined;
   writtenRecord: string | undefined;
   progress: (() => RunProgress) | undefined;
@@ -92,8 +92,8 @@ interface Held {
 }
 
 /**
- * Renews an acquired lease every third of its duration. A failed renewal is not fatal, because the API server of a
- * single control-plane node is down while that node reboots. A lease that another run has taken is permanently lost.
+ * Renews an acquired Lease every third of its duration. A failed renewal is not fatal, because the API server of a
+ * single control-plane node is down while that node reboots. A Lease that another run has taken is permanently lost.
  */
 export function holdLease(
   ports: LeasePorts,
@@ -105,7 +105,7 @@ export function holdLease(
     holder: claimed.holder,
     durationMs: claimed.durationMs ?? 0,
     listener,
-    inFlight: new Set(),
+    operations: new Set(),
     unconfirmed: new Set(),
     live: claimed,
     // Conservative: the write completed after this time.
@@ -124,7 +124,7 @@ export function holdLease(
   return {
     verify: (freshMs) => next(() => verifyHeld(held, freshMs)),
     setRecord: (record) => (held.record = record),
-    inFlight: held.inFlight,
+    operations: held.operations,
     unconfirmed: held.unconfirmed,
     publishProgress: (progress) => {
       held.progress = progress;
@@ -197,7 +197,7 @@ function throwIfLost({ lost, isOver }: Held): void {
   if (reason !== undefined) throw new UpgradeError("LEASE_LOST", { values: { reason } });
 }
 
-/** Returns the error of a failed renewal; undefined if the lease was renewed, lost or released. */
+/** Returns the error of a failed renewal; undefined if the Lease was renewed, lost or released. */
 async function tryToRenew(held: Held): Promise<Error | undefined> {
   try {
     for (let attempt = 1; !hasEnded(held); attempt += 1) {
@@ -206,7 +206,7 @@ async function tryToRenew(held: Held): Promise<Error | undefined> {
     return undefined;
   } catch (error) {
     const failure = error instanceof Error ? error : new Error(String(error));
-    // Other errors, such as a kubeconfig that is being rewritten, say nothing about the lease.
+    // Other errors, such as a kubeconfig that is being rewritten, say nothing about the Lease.
     if (!isClusterMismatch(failure)) return failure;
     lose(held, failure.message);
     return undefined;
@@ -218,14 +218,14 @@ function isClusterMismatch(error: Error): boolean {
   return error instanceof UpgradeError && error.code === "CLUSTER_MISMATCH";
 }
 
-/** Returns false after a write conflict. The lease has then been read again, and the caller retries. */
+/** Returns false after a write conflict. The Lease has then been read again, and the caller retries. */
 async function renew(held: Held, attempt: number): Promise<boolean> {
   const { leases, clock } = held.ports;
   const now = clock.now();
   const { record } = held;
   const annotations = {
     ...runRecordAnnotations(held),
-    [inFlightAnnotation]: lineOf([...held.inFlight].join(", ")),
+    [inFlightAnnotation]: lineOf([...held.operations].join(", ")),
     ...(held.progress && { [progressAnnotation]: progressText(held.progress()) }),
   };
   try {
@@ -249,7 +249,7 @@ function runRecordAnnotations({ record }: Held): Readonly<Record<string, string>
 
 async function readAgain(held: Held): Promise<void> {
   const found = await held.ports.leases.read(held.live);
-  const name = `the lease ${leaseName(held.live)}`;
+  const name = `the Lease ${leaseName(held.live)}`;
   if (found === undefined) lose(held, `${name} was deleted`);
   else if (found.holder === "") lose(held, `${name} was released by someone else`);
   else if (found.holder !== held.holder) lose(held, `${name} was taken by ${holderOf(found)}`);
@@ -276,9 +276,9 @@ function lose(held: Held, reason: string): void {
 
 /** Must finish within the few seconds that a terminating process has. */
 async function leave(held: Held): Promise<string> {
-  const { live, inFlight, unconfirmed } = held;
-  const known = [...new Set([...inFlight, ...unconfirmed])].join(", ");
-  const prefix = `${known === "" ? "" : `In flight: ${known}. `}The lease ${leaseName(live)}`;
+  const { live, operations, unconfirmed } = held;
+  const known = [...new Set([...operations, ...unconfirmed])].join(", ");
+  const prefix = `${known === "" ? "" : `In flight: ${known}. `}The Lease ${leaseName(live)}`;
   const annotations = { ...runRecordAnnotations(held), [inFlightAnnotation]: lineOf(known) };
   const isIdle = unconfirmed.size === 0;
   try {
@@ -299,8 +299,8 @@ const releaseAttempts = 6;
 const releasePauseMs = 2_000;
 
 /**
- * Removes this run as the holder, and leaves another holder's lease alone. If the write fails, logs a warning and lets
- * the lease expire. Never throws.
+ * Removes this run as the holder, and leaves another holder's Lease alone. If the write fails, logs a warning and lets
+ * the Lease expire. Never throws.
  */
 export async function releaseLease(
   { leases, clock, reporter }: LeasePorts,
@@ -321,11 +321,11 @@ export async function releaseLease(
   }
   const duration = describeDuration(held.durationMs ?? 0);
   reporter.warn(
-    `The lease ${leaseName(held)} could not be released (${reason}); it expires ${duration} after its last renewal.`,
+    `The Lease ${leaseName(held)} could not be released (${reason}); it expires ${duration} after its last renewal.`,
   );
 }
 
-/** Updates the lease, retrying on conflict. Returns false without writing if it now has another holder. */
+/** Updates the Lease, retrying on conflict. Returns false without writing if it now has another holder. */
 export async function replaceWhileHeld(
   leases: Leases,
   held: LeaseFacts,

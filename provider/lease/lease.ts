@@ -65,10 +65,10 @@ export function progressOn({ annotations }: Pick<LeaseFacts, "annotations">): Ru
   };
 }
 
-/** Lease annotation: the `LeaseRecord` of the last run that changed anything. It outlasts the release of the lease. */
+/** Lease annotation: the `LeaseRecord` of the last run that changed anything. It outlasts the release of the Lease. */
 export const recordAnnotation = "talos-upgrade.pulumi.com/run";
 
-/** Lease annotation: the identity of a holder that has exited. It is ignored if the lease has a different holder. */
+/** Lease annotation: the identity of a holder that has exited. It is ignored if the Lease has a different holder. */
 export const holderEndedAnnotation = "talos-upgrade.pulumi.com/holder-ended";
 
 /** The largest valid date (ECMAScript: Time Values and Time Range), in milliseconds since 1970. */
@@ -77,7 +77,7 @@ const maxDateMs = 8_640_000_000_000_000;
 const maxPartLength = 63;
 const maxTextLength = 200;
 
-/** The lease's `holderIdentity`: human-readable, and unique to the run. */
+/** The Lease's `holderIdentity`: human-readable, and unique to the run. */
 export function holderIdentity({ who, host, stack, processId, runId }: Holder): string {
   const [name, machine, of, run] = [who, host, stack, runId].map(wordOf);
   return `${name ?? ""}@${machine ?? ""}, stack ${of ?? ""}, process ${processId}, run ${run ?? ""}`;
@@ -103,7 +103,7 @@ export function inFlightOn({ annotations }: Pick<LeaseFacts, "annotations">): st
   return lineOf(annotations[inFlightAnnotation] ?? "");
 }
 
-/** The stop request on the lease, if any. A malformed one counts too. */
+/** The stop request on the Lease, if any. A malformed one counts too. */
 export function stopRequestedOn({
   annotations,
 }: Pick<LeaseFacts, "annotations">): StopRequest | undefined {
@@ -116,12 +116,12 @@ export function stopRequestedOn({
   };
 }
 
-/** A key that changes with each renewal and each holder, but not with other writes to the lease. */
+/** A key that changes with each renewal and each holder, but not with other writes to the Lease. */
 export function renewalOf({ uid, holder, renewedAt }: LeaseFacts): string {
   return JSON.stringify([uid, holder, renewedAt]);
 }
 
-/** Whether the holder has annotated that it will neither renew the lease nor start another change. */
+/** Whether the holder has annotated that it will neither renew the Lease nor start another change. */
 export function hasHolderEnded({ holder, annotations }: LeaseFacts): boolean {
   return holder !== "" && annotations[holderEndedAnnotation] === holder;
 }
@@ -183,7 +183,7 @@ export function heldError(
 ): UpgradeError {
   return new UpgradeError("LEASE_HELD", {
     values: {
-      lease: `The lease ${leaseName(lease)}`,
+      lease: `The Lease ${leaseName(lease)}`,
       holder: holderOf(lease),
       age: heldSince(lease, now),
       renewed: renewedWhen(lease, now),
@@ -193,12 +193,12 @@ export function heldError(
   });
 }
 
-/** How long the lease has been held. Compares the holder's clock with the local one. */
+/** How long the Lease has been held. Compares the holder's clock with the local one. */
 export function heldSince({ acquiredAt }: Pick<LeaseFacts, "acquiredAt">, now: number): string {
   return since(acquiredAt, now) ?? "an unknown time";
 }
 
-/** When the lease was last renewed. Compares the holder's clock with the local one. */
+/** When the Lease was last renewed. Compares the holder's clock with the local one. */
 export function renewedWhen({ renewedAt }: Pick<LeaseFacts, "renewedAt">, now: number): string {
   const ago = since(renewedAt, now);
   return ago === undefined ? "at an unknown time" : `${ago} ago`;

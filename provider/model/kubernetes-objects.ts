@@ -183,15 +183,3 @@ export function claimsOf(pod: string, volumes: readonly PodVolume[]): string[] {
     ephemeral === undefined ? (persistentVolumeClaim?.claimName ?? []) : `${pod}-${name}`,
   );
 }
-
-/**
- * Kinds whose pods have `restartPolicy: Never` but are long-running (kubevirt/kubevirt
- * pkg/virt-controller/services/template.go; longhorn/longhorn-manager controller/instance_manager_controller.go,
- * share_manager_controller.go and backing_image_manager_controller.go).
- */
-export const longLivedOwners: readonly string[] = [
-  "VirtualMachineInstance",
-  "InstanceManager",
-  "ShareManager",
-  "BackingImageManager",
-];

@@ -2,7 +2,7 @@ import type { FallbackKind } from "./fallback";
 import type { VerificationLevel } from "../backup/settings";
 import type { Gate, VersionHistory } from "./gate";
 import type { Role } from "./node";
-import type { Evictions, Track } from "./timeline";
+import type { Evictions, Switchovers, Track } from "./timeline";
 import type { Version } from "./version";
 
 /** A node in the outputs. */
@@ -113,6 +113,7 @@ export interface UpgradeReport {
   tracks: Track[];
   /** Absent in reports of earlier releases. */
   evictions?: Evictions;
+  switchovers?: Switchovers;
   /** The results of the last verification of the whole cluster. */
   checks: ReportedCheck[];
   /** The newest backup. */

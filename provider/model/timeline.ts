@@ -24,6 +24,9 @@ export interface Evictions {
   workloads: { name: string; count: number }[];
 }
 
+/** How often an application got a new primary during an upgrade. A name is such as `default/db`. */
+export type Switchovers = Evictions;
+
 /** The start of a phase, which ends the previous phase of the same track. */
 export interface PhaseStart extends Pick<Track, "of" | "name"> {
   /** Undefined if the track is finished. */

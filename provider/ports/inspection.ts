@@ -88,7 +88,7 @@ export interface KubernetesInspection {
   pods(): Promise<readonly PlacedPodFacts[]>;
   capacities(): Promise<readonly NodeCapacityFacts[]>;
   persistentVolumes(): Promise<readonly PersistentVolumeFacts[]>;
-  /** When each node's kubelet renewed its lease, by the node's own clock, in milliseconds since 1970. */
+  /** When each node's kubelet renewed its Lease, by the node's own clock, in milliseconds since 1970. */
   nodeLeases(): Promise<readonly { readonly node: string; readonly renewedAt: number }[]>;
   deprecatedCalls(): Promise<readonly DeprecatedCalls[]>;
   featureStages(): Promise<readonly FeatureStage[]>;

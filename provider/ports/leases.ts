@@ -5,7 +5,7 @@ export interface LeaseKey {
 
 /** The content of a `coordination.k8s.io/v1` Lease. Any client may have written it. */
 export interface LeaseContent {
-  /** `spec.holderIdentity`; empty where the lease is free. */
+  /** `spec.holderIdentity`; empty where the Lease is free. */
   readonly holder: string;
   /** A whole number of seconds, in milliseconds; undefined if not set. */
   readonly durationMs: number | undefined;
@@ -17,7 +17,7 @@ export interface LeaseContent {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** One version of a lease in the cluster. */
+/** One version of a Lease in the cluster. */
 export interface LeaseFacts extends LeaseKey, LeaseContent {
   readonly uid: string;
   readonly resourceVersion: string;

@@ -29,6 +29,7 @@ export function schedulerFor(facts: Facts, { needsReady }: { needsReady: boolean
     pods,
     capacities,
     persistentVolumes,
+    addOns: facts.request.addOns,
     customResources: facts.customResources,
     takesPods: ({ node, unschedulable }) => {
       const { cordonState, kubernetesReady = true } = known.get(node) ?? {};

@@ -28,6 +28,7 @@ import {
 } from "./rules/nodes";
 import { rejectedConfigurations, removedApis, staleObjects } from "./rules/objects";
 import { adminAccounts, upgradePlans } from "./rules/other-upgraders";
+import { fasterWorkers } from "./rules/parallelism";
 import {
   applicationEffects,
   evictedDespiteLeave,
@@ -90,6 +91,7 @@ export const rules: readonly Rule[] = [
   applicationEffects,
   longGracePeriods,
   insufficientCapacity,
+  fasterWorkers,
   lastReplicas,
   evictedDespiteLeave,
   runningJobs,

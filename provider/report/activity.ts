@@ -124,10 +124,10 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
       warn: (line) => {
         reporter.warn(line);
       },
-      begins: (beginning) => {
-        if (beginning.of === "node") beginNode(beginning);
-        if (beginning.of === "cluster") beginStep(beginning);
-        reporter.begins?.(beginning);
+      phaseStarted: (phase) => {
+        if (phase.of === "node") beginNode(phase);
+        if (phase.of === "cluster") beginStep(phase);
+        reporter.phaseStarted?.(phase);
       },
       waits: ({ node = "", what }) => {
         const isKnown = node === "" || nodes.has(node);

@@ -23,6 +23,11 @@ const backup = z.looseObject({
   problem: z.string().optional(),
 });
 
+const tally = z.looseObject({
+  total: z.number(),
+  workloads: z.array(z.looseObject({ name: z.string(), count: z.number() })),
+});
+
 const schema = z.looseObject({
   version: z.literal(1),
   cluster: z.string(),
@@ -67,12 +72,8 @@ const schema = z.looseObject({
       ),
     }),
   ),
-  evictions: z
-    .looseObject({
-      total: z.number(),
-      workloads: z.array(z.looseObject({ name: z.string(), count: z.number() })),
-    })
-    .optional(),
+  evictions: tally.optional(),
+  switchovers: tally.optional(),
   checks: z.array(z.looseObject({ name: z.string(), skipped: z.string().optional() })),
   backup: backup.nullable(),
   backups: z

@@ -1,6 +1,6 @@
 import { redact } from "../errors/redact";
 import { withStack } from "../errors/stack-commands";
-import type { Evictions, PhaseStart, Stretch, Track } from "../model/timeline";
+import type { Evictions, PhaseStart, Stretch, Switchovers, Track } from "../model/timeline";
 import type { Clock, Reporter } from "../ports";
 
 /** The recorded history of a run. */
@@ -11,6 +11,7 @@ export interface Timeline {
   readonly tracks: Track[];
   readonly warnings: string[];
   readonly evictions: Evictions;
+  readonly switchovers: Switchovers;
 }
 
 /** The current phase of a track, and what it is waiting for. */
@@ -28,10 +29,13 @@ interface ActivePhase {
 export function recordTimeline(
   reporter: Reporter,
   clock: Pick<Clock, "now">,
-  earlier: { readonly tracks?: readonly Track[]; readonly evictions?: Evictions } = {},
+  earlier: { readonly tracks?: readonly Track[] } & Partial<
+    Pick<Timeline, "evictions" | "switchovers">
+  > = {},
 ): Timeline {
   const tracks = structuredClone([...(earlier.tracks ?? [])]);
   const evictions = structuredClone(earlier.evictions ?? { total: 0, workloads: [] });
+  const switchovers = structuredClone(earlier.switchovers ?? { total: 0, workloads: [] });
   const byKey = new Map(tracks.map((track) => [keyOf(track), track]));
   const active = new Map<string, ActivePhase>();
   const warnings: string[] = [];
@@ -67,9 +71,11 @@ export function recordTimeline(
     tracks,
     warnings,
     evictions,
+    switchovers,
     reporter: {
       ...reporter,
-      evicted: evictionCounter(evictions),
+      evicted: workloadCounter(evictions),
+      switchedOver: workloadCounter(switchovers),
       status: (line) => {
         const { node = "", what, reason = what } = statusLine.exec(redact(line))?.groups ?? {};
         const key = keyOf({ of: node === "" ? "cluster" : "node", name: node });
@@ -80,10 +86,10 @@ export function recordTimeline(
         warnings.push(redact(withStack(line)));
         reporter.warn(line);
       },
-      begins: (beginning) => {
-        if (!isNew(beginning)) return;
-        begin(beginning);
-        reporter.begins?.(beginning);
+      phaseStarted: (phase) => {
+        if (!isNew(phase)) return;
+        begin(phase);
+        reporter.phaseStarted?.(phase);
       },
     },
   };
@@ -92,14 +98,14 @@ export function recordTimeline(
 /** The report is stored in Pulumi's state, so it must not grow with the number of workloads. */
 const maxWorkloads = 50;
 
-/** Counts every workload, and keeps those with the most evictions in `evictions`. */
-function evictionCounter(evictions: Evictions): (workload: string) => void {
-  const { workloads } = evictions;
+/** Counts every workload, and keeps those with the highest counts in `tally`. */
+function workloadCounter(tally: Evictions): (workload: string) => void {
+  const { workloads } = tally;
   const counts = new Map(workloads.map(({ name, count }) => [name, count]));
   return (name) => {
     const count = (counts.get(name) ?? 0) + 1;
     counts.set(name, count);
-    evictions.total += 1;
+    tally.total += 1;
     const known = workloads.find((each) => each.name === name);
     if (known !== undefined) known.count = count;
     else if (workloads.length < maxWorkloads) workloads.push({ name, count });

@@ -21,6 +21,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     .map(({ hasFailed: _, ...node }) => node);
   const goal = targetOf(planned.plan)[kind];
   record.begun.push(change);
+  record.confirmed = undefined;
   updateHop(run, {
     ...hop,
     isUpgrade: same?.isUpgrade === true || isOlder(change.from, change.to),

@@ -11,6 +11,7 @@ import {
   remedyOf,
   runChecks,
 } from "../verify/check";
+import { checks as allChecks } from "../verify/checks";
 import { waitFor } from "../verify/wait-for";
 import {
   runHealthChecks,
@@ -40,6 +41,21 @@ interface AwaitedChecks {
   readonly interruption?: () => UpgradeError | undefined;
   /** Required passes in a row, all with the same etcd leader and term. Default: 2, since a cluster may flap. */
   readonly consecutivePasses?: number;
+  /** Nothing has changed since the last complete verification, so a recent one counts as the first pass. */
+  readonly isRepeated?: boolean;
+  readonly whileConfirming?: (() => Promise<void>) | undefined;
+}
+
+/** After this time, a member may have failed and recovered unnoticed. */
+const confirmationMaxAgeMs = 30_000;
+
+/** Whether etcd was recently seen healthy twice in a row, with this leader and term, and no poll has failed since. */
+export function isRecentlyConfirmed({ record, ports }: RunState, leaderAndTerm: string): boolean {
+  const { confirmed } = record;
+  return (
+    confirmed?.leaderAndTerm === leaderAndTerm &&
+    ports.clock.now() - confirmed.at <= confirmationMaxAgeMs
+  );
 }
 
 /**
@@ -56,22 +72,39 @@ export async function waitForResults(
   run: RunState,
   awaited: AwaitedChecks,
 ): Promise<readonly NamedResult[]> {
+  const { record } = run;
+  const { consecutivePasses = checkPasses, isRepeated = false } = awaited;
   const result = await waitFor<Checked>(run.ports, {
     node: awaited.node,
     what: awaited.what,
     deadlineMs: awaited.deadlineMs,
     intervalMs: checkIntervalMs,
-    consecutivePasses: awaited.consecutivePasses ?? checkPasses,
+    consecutivePasses,
+    passedAt: ({ leaderAndTerm }) =>
+      isRepeated && record.confirmed?.isComplete && isRecentlyConfirmed(run, leaderAndTerm)
+        ? -Infinity
+        : undefined,
+    whileConfirming: awaited.whileConfirming,
     sameIn: ({ leaderAndTerm }) => leaderAndTerm,
     ...(awaited.interruption === undefined ? {} : { interruption: awaited.interruption }),
     poll: async () => {
-      const checked = await checkNow(run, awaited.checks);
+      const checked = await checkNow(run, awaited.checks).catch((error: unknown) => {
+        record.confirmed = undefined;
+        throw error;
+      });
       const failures = failuresOf(checked.results);
       if (failures.length === 0) return { kind: "passed", value: checked };
+      record.confirmed = undefined;
       return { kind: "waiting", reason: failures.join("; "), remedy: remedyOf(checked.results) };
     },
   });
-  if (result.kind === "passed") return result.value.results;
+  if (result.kind === "passed") {
+    const { results, leaderAndTerm } = result.value;
+    // The checks skip nodes in flight.
+    if (awaited.checks === allChecks && consecutivePasses > 1 && record.inFlight.size === 0)
+      record.confirmed = { at: run.ports.clock.now(), leaderAndTerm, isComplete: true };
+    return results;
+  }
   throw new UpgradeError("CHECKS_FAILED", {
     values: {
       what: awaited.what,

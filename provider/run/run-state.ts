@@ -66,6 +66,15 @@ interface Baseline {
   readonly unreadyPods: ReadonlySet<string>;
 }
 
+/** A healthy etcd, and possibly a healthy cluster, that was seen twice in a row. */
+interface Confirmation {
+  /** When it was seen the second time. */
+  readonly at: number;
+  readonly leaderAndTerm: string;
+  /** Every check passed, and not only those of etcd. */
+  readonly isComplete: boolean;
+}
+
 /** What a run knows of its taints. */
 export interface Taints {
   /** Nodes that may have the taint. A node is added before the request, whose response may be lost. */
@@ -124,6 +133,12 @@ interface RunRecord {
   readonly pulledImages: Set<string>;
   /** Custom resources that the run does not wait for, and kinds that it cannot read. */
   readonly skippedResources: Set<string>;
+  /** The namespaces with applications that have a primary; undefined until they have been read. */
+  primaryNamespaces?: readonly string[];
+  /** The pods that were last seen as the primaries of each application. */
+  readonly primaries: Map<string, readonly string[]>;
+  /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
+  confirmed?: Confirmation | undefined;
   /** The cluster before the run's first change; undefined until it has been read. */
   baseline: Baseline | undefined;
   /** The Kubernetes version that this run has reached; undefined before and during an upgrade. */
@@ -189,6 +204,7 @@ export function newRecord(): RunRecord {
     awaitedWorkloads: new Set(),
     jobDeadlines: new Map(),
     pulledImages: new Set(),
+    primaries: new Map(),
     baseline: undefined,
     kubernetesVersion: undefined,
     hasUnverifiedKubernetes: false,

@@ -55,7 +55,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   } catch (error) {
     return await failed(run, blameOtherWriter(run, toUpgradeError(error)), started);
   } finally {
-    run.ports.reporter.begins?.({ of: "cluster", name: "", does: undefined });
+    run.ports.reporter.phaseStarted?.({ of: "cluster", name: "", does: undefined });
     await endSilence?.();
   }
 }
@@ -125,7 +125,7 @@ async function runStep(run: RunState, step: Step): Promise<void> {
   const { reporter } = run.ports;
   if (step.isDue(run)) {
     reporter.info(`${step.title}.`, "progress");
-    reporter.begins?.({ of: "cluster", name: "", does: step.title });
+    reporter.phaseStarted?.({ of: "cluster", name: "", does: step.title });
   }
   while (step.isDue(run)) {
     const { plan } = run.planned;
@@ -143,14 +143,14 @@ async function runStep(run: RunState, step: Step): Promise<void> {
 }
 
 /**
- * Runs the afterRun hooks if the beforeRun hooks have started, however the run ended. A run that lost its lease leaves
+ * Runs the afterRun hooks if the beforeRun hooks have started, however the run ended. A run that lost its Lease leaves
  * them to the next run. Webhooks are notified of every failure.
  */
 async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
   const { record, unresolved, stopping, ports } = run;
   if (record.areHooksOpen && stopping.reason()?.cause === "lease-lost") {
     ports.reporter.warn(
-      "This run lost its lease, so it does not run your afterRun hooks. The next pulumi up runs them.",
+      "This run lost its Lease, so it does not run your afterRun hooks. The next pulumi up runs them.",
     );
   } else if (record.areHooksOpen) {
     await runHooks(run, factsOfEnd(run, error));

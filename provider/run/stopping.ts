@@ -97,7 +97,7 @@ export function stopError(
   return new UpgradeError(code, { values: { ...reason, where } });
 }
 
-/** Whether an error only reports a requested stop or a lost lease. */
+/** Whether an error only reports a requested stop or a lost Lease. */
 export function isStop(error: unknown): boolean {
   if (!(error instanceof UpgradeError)) return false;
   return error.code === "RUN_STOPPED" || error.code === "LEASE_LOST";

@@ -23,6 +23,13 @@ export interface Wait<T> {
   readonly passIntervalMs?: number;
   /** Passes count as consecutive only while this key, such as the etcd leader, stays the same. */
   readonly sameIn?: (value: T) => string;
+  /**
+   * When the condition passed before this wait, if it did. That counts as a pass before the first poll, so that the
+   * delay between the two runs during other work.
+   */
+  readonly passedAt?: (value: T) => number | undefined;
+  /** Runs during the delay after a pass that still needs confirming. */
+  readonly whileConfirming?: (() => Promise<void>) | undefined;
   /** Cuts the current delay short when it resolves. Must not reject. */
   readonly wakeUp?: Promise<void>;
   /** Called before each poll. Returns an error to cancel the wait. */
@@ -87,14 +94,16 @@ async function pollUntilDone<T>(
   const hasProgressed = progressWatch();
   let deadline = started + wait.deadlineMs;
   const pause = pauser(clock, wait.wakeUp);
-  for (;;) {
+  for (let isFirst = true; ; isFirst = false) {
     const interruption = wait.interruption?.();
     if (interruption !== undefined) throw interruption;
     const polledAt = clock.now();
     const result = await pollOnce(wait.poll);
     if (result.kind === "failed") throw result.error;
     const passes = count(result);
-    if (result.kind === "passed" && passes >= (wait.consecutivePasses ?? 1)) return result;
+    const passDelayMs = delayAfterPass(wait, isFirst ? result : undefined, polledAt);
+    const isConfirmed = passes >= (wait.consecutivePasses ?? 1) || passDelayMs <= 0;
+    if (result.kind === "passed" && isConfirmed) return result;
     const lastReason = result.kind === "waiting" ? result.reason : "passed once; confirming";
     if (result.kind === "waiting") report(lastReason);
     if (hasProgressed(result)) deadline = clock.now() + wait.deadlineMs;
@@ -105,9 +114,16 @@ async function pollUntilDone<T>(
     }
     const elapsed = clock.now() - started;
     const left = Math.max(0, deadline - clock.now());
-    if (passes > 0) await clock.sleep(wait.passIntervalMs ?? wait.intervalMs);
+    if (passes > 0) await Promise.all([clock.sleep(passDelayMs), wait.whileConfirming?.()]);
     if (passes === 0) await pause(Math.min(adaptivePause(elapsed, wait.intervalMs), left));
   }
+}
+
+/** The delay until the confirming poll. `first` is the result of the wait's first poll, which may follow an earlier pass. */
+function delayAfterPass<T>(wait: Wait<T>, first: PollResult<T> | undefined, now: number): number {
+  const delayMs = Math.max(1, wait.passIntervalMs ?? wait.intervalMs);
+  const earlier = first?.kind === "passed" ? wait.passedAt?.(first.value) : undefined;
+  return earlier === undefined ? delayMs : earlier + delayMs - now;
 }
 
 /** Counts consecutive passes. A pass with a different key restarts the count at 1. */

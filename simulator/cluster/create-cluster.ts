@@ -201,7 +201,7 @@ function internalsFor(sim: SimulatedCluster, store: MemoryObjectStore): Internal
   };
 }
 
-/** Kinds that no controller watches. An upgrade writes them constantly, for its lease and journal. */
+/** Kinds that no controller watches. An upgrade writes them constantly, for its Lease and journal. */
 const unwatchedKinds: ReadonlySet<string> = new Set(["ConfigMap", "Lease"]);
 
 function countWrites(store: MemoryObjectStore, internals: Internals): void {

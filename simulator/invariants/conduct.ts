@@ -13,10 +13,10 @@ import {
   upgradeActions,
 } from "./invariant";
 
-/** How long a process may rely on its last check of the lease, in milliseconds. */
+/** How long a process may rely on its last check of the Lease, in milliseconds. */
 const leaseCheckValidityMs = 10_000;
 
-/** Only the process whose run holds the lease makes changes. */
+/** Only the process whose run holds the Lease makes changes. */
 export const oneUpgraderAtATime: Invariant = {
   name: "one-upgrader-at-a-time",
   watch(sim, report) {
@@ -38,7 +38,7 @@ export const oneUpgraderAtATime: Invariant = {
         if (until !== undefined && sim.clock.now() - until <= leaseCheckValidityMs) return;
         const holder = [...holders].join(", ");
         report(
-          `${process} ${detail} while the lease is ${holder === "" ? "not held" : `held by ${holder}`}`,
+          `${process} ${detail} while the Lease is ${holder === "" ? "not held" : `held by ${holder}`}`,
         );
       },
     };
@@ -138,7 +138,7 @@ function runs(sim: SimulatedCluster, { running }: SimulatedNode, image: string):
   return running.schematicId === schematicId && running.extensions.length >= extensions.length;
 }
 
-/** Preview, diff, refresh and destroy change nothing in the cluster, not even a lease or a pulled image. */
+/** Preview, diff, refresh and destroy change nothing in the cluster, not even a Lease or a pulled image. */
 export const readOnlyRunsChangeNothing: Invariant = {
   name: "read-only-runs-change-nothing",
   watch: (_sim, report, { readOnly }) => ({

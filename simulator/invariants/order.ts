@@ -223,7 +223,7 @@ function lackingNow(
 }
 
 /**
- * Nothing changes before this run has an intact etcd snapshot, except the lease, the journal, image pulls, and what an
+ * Nothing changes before this run has an intact etcd snapshot, except the Lease, the journal, image pulls, and what an
  * earlier snapshot covers.
  */
 export const noChangeBeforeBackup: Invariant = {

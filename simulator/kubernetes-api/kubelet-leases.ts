@@ -56,7 +56,7 @@ export function nodeLeaseObjects(setting: LeaseSetting): KubernetesObject[] {
   return nodeLeases(setting.sim).map((lease) => leaseObject(setting, lease));
 }
 
-/** The lease of one kubelet. */
+/** The Lease of one kubelet. */
 interface NodeLease {
   readonly node: string;
   readonly uid: string;
@@ -86,7 +86,7 @@ function leaseObject({ calendar }: LeaseSetting, lease: NodeLease): KubernetesOb
   };
 }
 
-/** The lease of every registered node. Computed on demand, so that renewals cause no writes. */
+/** The Lease of every registered node. Computed on demand, so that renewals cause no writes. */
 export function nodeLeases(sim: SimulatedCluster): NodeLease[] {
   return [...sim.nodes.values()].flatMap((node) => {
     const object = internalsOf(sim).store.peek("Node", undefined, node.name);
@@ -97,7 +97,7 @@ export function nodeLeases(sim: SimulatedCluster): NodeLease[] {
   });
 }
 
-/** How often a kubelet renews its lease, in milliseconds (Kubernetes: pkg/kubelet/kubelet.go). */
+/** How often a kubelet renews its Lease, in milliseconds (Kubernetes: pkg/kubelet/kubelet.go). */
 const renewInterval = 10_000;
 
 function renewedAt(sim: SimulatedCluster, node: SimulatedNode): number {

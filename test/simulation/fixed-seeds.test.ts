@@ -227,7 +227,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     { request: { upgradeType: "os" } },
   ],
   [
-    "the oracle rejected a correct refusal: a lease that a run with a fast clock could not release seems held",
+    "the oracle rejected a correct refusal: a Lease that a run with a fast clock could not release seems held",
     "10936 3+0 1.12.0/1.34.1 1.13.0/1.35.1",
     {
       defects: [{ kind: "bare-pod", node: "demo-control-plane-1" }],

@@ -249,7 +249,7 @@ describe("the record of a run", () => {
     });
   }
 
-  it("is on the lease during a run, and is removed after its success", async () => {
+  it("is on the Lease during a run, and is removed after its success", async () => {
     const fixture = await openFive();
     let seen = 0;
     const ran = await runUp(fixture, {

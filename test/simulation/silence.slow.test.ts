@@ -29,7 +29,7 @@ const reportedByEffect: Readonly<Record<string, RegExp>> = {
   "talosctl.version": /TALOSCTL_UNREADABLE/,
 };
 
-/** Without these calls the lease cannot be released. */
+/** Without these calls the Lease cannot be released. */
 const neededToRelease: readonly string[] = ["leases.replace"];
 
 /** Without these calls no cordon can be removed. A write needs a valid lease. */

@@ -48,7 +48,7 @@ async function openUpgraders(scenario: Scenario): Promise<Upgraders> {
 function assertUpgraded({ fixture, checker }: Upgraders): void {
   assert.deepEqual(checker.finish(), []);
   assertReached(fixture.sim, fixture.request, [...fixture.sim.nodes.keys()]);
-  assert.deepEqual(leaseHolders(fixture.sim), [], "nobody holds the lease");
+  assert.deepEqual(leaseHolders(fixture.sim), [], "nobody holds the Lease");
 }
 
 function disruptionsIn({ fixture }: Upgraders): number {
@@ -67,7 +67,7 @@ describe("two upgraders of one cluster", () => {
     assert.equal(first.outcome?.kind, "done");
     assert.equal(second.outcome?.kind, "done");
     assert.ok(
-      second.lines.some((line) => line.startsWith("waiting for the lease of simulated@demo")),
+      second.lines.some((line) => line.startsWith("waiting for the Lease of simulated@demo")),
     );
     assert.equal(disruptionsIn(upgraders), 5);
     assertUpgraded(upgraders);
@@ -110,11 +110,11 @@ describe("two upgraders of one cluster", () => {
     const next = upgraders.start("next");
     await upgraders.until(() => next.isOver());
     assert.equal(next.outcome?.kind, "done");
-    assert.ok(next.lines.some((line) => /^The lease .* This run releases it/.test(line)));
+    assert.ok(next.lines.some((line) => /^The Lease .* This run releases it/.test(line)));
     assertUpgraded(upgraders);
   });
 
-  it("the reboot of a single control-plane node outlasts the lease, but no other run acquires it", async () => {
+  it("the reboot of a single control-plane node outlasts the Lease, but no other run acquires it", async () => {
     const allow = ["control-plane-downtime", "etcd-minor-crossing"];
     const upgraders = await openUpgraders(
       scenarioOf(

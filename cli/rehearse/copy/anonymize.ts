@@ -174,10 +174,11 @@ function anonymousWorkload(workload: CopiedWorkload, names: Names): CopiedWorklo
     namespace: names.namespace(workload.namespace),
     name: isCoreDns(workload) ? "coredns" : names.workload(nameOf(workload)),
     replicas: workload.replicas,
-    pods: workload.pods?.map(({ node, volumeNodes, pdbs }) => ({
+    pods: workload.pods?.map(({ node, volumeNodes, pdbs, isPrimary }) => ({
       node: node && names.node(node),
       volumeNodes: volumeNodes?.map(names.node),
       pdbs: pdbs?.map(names.pdb),
+      isPrimary,
     })),
     minAvailable: workload.minAvailable,
     node: workload.node && names.node(workload.node),
@@ -186,6 +187,7 @@ function anonymousWorkload(workload: CopiedWorkload, names: Names): CopiedWorklo
     toleratesCordon: workload.toleratesCordon,
     hasLocalData: workload.hasLocalData,
     isLeft: workload.isLeft,
+    hasDowntime: workload.hasDowntime,
     isFailing: workload.isFailing,
   };
 }

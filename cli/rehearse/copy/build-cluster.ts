@@ -14,6 +14,7 @@ import type {
   SimulatedCluster,
 } from "../../../simulator/cluster/types";
 import { installPdbs } from "./install-pdbs";
+import { installPrimaries } from "./install-primaries";
 import { installWorkloads, isCoreDns, taintKeys } from "./install-workloads";
 import type { ClusterCopy, CopiedNode } from "./schema";
 
@@ -57,6 +58,7 @@ export function buildSimulated(
     for (const node of copy.nodes) patchNode(sim, node);
     installWorkloads(sim, copy.workloads);
     installPdbs(sim, copy);
+    installPrimaries(sim, copy.workloads);
   });
   return sim;
 }

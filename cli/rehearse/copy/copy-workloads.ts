@@ -1,8 +1,15 @@
 import { knownAddOns } from "../../../provider/add-ons/catalogue";
-import { isPerNode } from "../../../provider/add-ons/match";
+import {
+  findAddOn,
+  findPdbRelease,
+  findPrimaryRule,
+  isPerNode,
+  willFinish,
+} from "../../../provider/add-ons/match";
 import { assessNode, obstaclesOfKind } from "../../../provider/disruption/assess-node";
 import { isReleasedByOperator, isStalled } from "../../../provider/disruption/pdb-outlook";
 import { selectsNode, toleratesNode } from "../../../provider/disruption/scheduling/node-rules";
+import type { AddOn } from "../../../provider/model/add-on";
 import { isSelected } from "../../../provider/model/kubernetes-objects";
 import type { Request } from "../../../provider/model/request";
 import { groupBy, nameOf } from "../../../provider/model/text";
@@ -63,7 +70,7 @@ interface CopiedWorkloads {
 /** Copies the pods that a drain moves, and their PodDisruptionBudgets. Pods that run to completion are left out. */
 export function copyWorkloads(live: LiveWorkloads): CopiedWorkloads {
   const index = indexOf(live);
-  const groups = groupPods(live.pods).map((group) => sortPods(group, live));
+  const groups = groupPods(lastingPods(live)).map((group) => sortPods(group, live));
   const workloads = groups.flatMap((group) => {
     // A failing pod affects a drain only through a PDB.
     const held = group.failing.filter(
@@ -84,7 +91,7 @@ export function copyWorkloads(live: LiveWorkloads): CopiedWorkloads {
 
 /** The Deployments with pods of more than one ReplicaSet. */
 export function rollingOut(pods: readonly PlacedPodFacts[]): readonly Identity[] {
-  return groupPods(pods).filter(isRollingOut);
+  return groupPods(pods.filter(needsEviction)).filter(isRollingOut);
 }
 
 function isRollingOut({ kind, pods }: Group): boolean {
@@ -92,9 +99,13 @@ function isRollingOut({ kind, pods }: Group): boolean {
   return kind === "Deployment" && new Set(active.map((pod) => pod.controller?.name)).size > 1;
 }
 
+function lastingPods({ pods, request }: LiveWorkloads): readonly PlacedPodFacts[] {
+  const addOns = knownAddOns(request);
+  return pods.filter((pod) => needsEviction(pod) && !willFinish(addOns, pod));
+}
+
 function groupPods(pods: readonly PlacedPodFacts[]): readonly Group[] {
-  const lasting = pods.filter((pod) => needsEviction(pod) && pod.runsToCompletion !== true);
-  const groups = groupBy(lasting, (pod) => JSON.stringify(identityOf(pod)));
+  const groups = groupBy(pods, (pod) => JSON.stringify(identityOf(pod)));
   return [...groups.values()].flatMap((all) => {
     // Shorter names first, so that the pods of a StatefulSet keep their ordinals.
     const sorted = all.toSorted(
@@ -154,7 +165,12 @@ function copyWorkload(
   index: Index,
 ): CopiedWorkload[] {
   if (pods.length === 0) return [];
-  const copies = pods.map((pod) => copyPod(pod, index));
+  const addOns = knownAddOns(request);
+  const copies = pods.map((pod) => ({
+    ...copyPod(pod, index),
+    ...(findPrimaryRule(addOns, pod) && { isPrimary: true }),
+  }));
+  const hasDowntime = pods.every((pod) => !isPerNode(addOns, pod) && !migrates(pod, addOns));
   const allowed = new Set(nodes.filter((node) => pods.some((pod) => mayRunOn(pod, node))));
   const isUsual = nodes.every((node) => allowed.has(node) !== isTainted(node));
   const [only, ...others] = new Set(
@@ -172,8 +188,15 @@ function copyWorkload(
     ...(pods.some((pod) => pod.toleratesCordon) && { toleratesCordon: true }),
     ...(pods.some((pod) => pod.hasLocalData) && { hasLocalData: true }),
     ...(pods.every((pod) => isSelected(request.unevictedPods, pod.labels)) && { isLeft: true }),
+    ...(kind === "Operator" && hasDowntime && { hasDowntime }),
   };
   return [workload];
+}
+
+/** An operator that releases a pod for a drain, as KubeVirt does, may have moved it without downtime. */
+function migrates(pod: PlacedPodFacts, addOns: readonly AddOn[]): boolean {
+  const anyPdb = { namespace: "", name: "", controller: undefined };
+  return findPdbRelease(addOns, anyPdb, [pod]) === "on-cordon";
 }
 
 function copyPod(pod: PlacedPodFacts, { pdbsOf, volumesOf }: Index): CopiedPod {
@@ -268,13 +291,13 @@ function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: In
   const isConstrained = (pod: PlacedPodFacts): boolean =>
     hasOtherRules(pod) || index.volumesOf(pod).some(({ nodeAffinity }) => nodeAffinity);
   const { request } = live;
+  const addOns = knownAddOns(request);
   const isAwaited = (pod: PlacedPodFacts): boolean =>
     index.pdbsOf(pod).length > 0 ||
     assessNode(pod.node, [pod], { request, pdbs: [] }).obstacles.length > 0;
-  const finishing = live.pods.filter((pod) => needsEviction(pod) && pod.runsToCompletion === true);
+  const finishing = live.pods.filter((pod) => needsEviction(pod) && willFinish(addOns, pod));
   const pdbNames = (pod: PlacedPodFacts): string => index.pdbsOf(pod).map(nameOf).join();
-  const hasStorage = ({ pdbs }: LiveWorkloads, name: RegExp) =>
-    pdbs.some((each) => name.test(each.name));
+  const present = new Set(live.pods.map((pod) => findAddOn(addOns, pod)));
   return {
     rollout: where(isRollingOut),
     starting: where(({ replicas }) => replicas.some(({ ready }) => !ready)),
@@ -287,16 +310,14 @@ function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: In
     partialPdb: where(
       ({ kind, replicas }) => kind === "Deployment" && new Set(replicas.map(pdbNames)).size > 1,
     ),
-    storage: [
-      ...(hasStorage(live, /^rook-ceph-osd/) ? ["Ceph"] : []),
-      ...(hasStorage(live, /^instance-manager-/) ? ["Longhorn"] : []),
-    ],
+    storage: [...present].flatMap((addOn) => (addOn?.csiDrivers ? addOn.name : [])),
   };
 }
 
-/** A run reports the pauses of Deployments and StatefulSets only. */
+/** A run reports no pause of a bare pod, and the simulation cannot tell whether a migration causes one. */
 function isUntracked({ kind, replicas }: SortedGroup, { request }: LiveWorkloads): boolean {
-  if (kind === "Deployment" || kind === "StatefulSet") return false;
-  if (replicas.some((pod) => isPerNode(knownAddOns(request), pod))) return false;
+  const addOns = knownAddOns(request);
+  if (kind !== "Pod" && !replicas.some((pod) => migrates(pod, addOns))) return false;
+  if (replicas.some((pod) => isPerNode(addOns, pod))) return false;
   return new Set(replicas.map(({ node }) => node)).size === 1;
 }

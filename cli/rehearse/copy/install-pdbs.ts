@@ -1,4 +1,3 @@
-import type { AddOn } from "../../../provider/model/add-on";
 import { groupBy, nameOf } from "../../../provider/model/text";
 import {
   addController,
@@ -24,13 +23,8 @@ import {
 } from "./install-workloads";
 import type { ClusterCopy, CopiedPdb } from "./schema";
 
-const releasingKind = "ReleasingOperator";
-
-/** Declares the released PDBs in the simulation, as add-ons do in the live cluster. */
-export const releasingAddOn: AddOn = {
-  name: "rehearsal",
-  pdbs: [{ ownerKind: releasingKind, release: "on-cordon" }],
-};
+/** The controller of the PDBs that are released on a cordon. */
+export const releasingKind = "ReleasingOperator";
 
 /** Pods of one workload that a PDB covers. */
 interface Member {

@@ -27,6 +27,9 @@ export const ordinalLabel = "apps.kubernetes.io/pod-index";
 /** On the pods that `drain.leave` selects. */
 export const leftLabels = { "rehearsal/left": "true" } as const;
 
+/** On the pods of operators whose downtime is not reported. */
+export const untrackedLabel = "rehearsal/untracked";
+
 export const taintKeys = {
   controlplane: "node-role.kubernetes.io/control-plane",
   worker: "rehearsal/tainted",
@@ -181,7 +184,13 @@ function templateOf(workload: CopiedWorkload, index: number): PodTemplate {
   return {
     metadata: {
       // The `drain.leave` of version 1 can select by `app`.
-      labels: { app: workload.name, ...own, ...(workload.isLeft === true && leftLabels) },
+      labels: {
+        app: workload.name,
+        ...own,
+        ...(workload.isLeft === true && leftLabels),
+        ...(workload.kind === "Operator" &&
+          workload.hasDowntime !== true && { [untrackedLabel]: "" }),
+      },
       ...(workload.isFailing === true && {
         annotations: behaviorAnnotations({ isNeverReady: true }),
       }),

@@ -65,6 +65,7 @@ const pod = z.object({
   volumeNodes: nodeNames.optional(),
   /** Names of the PodDisruptionBudgets that cover it, in its namespace. */
   pdbs: list(name, 100).optional(),
+  isPrimary: flag,
 });
 
 const workload = z.object({
@@ -90,6 +91,8 @@ const workload = z.object({
   hasLocalData: flag,
   /** `drain.leave` selects it. */
   isLeft: flag,
+  /** Only for an operator: its pods are simulated well enough for their downtime to be reported. */
+  hasDowntime: flag,
   /** Its pods run and never become ready. The other pods of the same controller are a workload of the same name. */
   isFailing: flag,
 });

@@ -5,12 +5,7 @@ import type {
   V1PodDisruptionBudget,
   V1PodSpec,
 } from "@kubernetes/client-node";
-import {
-  claimsOf,
-  isSelected,
-  longLivedOwners,
-  parseQuantity,
-} from "../../model/kubernetes-objects";
+import { claimsOf, isSelected, parseQuantity } from "../../model/kubernetes-objects";
 import { waitingTaint } from "../../model/node";
 import { parseVersion } from "../../model/version";
 import {
@@ -110,12 +105,12 @@ function progressOf(
   };
 }
 
-/** Operators give long-lived pods the same restart policies, and so do `kubectl run` and `kubectl debug`. */
+/** `kubectl run` and `kubectl debug` give long-lived pods the same restart policies. */
 function runsToCompletion(pod: V1Pod): boolean {
   const owner = controllerOf(pod)?.kind;
   if (owner === "Job") return true;
   if (!["Never", "OnFailure"].includes(pod.spec?.restartPolicy ?? "")) return false;
-  if (owner !== undefined) return !longLivedOwners.includes(owner);
+  if (owner !== undefined) return true;
   const isInteractive = pod.spec?.containers.some(({ tty }) => tty === true) ?? false;
   return !isInteractive && pod.metadata?.labels?.["run"] !== pod.metadata?.name;
 }

@@ -79,7 +79,7 @@ interface Lease extends Named {
   readonly spec?: { readonly renewTime?: string };
 }
 
-/** A lease that was never renewed has no renewTime. */
+/** A Lease that was never renewed has no renewTime. */
 function leaseFacts({ metadata, spec }: Lease): { node: string; renewedAt: number }[] {
   const renewedAt = Date.parse(spec?.renewTime ?? "");
   return Number.isNaN(renewedAt) ? [] : [{ node: metadata.name, renewedAt }];

@@ -1,3 +1,6 @@
+import { knownAddOns } from "../../add-ons/catalogue";
+import { willFinish } from "../../add-ons/match";
+import type { Request } from "../../model/request";
 import { groupBy, nameOf } from "../../model/text";
 import { hasFinished, needsEviction, type PlacedPodFacts } from "../../ports/inspection";
 import {
@@ -26,7 +29,7 @@ interface UnschedulablePod {
   readonly cause: "volume" | "rules" | "resources";
 }
 
-interface SchedulerInput extends SchedulingFacts<PlacedPodFacts> {
+interface SchedulerInput extends SchedulingFacts<PlacedPodFacts>, Pick<Request, "addOns"> {
   /** Whether a node accepts new pods, or will when it is needed. Replaces its cordon and its Ready condition. */
   readonly takesPods: (node: NodeCapacityFacts) => boolean;
   /** Names of the CustomResourceDefinitions, which reveal Karpenter before it has launched a node. */
@@ -99,9 +102,10 @@ interface Cluster {
 }
 
 function indexCluster(input: SchedulerInput): Cluster {
+  const addOns = knownAddOns(input);
   // Pods that are about to end only delay a replacement.
   const pods = input.pods.filter(
-    (pod) => !hasFinished(pod) && !pod.terminating && pod.runsToCompletion !== true,
+    (pod) => !hasFinished(pod) && !pod.terminating && !willFinish(addOns, pod),
   );
   const byNode = groupBy(pods, ({ node }) => node);
   const byClaim = groupBy(input.persistentVolumes, ({ claim }) => (claim ? nameOf(claim) : ""));

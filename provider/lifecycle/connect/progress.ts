@@ -45,7 +45,7 @@ export function openProgress(options: ProgressOptions): Progress {
   let read: (() => Activity) | undefined;
   let stopTicking: (() => void) | undefined;
   let opened: Display | undefined;
-  // A narrow terminal shows only the beginning.
+  // A narrow terminal shows only the phase.
   const inContext = (line: string): string =>
     [overview, reporting.size > 1 ? namesIn(urn).resource : "", line]
       .filter((part) => part !== "")
@@ -72,7 +72,7 @@ export function openProgress(options: ProgressOptions): Progress {
       if (read === undefined) log.status(inContext((last = line)));
       else refresh();
     },
-    begins: refresh,
+    phaseStarted: refresh,
     addRows: (rows) => {
       if (rows.size > 0) display().addRows(rows);
     },

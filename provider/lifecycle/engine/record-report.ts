@@ -20,7 +20,7 @@ interface ReportedUpgrade {
   /** Name of the cluster. */
   readonly cluster: string;
   readonly snapshot: ClusterSnapshot;
-  /** Holder of the lease. */
+  /** Holder of the Lease. */
   readonly holder: string;
   readonly reporter: Reporter;
   /** Whether this run resumes an unfinished upgrade. */
@@ -73,11 +73,11 @@ export async function recordReport(
       await files.writeText(path, text, 0o600).catch(() => undefined);
     });
   };
-  const begins: Reporter["begins"] = (beginning) => {
+  const phaseStarted: Reporter["phaseStarted"] = (phase) => {
     save();
-    reporter.begins?.(beginning);
+    reporter.phaseStarted?.(phase);
   };
-  const timeline = recordTimeline({ ...reporter, begins }, clock, earlier);
+  const timeline = recordTimeline({ ...reporter, phaseStarted }, clock, earlier);
   const report: UpgradeReport = {
     version: 1,
     cluster: upgrade.cluster,
@@ -91,6 +91,7 @@ export async function recordReport(
     nodes: reportedNodes(snapshot, request, earlier?.nodes),
     tracks: timeline.tracks,
     evictions: timeline.evictions,
+    switchovers: timeline.switchovers,
     checks: [],
     backup: earlier?.backup ?? null,
     backups: earlierBackups(earlier, upgrade.unfinished ?? []),

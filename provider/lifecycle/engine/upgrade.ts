@@ -302,8 +302,8 @@ async function runUpgrade(
         progress.addRows?.(rows);
         const reporter: Reporter = {
           ...activity.reporter,
-          begins: (beginning) => {
-            activity.reporter.begins?.(beginning);
+          phaseStarted: (phase) => {
+            activity.reporter.phaseStarted?.(phase);
             notifyChanged();
           },
         };

@@ -84,12 +84,14 @@ function backupLine({ backupStorage: { maxAgeMs } }: DescribeContext["request"])
     : `${line}, unless a backup is younger than ${String(maxAgeMs / 1000)} s`;
 }
 
-/** The etcd leader can change at any time, so the plan cannot list the nodes in their final order. */
+/** The etcd leader and the primaries can change at any time, so the plan cannot list the nodes in their final order. */
 function leaderLines(hops: readonly HopPosition[]): readonly string[] {
   const hasSeveral = hops.some(
     ({ hop }) => hop.changes.filter(({ kind }) => kind === "upgrade-control-plane-node").length > 1,
   );
-  return hasSeveral ? ["upgrade control-plane nodes one at a time, the etcd leader last"] : [];
+  return hasSeveral
+    ? ["upgrade control-plane nodes one at a time, database primaries and the etcd leader last"]
+    : [];
 }
 
 function hopPositions(

@@ -9,7 +9,7 @@ import { groupBy, listed } from "../../model/text";
 import { desiredSystem, selects } from "../../model/desired-system";
 
 /**
- * A lease is renewed every quarter of its 40 s (Kubernetes: pkg/kubelet/apis/config/v1beta1/defaults.go,
+ * A Lease is renewed every quarter of its 40 s (Kubernetes: pkg/kubelet/apis/config/v1beta1/defaults.go,
  * nodeLeaseDurationSeconds).
  */
 const renewalIntervalMs = 10_000;
@@ -99,7 +99,7 @@ export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
         severity: isDowngrade ? "note" : "warning",
         node: name,
         message: `It runs Talos ${talosVersion}, which is newer than the requested ${target}.`,
-        remedy: isDowngrade ? "To keep its version, remove downgrade from allow." : remedy,
+        remedy: isDowngrade ? "None, if you intend to roll it back." : remedy,
       },
     ];
   });

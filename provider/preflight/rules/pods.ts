@@ -1,5 +1,5 @@
 import { knownAddOns } from "../../add-ons/catalogue";
-import { applicationName, findPrimaryRule } from "../../add-ons/match";
+import { applicationName, findPrimaryRule, willFinish } from "../../add-ons/match";
 import { obstaclesOfKind, type ProtectedPod, workloadName } from "../../disruption/assess-node";
 import { configSetCommand } from "../../errors/config-command";
 import { isSelected } from "../../model/kubernetes-objects";
@@ -135,7 +135,7 @@ export function applicationEffects(facts: Facts): readonly Finding[] {
         (switchesOver(pod) || isLocal(pod)) &&
         pod.ready &&
         pod.controller !== undefined &&
-        pod.runsToCompletion !== true &&
+        !willFinish(addOns, pod) &&
         !outages.has(workloadName(pod)),
     ),
   );

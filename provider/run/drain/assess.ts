@@ -7,6 +7,8 @@ import type { SchedulingFacts } from "../../ports/scheduling";
 
 export type LiveView = ClusterView<PodFacts>;
 
+type LiveScheduling = SchedulingFacts<PodFacts> & Pick<LiveView["request"], "addOns">;
+
 /** The nodes in flight will come back and accept pods again. */
 export function viewOfNodes(
   nodes: readonly KubernetesNodeFacts[],
@@ -33,7 +35,7 @@ export async function assessLive(
 }
 
 /** Nodes that a run has cordoned, and nodes that are not Ready, count as coming back. */
-export function liveScheduler(facts: SchedulingFacts<PodFacts>): Scheduler {
+export function liveScheduler(facts: LiveScheduling): Scheduler {
   return createScheduler({
     ...facts,
     takesPods: ({ unschedulable, annotations }) =>
@@ -42,9 +44,7 @@ export function liveScheduler(facts: SchedulingFacts<PodFacts>): Scheduler {
 }
 
 /** Returns a function that finds the pods whose replacements cannot be scheduled. */
-export function strandedAmong(
-  facts: SchedulingFacts<PodFacts>,
-): NonNullable<LiveView["unschedulablePods"]> {
+export function strandedAmong(facts: LiveScheduling): NonNullable<LiveView["unschedulablePods"]> {
   const { strandedPods } = liveScheduler(facts);
   return (pods) => {
     const names = new Set(pods.map(nameOf));

@@ -1,3 +1,5 @@
+import { knownAddOns } from "../../add-ons/catalogue";
+import { willFinish } from "../../add-ons/match";
 import { assessNode, type Obstacle, workloadName } from "../../disruption/assess-node";
 import { describeBlockingPdb } from "../../disruption/pdb-advice";
 import { type BlockingPdb, statusLagMs } from "../../disruption/pdb-outlook";
@@ -102,6 +104,7 @@ function delayPoller(
 ): () => Promise<readonly Delay[]> {
   const { request, record } = run;
   const { kubernetes } = run.ports;
+  const addOns = knownAddOns(request);
   let remaining = nodes;
   let firstPods: ReadonlySet<string> | undefined;
   let allNodes: ReturnType<typeof viewOfNodes> | undefined;
@@ -116,7 +119,7 @@ function delayPoller(
     // A busy node gets new short-lived pods all the time. Only the cordon ends that.
     const first = (firstPods ??= new Set(all.map(({ uid }) => uid)));
     const delays = listings.flatMap(({ node, pods }) => {
-      const awaited = pods.filter((pod) => pod.runsToCompletion !== true || first.has(pod.uid));
+      const awaited = pods.filter((pod) => !willFinish(addOns, pod) || first.has(pod.uid));
       return assessNode(node, awaited, view).obstacles.flatMap(
         (obstacle) => delayFor(run, obstacle, { node, ...wait }) ?? [],
       );

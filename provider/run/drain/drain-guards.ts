@@ -65,7 +65,10 @@ async function drainRefusal(
   // This lists every pod of the cluster. While other nodes are in flight, their pods are not where they will be.
   if (assessment.needsReplacements && drain.awaitsHook !== true && othersInFlight(drain) === 0) {
     const facts = await kubernetes.scheduling().catch(unlessForbidden);
-    const placed = facts && { ...view, unschedulablePods: strandedAmong(facts) };
+    const placed = facts && {
+      ...view,
+      unschedulablePods: strandedAmong({ ...facts, addOns: drain.addOns }),
+    };
     if (placed) assessment = await assessLive(kubernetes, { node, pods }, placed);
   }
   const [stranded] = obstaclesOfKind(assessment, "no-place");

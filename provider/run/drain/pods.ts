@@ -15,7 +15,7 @@ export function withUnevictedPods(
     ...kubernetes,
     podsOnNode: async (node) =>
       (await kubernetes.podsOnNode(node)).map((pod) =>
-        isSelected(leave, pod.labels) ? { ...pod, isLeft: true } : pod,
+        isSelected(leave, pod.labels) ? { ...pod, staysOnNode: true } : pod,
       ),
   };
 }
@@ -33,7 +33,7 @@ export async function evictablePods(
   kubernetes: Pick<KubernetesApi, "podsOnNode">,
   node: string,
 ): Promise<readonly PodFacts[]> {
-  return (await disruptedPods(kubernetes, node)).filter(({ isLeft }) => isLeft !== true);
+  return (await disruptedPods(kubernetes, node)).filter(({ staysOnNode }) => staysOnNode !== true);
 }
 
 /** For each controller, the UIDs of its pods on the node at its first eviction. Any other pod is a replacement. */

@@ -61,7 +61,7 @@ function choosePulls(
   given: { node: string; workloads: readonly Workload[]; facts: SchedulingFacts<PodFacts> },
 ): readonly Pull[] {
   const { node, workloads, facts } = given;
-  const { schedulableNodes } = liveScheduler(facts);
+  const { schedulableNodes } = liveScheduler({ ...facts, addOns: run.request.addOns });
   const names = new Set(workloads.map((workload) => namesOf([workload])));
   const pending = [
     ...pendingNodes(run, "upgrade-worker"),

@@ -77,17 +77,22 @@ function describeFailure(outcome: CommandResult, missing: string): string {
 }
 
 /**
- * The next control-plane node to upgrade: the first in plan order that is not the etcd leader right now, or the leader
- * if no other is pending. An unreachable member counts as a follower and is left to the quorum guard.
+ * The next control-plane node to upgrade. Among those with the fewest primaries, it is the first in plan order that is
+ * not the etcd leader right now, or else the leader: transferring leadership pauses writes for less time than a
+ * switchover. An unreachable member counts as a follower and is left to the quorum guard.
  */
 export async function chooseControlPlaneNode(
   talos: Pick<TalosApi, "etcdStatus">,
   pending: readonly [UpgradeNode, ...UpgradeNode[]],
+  primaries: ReadonlyMap<string, number> = new Map(),
 ): Promise<UpgradeNode> {
-  for (const change of pending) {
+  const count = ({ node }: UpgradeNode): number => primaries.get(node) ?? 0;
+  const fewest = Math.min(...pending.map(count));
+  const candidates = pending.filter((change) => count(change) === fewest);
+  for (const change of candidates) {
     if (!(await isLeader(talos, change.address))) return change;
   }
-  return pending[0];
+  return candidates[0] ?? pending[0];
 }
 
 async function isLeader(talos: Pick<TalosApi, "etcdStatus">, address: string): Promise<boolean> {

@@ -11,6 +11,7 @@ import type { EtcdView } from "../../model/snapshot";
 import { PortError } from "../../ports";
 import { waitForCatchUp } from "../../ports/waiting";
 import { reasonOf, waitFor } from "../../verify/wait-for";
+import { isRecentlyConfirmed } from "../checks";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { handOffLeadership, leads, readEtcd } from "./leadership";
@@ -76,6 +77,9 @@ interface Guard {
 
 async function waitUntilSafe(run: RunState, guard: Guard): Promise<ControlPlaneStatus> {
   const readEveryMember = memberReader(run);
+  const { record, ports } = run;
+  const isConfirmed = ({ etcd }: ControlPlaneStatus): boolean =>
+    isRecentlyConfirmed(run, leadershipFingerprint(etcd));
   const result = await waitFor<ControlPlaneStatus>(run.ports, {
     ...(guard.node === undefined ? {} : { node: guard.node.name }),
     what: guard.what,
@@ -83,16 +87,26 @@ async function waitUntilSafe(run: RunState, guard: Guard): Promise<ControlPlaneS
     intervalMs: guardIntervalMs,
     consecutivePasses: guardPasses,
     sameIn: ({ etcd }) => leadershipFingerprint(etcd),
+    passedAt: (seen) => (isConfirmed(seen) ? -Infinity : undefined),
     interruption: () => stopError(run, `before ${guard.change}`),
     poll: async () => {
+      const { confirmed } = record;
+      record.confirmed = undefined;
       const seen = await readEveryMember();
       const obstacles = guard.obstacles(seen);
-      if (obstacles.length === 0) return { kind: "passed", value: seen };
+      if (obstacles.length === 0) {
+        record.confirmed = confirmed;
+        return { kind: "passed", value: seen };
+      }
       const { what, remedy } = mergeObstacles(obstacles);
       return { kind: "waiting", reason: what, remedy };
     },
   });
-  if (result.kind === "passed") return result.value;
+  if (result.kind === "passed") {
+    const leaderAndTerm = leadershipFingerprint(result.value.etcd);
+    record.confirmed = { at: ports.clock.now(), leaderAndTerm, isComplete: false };
+    return result.value;
+  }
   const node = guard.node?.name ?? "the control plane";
   throw quorumAtRisk(node, { what: result.lastReason, remedy: result.remedy });
 }

@@ -41,7 +41,7 @@ export async function bootImage(
     await requireStillSafe(run, node);
     const { reboot, previousBootId } = await installAndReboot(run.ports, followed);
     if (reboot.kind === "booted") {
-      run.ports.reporter.begins?.({ of: "node", name: node.name, does: "settles" });
+      run.ports.reporter.phaseStarted?.({ of: "node", name: node.name, does: "settles" });
       run.record.previousBootIds.set(node.name, previousBootId);
       recordUpgraded(run, change);
       return { ...change, address: reboot.address };
@@ -151,7 +151,7 @@ async function upgrade(
 ): Promise<CommandResult> {
   const { address, image, legacy } = change;
   const endpoints = await ports.talos.otherEndpoints(address);
-  ports.reporter.begins?.({ of: "node", name: change.node, does: "installs" });
+  ports.reporter.phaseStarted?.({ of: "node", name: change.node, does: "installs" });
   ports.reporter.status(`${change.node}: upgrading to Talos ${change.to}`);
   return ports.talosctl.upgrade(
     { node: address, image, legacy, rebootMode, endpoints },

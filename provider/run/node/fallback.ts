@@ -20,7 +20,7 @@ import { type ExpectedSystem, bootIdWithRetry } from "./follow-node";
  * Annotates the Node with the image that it is about to boot, then runs `body`. If this run is killed, a later one can
  * determine the outcome from the annotation. After a success it stays until the node has been verified.
  *
- * The record on the lease holds the same data, but is not enough: a killed run stores no state, and its lease may be
+ * The record on the Lease holds the same data, but is not enough: a killed run stores no state, and its Lease may be
  * deleted by hand or renamed before the next run.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED if the annotation cannot be set. `body` is then not run.
@@ -178,7 +178,7 @@ export async function annotate(
     return result.kind === "passed" ? undefined : result.lastReason;
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
-    // The lease is lost. The run's final error and Pulumi's state carry the same information as the annotation.
+    // The Lease is lost. The run's final error and Pulumi's state carry the same information as the annotation.
     return String(error.values["reason"] ?? error.message);
   }
 }

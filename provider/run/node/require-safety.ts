@@ -39,7 +39,11 @@ const intervalMs = 2_000;
  *
  * @throws UpgradeError CHECKS_FAILED.
  */
-export async function verifyNodeUpgrade(run: RunState, change: UpgradeNode): Promise<void> {
+export async function verifyNodeUpgrade(
+  run: RunState,
+  change: UpgradeNode,
+  whileConfirming?: () => Promise<void>,
+): Promise<void> {
   const { clock, reporter } = run.ports;
   const started = clock.now();
   const { verifyMs } = run.request.timeouts;
@@ -56,7 +60,7 @@ export async function verifyNodeUpgrade(run: RunState, change: UpgradeNode): Pro
     throw new UpgradeError("CHECKS_FAILED", { values });
   }
   const deadlineMs = Math.max(0, verifyMs - (clock.now() - started));
-  await waitForChecks(run, { node: change.node, what, checks, deadlineMs });
+  await waitForChecks(run, { node: change.node, what, checks, deadlineMs, whileConfirming });
   reporter.info(`${change.node}: runs Talos ${change.to}`, "progress");
 }
 

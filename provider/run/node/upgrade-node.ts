@@ -1,3 +1,4 @@
+import { knownAddOns } from "../../add-ons/catalogue";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
@@ -22,14 +23,19 @@ import {
 } from "../drain/last-replicas";
 import type { ReplacedPods } from "../drain/pods";
 import { taintWaitingNodes } from "../drain/taints";
-import { watchPauses } from "../drain/watch-pauses";
+import { operatorSources, watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
 import { recordChange } from "../begun-hop";
 import { renewBackup } from "../steps/back-up";
 import { requireHealthChecks } from "../checks";
 import type { RunState } from "../run-state";
 import { throwIfStopped, stopError } from "../stopping";
-import { recordBaseline, requireRecovery, storeBaselineIfStateful } from "./workload-baseline";
+import {
+  probeRecovery,
+  recordBaseline,
+  requireRecovery,
+  storeBaselineIfStateful,
+} from "./workload-baseline";
 import { protectApplications } from "./workload-safety";
 import { bootImage } from "./boot-image";
 import { requireImage } from "./pull-image";
@@ -37,6 +43,7 @@ import { clearAfterUpgrade, recordingFallback, withAttempt } from "./fallback";
 import { expectedSystem } from "./follow-node";
 import { withNodeEvents } from "./node-events";
 import { pauseBefore } from "./pause-between-nodes";
+import { locatePrimaries } from "./primaries";
 import { awaitDetached, protectStorage } from "./protect-storage";
 import { requireSafety, verifyNodeUpgrade } from "./require-safety";
 
@@ -70,7 +77,7 @@ export async function upgradeAndAwaitReplicas(
   }
   const endWatch = watchPauses(
     run.ports,
-    workloads,
+    [...workloads, ...(await operatorSources(run.ports, node, knownAddOns(run.request)))],
     () => run.snapshot.nodes.length === 1 && run.record.inFlight.has(node),
   );
   try {
@@ -78,8 +85,10 @@ export async function upgradeAndAwaitReplicas(
     await upgradeNode(run, change, deadlineMs);
   } finally {
     endWatch();
-    reporter.begins?.({ of: "node", name: node, does: undefined });
+    reporter.phaseStarted?.({ of: "node", name: node, does: undefined });
   }
+  // Counts the switchovers that this node has caused.
+  await locatePrimaries(run);
 }
 
 /**
@@ -95,7 +104,7 @@ export async function upgradeNode(
 ): Promise<void> {
   const node = findNode(run, change.node);
   const { drain: settings, allow, brokenPods, addOns } = run.request;
-  run.ports.reporter.begins?.({ of: "node", name: node.name, does: "waits" });
+  run.ports.reporter.phaseStarted?.({ of: "node", name: node.name, does: "waits" });
   await pauseBefore(run, node.name);
   const started = run.ports.clock.now();
   await requireImage(run, change, deadlineMs);
@@ -126,6 +135,11 @@ async function upgradeAndVerify(
   deadlineMs: number,
 ): Promise<void> {
   const { inFlight } = run.record;
+  let recoveredAt: number | undefined;
+  // The recovery's confirmation period starts during that of the checks.
+  const whileConfirming = async (): Promise<void> => {
+    recoveredAt = await probeRecovery(run, change.node);
+  };
   await withNodeHooks(run, change, async () => {
     // Talos removes an image that it has not used for an hour, and the waits may have taken longer (v1.13.0
     // controllers/cri/image_gc.go).
@@ -145,9 +159,11 @@ async function upgradeAndVerify(
     } finally {
       run.record.inFlight.delete(change.node);
     }
-    await recordingFallback(run, () => verifyNodeUpgrade(run, booted), { from: change.from });
+    await recordingFallback(run, () => verifyNodeUpgrade(run, booted, whileConfirming), {
+      from: change.from,
+    });
   });
-  await requireRecovery(run, [change.node]);
+  await requireRecovery(run, [change.node], "NODE_HAS_LESS", recoveredAt);
   run.record.nodeRecoveredAt = timeOfDay(run.ports.clock);
   await clearAfterUpgrade(run, change.node);
 }
@@ -199,7 +215,7 @@ async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedP
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
     return new Map();
   }
-  ports.reporter.begins?.({ of: "node", name: node, does: "drains" });
+  ports.reporter.phaseStarted?.({ of: "node", name: node, does: "drains" });
   await taintWaitingNodes(run);
   await awaitDrainable(run, [node], "cordoned");
   await storeBaselineIfStateful(run, node);

@@ -92,7 +92,7 @@ async function hasSameBootId(ports: Ports, { change, bootId }: AwaitedReboot): P
   return current.kind === "read" && current.bootId === bootId;
 }
 
-/** The error that kept talosctl from starting: an unverified lease or an unusable file. The node is then untouched. */
+/** The error that kept talosctl from starting: an unverified Lease or an unusable file. The node is then untouched. */
 function notStartedError(command: StartedCommand): UpgradeError | undefined {
   const failure = command.failure();
   return failure instanceof UpgradeError && notStartedCodes.includes(failure.code)
@@ -106,7 +106,7 @@ function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<PollRes
   let { change } = awaited;
   let downSince: number | undefined;
   const reportPhase = (does: string): void =>
-    ports.reporter.begins?.({ of: "node", name: change.node, does });
+    ports.reporter.phaseStarted?.({ of: "node", name: change.node, does });
   return async () => {
     const error = notStartedError(command);
     if (error !== undefined) return { kind: "failed", error };

@@ -25,11 +25,12 @@ export function unreadyAdvice(request: Request, losses: readonly Loss[]): readon
 export function recoveryAdvice(
   request: Request,
   losses: readonly Loss[],
-  { isSoak }: { readonly isSoak: boolean },
+  { isSoak, upgraded }: { readonly isSoak: boolean; readonly upgraded: readonly string[] },
 ): ErrorValues {
   // A pod that the upgrade took down is not ignored, since its siblings would be taken down next.
   const flaky = isSoak ? losses.flatMap(({ workloads }) => workloads) : [];
-  const pods = flaky.flatMap((each) => each.unreadyPods);
+  const unready = flaky.flatMap((each) => each.unreadyPods);
+  const pods = unready.some((pod) => upgraded.includes(podIdentity(pod).node)) ? [] : unready;
   const isOnlyStatus = losses.every(({ workloads }) => workloads.length === 0);
   const [unhealthy] = isOnlyStatus ? losses.flatMap((loss) => loss.unhealthy) : [];
   const resources = losses.flatMap((loss) => loss.resources.map(({ name }) => name));

@@ -188,6 +188,7 @@ interface Unrecovered {
 async function awaitBaseline(
   run: RunState,
   nodes: readonly string[],
+  recoveredAt: number | undefined,
 ): Promise<Unrecovered | undefined> {
   const { recoveryMs } = run.request.timeouts;
   const limitMs = Math.max(recoveryMs, run.request.drain.waitMs);
@@ -205,6 +206,7 @@ async function awaitBaseline(
       intervalMs,
       consecutivePasses: 2,
       passIntervalMs: steadyMs,
+      passedAt: () => (isExtension ? undefined : recoveredAt),
       interruption: () =>
         isExtension ? stopError(run, "while workloads were recovering") : undefined,
       poll: async () => {
@@ -232,8 +234,18 @@ async function awaitBaseline(
   }
 }
 
+/** The current time if the node is back at its baseline; undefined if it is not, or cannot be read. */
+export async function probeRecovery(run: RunState, node: string): Promise<number | undefined> {
+  try {
+    return (await findLosses(run, [node])).length === 0 ? run.ports.clock.now() : undefined;
+  } catch (error) {
+    if (error instanceof PortError) return undefined;
+    throw error;
+  }
+}
+
 /**
- * Waits until the nodes are back at their baseline, twice in a row.
+ * Waits until the nodes are back at their baseline, twice in a row. A result of `probeRecovery` counts as the first time.
  *
  * @throws UpgradeError `code` or LAST_REPLICA_NOT_BACK, with everything that is missing at the deadline; RUN_STOPPED.
  */
@@ -241,8 +253,9 @@ export async function requireRecovery(
   run: RunState,
   nodes: readonly string[],
   code: RecoveryCode = "NODE_HAS_LESS",
+  recoveredAt?: number,
 ): Promise<void> {
-  const unrecovered = await awaitBaseline(run, nodes);
+  const unrecovered = await awaitBaseline(run, nodes, recoveredAt);
   if (unrecovered === undefined) return;
   const { losses, reason, waitedMs, isRecovering } = unrecovered;
   const affected = losses.filter(({ isDeleted }) => !isDeleted).map(({ node }) => node);
@@ -259,7 +272,10 @@ export async function requireRecovery(
       ...(isRecovering
         ? { recovering: "yes", longer: configSetCommand("drain.waitSeconds", waitedMs / 500) }
         : {}),
-      ...recoveryAdvice(run.request, losses, { isSoak: code === "SOAK_FAILED" }),
+      ...recoveryAdvice(run.request, losses, {
+        isSoak: code === "SOAK_FAILED",
+        upgraded: run.record.hop?.nodes.map(({ node }) => node) ?? [],
+      }),
     },
   });
 }

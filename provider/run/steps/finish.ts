@@ -40,7 +40,7 @@ export const verifyCluster: Step = {
 
 async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check";
-  const results = await waitForResults(run, { what, checks, deadlineMs });
+  const results = await waitForResults(run, { what, checks, deadlineMs, isRepeated: true });
   run.record.checks = results.map(({ name, result }) =>
     result.kind === "skipped" ? { name, skipped: result.reason } : { name },
   );
@@ -55,7 +55,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
 function requireNothingPending(run: RunState): void {
   const { plan } = run.planned;
   if (!hasClusterChanges(plan)) return;
-  // A run that lost its lease cannot remove its own annotations, so they are still pending. Report the lost lease.
+  // A run that lost its Lease cannot remove its own annotations, so they are still pending. Report the lost Lease.
   throwIfStopped(run, "before the remaining changes");
   const lines = plan.lines.join("; ");
   throw new UpgradeError("STILL_PENDING", { values: { lines } });
@@ -114,7 +114,7 @@ export const verifyTalos: Step = {
 
 async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check before the next hop";
-  await waitForChecks(run, { what, checks, deadlineMs });
+  await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
   run.record.hasUnverifiedTalos = false;
 }
 

@@ -5,6 +5,7 @@ import { collapseFullStops, reasonOf, UpgradeError } from "../../errors/upgrade-
 import { chooseControlPlaneNode } from "../etcd/leadership";
 import { pendingNodes } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
+import { locatePrimaries } from "../node/primaries";
 import { upgradeNodeAlone } from "../node/upgrade-node";
 import { dueSoak, soak } from "../workers/soak";
 import { isStop } from "../stopping";
@@ -14,7 +15,7 @@ import { recordSoak } from "../begun-hop";
 /** One node at a time. The loop plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {
   name: "upgrade-control-plane-nodes",
-  title: "Upgrade the next control-plane node, the etcd leader last",
+  title: "Upgrade the next control-plane node",
   repeats: "until-done",
   changesCluster: true,
   isDue: (run) => pending(run).length > 0,
@@ -31,7 +32,11 @@ async function upgradeNext(run: RunState, deadlineMs: number): Promise<void> {
   const isFirst = ![...run.record.upgraded.values()].includes(first.to);
   const due = isFirst && soaks(run) ? dueSoak(run) : undefined;
   if (due !== undefined) await soak(run, due.node, due.since);
-  const change = await chooseControlPlaneNode(run.ports.talos, [first, ...others]);
+  const change = await chooseControlPlaneNode(
+    run.ports.talos,
+    [first, ...others],
+    await locatePrimaries(run),
+  );
   await upgradeNodeAlone(run, change, deadlineMs);
   if (isFirst && due === undefined && others.length > 0 && soaks(run)) await soak(run, change.node);
   else recordSoak(run, undefined);

@@ -2,6 +2,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import { recordAdded, replan } from "../replan";
+import { locatePrimaries } from "../node/primaries";
 import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
 import { pendingNodes, requireAllowed } from "../progress";
 import type { RunState } from "../run-state";
@@ -102,7 +103,9 @@ async function unlessFailed<T>(roll: Roll, action: () => Promise<T>): Promise<T 
 /** Starts every worker that may start. Returns whether any worker is blocked by running ones. */
 async function startAll(roll: Roll): Promise<boolean> {
   const waiting: UpgradeNode[] = [];
-  for (let next = chooseNext(roll, waiting); next !== undefined; next = chooseNext(roll, waiting)) {
+  const primaries = await locatePrimaries(roll.run);
+  const choose = (): UpgradeNode | undefined => chooseNext(roll, waiting, primaries);
+  for (let next = choose(); next !== undefined; next = choose()) {
     throwIfStopped(roll.run, `before ${next.node} went down`);
     refuseRepeat(roll, next);
     const running = roll.lanes.map(({ change }) => change.node);
@@ -152,6 +155,7 @@ function groupOfNode({ request, snapshot }: RunState): (name: string) => number 
 function chooseNext(
   { run, lanes, booted, soaked }: Roll,
   waiting: readonly UpgradeNode[],
+  primaries: ReadonlyMap<string, number>,
 ): UpgradeNode | undefined {
   if (lanes.some(({ isLast }) => isLast)) return undefined;
   const { request, snapshot } = run;
@@ -170,6 +174,7 @@ function chooseNext(
     nodes: snapshot.nodes,
     booted,
     groups: request.workerGroups,
+    primaries,
   });
 }
 

@@ -28,21 +28,33 @@ export interface Turns {
   readonly booted: ReadonlySet<string>;
   /** Label selectors in order. */
   readonly groups: readonly string[];
+  /** The number of primaries on each node. Default: none. */
+  readonly primaries?: ReadonlyMap<string, number>;
 }
 
 /**
- * The worker to start now; undefined if none may. Each group finishes before the next starts, and a new image is first
- * tried on a single worker.
+ * The worker to start now; undefined if none may. Each group finishes before the next starts, its workers with primaries
+ * go last, and a new image is first tried on a single worker.
  */
 export function nextWorker(turns: Turns): UpgradeNode | undefined {
   const { pending, running, waiting = [], limit, nodes } = turns;
   const names = new Set([...running, ...waiting].map(({ node }) => node));
-  const next = pending.find(({ node }) => !names.has(node));
+  const groupOf = groupReader(turns.groups);
+  const groupIndexOf = ({ node }: UpgradeNode): number => groupOf(nodeNamed(node, nodes));
+  const count = ({ node }: UpgradeNode): number => turns.primaries?.get(node) ?? 0;
+  const left = pending.filter(({ node }) => !names.has(node));
+  const [first] = left;
+  const next =
+    first === undefined || count(first) === 0
+      ? first
+      : left
+          .filter((change) => groupIndexOf(change) === groupIndexOf(first))
+          .toSorted((a, b) => count(a) - count(b))[0];
   if (next === undefined || running.length >= limit) return undefined;
   if (running.length === 0) return next;
   if (![next, ...running].every((change) => isImageTested(change, turns))) return undefined;
-  const groupOf = groupReader(turns.groups);
-  const groupIndexOf = ({ node }: UpgradeNode): number => groupOf(nodeNamed(node, nodes));
+  // The primary could move to a worker that is still waiting.
+  if (waiting.some((change) => count(change) < count(next))) return undefined;
   const before = [...running, ...waiting];
   return before.every((change) => groupIndexOf(change) >= groupIndexOf(next)) ? next : undefined;
 }

@@ -59,7 +59,7 @@ export const talosApiFaults: readonly FaultEntry[] = [
     },
     arm: moveEndpoint,
   },
-  // A dead session holds it until its lease expires (v1.12.0 …/v1alpha1/v1alpha1_server.go tryLockUpgradeMutex).
+  // A dead session holds it until its Lease expires (v1.12.0 …/v1alpha1/v1alpha1_server.go tryLockUpgradeMutex).
   plainFault("upgrade-mutex-held", "Another session holds the etcd upgrade mutex"),
 ];
 

@@ -100,6 +100,8 @@ describe("an upgrade of real Talos nodes with PostgreSQL", function () {
 
     await upgrade();
     await untilReady(kubectl, 3);
+    // Each promotion starts a new timeline.
+    assert.equal(await kubectl("get cluster/db --output=jsonpath={.status.timelineID}"), "2");
     assert.deepEqual(
       (await pods()).filter((pod) => before.includes(pod)),
       [],

@@ -61,7 +61,7 @@ describe("engine: SIGTERM to the provider while no node is down", () => {
     signalProvider(fixture, "SIGTERM");
     const output = fail(await up.ended);
     await whenProviderExits(fixture);
-    assert.match(output, /The lease kube-system\/pulumi-talos-upgrade is released\./);
+    assert.match(output, /The Lease kube-system\/pulumi-talos-upgrade is released\./);
     assert.equal(holderOf(fixture), undefined);
     assert.deepEqual(secretDirectoriesOf(fixture), []);
     const next = await fixture.succeeds("up");
@@ -102,7 +102,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     // Pulumi kills a provider that has not exited within five seconds, and then it prints nothing
     // (sdk/go/common/util/cmdutil/child_unix.go).
     assert.match(output, /Ended by SIGINT at: demo-worker-1: /);
-    assert.match(output, /In flight: demo-worker-1, .*the boot of \S+\. The lease \S+ is kept/);
+    assert.match(output, /In flight: demo-worker-1, .*the boot of \S+\. The Lease \S+ is kept/);
   });
 
   it("is resumed immediately by the next up, which restores the cordon", async () => {

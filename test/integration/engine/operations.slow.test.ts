@@ -141,7 +141,7 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   });
 
   it("inspect and release the Lease of a run whose machine died", async () => {
-    // Longer than this test, so the lease never expires.
+    // Longer than this test, so the Lease never expires.
     requestUpgrade(600);
     const up = startPulumi("pulumi up");
     await whenLogged(

@@ -9,7 +9,7 @@ const move = "Talos 1.12.0 → 1.13.0, reboot, ~2 min";
 const pending = [
   "2 hops, 5 reboots, ~15 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
   "back up etcd before the first change",
-  "upgrade control-plane nodes one at a time, the etcd leader last",
+  "upgrade control-plane nodes one at a time, database primaries and the etcd leader last",
   "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~5 min",
   "hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min",
   `[demo-control-plane-1 10.5.0.2] ${move}`,

@@ -47,7 +47,7 @@ const interruptions: readonly (readonly [string, string | undefined, Interruptio
   ],
   ["the network to the cluster is cut while a node is drained", atDrain, { act: cutTheNetwork }],
   ["the network to the cluster is cut while a node boots", atBoot, { act: cutTheNetwork }],
-  ["the lease is stolen", atDrain, { act: stealLease, after: endTheft }],
+  ["the Lease is stolen", atDrain, { act: stealLease, after: endTheft }],
   ["a second up starts from another directory", "etcd-snapshot", upFromElsewhere()],
   [
     "the disk has no space for a snapshot",
@@ -155,7 +155,7 @@ async function stealLease({ fixture }: PendingUpgrade): Promise<void> {
   const thief = "mallory@elsewhere, stack dev, process 1, run 1";
   for (;;) {
     const found = await leases.read(key);
-    if (found === undefined) throw new Error("there is no lease to steal");
+    if (found === undefined) throw new Error("there is no Lease to steal");
     try {
       await leases.replace({ ...found, holder: thief, renewedAt: systemClock.now() });
       return;

@@ -46,7 +46,7 @@ export interface CellEnd {
   readonly event: RecordedEvent | undefined;
   /** Runs that were needed after the interrupted one. */
   readonly runs: number;
-  /** Whether one of them took over the lease of the dead run. */
+  /** Whether one of them took over the Lease of the dead run. */
   readonly tookOver: boolean;
 }
 
@@ -69,9 +69,9 @@ export async function runCell(
     const { runs, lines } = await retryUntilDone(fixture, watch, moment);
     watch.checkEnd({ isKept });
     const tookOver = lines.some((line) =>
-      /^The lease .* This run (?:takes it over|releases it)/.test(line),
+      /^The Lease .* This run (?:takes it over|releases it)/.test(line),
     );
-    assert.equal(tookOver, isDead, "a lease is taken over exactly when its holder died with it");
+    assert.equal(tookOver, isDead, "a Lease is taken over exactly when its holder died with it");
     return { event, runs, tookOver };
   } catch (error) {
     if (error instanceof ScenarioFailed) throw error;
@@ -150,12 +150,12 @@ async function runInterrupted(
 }
 
 /**
- * If the interrupted run still succeeded, no later run cleans up. A lease that it reported as not released then
- * stays until it expires, and so does another holder's lease.
+ * If the interrupted run still succeeded, no later run cleans up. A Lease that it reported as not released then
+ * stays until it expires, and so does another holder's Lease.
  */
 function keepsLease({ sim }: Fixture, { lines }: Running): boolean {
   return (
-    lines.some((line) => /^The lease .* could not be released/.test(line)) ||
+    lines.some((line) => /^The Lease .* could not be released/.test(line)) ||
     leaseHolders(sim).some((holder) => !holder.endsWith("run first"))
   );
 }

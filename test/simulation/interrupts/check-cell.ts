@@ -50,7 +50,7 @@ export function watchScenario(fixture: Fixture): ScenarioWatch {
 }
 
 /**
- * Apart from `mayStay`, nothing of ours may remain in the cluster: no holder or record on the lease, and no
+ * Apart from `mayStay`, nothing of ours may remain in the cluster: no holder or record on the Lease, and no
  * annotation or taint on a Node.
  */
 export function assertNothingLeft(
@@ -142,7 +142,7 @@ function assertUpgradedOnce({ sim }: Fixture): void {
   }
 }
 
-/** A concurrent run finds the lease held, or the only control-plane node unreachable. */
+/** A concurrent run finds the Lease held, or the only control-plane node unreachable. */
 function isCausedByOtherRun(code: string, { nodes }: SimulatedCluster): boolean {
   if (code === "LEASE_HELD") return true;
   const controlPlane = [...nodes.values()].filter(({ role }) => role === "controlplane");

@@ -76,7 +76,7 @@ function requestStop({ run, fixture }: Interrupted, request: StopReason): Conseq
   };
 }
 
-/** Shorter than a call with its retry; longer than the lease; longer than every deadline of a step. */
+/** Shorter than a call with its retry; longer than the Lease; longer than every deadline of a step. */
 const cuts = { "20 s": 20_000, "3 min": 180_000, "2 h": 7_200_000 } as const;
 
 function networkCut(length: keyof typeof cuts): Interruption {
@@ -100,7 +100,7 @@ function networkCut(length: keyof typeof cuts): Interruption {
 /** How long a run may rely on its last lease renewal. */
 const leaseGraceMs = 10_000;
 
-/** Somebody takes over the lease while its holder is still running. */
+/** Somebody takes over the Lease while its holder is still running. */
 const leaseStolen: Interruption = {
   name: "lease stolen",
   inject: ({ run, fixture }) => {
@@ -117,13 +117,13 @@ const leaseStolen: Interruption = {
         const late = sim.log.filter(
           ({ action, at }) => action === "acts" && at > since + leaseGraceMs,
         );
-        assert.deepEqual(late, [], "the run acted after losing the lease");
+        assert.deepEqual(late, [], "the run acted after losing the Lease");
       },
     };
   },
 };
 
-/** False if there is no held lease or no API server. */
+/** False if there is no held Lease or no API server. */
 function steal({ sim }: Fixture): boolean {
   const serves = [...sim.nodes.values()].some(
     ({ isUp, staticPods }) => isUp && staticPods.get("kube-apiserver")?.isReady === true,
@@ -136,7 +136,7 @@ function steal({ sim }: Fixture): boolean {
   return true;
 }
 
-/** Alternates: the second `up` is refused, or waits for the lease. */
+/** Alternates: the second `up` is refused, or waits for the Lease. */
 const secondUp: Interruption = {
   name: "second up",
   inject: ({ run, fixture, start }, { number }) => {

@@ -71,7 +71,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   STILL_PENDING: isCaused,
   CLUSTER_KEEPS_CHANGING: isCaused,
   CORDON_NOT_RESTORED: wasUnhealthyOrCaused,
-  // The lease. A killed run leaves it behind. If our clock was ahead, a lease that could not be released looks
+  // The Lease. A killed run leaves it behind. If our clock was ahead, a Lease that could not be released looks
   // renewed once that time comes.
   LEASE_HELD: ({ wasKilledBefore, actions, fired }) =>
     wasKilledBefore ||

@@ -151,9 +151,9 @@ export async function compareRehearsal(seed: number): Promise<Comparison> {
     const { result: upgraded, blockers } = await upgrade(cluster, request);
     if (blockers.length === 0) {
       const rehearsed = await rehearse(copy);
-      // For a single node, a rehearsal also lists the pods of operators, which a run does not watch.
+      // For a single node, a rehearsal also lists bare pods and those that serve only their node, which a run does not watch.
       const paused = rehearsed.paused.filter(
-        (name) => copy.nodes.length > 1 || isWatched(cluster.sim, name),
+        (name) => copy.nodes.length > 1 || isWatched(copy, name),
       );
       return { title, copy, upgraded, rehearsed: { ...rehearsed, paused } };
     }
@@ -162,10 +162,12 @@ export async function compareRehearsal(seed: number): Promise<Comparison> {
   assert.fail(`${title}: the remedies do not help`);
 }
 
-function isWatched(sim: SimulatedCluster, workload: string): boolean {
-  const [namespace = "", name = ""] = workload.split("/");
-  const { store } = internalsOf(sim);
-  return (["Deployment", "StatefulSet"] as const).some((kind) => store.peek(kind, namespace, name));
+function isWatched({ workloads }: ClusterCopy, workload: string): boolean {
+  return workloads.some(
+    ({ kind, namespace, name, hasDowntime }) =>
+      `${namespace}/${name}` === workload &&
+      (kind === "Deployment" || kind === "StatefulSet" || hasDowntime === true),
+  );
 }
 
 /** Fails unless the rehearsal of a seed's cluster predicts its upgrade. Returns how many workloads paused. */

@@ -13,7 +13,7 @@ import type { ExternalAction } from "../scenario/scenario";
 
 /** Actions that target our processes rather than the cluster. */
 export interface ProcessControls {
-  /** Starts the same upgrade from another directory. It waits this long for the lease. */
+  /** Starts the same upgrade from another directory. It waits this long for the Lease. */
   readonly startAnother: (waitSeconds: number) => void;
   /** Presses Ctrl-C once for the running process. */
   readonly interrupt: () => void;
@@ -190,10 +190,10 @@ function applyStored(
   };
 }
 
-/** This holder never renews the lease. */
+/** This holder never renews the Lease. */
 const thief = "eve@desk, stack x, process 2, run thief";
 
-/** Removes the holder of a running upgrade from the lease, or replaces it. */
+/** Removes the holder of a running upgrade from the Lease, or replaces it. */
 function breakLease(sim: SimulatedCluster, by: "unlock" | "theft"): void {
   tryAs(sim, "operator", () => {
     for (const lease of sim.kubernetes.list("Lease")) {

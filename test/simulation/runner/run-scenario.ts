@@ -248,7 +248,7 @@ function checkRunEnd(
   return { kind: outcome.kind, codes: reasons.map(({ code }) => code) };
 }
 
-/** Whether we changed more than the lease and the journal. Without pending changes a run checks nothing. */
+/** Whether we changed more than the Lease and the journal. Without pending changes a run checks nothing. */
 function hasChangedSince({ log }: SimulatedCluster, since: number): boolean {
   return log.some(
     ({ at, by, isMutation, detail }) =>

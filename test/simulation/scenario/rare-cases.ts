@@ -242,7 +242,7 @@ function reelectedLeader({
   return { faults: [], actions: [{ action, begins: atOnce }] };
 }
 
-/** A node goes down and stays down while we check whether the lease of a killed run is abandoned. */
+/** A node goes down and stays down while we check whether the Lease of a killed run is abandoned. */
 function nodeDownAfterKill({ random, sim }: RareCaseInput): Partial<Scenario> {
   const node = oneOf(random, [...sim.nodes.keys()]);
   const begins = afterText(logTexts.leaseAbandoned);
@@ -259,7 +259,7 @@ function nodeDownAfterKill({ random, sim }: RareCaseInput): Partial<Scenario> {
 
 /**
  * The Kubernetes API goes down while the leader is re-elected after every hand-off. Each hand-off needs a valid
- * lease, and by the second one the lease has expired.
+ * lease, and by the second one the Lease has expired.
  */
 function leaseExpiresDuringHandOff({
   random,

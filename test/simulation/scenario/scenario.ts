@@ -79,13 +79,13 @@ export type ExternalAction =
   | { readonly kind: "leader-again"; readonly node: string; readonly afterMs: number }
   /** Machines keep joining a pool, with the system that the worker has at the beginning. */
   | { readonly kind: "growing-pool"; readonly worker: string; readonly everyMs: number }
-  /** Somebody starts the same upgrade from another directory. It waits this long for the lease. */
+  /** Somebody starts the same upgrade from another directory. It waits this long for the Lease. */
   | { readonly kind: "second-engine"; readonly waitSeconds: number }
   /** The owner of the machine configurations applies those of the scenario's beginning, to one node or to all. */
   | { readonly kind: "stored-configuration"; readonly node?: string }
   /** The operator presses Ctrl-C once. */
   | { readonly kind: "interrupt" }
-  /** Somebody removes the holder from the lease of the running upgrade, or takes the lease over. */
+  /** Somebody removes the holder from the Lease of the running upgrade, or takes the Lease over. */
   | { readonly kind: "broken-lease"; readonly by: "unlock" | "theft" }
   /** The backup directory cannot be written. */
   | { readonly kind: "closed-folder" };

@@ -14,7 +14,7 @@ import { startSimulator, type Simulator } from "../../../simulator/start-simulat
 const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-describe("the commands that change the lease, on a cluster", function () {
+describe("the commands that change the Lease, on a cluster", function () {
   const directory = mkdtempSync(join(tmpdir(), "lease-commands-"));
   let simulator: Simulator;
   let leases: Leases;
@@ -37,17 +37,17 @@ describe("the commands that change the lease, on a cluster", function () {
       stdin: "ignore",
     });
 
-  it("report that the lease is not held", async () => {
+  it("report that the Lease is not held", async () => {
     for (const args of [["stop"], ["unlock"], ["unlock", "--yes"]]) {
       const { exitCode, stdout, stderr } = await run(...args);
       assert.deepEqual(
         [exitCode, stdout, stderr],
-        [0, "The lease kube-system/pulumi-talos-upgrade is not held.", ""],
+        [0, "The Lease kube-system/pulumi-talos-upgrade is not held.", ""],
       );
     }
   });
 
-  it("request a stop, show the holder and break the lease", async () => {
+  it("request a stop, show the holder and break the Lease", async () => {
     const now = systemClock.now();
     await leases.create({
       ...key,

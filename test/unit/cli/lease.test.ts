@@ -26,7 +26,7 @@ import { heldLease, holder } from "./lease/held-lease";
 const yes = () => Promise.resolve(true);
 
 describe("breakLease", () => {
-  it("does nothing if the lease is not held", async () => {
+  it("does nothing if the Lease is not held", async () => {
     for (const how of [undefined, { holder: "" }]) {
       const access = await heldLease(how);
       const { exitCode, stdout } = await breakLease(access, yes);
@@ -36,7 +36,7 @@ describe("breakLease", () => {
     }
   });
 
-  it("shows the lease in the prompt, then clears the holder and keeps the run record", async () => {
+  it("shows the Lease in the prompt, then clears the holder and keeps the run record", async () => {
     const annotations = { [inFlightAnnotation]: "demo-worker-1", [recordAnnotation]: "kept" };
     const access = await heldLease({ annotations });
     let prompt = "";
@@ -61,7 +61,7 @@ describe("breakLease", () => {
     assert.deepEqual(access.leases.writes, []);
   });
 
-  it("breaks a lease that is renewed during the prompt", async () => {
+  it("breaks a Lease that is renewed during the prompt", async () => {
     const access = await heldLease({});
     const { leases, request } = access;
     const renew = async (): Promise<boolean> => {
@@ -73,7 +73,7 @@ describe("breakLease", () => {
     assert.equal((await leases.read(request))?.holder, "");
   });
 
-  it("does not break a lease that another run acquired during the prompt", async () => {
+  it("does not break a Lease that another run acquired during the prompt", async () => {
     const access = await heldLease({});
     const { leases, request } = access;
     const change = async (): Promise<boolean> => {
@@ -99,7 +99,7 @@ describe("describeLease", () => {
   it("matches the golden output: holder, age, last renewal and operations in flight", async () => {
     assert.equal(
       describeLease(await leaseOf({}), 600_000),
-      `The lease kube-system/pulumi-talos-upgrade is held by ${holder.replace(", run 8f2a", "")}.
+      `The Lease kube-system/pulumi-talos-upgrade is held by ${holder.replace(", run 8f2a", "")}.
   Held for 10 min.
   Renewed 30 s ago; without a renewal it counts as abandoned after 2 min.
   In flight: demo-worker-1.
@@ -132,11 +132,11 @@ describe("describeLease", () => {
       assert.match(await describeWith(record), /nothing reported\.\n$/);
   });
 
-  it("recognises a lease that is not held", async () => {
+  it("recognises a Lease that is not held", async () => {
     assert.equal(isHeld(undefined), false);
     assert.equal(isHeld(await leaseOf({ holder: "" })), false);
     assert.equal(isHeld(await leaseOf({})), true);
-    assert.equal(describeFree({ namespace: "a", name: "b" }), "The lease a/b is not held.\n");
+    assert.equal(describeFree({ namespace: "a", name: "b" }), "The Lease a/b is not held.\n");
   });
 });
 
@@ -157,7 +157,7 @@ describe("prepareForLease", () => {
     let calls = 0;
     const command = {
       name: "look",
-      summary: "look at the lease",
+      summary: "look at the Lease",
       flags: leaseFlags,
       examples: [],
       prepare: (given: Parameters<typeof prepareForLease>[0]) =>
@@ -185,7 +185,7 @@ describe("requestStop", () => {
     assert.match(stdout, /is not held/);
   });
 
-  it("adds the stop request and leaves the rest of the lease unchanged", async () => {
+  it("adds the stop request and leaves the rest of the Lease unchanged", async () => {
     const access = await heldLease({});
     const { exitCode, stdout } = await requestStop(access, "bob@desk");
     assert.equal(exitCode, 0);

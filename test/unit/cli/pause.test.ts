@@ -16,8 +16,8 @@ async function stateOf({ leases, request }: LeaseAccess) {
 
 describe("pause and resume", () => {
   for (const [title, lease, held, stop] of [
-    ["without a lease", undefined, "", undefined],
-    ["with a free lease", { holder: "" }, "", undefined],
+    ["without a Lease", undefined, "", undefined],
+    ["with a free Lease", { holder: "" }, "", undefined],
     ["during a run, which is also asked to stop", {}, holder, bob.by],
   ] as const)
     it(`set and remove the pause ${title}`, async () => {
@@ -54,7 +54,7 @@ describe("pause and resume", () => {
     }
   });
 
-  it("stop a run that creates the lease at the same moment", async () => {
+  it("stop a run that creates the Lease at the same moment", async () => {
     const access = await heldLease({});
     const { leases } = access;
     let reads = 0;

@@ -88,7 +88,7 @@ describe("status --watch", () => {
     });
   }
 
-  it("fails once the lease has not been renewed for its duration", async () => {
+  it("fails once the Lease has not been renewed for its duration", async () => {
     await seizeLease(sim, { annotations });
     const { last, passedMs, frames } = await watch((lease) => lease);
     assert.deepEqual([last.state, describeOutcome(last).exitCode, passedMs], ["dead", 1, 120_000]);
@@ -96,7 +96,7 @@ describe("status --watch", () => {
     assert.doesNotMatch(describeFrame(last).join("\n"), /~9 min/);
   });
 
-  it("never shows a lease that expired long ago as running", async () => {
+  it("never shows a Lease that expired long ago as running", async () => {
     await seizeLease(sim, { annotations, renewedAt: sim.now - 6 * hour });
     const { frames } = await watch((lease) => lease);
     assert.deepEqual([...new Set(frames.map(({ state }) => state))], ["stale", "dead"]);

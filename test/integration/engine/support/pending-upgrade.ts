@@ -44,7 +44,7 @@ const pairs = {
   },
 } as const;
 
-/** The next run waits until the lease of a killed run has expired. */
+/** The next run waits until the Lease of a killed run has expired. */
 const lease = { durationSeconds: 15, waitSeconds: 240 };
 
 export async function openPendingUpgrade(scenario: Scenario): Promise<PendingUpgrade> {

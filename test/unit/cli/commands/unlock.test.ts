@@ -11,7 +11,7 @@ const run = (...words: readonly string[]) =>
     plainTerminal(tmpdir()),
   );
 
-// What it does to a lease is tested in test/unit/cli/lease.test.ts and lease-commands.test.ts.
+// What it does to a Lease is tested in test/unit/cli/lease.test.ts and lease-commands.test.ts.
 describe("unlock", () => {
   it("reports all validation errors at once, and requires no versions", async () => {
     const { exitCode, stdout, stderr } = await run("--talosconfg", "x", "now");

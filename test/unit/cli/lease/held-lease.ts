@@ -6,7 +6,7 @@ import { memoryLeases, type MemoryLeases } from "../../provider/lifecycle/suppor
 
 export const holder = "alice@laptop, stack dev, process 4711, run 8f2a";
 
-/** A lease that alice acquired ten minutes ago, with overrides. Undefined creates no lease. */
+/** A Lease that alice acquired ten minutes ago, with overrides. Undefined creates no Lease. */
 export async function heldLease(
   overrides: Partial<LeaseFacts> | undefined,
 ): Promise<LeaseAccess & { readonly leases: MemoryLeases }> {

@@ -90,7 +90,7 @@ describe("status", () => {
     assert.match(await render(false, buildRequest(), leases), /freeze.*resume/);
   });
 
-  it("is refused by a preflight blocker, unless a run holds the lease", async () => {
+  it("is refused by a preflight blocker, unless a run holds the Lease", async () => {
     const { leases } = await heldLease({ renewedAt: sim.now });
     const verdict = async (status: Status, finding: typeof note) =>
       verdictOf(await withPreflight(status, () => Promise.resolve([finding])), sim.now);
@@ -149,7 +149,7 @@ describe("status", () => {
     rows: new Map([["demo-worker-1", "Waiting, 50 s: beforeNode hook"]]),
   });
   const holders = [
-    ["that renews its lease", -30_000, {}, "running"],
+    ["that renews its Lease", -30_000, {}, "running"],
     ["whose lease has expired", -6 * 3_600_000, {}, "stale"],
     ["whose clock is ahead", 3_600_000, {}, "stale"],
     ["that was terminated", -1_000, { [holderEndedAnnotation]: holder }, "dead"],

@@ -54,7 +54,7 @@ describe("maintenanceWindows", () => {
   });
 });
 
-describe("the lease arguments", () => {
+describe("the Lease arguments", () => {
   it("accept valid Kubernetes names", () => {
     for (const name of ["a", "pulumi-talos-upgrade", "a.b-c.1", "x".repeat(253)])
       assert.ok(leaseName.safeParse(name).success, name);

@@ -64,7 +64,7 @@ describe("awaitTurn", () => {
     assert.equal(await taken, "done");
   });
 
-  it("does not take the lease if the holder renews it while the cluster stabilizes", async () => {
+  it("does not take the Lease if the holder renews it while the cluster stabilizes", async () => {
     const { leases } = fixture.ports;
     await fixture.settle(fixture.upgrader("asleep").claim());
     await fixture.pass(5 * minute);
@@ -121,7 +121,7 @@ describe("createLeaseWatch", () => {
     });
   });
 
-  it("treats a lease as abandoned only after a full duration without renewal, regardless of clock skew", () => {
+  it("treats a Lease as abandoned only after a full duration without renewal, regardless of clock skew", () => {
     for (const start of [0, 90 * minute, 101 * minute, 1e6 * minute]) {
       const { watch, clock } = watching(start);
       assert.equal(watch.see(lease).isAbandoned, false);
@@ -132,7 +132,7 @@ describe("createLeaseWatch", () => {
     }
   });
 
-  it("restarts on each renewal, and when the lease is recreated", () => {
+  it("restarts on each renewal, and when the Lease is recreated", () => {
     const { watch, clock } = watching(200 * minute);
     assert.equal(watch.see(lease).mayBeAbandoned, true);
     clock.at += minute;
@@ -145,7 +145,7 @@ describe("createLeaseWatch", () => {
     assert.equal(watch.see({ ...renewed, uid: "v" }).isAbandoned, false);
   });
 
-  it("does not count other writes to the lease as renewals", () => {
+  it("does not count other writes to the Lease as renewals", () => {
     const { watch, clock } = watching(200 * minute);
     watch.see(lease);
     clock.at += 2 * minute;
@@ -154,7 +154,7 @@ describe("createLeaseWatch", () => {
     assert.equal(watch.see({ ...annotated, holder: "another" }).isAbandoned, false);
   });
 
-  it("uses its own duration by default, and caps the lease's at an hour", () => {
+  it("uses its own duration by default, and caps the Lease's at an hour", () => {
     const { watch, clock } = watching(0);
     assert.equal(watch.see({ ...lease, durationMs: undefined }).remainingMs, minute);
     const endless = { ...lease, durationMs: 1e12 };

@@ -35,7 +35,7 @@ export function buildAnnotatedNode(facts: Partial<AnnotatedNode> = {}): Annotate
   };
 }
 
-/** A lease that nobody holds, with the record of its last run. */
+/** A Lease that nobody holds, with the record of its last run. */
 export function freeLease(record: LeaseRecord | string): LeaseKey & LeaseContent {
   const text = typeof record === "string" ? record : recordText(record);
   return {

@@ -29,7 +29,7 @@ function workerNode() {
   return node;
 }
 
-/** Claims the lease for a run that then dies. */
+/** Claims the Lease for a run that then dies. */
 async function leaveDead(): Promise<void> {
   await fixture.settle(fixture.upgrader("dead").claim());
   await fixture.pass(5 * minute);
@@ -45,7 +45,7 @@ function withLostResponse(leases: Leases): Leases {
 }
 
 describe("claimLease", () => {
-  it("acquires a free lease immediately", async () => {
+  it("acquires a free Lease immediately", async () => {
     const first = fixture.upgrader("1");
     const lease = await fixture.settle(first.claim());
     assert.equal(lease.holder, holderIdentity(first.holder));
@@ -67,7 +67,7 @@ describe("claimLease", () => {
     assert.ok(fixture.clock.now() < 1_000);
   });
 
-  it("recognizes its own lease after the create response was lost", async () => {
+  it("recognizes its own Lease after the create response was lost", async () => {
     const first = fixture.upgrader("1", { leases: withLostResponse(fixture.ports.leases) });
     const lease = await fixture.settle(first.claim());
     assert.equal(lease.holder, holderIdentity(first.holder));
@@ -88,7 +88,7 @@ describe("claimLease", () => {
 
   it("refuses with the holder, age, remaining time and suggested commands", async () => {
     const { heldLease } = await fixture.holder("1");
-    heldLease.inFlight.add("demo-worker-1");
+    heldLease.operations.add("demo-worker-1");
     await fixture.pass(10 * minute);
     const before = fixture.clock.now();
     await assert.rejects(fixture.settle(fixture.upgrader("2").claim()), {
@@ -99,7 +99,7 @@ describe("claimLease", () => {
     assert.ok(fixture.clock.now() - before < 1_000);
   });
 
-  it("waits up to the requested time, and acquires the lease when it is released", async () => {
+  it("waits up to the requested time, and acquires the Lease when it is released", async () => {
     const { heldLease } = await fixture.holder("1");
     const second = fixture.upgrader("2");
     const waiting = second.claim({ waitMs: 30 * minute });
@@ -111,7 +111,7 @@ describe("claimLease", () => {
     await assert.rejects(fixture.settle(third), { code: "LEASE_HELD" });
   });
 
-  /** The next run acquired the lease a minute after the worker came back. */
+  /** The next run acquired the Lease a minute after the worker came back. */
   function assertTakenOver(lease: LeaseFacts): void {
     assert.match(lease.holder, /run 2$/);
     assert.deepEqual(lease.annotations, {});
@@ -119,7 +119,7 @@ describe("claimLease", () => {
     assert.ok(stableMs >= minute && stableMs < 3 * minute, `${stableMs} ms`);
   }
 
-  it("takes over a dead holder's lease once the cluster is stable, and reports what was in flight", async () => {
+  it("takes over a dead holder's Lease once the cluster is stable, and reports what was in flight", async () => {
     await leaveDead();
     await fixture.write({ annotations: { [inFlightAnnotation]: "demo-worker-1" } });
     const second = fixture.upgrader("2");
@@ -135,7 +135,7 @@ describe("claimLease", () => {
     );
   });
 
-  it("skips the lease duration if the holder has exited, but waits for the cluster to stabilize", async () => {
+  it("skips the Lease duration if the holder has exited, but waits for the cluster to stabilize", async () => {
     const { heldLease } = await fixture.holder("1");
     heldLease.unconfirmed.add("the boot of 10.5.0.5");
     reboot(fixture.sim, workerNode(), "default");
@@ -149,7 +149,7 @@ describe("claimLease", () => {
     );
   });
 
-  it("takes over even if stop requests are written to the dead holder's lease", async () => {
+  it("takes over even if stop requests are written to the dead holder's Lease", async () => {
     await leaveDead();
     const waiting = fixture.upgrader("next").claim();
     for (const pauseMs of [30_000, 2 * minute]) {
@@ -202,7 +202,7 @@ describe("claimLease", () => {
     });
   }
 
-  it("fails if the lease cannot be read, but tolerates a brief API outage", async () => {
+  it("fails if the Lease cannot be read, but tolerates a brief API outage", async () => {
     const leases = cutLeases(fixture.ports.leases);
     leases.isCut = true;
     const first = fixture.upgrader("1", { leases });
@@ -223,7 +223,7 @@ describe("claimLease", () => {
     });
   });
 
-  it("throws the interruption, and releases a lease whose create response was lost", async () => {
+  it("throws the interruption, and releases a Lease whose create response was lost", async () => {
     const stop = new UpgradeError("RUN_STOPPED");
     let polls = 0;
     const interruption = (): UpgradeError | undefined => ((polls += 1) > 1 ? stop : undefined);
@@ -253,7 +253,7 @@ describe("waitForRelease", () => {
     assert.ok(fixture.clock.now() < 1_000);
   });
 
-  it("refuses while another run holds the lease, or waits if requested", async () => {
+  it("refuses while another run holds the Lease, or waits if requested", async () => {
     const { heldLease } = await fixture.holder("1");
     await assert.rejects(fixture.settle(outwait()), { code: "LEASE_HELD" });
     const waiting = outwait(60 * minute);
@@ -262,7 +262,7 @@ describe("waitForRelease", () => {
     assert.equal(await fixture.settle(waiting), true);
   });
 
-  it("releases a dead holder's lease once the cluster is stable", async () => {
+  it("releases a dead holder's Lease once the cluster is stable", async () => {
     await leaveDead();
     assert.equal(await fixture.settle(outwait()), true);
     assert.equal((await fixture.read())?.holder, "");

@@ -19,7 +19,7 @@ const snapshot = buildSnapshot();
 const { clusterUid } = snapshot;
 const journalKey = "kube-system/pulumi-talos-upgrade-journal";
 
-/** A lease with this record, and a ConfigMap of an earlier release. */
+/** A Lease with this record, and a ConfigMap of an earlier release. */
 function sources({ lease, journal }: { lease?: LeaseRecord | string; journal?: LeaseRecord }) {
   const found = lease && { ...freeLease(lease), uid: "u", resourceVersion: "1" };
   const journals = memoryJournals();
@@ -40,7 +40,7 @@ describe("readEarlierRuns", () => {
   const left = buildRecord({ clusterUid, nodes, unread: ["another could not be read"] });
 
   for (const [name, given, expected] of [
-    ["nothing without a lease", {}, nothing],
+    ["nothing without a Lease", {}, nothing],
     [
       "an unfinished run and the records that it could not read",
       { lease: left },
@@ -55,7 +55,7 @@ describe("readEarlierRuns", () => {
     [
       "the reason for an unreadable record",
       { lease: "{" },
-      { ...nothing, unread: ["the lease kube-system/pulumi-talos-upgrade had no readable record"] },
+      { ...nothing, unread: ["the Lease kube-system/pulumi-talos-upgrade had no readable record"] },
     ],
     [
       "a run in the format of an earlier release, with its removal",
@@ -68,7 +68,7 @@ describe("readEarlierRuns", () => {
     });
   }
 
-  it("merges a node's annotations from both locations, preferring the lease", async () => {
+  it("merges a node's annotations from both locations, preferring the Lease", async () => {
     const [lease, journal] = [
       { attempt: "attempt" },
       { attempt: "older", fallback: "fallback" },
@@ -83,7 +83,7 @@ describe("readEarlierRuns", () => {
       ...sources({}),
       leases: unavailable,
     });
-    assert.deepEqual(unread, ["the lease kube-system/pulumi-talos-upgrade could not be read: 503"]);
+    assert.deepEqual(unread, ["the Lease kube-system/pulumi-talos-upgrade could not be read: 503"]);
   });
 });
 
@@ -122,7 +122,7 @@ describe("neededBackups", () => {
   });
 
   it("rejects if a record was unreadable, while knownBackups still lists the rest", async () => {
-    const unread = ["the lease a/b could not be read: 503", "/srv/j.json had no readable record"];
+    const unread = ["the Lease a/b could not be read: 503", "/srv/j.json had no readable record"];
     await assert.rejects(neededBackups({ ...earlier, unread }), {
       message: `an unfinished run may need them: ${unread.join("; ")}`,
     });

@@ -21,7 +21,7 @@ function guarded(verify: () => Promise<void> = () => Promise.resolve()) {
   const started = startCluster({ workloads: [] });
   const verifications: number[] = [];
   const heldLease: HeldLease = {
-    inFlight: new Set(),
+    operations: new Set(),
     unconfirmed: new Set(),
     verify: (freshMs) => {
       verifications.push(freshMs);
@@ -43,7 +43,7 @@ const lost = (): Promise<never> =>
   Promise.reject(new UpgradeError("LEASE_LOST", { values: { reason: "it was taken by bob" } }));
 
 describe("guardPorts", () => {
-  it("verifies the lease before every mutation", async () => {
+  it("verifies the Lease before every mutation", async () => {
     const { guard, verifications, settle, ports } = guarded();
     const [pod] = await settle(ports.kubernetes.systemPods());
     assert.ok(pod !== undefined);
@@ -69,7 +69,7 @@ describe("guardPorts", () => {
     }
   });
 
-  it("does not verify the lease for reads", async () => {
+  it("does not verify the Lease for reads", async () => {
     const { guard, verifications, settle } = guarded(lost);
     await settle(guard.kubernetes.nodes());
     await settle(guard.kubernetes.pdbs());
@@ -78,7 +78,7 @@ describe("guardPorts", () => {
     assert.deepEqual(verifications, []);
   });
 
-  it("rejects mutations immediately once the lease is lost", async () => {
+  it("rejects mutations immediately once the Lease is lost", async () => {
     const { guard, sim, clock, settle } = guarded(lost);
     const patch = { unschedulable: true, annotations: {} };
     await assert.rejects(settle(guard.kubernetes.patchNode(node, patch)), { code: "LEASE_LOST" });
@@ -95,7 +95,7 @@ describe("guardPorts", () => {
     assert.ok(clock.now() < 1_000);
   });
 
-  it("leaves a cordon to the next holder when the lease is lost meanwhile", async () => {
+  it("leaves a cordon to the next holder when the Lease is lost meanwhile", async () => {
     let isLost = false;
     const { guard, clock, settle, ports } = guarded(() => (isLost ? lost() : Promise.resolve()));
     const body = (): Promise<void> => {
@@ -112,7 +112,7 @@ describe("guardPorts", () => {
   it("tracks a node as in flight while it is cordoned, and a command while it runs", async () => {
     const { guard, heldLease, settle } = guarded();
     const seen: string[][] = [];
-    const sample = (): void => void seen.push([...heldLease.inFlight]);
+    const sample = (): void => void seen.push([...heldLease.operations]);
     const task = { node: "10.5.0.2", to: "1.35.1", prune: false };
     await settle(
       withCordon(guard, node, async () => {
@@ -192,7 +192,7 @@ describe("guardPorts", () => {
     );
   });
 
-  it("delays a command until the lease is verified, and fails if it never is", async () => {
+  it("delays a command until the Lease is verified, and fails if it never is", async () => {
     let failures = 3;
     const unreachable = new PortError({ kind: "unreachable", message: "the API server is down" });
     const verify = () => (failures-- > 0 ? Promise.reject(unreachable) : Promise.resolve());

@@ -11,7 +11,7 @@ import {
 import { type CutLeases, cutLeases, leaseFixture, type LeaseFixture } from "./lease-fixture";
 
 const minute = 60_000;
-const lease = "the lease kube-system/pulumi-talos-upgrade";
+const lease = "the Lease kube-system/pulumi-talos-upgrade";
 
 let fixture: LeaseFixture;
 let leases: CutLeases;
@@ -25,7 +25,7 @@ describe("holdLease", () => {
 
   it("renews every third of the duration, with what is in flight", async () => {
     const { claimed, heldLease } = await fixture.holder("1");
-    heldLease.inFlight.add("demo-worker-1");
+    heldLease.operations.add("demo-worker-1");
     await fixture.pass(10 * minute);
     const found = await fixture.read();
     assert.ok((found?.renewedAt ?? 0) - (claimed.renewedAt ?? 0) >= 9 * minute);
@@ -50,7 +50,7 @@ describe("holdLease", () => {
     await assert.rejects(fixture.settle(heldLease.verify(0)), { code: "LEASE_LOST" });
   });
 
-  it("writes a new record before the next mutation, even if the lease is fresh", async () => {
+  it("writes a new record before the next mutation, even if the Lease is fresh", async () => {
     const { heldLease } = await fixture.holder("1", { leases });
     heldLease.setRecord("one");
     assert.equal(await recordOn(), undefined);
@@ -64,7 +64,7 @@ describe("holdLease", () => {
     assert.equal(await recordOn(), "two");
   });
 
-  it("retries writing the record while the lease has not expired", async () => {
+  it("retries writing the record while the Lease has not expired", async () => {
     const { heldLease } = await fixture.holder("1", { leases });
     heldLease.setRecord("one");
     leases.isCut = true;
@@ -102,7 +102,7 @@ describe("holdLease", () => {
     ["released", { holder: "" }, "was released by someone else"],
     ["taken", { holder: "thief" }, 'was taken by "thief"'],
   ] as const) {
-    it(`reports once that the lease was ${title}, and never holds it again`, async () => {
+    it(`reports once that the Lease was ${title}, and never holds it again`, async () => {
       const { claimed, heldLease, events } = await fixture.holder("1");
       if (change === undefined) fixture.remove();
       else await fixture.write(change);
@@ -123,7 +123,7 @@ describe("holdLease", () => {
     const thief: typeof replace = async (given) => {
       await replace({ ...given, holder: "thief" });
       void ending.release();
-      throw new PortError({ kind: "conflict", message: "the lease was changed" });
+      throw new PortError({ kind: "conflict", message: "the Lease was changed" });
     };
     const stolen = { ...fixture.ports.leases, replace: thief };
     const { heldLease, events } = await fixture.holder("1", { leases: stolen });
@@ -138,7 +138,7 @@ describe("holdLease", () => {
     new PortError({ kind: "unreachable", message: "the API server is down" }),
     new UpgradeError("KUBECONFIG_UNREADABLE", { values: { reason: "there is no file" } }),
   ]) {
-    it(`holds the lease for its duration, then only after a renewal: ${refusal.message.split("\n")[0]}`, async () => {
+    it(`holds the Lease for its duration, then only after a renewal: ${refusal.message.split("\n")[0]}`, async () => {
       const { heldLease, events } = await fixture.holder("1", { leases });
       leases.refusal = refusal;
       await fixture.pass(minute);
@@ -153,7 +153,7 @@ describe("holdLease", () => {
     });
   }
 
-  it("loses the lease if the reloaded kubeconfig is for another cluster", async () => {
+  it("loses the Lease if the reloaded kubeconfig is for another cluster", async () => {
     const { heldLease, events } = await fixture.holder("1", { leases });
     const values = { difference: "kube-system has another UID" };
     leases.refusal = new UpgradeError("CLUSTER_MISMATCH", { values });
@@ -162,7 +162,7 @@ describe("holdLease", () => {
     assert.equal(events.length, 1);
   });
 
-  it("loses the lease if another run took it over during an API outage", async () => {
+  it("loses the Lease if another run took it over during an API outage", async () => {
     const { heldLease } = await fixture.holder("1", { leases });
     leases.isCut = true;
     await fixture.settle(fixture.upgrader("2").claim({ waitMs: 10 * minute }));
@@ -178,7 +178,7 @@ describe("holdLease", () => {
     assert.deepEqual(events, []);
   });
 
-  it("reports a stop request once, and keeps the lease", async () => {
+  it("reports a stop request once, and keeps the Lease", async () => {
     const { claimed, heldLease, events } = await fixture.holder("1");
     const request = { by: "bob@desk", at: 5 };
     await fixture.write(withStopRequest(claimed, request));
@@ -210,10 +210,10 @@ describe("holdLease", () => {
   }
 });
 
-describe("the lease of a terminating process", () => {
+describe("the Lease of a terminating process", () => {
   const open = async () => {
     const holder = await fixture.holder("1");
-    holder.heldLease.inFlight.add("demo-worker-1");
+    holder.heldLease.operations.add("demo-worker-1");
     holder.heldLease.setRecord("{}");
     return holder;
   };
@@ -233,7 +233,7 @@ describe("the lease of a terminating process", () => {
     const { heldLease } = await open();
     heldLease.unconfirmed.add("the boot of w");
     const message = await fixture.settle(heldLease.leave("SIGTERM"));
-    assert.match(message ?? "", /^In flight: demo-worker-1, the boot of w\. The lease \S+ is kept/);
+    assert.match(message ?? "", /^In flight: demo-worker-1, the boot of w\. The Lease \S+ is kept/);
     const found = await fixture.read();
     assert.ok(found !== undefined && hasHolderEnded(found));
     assert.equal(inFlightOn(found), "demo-worker-1, the boot of w");
@@ -297,7 +297,7 @@ describe("releaseLease", () => {
     assert.deepEqual(left?.annotations, { ...annotations, [recordAnnotation]: "{}" });
   });
 
-  it("leaves another holder's lease alone, and returns immediately if it was deleted", async () => {
+  it("leaves another holder's Lease alone, and returns immediately if it was deleted", async () => {
     const claimed = await claim();
     fixture.remove();
     const before = fixture.clock.now();

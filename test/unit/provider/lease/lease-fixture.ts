@@ -13,7 +13,7 @@ import { type StartedCluster, startCluster } from "../../simulator/in-process/st
 export const request = buildRequest();
 export const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-/** A simulated process that wants the lease. */
+/** A simulated process that wants the Lease. */
 export interface Upgrader {
   readonly holder: Holder;
   readonly ports: InProcess;
@@ -22,7 +22,7 @@ export interface Upgrader {
     interruption?: Claim["interruption"],
   ): Promise<LeaseFacts>;
   hold(claimed: LeaseFacts): HeldLease;
-  /** The events that its lease listener received. */
+  /** The events that its Lease listener received. */
   readonly events: (string | StopRequest | Pause)[];
 }
 
@@ -34,7 +34,7 @@ export interface UpgraderOptions {
   readonly pauses?: number[];
 }
 
-/** An upgrader that has the lease. */
+/** An upgrader that has the Lease. */
 export interface HoldingUpgrader extends Upgrader {
   readonly claimed: LeaseFacts;
   readonly heldLease: HeldLease;
@@ -42,13 +42,13 @@ export interface HoldingUpgrader extends Upgrader {
 
 export interface LeaseFixture extends StartedCluster {
   upgrader(runId: string, options?: UpgraderOptions): Upgrader;
-  /** An upgrader that has claimed the lease and renews it. */
+  /** An upgrader that has claimed the Lease and renews it. */
   holder(runId: string, options?: UpgraderOptions): Promise<HoldingUpgrader>;
   pass(ms: number): Promise<void>;
   read(): Promise<LeaseFacts | undefined>;
-  /** Updates the lease as another client would. */
+  /** Updates the Lease as another client would. */
   write(facts: Partial<LeaseFacts>): Promise<LeaseFacts>;
-  /** Deletes the lease, as `kubectl delete` would. */
+  /** Deletes the Lease, as `kubectl delete` would. */
   remove(): void;
 }
 
@@ -62,7 +62,7 @@ export function leaseFixture(): LeaseFixture {
     read: () => settle(ports.leases.read(key)),
     write: async (facts) => {
       const found = await fixture.read();
-      if (found === undefined) throw new Error("There is no lease.");
+      if (found === undefined) throw new Error("There is no Lease.");
       return settle(ports.leases.replace({ ...found, ...facts }));
     },
     holder: async (runId, options) => {

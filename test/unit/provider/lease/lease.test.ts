@@ -38,7 +38,7 @@ const lease: LeaseFacts = {
   annotations: { "a.test/kept": "yes" },
 };
 
-describe("a lease", () => {
+describe("a Lease", () => {
   it("has a readable holder identity that round-trips", () => {
     const text = "alice@laptop, stack dev, process 4711, run 8f2a";
     assert.equal(holderIdentity(holder), text);

@@ -12,7 +12,7 @@ function start(kind: Hop["kind"] = "talos") {
   return {
     reporter,
     current,
-    begin: (name: string, does?: string) => reporter.begins?.({ of: "node", name, does }),
+    begin: (name: string, does?: string) => reporter.phaseStarted?.({ of: "node", name, does }),
     pass: (seconds: number) => (now += seconds * 1000),
     row: (node: string) => current().rows.get(node),
   };
@@ -48,20 +48,20 @@ describe("trackActivity", () => {
 
   it("names a wait that reports nothing, unless it is short, and only until it ends", () => {
     const { reporter, current, pass } = start();
-    reporter.begins?.({ of: "cluster", name: "", does: "Back up etcd" });
-    const end = reporter.waits?.({ what: "the lease" });
+    reporter.phaseStarted?.({ of: "cluster", name: "", does: "Back up etcd" });
+    const end = reporter.waits?.({ what: "the Lease" });
     const seen = [current().headline];
     pass(10);
     seen.push(current().headline);
-    reporter.status("waiting for the lease: held");
+    reporter.status("waiting for the Lease: held");
     seen.push(current().headline);
     end?.();
     assert.deepEqual(
       [...seen, current().headline],
       [
         "Back up etcd, 0 s",
-        "Waiting for the lease, 10 s",
-        "Waiting for the lease, 10 s: held",
+        "Waiting for the Lease, 10 s",
+        "Waiting for the Lease, 10 s: held",
         "Back up etcd, 10 s",
       ],
     );

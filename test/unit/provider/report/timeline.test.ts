@@ -36,7 +36,7 @@ describe("recordTimeline", () => {
 
   it("records each phase with its longest wait reason", () => {
     const { timeline, passed, after } = setUp();
-    after(0, ({ begins }) => begins?.(node("w-1", "drains")));
+    after(0, ({ phaseStarted }) => phaseStarted?.(node("w-1", "drains")));
     after(1, ({ status }) => {
       status("w-1: waiting for its pods to leave: budget shop/web holds web-1");
     });
@@ -46,9 +46,9 @@ describe("recordTimeline", () => {
     after(9, ({ status }) => {
       status("w-1: waiting for its pods to leave: 1 remaining");
     });
-    after(2, ({ begins }) => begins?.(node("w-1", "reboots")));
-    after(0, ({ begins }) => begins?.(node("w-1", "reboots")));
-    after(60, ({ begins }) => begins?.(node("w-1", undefined)));
+    after(2, ({ phaseStarted }) => phaseStarted?.(node("w-1", "reboots")));
+    after(0, ({ phaseStarted }) => phaseStarted?.(node("w-1", "reboots")));
+    after(60, ({ phaseStarted }) => phaseStarted?.(node("w-1", undefined)));
     assert.deepEqual(timeline.tracks, [
       {
         of: "node",
@@ -69,23 +69,23 @@ describe("recordTimeline", () => {
 
   it("records a hook as a wait reason", () => {
     const { timeline, after } = setUp();
-    after(0, ({ begins }) => begins?.(node("w-1", "waits")));
+    after(0, ({ phaseStarted }) => phaseStarted?.(node("w-1", "waits")));
     after(1, ({ status }) => {
       status("w-1: waiting for the beforeNode hook ./gate");
     });
-    after(50, ({ begins }) => begins?.(node("w-1", "drains")));
+    after(50, ({ phaseStarted }) => phaseStarted?.(node("w-1", "drains")));
     assert.equal(timeline.tracks[0]?.stretches[0]?.why, "waiting for the beforeNode hook ./gate");
   });
 
   it("redacts secrets", () => {
     const { timeline, after } = setUp();
     const secret = "token: abcdefghijklmnop1234";
-    after(0, ({ begins }) => begins?.(node("w-1", "drains")));
+    after(0, ({ phaseStarted }) => phaseStarted?.(node("w-1", "drains")));
     after(0, ({ status }) => {
       status(`w-1: waiting for its pods to leave: the webhook says ${secret}`);
     });
-    after(1, ({ begins, warn }) => {
-      begins?.(node("w-1", undefined));
+    after(1, ({ phaseStarted, warn }) => {
+      phaseStarted?.(node("w-1", undefined));
       warn(secret);
     });
     const recorded = JSON.stringify([timeline.tracks, timeline.warnings]);
@@ -96,7 +96,7 @@ describe("recordTimeline", () => {
   it("continues the tracks of an interrupted run", () => {
     const killed = [{ does: "reboots", from: "2025-12-31T23:00:00Z" }];
     const { timeline, after } = setUp({ tracks: [{ of: "node", name: "w-1", stretches: killed }] });
-    after(0, ({ begins }) => begins?.(node("w-1", "drains")));
+    after(0, ({ phaseStarted }) => phaseStarted?.(node("w-1", "drains")));
     const [track] = timeline.tracks;
     assert.deepEqual(track?.stretches, [
       ...killed,

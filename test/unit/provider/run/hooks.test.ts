@@ -259,7 +259,7 @@ describe("a running hook", () => {
       { status: ignore, info: ignore, warn: ignore },
       { now: () => 0 },
     );
-    activity.reporter.begins?.({ of: "node", name: "w-1", does: "waits" });
+    activity.reporter.phaseStarted?.({ of: "node", name: "w-1", does: "waits" });
     const seen: (string | undefined)[] = [];
     const run = ({ onLine }: ExternalCommand) => {
       onLine?.("rebalancing");

@@ -508,7 +508,7 @@ describe("a run with optional settings", () => {
     ["runs a killed run's afterRun hooks even if it must stop immediately", "window-closed", 0, 1],
     ["retries failed afterRun hooks", "window-closed", 2, 3],
     ["gives up on afterRun hooks that keep failing", "window-closed", Infinity, 4],
-    ["leaves the afterRun hooks to the run that took the lease", "lease-lost", 0, 0],
+    ["leaves the afterRun hooks to the run that took the Lease", "lease-lost", 0, 0],
   ] as const) {
     it(title, async () => {
       const simulation = simulateSmall({ hooks });

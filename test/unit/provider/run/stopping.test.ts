@@ -21,7 +21,7 @@ describe("createStopping", () => {
     assert.equal(stopping.signal.aborted, true);
   });
 
-  it("prefers a lost lease to an earlier request", () => {
+  it("prefers a lost Lease to an earlier request", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
     stopping.requestStop({ cause: "cancelled", reason: "Pulumi was interrupted" });
     const lost = { cause: "lease-lost", reason: "bob has it" } as const;
@@ -94,7 +94,7 @@ describe("withinWindows", () => {
     assert.deepEqual(stopping.reason(), request);
   });
 
-  it("prefers a lost lease to a closed window", () => {
+  it("prefers a lost Lease to a closed window", () => {
     const stopping = withinWindows(createStopping({ clock }), [night], { clock });
     now = 60 * minute;
     assert.equal(stopping.reason()?.cause, "window-closed");

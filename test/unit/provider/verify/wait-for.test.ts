@@ -96,6 +96,17 @@ describe("waitFor", () => {
     assert.deepEqual(lines, []);
   });
 
+  for (const [title, results, passedAt, expectedMs] of [
+    ["an old pass", [yes], -10_000, 0],
+    ["a recent pass", [yes], -4_000, 6_000],
+    ["no pass", [yes], undefined, 10_000],
+    ["a pass that a failed poll follows", [no, yes], -10_000, 10_250],
+  ] as const)
+    it(`confirms within ${expectedMs} ms after ${title} before the wait`, async () => {
+      const wait = { consecutivePasses: 2, passedAt: () => passedAt };
+      assert.equal((await waitWith(results, wait)).tookMs, expectedMs);
+    });
+
   it("times out at the deadline with the last reason", async () => {
     const { result, tookMs } = await waitWith([no]);
     assert.deepEqual(result, { kind: "timed-out", lastReason: "still down", remedy: "" });

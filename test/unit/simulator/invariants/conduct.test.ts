@@ -37,7 +37,7 @@ function act(sim: SimulatedCluster, process?: string): void {
 }
 
 describeInvariant(oneUpgraderAtATime, {
-  "allows actions by the lease holder and by unnamed clients": {
+  "allows actions by the Lease holder and by unnamed clients": {
     act: ({ sim }) => {
       for (const run of ["one", "two"]) {
         hold(sim, run);
@@ -46,18 +46,18 @@ describeInvariant(oneUpgraderAtATime, {
       act(sim);
     },
   },
-  "fails on an action without the lease or under another holder": {
+  "fails on an action without the Lease or under another holder": {
     act: ({ sim }) => {
       act(sim, "none");
       hold(sim, "one");
       act(sim, "two");
     },
     found: [
-      /^none upgrades 10\.5\.0\.2 while the lease is not held$/,
-      /^two upgrades 10\.5\.0\.2 while the lease is held by one$/,
+      /^none upgrades 10\.5\.0\.2 while the Lease is not held$/,
+      /^two upgrades 10\.5\.0\.2 while the Lease is held by one$/,
     ],
   },
-  "trusts a lease check for ten seconds, even if the lease is broken": {
+  "trusts a Lease check for ten seconds, even if the Lease is broken": {
     act: ({ sim, clock }) => {
       hold(sim, "one");
       clock.advance(600_000);

@@ -243,7 +243,7 @@ describeInvariant(noChangeBeforeBackup, {
     act: ({ sim, worker }) => reboot(sim, worker(1), "default"),
     options: { earlierBackupCovers: "everything" },
   },
-  "allows only the lease, the journal and image pulls before the snapshot": {
+  "allows only the Lease, the journal and image pulls before the snapshot": {
     act: async ({ sim, play, worker }) => {
       for (const [kind, name] of [
         ["Lease", "guard"],

@@ -113,7 +113,7 @@ describe("renewLeases", () => {
       simulator.sim.kubernetes
         .list("Lease", "kube-node-lease")
         .filter(({ metadata }) => sim.nodes.has(metadata.name));
-    await waitUntil("a lease for each node", () => leases().length === sim.nodes.size);
+    await waitUntil("a Lease for each node", () => leases().length === sim.nodes.size);
     stop();
     for (const { spec, metadata } of leases()) {
       const { holderIdentity, renewTime } = spec as Record<string, string>;

@@ -90,8 +90,6 @@ describe("podFacts", () => {
     ["a pod of a Job", owner("Job"), "OnFailure", true],
     ["a CI job without an owner", "", "Never", true],
     ["a pod of a pipeline", owner("TaskRun"), "Never", true],
-    ["a virtual machine", owner("VirtualMachineInstance"), "Never", undefined],
-    ["Longhorn's NFS server", owner("ShareManager"), "Never", undefined],
     ["a pod of kubectl run", "labels: { run: a }", "Never", undefined],
     ["a server without an owner", "", "Always", undefined],
   ] as const)

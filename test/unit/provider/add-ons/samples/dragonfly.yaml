@@ -1,5 +1,8 @@
 pods:
   - labels:
+      { app.kubernetes.io/name: dragonfly, app.kubernetes.io/part-of: dragonfly, role: master }
+    is: [member, primary]
+  - labels:
       { app: sessions, app.kubernetes.io/name: dragonfly, app.kubernetes.io/part-of: dragonfly }
     is: [member]
     name: sessions

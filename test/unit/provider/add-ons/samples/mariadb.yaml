@@ -1,4 +1,7 @@
 pods:
+  - labels: { app.kubernetes.io/name: mariadb, k8s.mariadb.com/role: primary }
+    owner: StatefulSet
+    is: [member, primary]
   - {
       labels: { app.kubernetes.io/name: mariadb, app.kubernetes.io/instance: shop },
       owner: StatefulSet,

@@ -1,4 +1,7 @@
 pods:
+  - labels: { app.kubernetes.io/name: openbao, component: server, openbao-active: "true" }
+    owner: StatefulSet
+    is: [member, primary]
   - {
       labels: { app.kubernetes.io/name: openbao, component: server },
       owner: StatefulSet,

@@ -1,4 +1,7 @@
 pods:
+  - labels: { app.kubernetes.io/name: vault, component: server, vault-active: "true" }
+    owner: StatefulSet
+    is: [member, primary]
   - {
       labels: { app.kubernetes.io/name: vault, component: server },
       owner: StatefulSet,

@@ -122,8 +122,8 @@ describe("runProcess", () => {
       const failing = run(dir, "echo first >&2; echo 'Error: no hash' >&2; exit 1");
       assert.equal(await failing.ended, "Error: no hash");
       const trace = "for line in $(seq 200); do echo /main.go:$line >&2; done";
-      const panicking = run(dir, `echo 'panic: no lease' >&2; ${trace}; exit 2`);
-      assert.equal(await panicking.ended, "panic: no lease");
+      const panicking = run(dir, `echo 'panic: no Lease' >&2; ${trace}; exit 2`);
+      assert.equal(await panicking.ended, "panic: no Lease");
       const silent = run(dir, "exit 3");
       assert.equal(await silent.ended, "it exited with code 3");
     });

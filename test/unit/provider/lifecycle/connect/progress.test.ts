@@ -33,7 +33,7 @@ describe("openProgress", () => {
   it("names the node in each line of a log, prints no empty line, and repeats a clock only every 30 s", async () => {
     const { progress, reporter, time } = start(undefined);
     progress.overview("2/5 done");
-    reporter.begins?.(draining);
+    reporter.phaseStarted?.(draining);
     for (time.ms = 1_000; time.ms <= 65_000; time.ms += 1_000)
       reporter.status("w-1: waiting for its pods to leave: 2 left");
     await progress.end();
@@ -51,7 +51,7 @@ describe("openProgress", () => {
 
   it("keeps a log alive during a silent step", async () => {
     const { progress, reporter, time } = start(undefined);
-    reporter.begins?.({ of: "cluster", name: "", does: "Back up etcd" });
+    reporter.phaseStarted?.({ of: "cluster", name: "", does: "Back up etcd" });
     for (time.ms of [29_000, 30_000, 31_000]) progress.overview("");
     await progress.end();
     assert.deepEqual(received(), [[undefined, "Back up etcd, 30 s"]]);
@@ -59,7 +59,7 @@ describe("openProgress", () => {
 
   it("moves the clock in a table while nothing is reported", async () => {
     const { progress, reporter, time } = start(120, { tickMs: 1 });
-    reporter.begins?.(draining);
+    reporter.phaseStarted?.(draining);
     time.ms = 4_000;
     while (engine.received.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
     await progress.end();
@@ -83,7 +83,7 @@ describe("openProgress", () => {
   ] as const)
     it(`${isNarrow ? "avoids" : "uses"} the Info column at width ${width} for ${urn}`, async () => {
       const { progress, reporter } = start(width, { urn });
-      reporter.begins?.(draining);
+      reporter.phaseStarted?.(draining);
       await progress.end();
       assert.equal(
         engine.received.every(({ message }) => message === ""),
@@ -94,14 +94,14 @@ describe("openProgress", () => {
   it("adds a row for each step and phase on a narrow terminal, also when a later hop repeats one", async () => {
     const { progress, reporter, time } = start(80);
     progress.overview("0/2 done, ~4 min");
-    reporter.begins?.({ of: "cluster", name: "", does: "Check the health of the cluster" });
+    reporter.phaseStarted?.({ of: "cluster", name: "", does: "Check the health of the cluster" });
     progress.overview("0/2 done, ~3 min");
     for (const version of ["1.13.0", "1.14.0"]) {
-      reporter.begins?.(draining);
+      reporter.phaseStarted?.(draining);
       time.ms += 5_000;
       reporter.status("w-1: waiting for its pods to leave: 2 left");
       reporter.info(`w-1: runs Talos ${version}`, "progress");
-      reporter.begins?.({ ...draining, does: undefined });
+      reporter.phaseStarted?.({ ...draining, does: undefined });
     }
     await progress.end();
     const shown = [...new Set(engine.received.map(({ urn }) => urn))].slice(1);

@@ -120,7 +120,7 @@ describe("planWhenIdle", () => {
     sim.snapshot = degraded;
     const failing = (kind: "not-permitted" | "unreachable") => ({
       ...sim.leases,
-      read: () => Promise.reject(new PortError({ kind, message: "no lease" })),
+      read: () => Promise.reject(new PortError({ kind, message: "no Lease" })),
     });
     assert.equal((await plan(0, failing("not-permitted"))).planned.kind, "refused");
     await assert.rejects(plan(0, failing("unreachable")), { code: "CLUSTER_UNREACHABLE" });

@@ -80,7 +80,7 @@ describe("upgrade", () => {
     sim.run = async (upgradeRun) => {
       const { reporter } = upgradeRun.ports;
       upgradeRun.onStep?.("upgrade-workers", { ...newRecord(), backup });
-      reporter.begins?.({ of: "node", name: "demo-worker-1", does: "reboots" });
+      reporter.phaseStarted?.({ of: "node", name: "demo-worker-1", does: "reboots" });
       reporter.warn("shop/web pauses");
       sim.now += 60_000;
       // Let pending writes finish: a killed process writes nothing afterwards.
@@ -323,7 +323,7 @@ describe("a dead run's Lease when nothing is pending", () => {
     const { passed, isAlone } = await clear();
     assert.deepEqual([isAlone, live().holder], [true, ""]);
     assert.ok(passed >= 2 * minute, String(passed));
-    const expected = /warning: The lease .* abandoned/i;
+    const expected = /warning: The Lease .* abandoned/i;
     assert.match(sim.logs.join("\n"), expected);
   });
 

@@ -91,7 +91,7 @@ describe("the Lease of a run", () => {
       suspendedMs = 3_600_000;
       await steal();
       await given.ports.kubernetes.evict(pod);
-      return assert.fail("another run has the lease");
+      return assert.fail("another run has the Lease");
     };
     const upgraded = up(pending(), { ...sim.dependencies, leaseClock });
     await assert.rejects(upgraded, { code: "LEASE_LOST" });
@@ -114,7 +114,7 @@ describe("the Lease of a run", () => {
       },
     };
     sim.run = async ({ stopping }) => {
-      assert.match((await handler?.("SIGTERM")) ?? "", /^The lease \S+ is released\.$/);
+      assert.match((await handler?.("SIGTERM")) ?? "", /^The Lease \S+ is released\.$/);
       assert.deepEqual(holders(), [""]);
       assert.equal(stopping.reason()?.reason, "this process was ended by SIGTERM");
       throw new Error("it ended");

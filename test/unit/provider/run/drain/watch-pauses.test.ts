@@ -12,10 +12,10 @@ describe("watchPauses", () => {
     const simulation = simulate({ sim: { kubernetesVersion: "1.35.1", workloads } });
     const { ports, upgrade } = simulation.start();
     const events: (PhaseStart & { readonly at: number })[] = [];
-    const begins = (beginning: PhaseStart) => {
-      if (beginning.of === "workload") events.push({ ...beginning, at: ports.clock.now() });
+    const phaseStarted = (phase: PhaseStart) => {
+      if (phase.of === "workload") events.push({ ...phase, at: ports.clock.now() });
     };
-    const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
+    const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, phaseStarted } } };
     const { runUpgrade } = await import("../../../../../provider/run/run.js");
     await simulation.settle(runUpgrade(run));
     const changes = events.filter(({ does }, at) => does !== events[at - 1]?.does);
@@ -37,8 +37,9 @@ describe("watchPauses", () => {
     });
     const { ports, upgrade } = simulation.start();
     const paused = new Set<string>();
-    const begins = ({ name, does }: PhaseStart) => void (does === "pauses" && paused.add(name));
-    const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
+    const phaseStarted = ({ name, does }: PhaseStart) =>
+      void (does === "pauses" && paused.add(name));
+    const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, phaseStarted } } };
     const { runUpgrade } = await import("../../../../../provider/run/run.js");
     assert.equal((await simulation.settle(runUpgrade(run))).kind, "done");
     assert.deepEqual([...paused].sort(), ["kube-system/coredns", "shop/web"]);
@@ -50,7 +51,7 @@ describe("watchPauses", () => {
     const record = (error: unknown) => void failures.push(error);
     process.on("unhandledRejection", record);
     const kubernetes = { ...ports.kubernetes, workload: () => Promise.reject(new Error("odd")) };
-    const reporter = { ...ports.reporter, begins: () => undefined };
+    const reporter = { ...ports.reporter, phaseStarted: () => undefined };
     const workload = { kind: "ReplicaSet" as const, namespace: "shop", name: "web-5d" };
     watchPauses({ ...ports, kubernetes, reporter }, [workload])();
     await new Promise((resolve) => setImmediate(resolve));

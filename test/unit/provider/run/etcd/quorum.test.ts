@@ -35,6 +35,23 @@ describe("guardQuorum", () => {
     assert.ok(simulation.clock.now() >= 2_000);
   });
 
+  const between: Record<string, readonly [(simulation: Simulation) => unknown, boolean]> = {
+    "a short wait": [({ settle, start }) => settle(start().ports.clock.sleep(20_000)), false],
+    "a long wait": [({ settle, start }) => settle(start().ports.clock.sleep(40_000)), true],
+    "an election": [({ sim }) => (sim.etcd.term += 1), true],
+    "a member's restart": [({ sim, clock }) => clock.after(100, stop(sim, 2).start), true],
+  };
+  for (const [title, [happen, isRepeated]] of Object.entries(between))
+    it(`${isRepeated ? "polls twice again" : "counts its earlier pass"} after ${title}`, async () => {
+      const simulation = simulate();
+      const run = await simulation.start().begin();
+      await guard(simulation, run);
+      await happen(simulation);
+      const started = simulation.clock.now();
+      await guard(simulation, run);
+      assert.equal(simulation.clock.now() - started >= 2_000, isRepeated);
+    });
+
   it("waits for a member that comes back", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();

@@ -46,16 +46,21 @@ describe("a node whose pods or resources do not recover", () => {
     });
   }
 
-  it("is offered brokenPods only for pods that fail during a soak period", async () => {
+  it("is offered brokenPods only for pods that fail during a soak period on a node that was not upgraded", async () => {
     const { sim, start, settle } = simulate({ sim: small });
     injectDefect(sim, { kind: "plugin-crashes", talosVersion: "1.13.0" });
-    await start().run();
+    const { hop } = await start().run();
     const run = await start().begin();
     const nodes = run.snapshot.nodes.map(({ name }) => name);
     await settle(recordBaseline(run, nodes));
     await assert.rejects(
       settle(requireRecovery(run, nodes, "SOAK_FAILED")),
       /pulumi config set brokenPods app=network-plugin/,
+    );
+    run.record.hop = hop;
+    await assert.rejects(
+      settle(requireRecovery(run, nodes, "SOAK_FAILED")),
+      /^(?![^]*brokenPods)[^]*Code: SOAK_FAILED/,
     );
   });
 

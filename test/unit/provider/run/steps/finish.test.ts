@@ -39,7 +39,7 @@ describe("step verify-cluster", () => {
     );
   });
 
-  it("reports the lost lease if that is why changes are pending", async () => {
+  it("reports the lost Lease if that is why changes are pending", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     run.stopping.requestStop({ cause: "lease-lost", reason: "somebody has taken it" });
