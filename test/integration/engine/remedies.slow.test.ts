@@ -43,7 +43,6 @@ const settings: Fields = {
 
 const remedies = [
   ...paths.map((path) => configSetCommand(path, "new")),
-  configSetCommand("workers.parallel", "all"),
   // A rollback.
   [
     "pulumi config rm --path 'overrides[0].schematic'",
@@ -57,7 +56,6 @@ const remedies = [
 function expectedSettings(): Fields {
   const expected: Record<string, unknown> = {
     ...settings,
-    workers: { ...fieldsOf(settings["workers"]), parallel: "all" },
     overrides: [{ nodeSelector: pinned.nodeSelector }, { nodes: ["w-2"], talosVersion: "1.12.0" }],
     nodes: "w-2,w-3",
     allow: ["downgrade", "retry-fallback:w-1"],

@@ -33,9 +33,6 @@ export const everything: Covered = {
 
 /** What no scenario reaches, and why. An entry that is reached after all must be removed. */
 export const unreached: Readonly<Record<string, string>> = {
-  // Steps.
-  "restore-autoscaler-annotations":
-    "a kill on a cluster with an autoscaler, which test/simulation/cases/autoscalers.test.ts covers",
   // Hazards.
   "cluster-changed": "the state of another cluster, which no scenario has",
   // Codes.
@@ -54,6 +51,8 @@ export const unreached: Readonly<Record<string, string>> = {
 
 /** Reached by fewer than one scenario in 300, so it may be missing. Each has a spec of its own. */
 export const rare: readonly string[] = [
+  // Steps.
+  "restore-autoscaler-annotations",
   // Hazards.
   "downgrade-manifests",
   "manual-step",

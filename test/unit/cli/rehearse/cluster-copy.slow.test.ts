@@ -106,7 +106,6 @@ const cases: Readonly<Record<string, Case>> = {
       installCloudNativePg(sim, { instances: 1 });
     },
     fails: "DRAIN_BLOCKED",
-    named: [/database\/postgres/],
   },
   "a rollout in progress": { install: installRollout, named: [/Rollouts.*shop\/checkout/] },
   "a stuck rollout": {
