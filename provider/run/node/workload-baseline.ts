@@ -258,6 +258,7 @@ export async function requireRecovery(
   const unrecovered = await awaitBaseline(run, nodes, recoveredAt);
   if (unrecovered === undefined) return;
   const { losses, reason, waitedMs, isRecovering } = unrecovered;
+  await keepHealthOfDeleted(run, losses);
   const affected = losses.filter(({ isDeleted }) => !isDeleted).map(({ node }) => node);
   const cordoned = run.snapshot.nodes
     .filter(({ name }) => affected.includes(name))
@@ -278,6 +279,20 @@ export async function requireRecovery(
       }),
     },
   });
+}
+
+/** A deleted Node took its baseline along. Another one keeps the custom resources, or a retry would not wait for them. */
+async function keepHealthOfDeleted(run: RunState, losses: readonly Loss[]): Promise<void> {
+  const { workloadBaselines, storedBaselines } = run.record;
+  const entries = losses
+    .filter(({ isDeleted, unhealthy }) => isDeleted && unhealthy.length > 0)
+    .flatMap(({ node }) => Object.entries(workloadBaselines.get(node)?.health ?? {}));
+  const other = run.snapshot.nodes.find(
+    ({ name, role }) => role === "controlplane" && !storedBaselines.has(name),
+  );
+  if (entries.length === 0 || other === undefined) return;
+  workloadBaselines.set(other.name, { ...emptyBaseline, health: Object.fromEntries(entries) });
+  await storeBaselines(run, [other.name]);
 }
 
 function describeLoss({ node, workloads, unhealthy, resources }: Loss): string {
@@ -307,7 +322,7 @@ async function findLosses(run: RunState, names: readonly string[]): Promise<read
         node: name,
         isDeleted: node === undefined,
         workloads: await lostWorkloads(poll, ready, { node, maxRequired, toleratesRollout }),
-        unhealthy: node === undefined ? [] : await findUnhealthyResources(poll, health, unrepaired),
+        unhealthy: await findUnhealthyResources(poll, health, unrepaired),
         resources: node === undefined ? [] : lostResources(run.request, resources, node),
       };
     }),

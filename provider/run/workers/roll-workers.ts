@@ -4,6 +4,7 @@ import type { UpgradeNode } from "../../model/plan";
 import { recordAdded, replan } from "../replan";
 import { locatePrimaries } from "../node/primaries";
 import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
+import { requireRecovery } from "../node/workload-baseline";
 import { pendingNodes, requireAllowed } from "../progress";
 import type { RunState } from "../run-state";
 import { releaseWorkers } from "../drain/autoscalers";
@@ -17,6 +18,8 @@ import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
 const minPauseMs = 1_000;
 
 const maxPauseMs = 10_000;
+
+const recoveryCodes: readonly string[] = ["NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK"];
 
 /** The state of a rolling upgrade of the workers. */
 interface Roll {
@@ -205,6 +208,12 @@ function start(
     upgrade: () =>
       upgradeAndAwaitReplicas(run, change, { last, deadlineMs }).catch(async (error: unknown) => {
         if (isStop(error) || !(await isDeleted(run.ports.kubernetes, change.node))) throw error;
+        // The applications that its drain disrupted must recover all the same.
+        const isWaitedFor = error instanceof UpgradeError && recoveryCodes.includes(error.code);
+        if (run.record.workloadBaselines.get(change.node)?.health !== undefined) {
+          if (isWaitedFor) throw error;
+          await requireRecovery(run, [change.node]);
+        }
         throw new UpgradeError("NODE_LEFT_KUBERNETES", {
           values: { node: change.node },
           cause: error,

@@ -3,6 +3,7 @@ import { ignoreHealthAnnotation } from "../../../../../provider/disruption/resou
 import type { Request } from "../../../../../provider/model/request";
 import { installInventedOperator } from "../../../../../simulator/cluster/add-ons/invented-operator";
 import { applyObject, harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
+import { armFault } from "../../../../../simulator/cluster/faults";
 import { PortError } from "../../../../../provider/ports";
 import { runUpgrade } from "../../../../../provider/run/run";
 import { simulate } from "../../../../simulation/simulate";
@@ -53,6 +54,21 @@ describe("a custom resource that recovers after its pods are ready", () => {
     assert.equal(await run(), "done");
     assert.deepEqual(harmOf(sim), []);
   });
+
+  for (const moment of ["down", "uncordon"])
+    it(`is waited for, also by a retry, if its member's worker is deleted at "${moment}"`, async () => {
+      const { run, sim, clock } = simulateOperator(90 * minute);
+      const node = "demo-worker-1";
+      const remove = () => armFault(sim, { kind: "operator-removes-worker", node });
+      sim.listeners.add((change) => {
+        if (change.kind === "log" && change.entry.action === moment && change.entry.node === node)
+          clock.after(20_000, remove);
+      });
+      assert.equal(await run(), "NODE_HAS_LESS");
+      assert.equal(sim.nodes.has(node), false);
+      await run();
+      assert.deepEqual(harmOf(sim), []);
+    });
 
   for (const kind of ["not-permitted", "other"] as const)
     it(`is named once and not waited for if listing it fails with ${kind}`, async () => {
