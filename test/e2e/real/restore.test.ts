@@ -3,8 +3,9 @@ import { writeFile } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
 import { findAge } from "../../../scripts/find-tools";
-import { fail, succeed } from "../../integration/engine/support/engine";
+import { succeed } from "../../integration/engine/support/engine";
 import { skipBecause } from "../../support/skip-because";
+import { program } from "../../unit/cli/run-program";
 import { startS3Server } from "../../unit/provider/backup/stores/s3-server";
 import { until, useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
@@ -53,17 +54,18 @@ describe("the recovery script on real Talos nodes", function () {
     await loseEtcd();
 
     assert.match(await runCli("status"), /ETCD_WITHOUT_LEADER/);
-    const refusal = fail(await engine.run("dev", "preview"));
-    console.error(refusal);
-    assert.match(
-      refusal,
-      /ETCD_WITHOUT_LEADER[^]*restore-help|restore-help[^]*ETCD_WITHOUT_LEADER/,
-    );
+    const { output } = succeed(await engine.run("dev", "preview"));
+    assert.match(output, /etcd has lost its data[^]*restore-help/);
     const listed = await upgrades.runCli("list-backups", store, ...flags);
     const [file = ""] = /[\w.-]+\.snapshot(?:\.age)?/.exec(listed) ?? [];
     const decryption = identity === undefined ? [] : ["--identity", identity];
-    const script = await runCli("restore-help", `${store}/${file}`, ...flags, ...decryption);
-    await writeFile(join(engine.directory, "recover.sh"), script);
+    const restoreHelp = ["restore-help", `${store}/${file}`, ...flags, ...decryption];
+    await execa(process.execPath, [program, ...restoreHelp, "--talosconfig", access.talosconfig], {
+      cwd: engine.directory,
+      env: environment,
+      stdout: { file: join(engine.directory, "recover.sh") },
+      stderr: "inherit",
+    });
     const PATH = [dirname(access.talosctl), (await findAge()).directory, process.env.PATH];
     await execa("sh", ["recover.sh"], {
       cwd: engine.directory,
