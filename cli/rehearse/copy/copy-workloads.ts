@@ -314,7 +314,7 @@ function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: In
   };
 }
 
-/** A run reports no pause of a bare pod, and the simulation cannot tell whether a migration causes one. */
+/** A run reports no downtime of a bare pod, and migrations are not simulated. */
 function isUntracked({ kind, replicas }: SortedGroup, { request }: LiveWorkloads): boolean {
   const addOns = knownAddOns(request);
   if (kind !== "Pod" && !replicas.some((pod) => migrates(pod, addOns))) return false;
