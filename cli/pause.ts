@@ -49,15 +49,18 @@ const free = {
 };
 
 /** Removes the pause from the Lease. */
-export function resumeUpgrades({ leases, request }: LeaseAccess): Promise<CommandResult> {
+export function resumeUpgrades({ leases, request, clock }: LeaseAccess): Promise<CommandResult> {
   return retryOnConflict(async () => {
     const lease = await leases.read(request);
     const pause = lease && readPause(lease);
     if (lease === undefined || pause === undefined) return succeeded("Upgrades are not paused.\n");
     await leases.replace(withoutPause(lease));
+    // Loaded late, because every command loads this module.
+    const { holderState } = await import("./run-status.js");
+    const isRunning = isHeld(lease) && holderState(lease, timeOfDay(clock)) === "running";
     const lines = [
       `Removed the pause: ${describePause(pause)}.`,
-      ...(isHeld(lease) ? [`${holderOf(lease)} still stops if it has noticed the pause.`] : []),
+      ...(isRunning ? [`${holderOf(lease)} still stops if it has noticed the pause.`] : []),
       "The next pulumi up continues with what is pending.",
     ];
     return succeeded(`${lines.join("\n")}\n`);

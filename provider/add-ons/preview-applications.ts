@@ -79,7 +79,7 @@ function resourceFindings(resource: AddOnResource, { drain }: Request): readonly
   }
   if (!isBusy(resource)) return [];
   const message = `${title} is in progress.`;
-  const remedy = `None. ${waits} for it to finish before a node that it needs is drained.`;
+  const remedy = `No action is needed. ${waits} for it to finish before a node that it needs is drained.`;
   return [{ code: "application-busy", severity: "note", node: undefined, message, remedy }];
 }
 

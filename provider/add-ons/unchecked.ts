@@ -50,7 +50,10 @@ export function uncheckedAdvice(
   { nodePauseMs, healthChecks }: Pick<Request, "nodePauseMs" | "healthChecks">,
 ): Pick<Finding, "severity" | "remedy"> {
   if (healthChecks.some((check) => check.kind === "prometheus" && check.query === query))
-    return { severity: "note", remedy: "None. Your health check waits for the replicas." };
+    return {
+      severity: "note",
+      remedy: "No action is needed. Your health check waits for the replicas.",
+    };
   if (nodePauseMs !== undefined) {
     const advice = "Make sure that a resynchronization takes less than drain.pauseSeconds.";
     return { severity: "note", remedy: advice };

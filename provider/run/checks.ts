@@ -95,7 +95,10 @@ export async function waitForResults(
       const failures = failuresOf(checked.results);
       if (failures.length === 0) return { kind: "passed", value: checked };
       record.confirmed = undefined;
-      return { kind: "waiting", reason: failures.join("; "), remedy: remedyOf(checked.results) };
+      const reason = failures.join("; ");
+      return checked.results.every(({ result }) => result.kind !== "failed" || result.isLagging)
+        ? { kind: "passed", value: checked, lagging: reason }
+        : { kind: "waiting", reason, remedy: remedyOf(checked.results) };
     },
   });
   if (result.kind === "passed") {

@@ -13,7 +13,7 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
 import type { BackupPoint, BegunHop, Unresolved } from "../model/unresolved";
 import type { Version } from "../model/version";
-import type { Ports } from "../ports";
+import type { PodFacts, Ports } from "../ports";
 import type { Stopping } from "../ports/external";
 import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
 import type { Node } from "../model/node";
@@ -136,7 +136,7 @@ interface RunRecord {
   /** The namespaces with applications that have a primary; undefined until they have been read. */
   primaryNamespaces?: readonly string[];
   /** The pods that were last seen as the primaries of each application. */
-  readonly primaries: Map<string, readonly string[]>;
+  readonly primaries: Map<string, readonly PodFacts[]>;
   /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
   confirmed?: Confirmation | undefined;
   /** The cluster before the run's first change; undefined until it has been read. */

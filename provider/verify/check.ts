@@ -6,7 +6,13 @@ import type { KubernetesApi, TalosApi } from "../ports";
 
 export type CheckResult =
   | { readonly kind: "passed" }
-  | { readonly kind: "failed"; readonly reason: string; readonly remedy?: string }
+  | {
+      readonly kind: "failed";
+      readonly reason: string;
+      readonly remedy?: string;
+      /** A more recent source says that the check holds. */
+      readonly isLagging?: true;
+    }
   | { readonly kind: "skipped"; readonly reason: string };
 
 /** The expected state of the cluster at this point of the run. */

@@ -173,10 +173,26 @@ export const machinesRunning: Check = {
         ];
       }),
     );
+    if (result.kind !== "failed") return result;
+    if (nodes.every(isReadyOrLagging)) return { ...result, isLagging: true };
     const remedy = bootRemedy(nodes);
-    return result.kind === "failed" && remedy !== "" ? { ...result, remedy } : result;
+    return remedy === "" ? result : { ...result, remedy };
   },
 };
+
+/**
+ * Talos reads the status of static pods only every 15 s, so Kubernetes reports the control plane as ready earlier
+ * (v1.13.0 internal/app/machined/pkg/controllers/k8s/kubelet_static_pod.go).
+ */
+function isReadyOrLagging(node: Node): boolean {
+  const { stage, machineReady, unmetConditions, components } = node;
+  if (stage !== "running" || machineReady) return stage === "running";
+  const ready = components
+    .filter(({ ready }) => ready)
+    .map(({ name }) => `kube-system/${name}-${node.name} not ready`);
+  const problems = unmetConditions.flatMap((text) => text.replace(/^staticPods: /, "").split(", "));
+  return problems.length > 0 && problems.every((problem) => ready.includes(problem));
+}
 
 export const talosVersions: Check = {
   name: "talos-versions",

@@ -5,6 +5,7 @@ import { type Clock, PortError, type Ports, type Reporter } from "../ports";
 import { describeDuration } from "../model/text";
 
 const heartbeatMs = 30_000;
+const lagPollMs = 1_000;
 const maxReasonLength = 200;
 
 /** A condition to wait for. Times are in milliseconds. */
@@ -43,7 +44,12 @@ export interface Wait<T> {
 
 /** The result of one poll. */
 export type PollResult<T> =
-  | { readonly kind: "passed"; readonly value: T }
+  | {
+      readonly kind: "passed";
+      readonly value: T;
+      /** A source that is known to lag behind has not agreed yet. The poll counts as a pass, but not as the last one. */
+      readonly lagging?: string;
+    }
   /** Not yet. The reason is shown to the user. */
   | {
       readonly kind: "waiting";
@@ -103,9 +109,10 @@ async function pollUntilDone<T>(
     const passes = count(result);
     const passDelayMs = delayAfterPass(wait, isFirst ? result : undefined, polledAt);
     const isConfirmed = passes >= (wait.consecutivePasses ?? 1) || passDelayMs <= 0;
-    if (result.kind === "passed" && isConfirmed) return result;
-    const lastReason = result.kind === "waiting" ? result.reason : "passed once; confirming";
-    if (result.kind === "waiting") report(lastReason);
+    const reason = result.kind === "waiting" ? result.reason : result.lagging;
+    if (reason !== undefined) report(reason);
+    else if (result.kind === "passed" && isConfirmed) return result;
+    const lastReason = reason ?? "passed once; confirming";
     if (hasProgressed(result)) deadline = clock.now() + wait.deadlineMs;
     // Compare the poll's start: one that spanned the deadline, as when this machine was suspended, may be stale.
     if (polledAt >= deadline) {
@@ -114,8 +121,9 @@ async function pollUntilDone<T>(
     }
     const elapsed = clock.now() - started;
     const left = Math.max(0, deadline - clock.now());
-    if (passes > 0) await Promise.all([clock.sleep(passDelayMs), wait.whileConfirming?.()]);
     if (passes === 0) await pause(Math.min(adaptivePause(elapsed, wait.intervalMs), left));
+    else if (isConfirmed) await clock.sleep(lagPollMs);
+    else await Promise.all([clock.sleep(passDelayMs), wait.whileConfirming?.()]);
   }
 }
 

@@ -99,7 +99,7 @@ export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
         severity: isDowngrade ? "note" : "warning",
         node: name,
         message: `It runs Talos ${talosVersion}, which is newer than the requested ${target}.`,
-        remedy: isDowngrade ? "None, if you intend to roll it back." : remedy,
+        remedy: isDowngrade ? "No action is needed if you intend to roll it back." : remedy,
       },
     ];
   });

@@ -12,8 +12,9 @@ const maxShare = 0.25;
 /** The lowest `workers.parallel` that halves the estimate, if the other workers have room for the evicted pods. */
 export function fasterWorkers(facts: Facts): readonly Finding[] {
   const { snapshot, plan, request, pods, capacities } = facts;
-  if (pods === undefined || capacities === undefined || request.nodePauseMs !== undefined)
-    return [];
+  // Each group starts with one worker and waits for the previous group, which the estimate leaves out.
+  const isPaced = request.nodePauseMs !== undefined || request.workerGroups.length > 0;
+  if (pods === undefined || capacities === undefined || isPaced) return [];
   const workers = new Set(
     snapshot.nodes.filter(({ role }) => role === "worker").map(({ name }) => name),
   );
@@ -55,7 +56,10 @@ function hasRoom(
   workers: ReadonlySet<string>,
   count: number,
 ): boolean {
-  const nodes = capacities.filter(({ node, unschedulable }) => workers.has(node) && !unschedulable);
+  // A tainted worker may not accept the evicted pods.
+  const nodes = capacities.filter(
+    ({ node, unschedulable, taints }) => workers.has(node) && !unschedulable && taints.length === 0,
+  );
   const running = pods.filter((pod) => workers.has(pod.node) && !hasFinished(pod));
   return (["cpuMillis", "memoryBytes"] as const).every((resource) => {
     const sum = (amounts: readonly Capacity[]): number =>

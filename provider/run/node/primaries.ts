@@ -1,10 +1,15 @@
 import { knownAddOns } from "../../add-ons/catalogue";
-import { applicationName, findAddOn, findPrimaryRule } from "../../add-ons/match";
-import { groupBy } from "../../model/text";
+import { applicationName, findAddOn, findPrimaryRule, type NamedPod } from "../../add-ons/match";
+import type { UpgradeError } from "../../errors/upgrade-error";
+import { groupBy, listed } from "../../model/text";
 import { type PodFacts, PortError } from "../../ports";
 import { hasFinished } from "../../ports/inspection";
+import { waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { podIdentity } from "./workload-owners";
+
+/** Pods by the namespace and name of their application. */
+type Applications = ReadonlyMap<string, readonly PodFacts[]>;
 
 /**
  * The number of primaries on each node right now. Those nodes go last, so that a primary moves to a node that is
@@ -12,40 +17,94 @@ import { podIdentity } from "./workload-owners";
  * order does not affect safety.
  */
 export async function locatePrimaries(run: RunState): Promise<ReadonlyMap<string, number>> {
+  const addOns = knownAddOns(run.request);
   try {
-    const primaries = await readPrimaries(run);
-    reportSwitchovers(run, primaries);
+    const primaries = [...(await readApplications(run))].flatMap(([application, pods]) => {
+      const found = pods.filter((pod) => findPrimaryRule(addOns, pod));
+      recordPrimaries(run, application, found);
+      return found;
+    });
     const byNode = groupBy(primaries, ({ node }) => node);
     return new Map([...byNode].map(([node, pods]) => [node, pods.length]));
   } catch (error) {
-    if (error instanceof PortError) return new Map();
-    throw error;
+    if (!(error instanceof PortError)) throw error;
+    run.ports.reporter.status(`cannot find the nodes with primaries: ${error.message}`);
+    return new Map();
   }
 }
 
-/** Lists all pods once per run. After that, a cluster without such applications costs no request. */
-async function readPrimaries({ ports, request, record }: RunState): Promise<readonly PodFacts[]> {
+/** A promotion takes a few seconds. If none happens, waiting only prolongs the outage. */
+const switchoverMs = 30_000;
+
+/**
+ * Waits briefly until the primaries that were on this drained node have successors. An operator may release the old
+ * primary before it has promoted a replica. If the node is also the leader of kube-controller-manager, its reboot would
+ * keep the Service from following the promotion until the next election.
+ *
+ * @throws UpgradeError from `interruption`.
+ */
+export async function awaitSwitchovers(
+  run: RunState,
+  node: string,
+  interruption: () => UpgradeError | undefined,
+): Promise<void> {
+  const addOns = knownAddOns(run.request);
+  const moving = [...run.record.primaries].flatMap(([application, pods]) => {
+    const pod = pods.find((each) => each.node === node);
+    const switches = pod !== undefined && findPrimaryRule(addOns, pod)?.switchover !== "never";
+    return switches ? [application] : [];
+  });
+  if (moving.length === 0) return;
+  await waitFor(run.ports, {
+    node,
+    what: "the switchover",
+    deadlineMs: switchoverMs,
+    intervalMs: 1_000,
+    interruption,
+    poll: async () => {
+      const applications = await readApplications(run);
+      const waiting = moving.filter((application) => {
+        const ready = applications.get(application)?.filter((pod) => pod.ready) ?? [];
+        const primaries = ready.filter((pod) => findPrimaryRule(addOns, pod));
+        recordPrimaries(run, application, primaries);
+        return ready.length > 0 && primaries.length === 0;
+      });
+      return waiting.length === 0
+        ? { kind: "passed", value: undefined }
+        : { kind: "waiting", reason: `no primary of ${listed(waiting)} is ready` };
+    },
+  });
+}
+
+/**
+ * The pods of each application that can have a primary. Lists all pods once per run. After that, a cluster without such
+ * applications costs no request.
+ */
+async function readApplications({ ports, request, record }: RunState): Promise<Applications> {
   const { kubernetes } = ports;
   const addOns = knownAddOns(request);
+  const isMember = (pod: NamedPod): boolean => findAddOn(addOns, pod)?.primary !== undefined;
   if (record.primaryNamespaces === undefined) {
     const all = await kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace: undefined });
-    const members = (all ?? []).map(podIdentity).filter((pod) => findAddOn(addOns, pod)?.primary);
+    const members = (all ?? []).map(podIdentity).filter(isMember);
     record.primaryNamespaces = [...new Set(members.map(({ namespace }) => namespace))];
   }
   const pods = await Promise.all(record.primaryNamespaces.map((name) => kubernetes.podsIn(name)));
-  return pods
-    .flat()
-    .filter((pod) => !pod.terminating && !hasFinished(pod) && findPrimaryRule(addOns, pod));
+  return groupBy(
+    pods.flat().filter((pod) => !pod.terminating && !hasFinished(pod) && isMember(pod)),
+    (pod) => `${pod.namespace}/${applicationName(addOns, pod)}`,
+  );
 }
 
 /** During a switchover, an application can have no primary or two, so only a new one counts. */
-function reportSwitchovers({ ports, request, record }: RunState, pods: readonly PodFacts[]): void {
-  const addOns = knownAddOns(request);
-  const applications = groupBy(pods, (pod) => `${pod.namespace}/${applicationName(addOns, pod)}`);
-  for (const [application, primaries] of applications) {
-    const names = primaries.map(({ name }) => name);
-    const before = record.primaries.get(application) ?? names;
-    if (names.some((name) => !before.includes(name))) ports.reporter.switchedOver?.(application);
-    record.primaries.set(application, names);
-  }
+function recordPrimaries(
+  { ports, record }: RunState,
+  application: string,
+  primaries: readonly PodFacts[],
+): void {
+  if (primaries.length === 0) return;
+  const before = (record.primaries.get(application) ?? primaries).map(({ name }) => name);
+  if (primaries.some(({ name }) => !before.includes(name)))
+    ports.reporter.switchedOver?.(application);
+  record.primaries.set(application, primaries);
 }

@@ -43,7 +43,7 @@ import { clearAfterUpgrade, recordingFallback, withAttempt } from "./fallback";
 import { expectedSystem } from "./follow-node";
 import { withNodeEvents } from "./node-events";
 import { pauseBefore } from "./pause-between-nodes";
-import { locatePrimaries } from "./primaries";
+import { awaitSwitchovers, locatePrimaries } from "./primaries";
 import { awaitDetached, protectStorage } from "./protect-storage";
 import { requireSafety, verifyNodeUpgrade } from "./require-safety";
 
@@ -221,6 +221,7 @@ async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedP
   await storeBaselineIfStateful(run, node);
   const replaced = await drainNode(run, node);
   ports.reporter.status(`${node}: drained`);
+  await awaitSwitchovers(run, node, () => stopError(run, beforeDown(node)));
   await awaitDetached(run, node);
   await releaseWorkers(ports);
   return replaced;

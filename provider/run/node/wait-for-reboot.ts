@@ -102,11 +102,11 @@ function notStartedError(command: StartedCommand): UpgradeError | undefined {
 
 function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<PollResult<Reboot>> {
   const { bootId, expected, command } = awaited;
-  const pollPreReboot = createPreRebootPoll(ports, awaited);
   let { change } = awaited;
   let downSince: number | undefined;
   const reportPhase = (does: string): void =>
     ports.reporter.phaseStarted?.({ of: "node", name: change.node, does });
+  const pollPreReboot = createPreRebootPoll(ports, awaited, reportPhase);
   return async () => {
     const error = notStartedError(command);
     if (error !== undefined) return { kind: "failed", error };
@@ -122,7 +122,6 @@ function createPoll(ports: Ports, awaited: AwaitedReboot): () => Promise<PollRes
     }
     if (current.bootId === bootId) {
       downSince = undefined;
-      reportPhase("installs");
       return unlessOtherNode(ports, change, await pollPreReboot(change, now));
     }
     const boot = { change, expected, bootId: current.bootId, installError: installError(command) };
@@ -182,6 +181,7 @@ async function readBootId({ talos }: Ports, { address }: UpgradeNode): Promise<B
 function createPreRebootPoll(
   { talos }: Ports,
   awaited: AwaitedReboot,
+  reportPhase: (does: string) => void,
 ): (change: UpgradeNode, now: number) => Promise<PollResult<Reboot>> {
   const { command } = awaited;
   let idleSince: number | undefined;
@@ -189,6 +189,8 @@ function createPreRebootPoll(
   let heldBackBy: Obstacle | undefined;
   return async (change, now) => {
     const { stage } = await talos.machineStatus(change.address);
+    // The shutdown can take much longer than the installation: kube-apiserver gets 30 s to end its watches.
+    reportPhase(stage === "rebooting" ? "reboots" : "installs");
     if (isTransitioning(stage)) {
       idleSince = undefined;
       return { kind: "waiting", reason: `it is ${stage}` };

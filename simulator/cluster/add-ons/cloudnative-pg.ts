@@ -47,6 +47,11 @@ export interface CloudNativePgOptions extends Partial<ClusterSpec> {
   readonly storage?: "local" | "network" | "longhorn";
   /** How long a promotion takes; ten seconds by default. */
   readonly switchoverMs?: number;
+  /**
+   * The old primary loses its role, and with it its PDB, as soon as a switchover begins (v1.30.2
+   * internal/controller/replicas.go, markOldPrimaryAsUnhealthy). True by default; otherwise it keeps both until the end.
+   */
+  readonly releasesPrimaryEarly?: boolean;
 }
 
 const apiVersion = "postgresql.cnpg.io/v1";
@@ -68,24 +73,31 @@ export function installCloudNativePg(
   sim: SimulatedCluster,
   options: CloudNativePgOptions = {},
 ): void {
-  const { storage = "local", switchoverMs = 10_000, ...given } = options;
+  const {
+    storage = "local",
+    switchoverMs = 10_000,
+    releasesPrimaryEarly = true,
+    ...given
+  } = options;
   const spec = { instances: Math.min(3, workloadNodes(sim).length), enablePDB: true, ...given };
   const promotion = { durationMs: switchoverMs, endsAt: 0 };
   let runningPrimary: string | undefined;
   addController(sim, (requeueAt) => {
     const cluster = clusterOf(sim);
     if (cluster === undefined) return;
-    const { currentPrimary } = cluster.status;
+    const { currentPrimary, targetPrimary } = cluster.status;
     const isUp = isRunning(sim, podNamed(sim, currentPrimary));
     const isProtected = wantedPdbs(cluster.spec).primary && workloadNodes(sim).length > 1;
-    if (!isUp && runningPrimary === currentPrimary && isProtected)
+    const mayGoDown = releasesPrimaryEarly && targetPrimary !== currentPrimary;
+    if (!isUp && runningPrimary === currentPrimary && isProtected && !mayGoDown)
       reportHarm(sim, `the primary ${currentPrimary} went down without a switchover`);
     runningPrimary = isUp ? currentPrimary : undefined;
     if (!isAnyRunning(sim, operatorNamespace, operatorLabel)) return;
     for (let serial = 1; serial <= cluster.spec.instances; serial += 1)
       ensureInstance(sim, cluster, { instance: `${name}-${serial}`, storage });
     const status = nextStatus(sim, cluster, { promotion, requeueAt });
-    syncRoles(sim, status.currentPrimary);
+    const isReleased = releasesPrimaryEarly && status.currentPrimary !== status.targetPrimary;
+    syncRoles(sim, status.currentPrimary, isReleased ? "unhealthy" : "primary");
     syncPdbs(sim, cluster);
     internalsOf(sim).store.write({ ...cluster, status });
   });
@@ -268,9 +280,9 @@ function switchoverTarget(
   return others.find((pod) => !isNodeCordoned(sim, nodeNameOf(pod)))?.metadata.name;
 }
 
-function syncRoles(sim: SimulatedCluster, primary: string): void {
+function syncRoles(sim: SimulatedCluster, primary: string, primaryRole: string): void {
   for (const pod of instancesOf(sim)) {
-    const role = pod.metadata.name === primary ? "primary" : "replica";
+    const role = pod.metadata.name === primary ? primaryRole : "replica";
     if (pod.metadata.labels?.[roleLabel] === role) continue;
     const labels = { ...pod.metadata.labels, [roleLabel]: role, role };
     internalsOf(sim).store.write({ ...pod, metadata: { ...pod.metadata, labels } });

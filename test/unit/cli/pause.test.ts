@@ -46,6 +46,16 @@ describe("pause and resume", () => {
     assert.deepEqual(await stateOf(access), [holder, "eve@home: change freeze", "eve@home"]);
   });
 
+  for (const [renewedAt, isNamed] of [
+    [570_000, true],
+    [0, false],
+  ] as const)
+    it(`${isNamed ? "name a running" : "do not name an expired"} holder on resume`, async () => {
+      const access = await heldLease({ renewedAt });
+      await pauseUpgrades(access, bob);
+      assert.equal(JSON.stringify(await resumeUpgrades(access)).includes("alice@laptop"), isNamed);
+    });
+
   it("write nothing to resume a cluster that is not paused", async () => {
     for (const lease of [undefined, {}]) {
       const access = await heldLease(lease);

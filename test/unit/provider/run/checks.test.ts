@@ -31,6 +31,25 @@ describe("waitForChecks", () => {
     assert.ok(clock.now() >= 65_000, `passed at ${clock.now()}`);
   });
 
+  for (const [pod, endsBy, endsAfter] of [
+    ["kube-scheduler", 22_000, 20_000],
+    ["my-static-pod", 30_000, 25_000],
+  ] as const)
+    it(`ends after ${endsAfter / 1_000} s if Talos reports ${pod} as not ready for 20 s`, async () => {
+      const { clock, settle, start } = simulate();
+      const run = await start().begin();
+      const started = clock.now();
+      const observe = async () => {
+        const snapshot = await run.observe();
+        if (clock.now() - started >= 20_000) return snapshot;
+        const unmetConditions = [`staticPods: kube-system/${pod}-demo-control-plane-1 not ready`];
+        return withNode(snapshot, "demo-control-plane-1", { machineReady: false, unmetConditions });
+      };
+      await settle(waitForChecks({ ...run, observe }, { ...awaited, checks }));
+      const waited = clock.now() - started;
+      assert.ok(waited >= endsAfter && waited <= endsBy, `ended after ${waited} ms`);
+    });
+
   it("reports every reason at the deadline", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();

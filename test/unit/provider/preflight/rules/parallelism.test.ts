@@ -21,6 +21,7 @@ const cases: readonly (readonly [string, Case, string | undefined])[] = [
   ["few workers", { workers: 6 }, undefined],
   ["parallel workers", { request: { workersParallel: { kind: "count", count: 4 } } }, undefined],
   ["a pause between nodes", { request: { nodePauseMs: 1_000 } }, undefined],
+  ["groups of workers", { request: { workerGroups: ["zone=a"] } }, undefined],
   ["full workers", { pod: () => ({ requests: { cpuMillis: 3_500, memoryBytes: 0 } }) }, undefined],
   ["volumes on every worker", { pod: (node) => ({ claims: [node] }) }, undefined],
   [

@@ -41,6 +41,26 @@ describe("an upgrade of nodes with a database", () => {
       assert.deepEqual(switchovers.workloads, [{ name: "database/postgres", count: 1 }]);
     });
 
+  for (const [switchoverMs, withoutPrimary] of [
+    [20_000, 0],
+    [600_000, 1],
+  ] as const)
+    it(`upgrades ${withoutPrimary} nodes during a switchover of ${switchoverMs / 1_000} s`, async () => {
+      const simulation = await withDatabase({ sim: { workers: 3 } }, { switchoverMs });
+      const { upgrade: run } = simulation.start();
+      const { kubernetes, talosctl } = run.ports;
+      let count = 0;
+      const upgrade: typeof talosctl.upgrade = async (...args) => {
+        const pods = await kubernetes.podsIn("database");
+        if (pods.every(({ labels }) => labels["role"] !== "primary")) count += 1;
+        return talosctl.upgrade(...args);
+      };
+      const ports = { ...run.ports, talosctl: { ...talosctl, upgrade } };
+      const result = await simulation.settle(runUpgrade({ ...run, ports }));
+      assert.notEqual(result.kind, "failed");
+      assert.equal(count, withoutPrimary);
+    });
+
   it("keeps the order of the groups", async () => {
     const workerGroups = ["kubernetes.io/hostname=demo-worker-1"];
     const simulation = await withDatabase({ sim: { workers: 3 }, request: { workerGroups } });

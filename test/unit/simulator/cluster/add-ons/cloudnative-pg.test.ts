@@ -28,7 +28,7 @@ describe("simulated CloudNativePG", () => {
       assert.equal(volumesOf(small.sim).length, storage === "longhorn" ? 3 : 0);
       for (const number of [1, 2, 3]) {
         assert.deepEqual(drain(small, small.worker(number), 120), []);
-        if (number === 1) assert.equal(statusOf(small)["currentPrimary"], "postgres-2");
+        if (number === 1) assert.equal(statusOf(small)["targetPrimary"], "postgres-2");
         restart(small, small.worker(number));
         small.rest();
       }
@@ -44,8 +44,14 @@ describe("simulated CloudNativePG", () => {
     assert.equal(harmOf(small.sim).length, 1);
   });
 
-  it("never releases the second of two local instances on one node", () => {
-    const small = cluster(2, { instances: 3 });
+  it("releases the old primary before the promotion, as the real operator 1.30.2 does", () => {
+    const small = cluster(3);
+    assert.deepEqual(drain(small, small.worker(1)), []);
+    assert.equal(statusOf(small)["currentPrimary"], "postgres-1");
+  });
+
+  it("never releases the second of two local instances on one node if the old primary keeps its PDB", () => {
+    const small = cluster(2, { instances: 3, releasesPrimaryEarly: false });
     assert.deepEqual(drain(small, small.worker(1), 300), ["postgres-1"]);
   });
 
