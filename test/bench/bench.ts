@@ -5,6 +5,7 @@ import { measureEvictions } from "./measure-evictions";
 import { measureLoading } from "./measure-loading";
 import { measurePlanning } from "./measure-planning";
 import { measurePreviews } from "./measure-previews";
+import { measureReal } from "./measure-real";
 import { measureRehearsals } from "./measure-rehearsals";
 import { measureRolls } from "./measure-rolls";
 import { measureSimulation } from "./measure-simulation";
@@ -29,10 +30,11 @@ const measurements = {
   stacks: measureStacks,
   rolls: measureRolls,
   backups: measureBackups,
+  real: measureReal,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;
 
-/** Skipped by default: `rolls` takes almost half an hour, and `backups` needs 10 GiB of disk. */
-const onlyByName: readonly string[] = ["rolls", "backups"];
+/** Skipped by default: `rolls` and `real` are slow, `real` needs root, and `backups` needs 10 GiB of disk. */
+const onlyByName: readonly string[] = ["rolls", "backups", "real"];
 
 /**
  * `npm run bench [-- --only <name>]… [--backup-mib <size>]` prints figures and ratios. It fails only if

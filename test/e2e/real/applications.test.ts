@@ -1,57 +1,41 @@
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
-import { mkdir } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { fail, succeed } from "../../integration/engine/support/engine";
-import { coreDns, database, monitoring } from "./applications";
+import { monitoring } from "./applications";
 import { type Kubectl, until, useRealNodes } from "./checked-upgrades";
 import { whileWriting } from "./database-client";
+import {
+  controlPlaneNames,
+  countSwitchovers,
+  installDatabase,
+  installOperator,
+  otherTalos,
+  untilReady,
+} from "./install-database";
 import { longestMs } from "./real-cluster";
-
-const controlPlanes = ["controlplane-1", "controlplane-2", "controlplane-3"];
 
 /** Starts nodes with CoreDNS and the CloudNativePG operator. */
 function useApplications(size: string, allow: readonly string[] = []) {
   const real = useRealNodes("--nodes", size, "--talos", "1.13.0,1.13.4", "--applications");
   let kubectlOfDatabase: Kubectl | undefined;
 
-  before(async () => {
-    const { nodes, upgrades } = real();
-    const dns = await upgrades.inNamespace("dns");
-    await dns("apply -f -", coreDns);
-    const operator = await upgrades.inNamespace("cnpg-system");
-    await operator(`apply --server-side -f ${join(nodes.directory, "cloudnative-pg.yaml")}`);
-    await operator("rollout status deployment cnpg-controller-manager");
-    await dns("rollout status deployment coredns");
-  });
+  before(() => installOperator(real()));
 
   afterEach(async () => {
     await kubectlOfDatabase?.("delete cluster/db service/primary");
     kubectlOfDatabase = undefined;
   });
 
-  /** Creates a database with an instance on each of these nodes, and waits until it is healthy. */
   async function createDatabase(namespace: string, hosts: readonly string[]): Promise<Kubectl> {
-    const { nodes, upgrades } = real();
-    for (const host of hosts)
-      await mkdir(join(nodes.directory, "nodes", host, "disk/var/lib/kubelet", namespace));
-    const kubectl = await upgrades.inNamespace(namespace);
-    await until("the operator's webhook", async () =>
-      Boolean(await kubectl("apply -f -", database(namespace, hosts))),
-    );
-    kubectlOfDatabase = kubectl;
-    await untilReady(kubectl, hosts.length);
-    return kubectl;
+    kubectlOfDatabase = await installDatabase(real(), namespace, hosts);
+    return kubectlOfDatabase;
   }
 
   /** Requests the Talos version that the nodes do not run, and returns a function that installs it. */
   async function requestOtherTalos(settings: object = {}) {
     const { nodes, upgrades } = real();
-    const running = await upgrades.talosctl(nodes.controlPlanes.slice(0, 1), "get", "version");
-    const wanted = {
-      talos: running.includes("v1.13.0") ? "1.13.4" : "1.13.0",
-      kubernetes: "1.35.0",
-    };
+    const wanted = { talos: await otherTalos(real()), kubernetes: "1.35.0" };
     upgrades.request(wanted, { allow: ["downgrade", ...allow], ...settings });
     return async (): Promise<void> => {
       const writes = await whileWriting(nodes, () =>
@@ -72,9 +56,6 @@ function useApplications(size: string, allow: readonly string[] = []) {
   return { real, createDatabase, requestOtherTalos, preview };
 }
 
-const untilReady = (kubectl: Kubectl, instances: number) =>
-  kubectl(`wait cluster/db --for=jsonpath={.status.readyInstances}=${instances} --timeout=10m`);
-
 describe("an upgrade of real Talos nodes with PostgreSQL", function () {
   this.timeout(longestMs);
   const { real, createDatabase, requestOtherTalos, preview } = useApplications("3+1");
@@ -82,7 +63,7 @@ describe("an upgrade of real Talos nodes with PostgreSQL", function () {
   it("loses no row of three instances, and keeps its silence while the monitoring is drained", async () => {
     const watch = await real().upgrades.inNamespace("monitoring");
     await watch("apply -f -", monitoring);
-    const kubectl = await createDatabase("three", controlPlanes);
+    const kubectl = await createDatabase("three", controlPlaneNames);
     await watch("wait deployments --all --for=condition=Available --timeout=10m");
     const prometheus = {
       url: "http://prometheus.monitoring.svc:9090",
@@ -100,8 +81,7 @@ describe("an upgrade of real Talos nodes with PostgreSQL", function () {
 
     await upgrade();
     await untilReady(kubectl, 3);
-    // Each promotion starts a new timeline.
-    assert.equal(await kubectl("get cluster/db --output=jsonpath={.status.timelineID}"), "2");
+    assert.equal(await countSwitchovers(kubectl), 1);
     assert.deepEqual(
       (await pods()).filter((pod) => before.includes(pod)),
       [],
@@ -128,7 +108,7 @@ describe("an upgrade of real Talos nodes with PostgreSQL", function () {
   });
 
   it("drains no node while a replica is not ready", async () => {
-    const kubectl = await createDatabase("fenced", controlPlanes);
+    const kubectl = await createDatabase("fenced", controlPlaneNames);
     await kubectl('annotate cluster/db cnpg.io/fencedInstances=["db-3"]');
     await untilReady(kubectl, 2);
     await requestOtherTalos({ drain: { waitSeconds: 30 } });

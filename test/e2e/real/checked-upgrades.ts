@@ -21,7 +21,7 @@ import {
   whenProviderExits,
 } from "../../integration/engine/support/traces";
 import { program } from "../../unit/cli/run-program";
-import { type RealCluster, startRealNodes } from "./real-cluster";
+import { type RealCluster, startRealMachine, startRealNodes } from "./real-cluster";
 
 /** Runs kubectl, with the objects as its input. The command is split at spaces. */
 export type Kubectl = (command: string, objects?: readonly object[]) => Promise<string>;
@@ -54,11 +54,18 @@ export function logOutcome(this: Context): void {
 }
 
 /** Starts nodes with these flags of `nodes/up` for the tests of a `describe`. */
-export function useRealNodes(...flags: readonly string[]) {
+export const useRealNodes = (...flags: readonly string[]) =>
+  useCluster((context) => startRealNodes(context, ...flags));
+
+/** The same for the machine, with flags of `machine/start`. */
+export const useRealMachine = (...flags: readonly string[]) =>
+  useCluster((context) => startRealMachine(context, ...flags));
+
+function useCluster(start: (context: Context) => Promise<RealCluster>) {
   let nodes: RealCluster | undefined;
   let upgrades: CheckedUpgrades | undefined;
   before(async function () {
-    nodes = await startRealNodes(this, ...flags);
+    nodes = await start(this);
     upgrades = await openUpgrades(nodes);
   });
   afterEach(logOutcome);

@@ -1,74 +1,96 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { findTalosctl } from "../../../scripts/find-tools";
+import type { Versions } from "../accept/evaluate";
 import { queryAll, requireRecorded } from "../../integration/contract/talos-responses";
 import { fail, succeed } from "../../integration/engine/support/engine";
-import { type CheckedUpgrades, openUpgrades, logOutcome } from "./checked-upgrades";
-import { longestMs, type RealCluster, startRealMachine } from "./real-cluster";
+import { type CheckedUpgrades, useRealMachine } from "./checked-upgrades";
+import { longestMs } from "./real-cluster";
+import { generateRecoveryScript } from "./recovery-script";
 
 const kubernetes = "1.35.0";
 
-describe("pulumi up on a real Talos machine", function () {
-  this.timeout(longestMs);
-  let machine: RealCluster;
-  let upgrades: CheckedUpgrades;
-  const cleanups: (() => unknown)[] = [];
+function request(upgrades: CheckedUpgrades, talos: string, ...allow: readonly string[]): Versions {
+  upgrades.request(
+    { talos, kubernetes },
+    {
+      allow: ["control-plane-downtime", ...allow],
+      // The emulated CPU is slow.
+      timeouts: { healthSeconds: 900, nodeSeconds: 3_600, verifySeconds: 1_800 },
+    },
+  );
+  return { talos, kubernetes };
+}
 
-  before(async function () {
-    machine = await startRealMachine(this);
-    cleanups.push(machine.stop);
-    upgrades = await openUpgrades(machine);
-    cleanups.push(() => {
-      upgrades.engine.remove();
+describe("a real Talos 1.12 machine", function () {
+  this.timeout(longestMs);
+  const real = useRealMachine("--talos", "1.12.0,1.13.0", "--kubernetes", "1.34.0,1.35.0");
+
+  it("reaches the next minors of Talos and Kubernetes despite kill -9 during the reboot", async () => {
+    const { upgrades } = real();
+    await upgrades.checked(request(upgrades, "1.13.0"), async () => {
+      await upgrades.killUpAt(/machine: Rebooting,/);
+      succeed(await upgrades.up().ended);
     });
   });
 
-  afterEach(logOutcome);
+  it("is wiped and returns to a backup, but only with ROLL_BACK=yes", async () => {
+    const { upgrades } = real();
+    const store = join(upgrades.engine.directory, "by-hand");
+    const flags = ["--talosconfig", upgrades.access.talosconfig];
+    const kubectl = await upgrades.inNamespace("roll-back");
+    await kubectl("create configmap before-backup");
+    await upgrades.runCli("backup", "--directory", store, ...flags);
+    await kubectl("create configmap after-backup");
+    const recover = await generateRecoveryScript(upgrades, { store });
 
-  after(async () => {
-    for (const cleanup of cleanups) await cleanup();
+    await assert.rejects(recover(), /Nothing was wiped/);
+    await kubectl("get configmap after-backup");
+    await recover({ ROLL_BACK: "yes" });
+    const configMaps = await kubectl("get configmaps --output=name");
+    assert.match(configMaps, /before-backup/);
+    assert.doesNotMatch(configMaps, /after-backup/);
+    assert.match(await upgrades.runCli("status", ...flags), /paused/);
+    await upgrades.runCli("resume", ...flags);
   });
+});
 
-  const request = (talos: string, ...allow: readonly string[]) => {
-    upgrades.request(
-      { talos, kubernetes },
-      {
-        allow: ["control-plane-downtime", ...allow],
-        // The emulated CPU is slow.
-        timeouts: { healthSeconds: 900, nodeSeconds: 3_600, verifySeconds: 1_800 },
-      },
-    );
-  };
+describe("a real Talos 1.13 machine", function () {
+  this.timeout(longestMs);
+  const real = useRealMachine();
 
   it("returns the recorded Talos API responses", async () => {
+    const { nodes, upgrades } = real();
     const { talosconfig: admin } = upgrades.access;
     const talosctl = await findTalosctl("1.13.0");
-    const [address] = machine.controlPlanes;
+    const [machine] = nodes.controlPlanes;
     requireRecorded(
       "1.13.0",
-      await queryAll({ talosctl, admin, reader: admin, nodes: { machine: address } }),
+      await queryAll({ talosctl, admin, reader: admin, nodes: { machine } }),
     );
   });
 
   it("installs a new Talos in the other boot slot and boots it", async () => {
-    request("1.13.4");
-    await upgrades.checked({ talos: "1.13.4", kubernetes }, async () =>
+    const { upgrades } = real();
+    await upgrades.checked(request(upgrades, "1.13.4"), async () =>
       succeed(await upgrades.up().ended),
     );
   });
 
   it("reports a fallback to the old slot, and does not retry that image", async () => {
-    request("1.13.5");
+    const { upgrades } = real();
+    request(upgrades, "1.13.5");
     await upgrades.checked({ talos: "1.13.4", kubernetes }, async () => {
       assert.match(fail(await upgrades.up().ended), /Code: NODE_FELL_BACK$/m);
       assert.match(fail(await upgrades.up().ended), /NODE_FELL_BACK_BEFORE/);
-      request("1.13.4");
+      request(upgrades, "1.13.4");
       succeed(await upgrades.up().ended);
     });
   });
 
   it("downgrades Talos", async () => {
-    request("1.13.0", "downgrade");
-    await upgrades.checked({ talos: "1.13.0", kubernetes }, async () =>
+    const { upgrades } = real();
+    await upgrades.checked(request(upgrades, "1.13.0", "downgrade"), async () =>
       succeed(await upgrades.up().ended),
     );
   });

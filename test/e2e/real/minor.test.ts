@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { queryAll, requireRecorded } from "../../integration/contract/talos-responses";
@@ -34,6 +35,24 @@ describe("a minor upgrade of real Talos 1.12 nodes", function () {
       // Not the first node, which is the Kubernetes endpoint.
       await upgrades.killUpAt(/controlplane-[23]: Rebooting,/);
       assert.match(succeed(await upgrades.up().ended).output, /run 2 of this upgrade/);
+    });
+  });
+});
+
+describe("an upgrade of real Talos 1.11 nodes", function () {
+  this.timeout(longestMs);
+  const versions = ["--talos", "1.11.0,1.12.0,1.13.0", "--kubernetes", "1.34.0"];
+  const real = useRealNodes("--nodes", "3+1", ...versions);
+
+  it("passes through 1.12 to 1.13", async () => {
+    const { upgrades } = real();
+    const versions = { ...wanted, kubernetes: "1.34.0" };
+    // The nodes' registry has no later patch.
+    const supportMatrix = join(upgrades.engine.directory, "releases.yaml");
+    await writeFile(supportMatrix, "talos: [{ minor: 1.12, latest: 1.12.0 }]");
+    upgrades.request(versions, { supportMatrix });
+    await upgrades.checked(versions, async () => {
+      assert.match(succeed(await upgrades.up().ended).output, /1\.11\.0 → 1\.12\.0/);
     });
   });
 });

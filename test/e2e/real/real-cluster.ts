@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -23,7 +24,8 @@ export interface RealCluster {
 export const longestMs = 3 * 3_600_000;
 
 interface StartOptions {
-  readonly context: Context;
+  /** The test to skip if the host cannot run the nodes. Without one, that is an error. */
+  readonly context: Context | undefined;
   /** The environment variable that names a running cluster's directory, to skip the start. */
   readonly variable: string;
   /** A path that must exist on the host. */
@@ -35,7 +37,7 @@ interface StartOptions {
 
 /** Starts nodes in containers, or skips the tests with a reason if the host cannot. */
 export function startRealNodes(
-  context: Context,
+  context: Context | undefined,
   ...flags: readonly string[]
 ): Promise<RealCluster> {
   return start({
@@ -48,13 +50,16 @@ export function startRealNodes(
 }
 
 /** Starts one emulated machine, or skips the tests with a reason if the host cannot. */
-export function startRealMachine(context: Context): Promise<RealCluster> {
+export function startRealMachine(
+  context: Context,
+  ...flags: readonly string[]
+): Promise<RealCluster> {
   return start({
     context,
     variable: "PULUMI_TALOS_UPGRADE_REAL_MACHINE",
     needs: "/dev/net/tun",
     reason: "the machine's network needs /dev/net/tun",
-    command: ["machine/start"],
+    command: ["machine/start", ...flags],
   });
 }
 
@@ -63,7 +68,7 @@ async function start({ command, ...options }: StartOptions): Promise<RealCluster
   if (running !== undefined)
     return { ...(await readCluster(running)), stop: () => Promise.resolve() };
   const reason = skipReason(options);
-  if (reason !== undefined) skipBecause(options.context, reason);
+  if (reason !== undefined) skipBecause(options.context ?? assert.fail(reason), reason);
   const directory = await mkdtemp(join(tmpdir(), "real-talos-"));
   const [name = "", ...flags] = command;
   const script = join(projectRoot(), "test", "e2e", "real", name);

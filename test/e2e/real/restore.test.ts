@@ -1,24 +1,19 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
-import { delimiter, dirname, join } from "node:path";
+import { join } from "node:path";
 import { execa } from "execa";
-import { findAge } from "../../../scripts/find-tools";
 import { succeed } from "../../integration/engine/support/engine";
 import { skipBecause } from "../../support/skip-because";
-import { program } from "../../unit/cli/run-program";
 import { startS3Server } from "../../unit/provider/backup/stores/s3-server";
 import { until, useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
+import { type BackupSource, generateRecoveryScript } from "./recovery-script";
 
 const wanted = { talos: "1.13.4", kubernetes: "1.35.0" };
 
-interface Drill {
+interface Drill extends BackupSource {
   readonly name: string;
   readonly backup: object;
-  /** Arguments of `list-backups`, and flags that `restore-help` needs too. */
-  readonly store: string;
-  readonly flags?: readonly string[];
-  readonly identity?: string;
 }
 
 describe("the recovery script on real Talos nodes", function () {
@@ -43,9 +38,8 @@ describe("the recovery script on real Talos nodes", function () {
   }
 
   /** Stops an upgrade after one node, loses etcd, and restores it from the backup of that run. */
-  async function drill({ name, backup, store, flags = [], identity }: Drill): Promise<void> {
+  async function drill({ name, backup, ...source }: Drill): Promise<void> {
     const { upgrades } = real();
-    const { engine, access, environment } = upgrades;
     const kubectl = await upgrades.inNamespace(name);
     await kubectl("create configmap before-backup");
     upgrades.request(wanted, { backup });
@@ -54,25 +48,10 @@ describe("the recovery script on real Talos nodes", function () {
     await loseEtcd();
 
     assert.match(await runCli("status"), /ETCD_WITHOUT_LEADER/);
-    const { output } = succeed(await engine.run("dev", "preview"));
+    const { output } = succeed(await upgrades.engine.run("dev", "preview"));
     assert.match(output, /etcd has lost its data[^]*restore-help/);
-    const listed = await upgrades.runCli("list-backups", store, ...flags);
-    const [file = ""] = /[\w.-]+\.snapshot(?:\.age)?/.exec(listed) ?? [];
-    const decryption = identity === undefined ? [] : ["--identity", identity];
-    const restoreHelp = ["restore-help", `${store}/${file}`, ...flags, ...decryption];
-    await execa(process.execPath, [program, ...restoreHelp, "--talosconfig", access.talosconfig], {
-      cwd: engine.directory,
-      env: environment,
-      stdout: { file: join(engine.directory, "recover.sh") },
-      stderr: "inherit",
-    });
-    const PATH = [dirname(access.talosctl), (await findAge()).directory, process.env.PATH];
-    await execa("sh", ["recover.sh"], {
-      cwd: engine.directory,
-      env: { ...environment, PATH: PATH.join(delimiter) },
-      stdout: process.stderr,
-      stderr: "inherit",
-    });
+    const recover = await generateRecoveryScript(upgrades, source);
+    await recover();
 
     const configMaps = await kubectl("get configmaps --output=name");
     assert.match(configMaps, /before-backup/);

@@ -1,0 +1,100 @@
+import { runTalosctl } from "../e2e/accept/commands";
+import { openUpgrades, requireSuccess } from "../e2e/real/checked-upgrades";
+import { whileWriting } from "../e2e/real/database-client";
+import {
+  type ApplicationCluster,
+  controlPlaneNames,
+  countSwitchovers,
+  installDatabase,
+  installOperator,
+  otherTalos,
+  untilReady,
+} from "../e2e/real/install-database";
+import { startRealNodes } from "../e2e/real/real-cluster";
+import { succeed } from "../integration/engine/support/engine";
+import { ratio, type Table } from "./table";
+
+/** Upgrades all nodes to this version of Talos. */
+type Procedure = (cluster: ApplicationCluster, talos: string) => Promise<void>;
+
+interface Measured {
+  readonly seconds: number;
+  readonly pauseSeconds: number;
+  readonly switchovers: number;
+}
+
+const rounds = 3;
+
+const pulumiUp: Procedure = async ({ upgrades }, talos) => {
+  upgrades.request({ talos, kubernetes: "1.35.0" }, { allow: ["downgrade"] });
+  succeed(await upgrades.up().ended);
+};
+
+/** The procedure of the Talos documentation. `talosctl upgrade` drains the node, and waits until it is back. */
+const shellLoop: Procedure = async ({ nodes, upgrades }, talos) => {
+  const talosctl = (...args: readonly string[]): Promise<string> =>
+    requireSuccess(runTalosctl(upgrades.access, args, { seconds: 1_800 }));
+  const [first = ""] = nodes.controlPlanes;
+  for (const node of [...nodes.controlPlanes, ...nodes.workers]) {
+    await talosctl("upgrade", "--nodes", node, "--image", `ghcr.io/siderolabs/installer:v${talos}`);
+    await talosctl("health", "--nodes", first);
+  }
+};
+
+/** Upgrades real 3+1 nodes with a database back and forth, with `pulumi up` and with a shell loop in alternating order. */
+export async function measureReal(): Promise<readonly Table[]> {
+  const flags = ["--nodes", "3+1", "--talos", "1.13.0,1.13.4", "--applications"];
+  const nodes = await startRealNodes(undefined, ...flags);
+  try {
+    const upgrades = await openUpgrades(nodes);
+    return [await compare({ nodes, upgrades }).finally(() => void upgrades.engine.remove())];
+  } finally {
+    await nodes.stop();
+  }
+}
+
+async function compare(cluster: ApplicationCluster): Promise<Table> {
+  await installOperator(cluster);
+  const kubectl = await installDatabase(cluster, "bench", controlPlaneNames);
+  const measure = async (procedure: Procedure): Promise<Measured> => {
+    const [talos, before] = [await otherTalos(cluster), await countSwitchovers(kubectl)];
+    let seconds = 0;
+    const writes = await whileWriting(cluster.nodes, async () => {
+      const started = performance.now();
+      await procedure(cluster, talos);
+      seconds = (performance.now() - started) / 1_000;
+    });
+    if (writes.lost > 0) throw new Error(`${procedure.name} lost ${writes.lost} rows.`);
+    await untilReady(kubectl, controlPlaneNames.length);
+    const switchovers = (await countSwitchovers(kubectl)) - before;
+    const measured = { seconds, pauseSeconds: writes.totalPauseSeconds, switchovers };
+    process.stderr.write(`${procedure.name}: ${JSON.stringify(measured)}\n`);
+    return measured;
+  };
+
+  const ours: Measured[] = [];
+  const loop: Measured[] = [];
+  for (let round = 0; round < rounds; round += 1) {
+    if (round % 2 === 0) ours.push(await measure(pulumiUp));
+    loop.push(await measure(shellLoop));
+    if (round % 2 === 1) ours.push(await measure(pulumiUp));
+  }
+  const row = (title: string, figure: keyof Measured, limit?: number): readonly string[] => {
+    const [our, their] = [median(ours, figure), median(loop, figure)];
+    return [title, our.toFixed(0), their.toFixed(0), ratio(our, their, limit)];
+  };
+  return {
+    title: `A Talos upgrade of real 3+1 nodes with three PostgreSQL instances, medians of ${rounds} rounds`,
+    columns: ["", "pulumi up", "shell loop", "ours ÷ loop"],
+    rows: [
+      row("duration in seconds", "seconds", 1),
+      row("pause of writes in seconds", "pauseSeconds", 0.4),
+      row("switchovers", "switchovers"),
+    ],
+  };
+}
+
+function median(all: readonly Measured[], figure: keyof Measured): number {
+  const sorted = all.map((each) => each[figure]).toSorted((left, right) => left - right);
+  return sorted[Math.floor(sorted.length / 2)] ?? NaN;
+}
