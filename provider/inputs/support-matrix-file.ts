@@ -2,9 +2,11 @@ import type { Document } from "yaml";
 import type { z } from "zod";
 import { fromYaml, maxFileLength, unreadableYaml, yamlDocument } from "../model/parse-yaml";
 import type { MatrixAdditions } from "../model/releases";
+import releases from "../releases/releases.json";
 import { parseReleaseData } from "../releases/schema";
 import { closestName, type ValidationError, nameOfKey } from "./validation-error";
 import { propertyPath } from "./schema-errors";
+import { isObject } from "./unknown-values";
 import { invisibleInYaml } from "../model/invisible-characters";
 
 const property = "supportMatrix";
@@ -28,7 +30,7 @@ export function parseMatrixAdditions(
   if (content === undefined) {
     return [{ property, reason: `${path}: is not readable YAML (an alias cannot be resolved)` }];
   }
-  const parsed = parseReleaseData(content.value, path);
+  const parsed = parseReleaseData(withBundledFields(content.value), path);
   if (!Array.isArray(parsed)) return parsed;
   const invisible = invisibleInYaml(text);
   return [
@@ -44,6 +46,35 @@ function contentOf(document: Document): { readonly value: unknown } | undefined 
   } catch {
     return undefined;
   }
+}
+
+/** The required fields of the bundled minors. `latest` is left out, because in a user's file it pins the patch. */
+const bundledFields = {
+  talos: releases.talos.map(({ minor, hosts, kubernetes, etcd, upgradeApi, installers }) => ({
+    minor,
+    hosts,
+    kubernetes,
+    etcd,
+    upgradeApi,
+    installers,
+  })),
+  kubernetes: releases.kubernetes.map(({ minor, kubeletSkew }) => ({ minor, kubeletSkew })),
+};
+
+/** Completes the entries of bundled minors, so that `minor` and `latest` are enough to pin a patch. */
+function withBundledFields(content: unknown): unknown {
+  if (!isObject(content)) return content;
+  const completed = { ...content };
+  for (const [list, bundled] of Object.entries(bundledFields)) {
+    const entries: unknown = content[list];
+    if (!Array.isArray(entries)) continue;
+    completed[list] = entries.map((entry: unknown) =>
+      isObject(entry)
+        ? { ...bundled.find(({ minor }) => minor === entry.minor), ...entry }
+        : entry,
+    );
+  }
+  return completed;
 }
 
 function validationErrors(issue: z.core.$ZodIssue, path: string): ValidationError[] {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseMatrixAdditions } from "../../../../provider/inputs/support-matrix-file";
-import { builtInMatrix } from "../../../../provider/releases/matrix";
+import { builtInMatrix, extendMatrix } from "../../../../provider/releases/matrix";
 import releases from "../../../../provider/releases/releases.json";
 import { assertLike } from "../../../support/assert-like";
 
@@ -86,6 +86,28 @@ describe("parseMatrixAdditions", () => {
     assert.ok(!Array.isArray(parsed), JSON.stringify(parsed));
     const [read] = parsed.advisories ?? [];
     assert.deepEqual([read?.component, read?.from, read?.when], ["talos", "*", when]);
+  });
+
+  it("needs only the minor and its patch to pin a bundled minor", () => {
+    const pins = `
+talos: [{ minor: 1.12, latest: 1.12.1, etcd: 3.9 }]
+kubernetes: [{ minor: 1.34, latest: 1.34.1 }]`;
+    const parsed = parseMatrixAdditions(pins, "m");
+    assert.ok(!Array.isArray(parsed), JSON.stringify(parsed));
+    const extended = extendMatrix(builtInMatrix, parsed);
+    const find = (list: readonly { minor: string }[], minor: string) =>
+      list.find((entry) => entry.minor === minor);
+    assert.deepEqual(find(extended.talos, "1.12"), {
+      ...find(builtInMatrix.talos, "1.12"),
+      latest: "1.12.1",
+      etcd: "3.9",
+      source: "m",
+    });
+    assert.deepEqual(find(extended.kubernetes, "1.34"), {
+      ...find(builtInMatrix.kubernetes, "1.34"),
+      latest: "1.34.1",
+      source: "m",
+    });
   });
 
   it("requires none of the lists", () => {
