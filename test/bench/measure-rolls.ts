@@ -2,7 +2,6 @@ import { join } from "node:path";
 import { findTalosctl } from "../../scripts/find-tools";
 import { checkIntervalMs, checkPasses } from "../../provider/run/checks";
 import { pullsAtOnce } from "../../provider/run/steps/images";
-import { guardIntervalMs, guardPasses } from "../../provider/run/etcd/quorum";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import type { LoopRequest, MeasuredLoop } from "./polling-loop";
 import {
@@ -31,7 +30,7 @@ const sizes: readonly MeasuredRoll[] = [
 const loopFactor = 0.08;
 const from = "1.13.0";
 const to = "1.13.9";
-const limit = 1.1;
+const limit = 1.05;
 /** Interval of the polling loop, in simulated milliseconds. */
 const pollMs = 10_000;
 
@@ -168,28 +167,19 @@ function nodeUpgradeTime(): number {
   return podTermination + install + stopServices + boot + rejoin;
 }
 
-/** Waiting time for the quorum guards before drain and reboot, then for the static pods and the checks. */
-function waitsOfControlPlaneNode(): number {
-  const guards = 2 * (guardPasses - 1) * guardIntervalMs;
-  return guards + defaultDurations.staticPodsReady + verificationTime();
-}
-
-function verificationTime(): number {
-  return (checkPasses - 1) * checkIntervalMs;
-}
+/** Time for which the checks must keep passing after a node, in simulated milliseconds. */
+const confirmationMs = (checkPasses - 1) * checkIntervalMs;
 
 /**
  * The lower bound of a safe rolling upgrade, in simulated milliseconds: image pulls, control-plane nodes one by one,
- * one canary worker, the other workers in full waves, and the pauses of guards and checks. Excludes the polls
- * themselves.
+ * one canary worker, the other workers in full waves, and one confirmation after each. Excludes the polls themselves.
  */
 function criticalPath({ controlPlanes, workers, parallel }: RollSize): number {
   const waves = workers === 0 ? 0 : 1 + Math.ceil((workers - 1) / parallel);
   const pulls = Math.ceil((controlPlanes + workers) / pullsAtOnce);
   return (
     pulls * defaultDurations.pullImage +
-    controlPlanes * (nodeUpgradeTime() + waitsOfControlPlaneNode()) +
-    waves * (nodeUpgradeTime() + verificationTime()) +
-    verificationTime()
+    controlPlanes * (nodeUpgradeTime() + defaultDurations.staticPodsReady + confirmationMs) +
+    waves * (nodeUpgradeTime() + confirmationMs)
   );
 }

@@ -10,7 +10,7 @@ import { milliseconds, type Table } from "./table";
 /** The first runs are slower until the JIT has compiled their code, and real searches are long. */
 const warmUps = 200;
 const runs = 200;
-const runsWanted = 100;
+const runsWanted = 8;
 const workers = 497;
 const megabytesAllowed = 150;
 

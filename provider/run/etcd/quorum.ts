@@ -19,8 +19,8 @@ import { handOffLeadership, leads, readEtcd } from "./leadership";
 // An election after a member rejoins takes seconds. The rest is margin for a slow disk.
 const guardTimeoutMs = 120_000;
 /** Time between two polls that must pass consecutively. */
-export const guardIntervalMs = 2_000;
-export const guardPasses = 2;
+const guardIntervalMs = 2_000;
+const guardPasses = 2;
 // If the same member keeps being re-elected, the others are too slow to lead.
 const maxHandOffs = 3;
 
