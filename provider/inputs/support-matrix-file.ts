@@ -69,9 +69,7 @@ function withBundledFields(content: unknown): unknown {
     const entries: unknown = content[list];
     if (!Array.isArray(entries)) continue;
     completed[list] = entries.map((entry: unknown) =>
-      isObject(entry)
-        ? { ...bundled.find(({ minor }) => minor === entry.minor), ...entry }
-        : entry,
+      isObject(entry) ? { ...bundled.find(({ minor }) => minor === entry.minor), ...entry } : entry,
     );
   }
   return completed;
