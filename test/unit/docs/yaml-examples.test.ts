@@ -3,12 +3,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { parseRequest } from "../../../provider/inputs/parse-request";
+import { parseMatrixAdditions } from "../../../provider/inputs/support-matrix-file";
 import { isObject } from "../../../provider/inputs/unknown-values";
 import { projectRoot } from "../../../scripts/project-root";
 import { inputContext, minimalInputs } from "../provider/inputs/minimal-inputs";
 
-/** Top-level keys of the examples that are not settings: machine configurations, Kubernetes objects, release data. */
-const otherFormats = ["machine", "apiVersion", "spec", "updated"];
+/** Top-level keys of the examples that are not settings: machine configurations, Kubernetes objects. */
+const otherFormats = ["machine", "apiVersion", "spec"];
 
 /** A valid key for the placeholder `age1…`. */
 const recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
@@ -50,6 +51,11 @@ describe("the YAML examples in the manual", () => {
       const example: unknown = parse(text);
       // A list is a set of Prometheus rules.
       if (!isObject(example) || otherFormats.some((key) => key in example)) return;
+      if ("talos" in example) {
+        const releases = parseMatrixAdditions(text, page);
+        assert.ok(!Array.isArray(releases), JSON.stringify(releases));
+        return;
+      }
       const parsed = parseRequest({ ...minimalInputs, ...readArguments(example) }, inputContext);
       assert.deepEqual(
         parsed.kind === "invalid" ? parsed.validationErrors : parsed.kind,
