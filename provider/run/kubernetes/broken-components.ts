@@ -11,7 +11,7 @@ import { stopError } from "../stopping";
 import { isCrashed, readContainers, readErrors, unlessFailed } from "./component-containers";
 
 // The kubelet restarts a container that crashed after 10, 20 and 40 s.
-const recoveryMs = 120_000;
+const crashLoopMs = 120_000;
 const intervalMs = 5_000;
 // A container that crashes runs for a moment after each restart.
 const passesAfterFailure = 4;
@@ -25,14 +25,19 @@ interface Changed {
 /**
  * Waits until every control-plane component that this hop has changed is ready. Needs only the Talos API.
  *
+ * Only an API server that keeps crashing ends the wait early. The other components also crash while the API server
+ * restarts, which it does for a new scheduler too, and the kubelet then delays their next start by up to five minutes.
+ *
  * @throws UpgradeError COMPONENT_NOT_READY, after it has reported the errors in the component's log; RUN_STOPPED.
  */
 export async function requireComponentsReady(run: RunState, version: Version): Promise<void> {
   let broken = await findBroken(run, version);
   if (broken.length === 0) return;
+  const { clock } = run.ports;
+  const started = clock.now();
   const result = await waitFor(run.ports, {
     what: `the control plane to be ready on Kubernetes ${version}`,
-    deadlineMs: recoveryMs,
+    deadlineMs: Math.max(crashLoopMs, run.request.timeouts.verifyMs),
     intervalMs,
     consecutivePasses: passesAfterFailure,
     interruption: () => stopError(run, `during the upgrade of Kubernetes to ${version}`),
@@ -40,11 +45,25 @@ export async function requireComponentsReady(run: RunState, version: Version): P
       const found = await findBroken(run, version);
       if (found.length === 0) return { kind: "passed", value: undefined };
       broken = found;
+      if (clock.now() - started >= crashLoopMs && (await hasCrashedApiServer(run, found, version)))
+        return { kind: "failed", error: await explain(run, found, version) };
       const names = found.map(({ node, component }) => `${component.name} on ${node.name}`);
       return { kind: "waiting", reason: `not ready: ${names.join(", ")}` };
     },
   });
   if (result.kind === "timed-out") throw await explain(run, broken, version);
+}
+
+async function hasCrashedApiServer(
+  { ports }: RunState,
+  broken: readonly Changed[],
+  version: Version,
+): Promise<boolean> {
+  const component = "kube-apiserver";
+  const containers = broken
+    .filter((each) => each.component.name === component)
+    .map(({ node: { address } }) => readContainers(ports.talos, { address, component, version }));
+  return (await Promise.all(containers)).some((each) => isCrashed(each));
 }
 
 async function findBroken(run: RunState, version: Version): Promise<readonly Changed[]> {

@@ -131,6 +131,17 @@ describe("a control-plane component that does not start on its new version", () 
     assert.deepEqual([result.kind, exits > 0], ["done", true]);
   });
 
+  // A real machine needed more than the five minutes of talosctl and another two (test/e2e/real/machine.test.ts).
+  it("continues if the components are only slow", async () => {
+    const simulation = simulate({
+      sim: { controlPlanes: 1, workers: 1, durations: { staticPodRestart: 9 * 60_000 } },
+      request: { talosVersion: undefined, allow: ["control-plane-downtime"] },
+    });
+    const result = await simulation.start().run();
+    assert.ifError(result.kind === "failed" ? result.error : undefined);
+    assertRuns(simulation.sim, { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" });
+  });
+
   it("prints the command even if the node serves no logs", async () => {
     const simulation = brokenCluster("apiServer", 3);
     const refuse = () => Promise.reject(new PortError({ kind: "unsupported", message: "no" }));
