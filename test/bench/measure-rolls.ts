@@ -3,7 +3,6 @@ import { findTalosctl } from "../../scripts/find-tools";
 import { checkIntervalMs, checkPasses } from "../../provider/run/checks";
 import { pullsAtOnce } from "../../provider/run/steps/images";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
-import type { LoopRequest, MeasuredLoop } from "./polling-loop";
 import {
   runProgram,
   type SimulatorProcess,
@@ -26,15 +25,11 @@ const sizes: readonly MeasuredRoll[] = [
   { controlPlanes: 3, workers: 10, parallel: 5, factor: 0.16 },
   { controlPlanes: 5, workers: 50, parallel: 10, factor: 0.32 },
 ];
-/** The loop polls one node at a time, which is cheap, so its simulation can run faster. */
-const loopFactor = 0.08;
 const from = "1.13.0";
 const to = "1.13.9";
 const limit = 1.05;
-/** Interval of the polling loop, in simulated milliseconds. */
-const pollMs = 10_000;
 
-/** Upgrades clusters with the real talosctl: once with the provider and once with a shell-style loop, each in its own simulator. */
+/** Upgrades simulated clusters with the real talosctl, and compares each duration with the critical path. */
 export async function measureRolls(): Promise<readonly Table[]> {
   const talosctl = await findTalosctl(from);
   const rows: string[][] = [];
@@ -49,8 +44,6 @@ export async function measureRolls(): Promise<readonly Table[]> {
         "critical path",
         "ours",
         "ours ÷ critical path",
-        "polling loop",
-        "loop ÷ ours",
         "peak memory",
       ],
       rows,
@@ -64,11 +57,8 @@ async function measureSize(size: MeasuredRoll, talosctl: string): Promise<string
   const ours = await withSimulator({ ...request, factor }, (simulator) =>
     roll(simulator, talosctl, size),
   );
-  const loop = await withSimulator({ ...request, factor: loopFactor }, (simulator) =>
-    loopOver(simulator, talosctl),
-  );
   const bound = criticalPath(size);
-  const [ourTime, loopTime] = [ours.milliseconds / factor, loop.milliseconds / loopFactor];
+  const ourTime = ours.milliseconds / factor;
   return [
     `${String(controlPlanes)}+${String(workers)}`,
     String(parallel),
@@ -76,8 +66,6 @@ async function measureSize(size: MeasuredRoll, talosctl: string): Promise<string
     seconds(bound),
     seconds(ourTime),
     ratio(ourTime, bound, limit),
-    seconds(loopTime),
-    ratio(loopTime, ourTime),
     `${(ours.peakBytes / 1024 / 1024).toFixed(0)} MiB`,
   ];
 }
@@ -126,22 +114,6 @@ async function roll(
     },
   );
   return JSON.parse(stdout) as MeasuredUpgrade;
-}
-
-async function loopOver(simulator: SimulatorProcess, talosctl: string): Promise<MeasuredLoop> {
-  const { nodes } = await simulator.state();
-  const [first] = nodes;
-  const request: LoopRequest = {
-    talosctl,
-    talosconfigPath: simulator.talosconfigPath,
-    kubeconfigPath: simulator.kubeconfigPath,
-    image: first?.slots.running.image.replace(/:[^:]*$/, `:v${to}`) ?? "",
-    nodes: nodes.map(({ name, address }) => ({ name, address })),
-    pollMs: pollMs * loopFactor,
-  };
-  const program = join(__dirname, "polling-loop.js");
-  const { stdout } = await runProgram(process.execPath, [program, JSON.stringify(request)]);
-  return JSON.parse(stdout) as MeasuredLoop;
 }
 
 function seconds(milliseconds: number): string {
