@@ -116,6 +116,14 @@ describe("a control-plane component that does not start on its new version", () 
     assert.deepEqual(versionsOf(simulation, "kube-apiserver"), ["1.34.1", "1.34.1", "1.34.1"]);
   });
 
+  it("does not wait for timeouts.verifySeconds if an API server keeps crashing", async () => {
+    const simulation = brokenCluster("apiServer", 3);
+    const started = simulation.clock.now();
+    const { error } = await failure(simulation);
+    assert.equal(error.code, "COMPONENT_NOT_READY");
+    assert.ok(simulation.clock.now() - started < simulation.request.timeouts.verifyMs);
+  });
+
   it("continues if an API server exits once and then runs", async () => {
     const simulation = simulate({ request: { talosVersion: undefined } });
     const { upgrade, ports } = simulation.start();
