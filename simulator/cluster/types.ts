@@ -227,6 +227,8 @@ export interface SimulatedStaticPod {
   /** The version of the config resource that this pod was made from. */
   configVersion: number;
   isReady: boolean;
+  /** Not ready because its configuration has changed. Its container keeps running meanwhile. */
+  isRestarting?: boolean;
 }
 
 /** One machine. Operations mutate it and notify listeners of each change. */

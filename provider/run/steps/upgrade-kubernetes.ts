@@ -22,7 +22,7 @@ import { renewBackup } from "./back-up";
 import { guardEtcd } from "../etcd/quorum";
 import { pendingKubernetes } from "../progress";
 import { requireBackup, requireControlPlaneNode, type RunState, type Step } from "../run-state";
-import { throwIfStopped } from "../stopping";
+import { stopError, throwIfStopped } from "../stopping";
 import {
   describeOutcome,
   waitForExit,
@@ -101,7 +101,10 @@ async function retryWhileProgressing(
     if (result?.exitCode === 0) return false;
     const mayRetry = hasFailed(run, result) || crashes.hasSeenCrash();
     // Another attempt could carry a broken component to the next node.
-    if (mayRetry) await requireComponentsReady(run, change.to);
+    if (mayRetry) {
+      await requireComponentsReady(run, change.to);
+      await waitForApi(run, change.to);
+    }
     try {
       await requireVersions(run, result, { hasManifests: !mayRetry });
       return mayRetry;
@@ -118,6 +121,17 @@ async function retryWhileProgressing(
       await guardEtcd(run);
     }
   }
+}
+
+/** The only API server may still be restarting, and progress cannot be seen without it. The caller reports a timeout. */
+async function waitForApi(run: RunState, version: Version): Promise<void> {
+  await waitFor(run.ports, {
+    what: "the Kubernetes API to respond",
+    deadlineMs: run.request.timeouts.verifyMs,
+    intervalMs,
+    interruption: () => stopError(run, `during the upgrade of Kubernetes to ${version}`),
+    poll: async () => ({ kind: "passed", value: await run.observe() }),
+  });
 }
 
 /** Returns talosctl's result; undefined if it hangs although the upgrade is complete. */

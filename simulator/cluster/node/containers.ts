@@ -13,7 +13,8 @@ const time = "2026-01-01T00:00:00.000000000Z";
 
 /** Only the containers of static pods, named as in v1.13.0 internal/pkg/containers/cri/cri.go. */
 export function containersOf(node: SimulatedNode): readonly Container[] {
-  return [...node.staticPods].map(([component, { image, isReady, configVersion }]) => {
+  return [...node.staticPods].map(([component, pod]) => {
+    const { image, isReady, isRestarting = false, configVersion } = pod;
     const error = startupError(node, component, image);
     const lines = [
       `I0101 00:00:00.000000       1 server.go:150] Starting ${component}`,
@@ -24,7 +25,7 @@ export function containersOf(node: SimulatedNode): readonly Container[] {
     return {
       id: `kube-system/${component}-${node.name}:${component}:${String(configVersion).padStart(12, "0")}`,
       image,
-      isRunning: isReady,
+      isRunning: isReady || isRestarting,
       log: lines.map((line) => `${time} stderr F ${line}\n`).join(""),
     };
   });

@@ -85,8 +85,14 @@ export function followConfiguration(
   node: SimulatedNode,
   change: ConfigurationChange,
 ): void {
-  for (const component of change.components)
-    runOnNode(sim, node, restartStaticPod(sim, node, component));
+  // The API server's pod has an annotation with the version of all rendered files, including the scheduler's
+  // (v1.9.0 to v1.14.0-rc.1 …/controllers/k8s/render_config_static_pods.go).
+  const restarted = new Set<ControlPlaneComponentName>(
+    change.components.includes("kube-scheduler")
+      ? ["kube-apiserver", ...change.components]
+      : change.components,
+  );
+  for (const component of restarted) runOnNode(sim, node, restartStaticPod(sim, node, component));
   if (change.kubelet) runOnNode(sim, node, restartKubelet(sim, node));
 }
 
@@ -128,6 +134,7 @@ export function runStaticPods(sim: SimulatedCluster, node: SimulatedNode): void 
     pod.image = effectiveImage(node, component);
     pod.configVersion = node.componentVersions[component];
     pod.isReady = canRun(sim, node, component);
+    delete pod.isRestarting;
   }
   internalsOf(sim).reconcile();
   notifyListeners(sim, { kind: "node", node: node.name });
@@ -142,12 +149,15 @@ export function* restartStaticPod(
   const { staticPodRestart } = sim.options.durations;
   const version = node.componentVersions[component];
   yield staticPodRestart / 3;
+  const stopped = node.staticPods.get(component);
+  if (stopped !== undefined) stopped.isRestarting = true;
   setReady(sim, node, component, false);
   yield (staticPodRestart * 2) / 3;
   const pod = node.staticPods.get(component);
   if (pod === undefined || node.componentVersions[component] !== version) return;
   pod.image = effectiveImage(node, component);
   pod.configVersion = version;
+  delete pod.isRestarting;
   setReady(sim, node, component, canRun(sim, node, component));
 }
 

@@ -44,6 +44,24 @@ describe("applyConfiguration", () => {
     assert.equal(node.ready, true);
   });
 
+  for (const [component, restartsApiServer] of [
+    ["kube-scheduler", true],
+    ["kube-controller-manager", false],
+  ] as const)
+    it(`${restartsApiServer ? "restarts" : "keeps"} kube-apiserver for a new ${component}`, () => {
+      const at = smallCluster(from);
+      const node = at.controlPlane(1);
+      const apiServer = node.staticPods.get("kube-apiserver");
+      const before = { ...apiServer };
+      const yaml = node.machineConfig.replace(`${component}:v1.34.1`, `${component}:v1.35.1`);
+      apply(at, node, { yaml });
+      at.clock.advance(at.sim.options.durations.staticPodRestart / 2);
+      assert.equal(node.staticPods.get(component)?.isReady, false);
+      assert.equal(apiServer?.isReady, !restartsApiServer);
+      at.rest();
+      assert.deepEqual(apiServer, before);
+    });
+
   it("shows the new kubelet version on the Node before the service is healthy", () => {
     const at = smallCluster(from);
     const node = at.worker(1);
