@@ -162,6 +162,8 @@ export interface UpgradeCommand {
   readonly image: string;
   readonly legacy: boolean;
   readonly rebootMode: RebootMode;
+  /** Whether talosctl follows the upgrade after the node has accepted it. Default: true. */
+  readonly wait?: boolean;
   /** Endpoints to go through; empty means those of the talosconfig. */
   readonly endpoints: readonly string[];
 }

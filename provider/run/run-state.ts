@@ -147,6 +147,8 @@ interface RunRecord {
   hasUnverifiedKubernetes: boolean;
   /** Nodes were upgraded in this hop, and the cluster-wide checks have not passed yet. */
   hasUnverifiedTalos: boolean;
+  /** A node on the legacy path downloaded its installer too slowly for a talosctl that waits. */
+  hasSlowDownloads: boolean;
   /** The beforeRun hooks have started, and the afterRun hooks have not finished. */
   areHooksOpen: boolean;
   /** Pending webhook requests. */
@@ -209,6 +211,7 @@ export function newRecord(): RunRecord {
     kubernetesVersion: undefined,
     hasUnverifiedKubernetes: false,
     hasUnverifiedTalos: false,
+    hasSlowDownloads: false,
     areHooksOpen: false,
     webhooks: [],
     additions: 0,

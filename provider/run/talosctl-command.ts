@@ -130,3 +130,12 @@ const refusals =
 export function isBusy(result: CommandResult | undefined): boolean {
   return result !== undefined && result.exitCode !== 0 && refusals.test(result.stderr);
 }
+
+/**
+ * Whether Talos closed talosctl's connection for sending too many pings. Since 1.13, a talosctl that waits pings every
+ * 10 s (v1.13.0 cmd/talosctl/pkg/talos/action/tracker.go), which Talos tolerates for 40 s without other traffic. The
+ * legacy API sends nothing while it downloads the installer, and closing the connection cancels the upgrade.
+ */
+export function isDisconnected(result: CommandResult | undefined): boolean {
+  return result !== undefined && result.exitCode !== 0 && result.stderr.includes("too_many_pings");
+}

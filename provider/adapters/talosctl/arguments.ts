@@ -21,6 +21,7 @@ interface UpgradeTask {
   /** Use MachineService.Upgrade even if the node has the newer API. */
   readonly legacy: boolean;
   readonly rebootMode: RebootMode;
+  readonly wait: boolean;
   readonly deadlineMs: number;
 }
 
@@ -35,7 +36,7 @@ export function upgradeArguments(task: UpgradeTask): string[] {
     ...connectionFlags(task.target),
     "--image",
     task.image,
-    "--wait=true",
+    `--wait=${String(task.wait)}`,
     "--timeout",
     ownDeadline(task.deadlineMs),
     ...(task.rebootMode === "default" ? [] : ["--reboot-mode", task.rebootMode]),

@@ -64,7 +64,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
         ...supervised,
         unfinishedFile: unfinishedSnapshot(path),
       }),
-    upgrade: async ({ node, image, legacy, rebootMode, endpoints }, command) =>
+    upgrade: async ({ node, image, legacy, rebootMode, wait = true, endpoints }, command) =>
       run(
         upgradeArguments({
           target: target(node, endpoints),
@@ -72,6 +72,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
           image,
           legacy,
           rebootMode,
+          wait,
           deadlineMs: command.deadlineMs,
         }),
         // After SIGINT, client 1.13 can still request the reboot, using a separate context (v1.13.0

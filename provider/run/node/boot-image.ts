@@ -2,7 +2,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { Obstacle } from "../../model/etcd-health";
 import { schematicIn } from "../../model/images";
 import type { Node } from "../../model/node";
-import type { UpgradeNode } from "../../model/plan";
+import { takesLegacyPath, type UpgradeNode } from "../../model/plan";
 import type { RebootMode, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { CommandResult, Ports } from "../../ports";
@@ -20,7 +20,8 @@ const maxAttempts = 5;
 
 /**
  * Installs the image on a drained node and reboots it. Returns the change with the address at which the node came back.
- * If another upgrade is in progress, waits until the other nodes are healthy and retries.
+ * If another upgrade is in progress, or a slow download cost talosctl its connection, waits until the other nodes are
+ * healthy and retries.
  *
  * @throws UpgradeError from `installAndReboot`, `requireSafety` and `requireNoCoveredPod`; NODE_BUSY,
  * QUORUM_AT_RISK.
@@ -39,7 +40,9 @@ export async function bootImage(
     // DHCP may change the address at any time. Finding the node can be slow, so the quorum check comes afterwards.
     const followed = { ...installation, change: await followNode(run.ports, change) };
     await requireStillSafe(run, node);
-    const { reboot, previousBootId } = await installAndReboot(run.ports, followed);
+    // Waiting is preferred, because only a talosctl that waits learns why an installation failed.
+    const wait = !(run.record.hasSlowDownloads && takesLegacyPath(change));
+    const { reboot, previousBootId } = await installAndReboot(run.ports, { ...followed, wait });
     if (reboot.kind === "booted") {
       run.ports.reporter.phaseStarted?.({ of: "node", name: node.name, does: "settles" });
       run.record.previousBootIds.set(node.name, previousBootId);
@@ -47,7 +50,8 @@ export async function bootImage(
       return { ...change, address: reboot.address };
     }
     if (tries === maxAttempts) throw notBootedError(node, reboot);
-    run.ports.reporter.status(`${node.name}: ${reasonOf(reboot)}; retrying`);
+    if (reboot.kind === "disconnected") run.record.hasSlowDownloads = true;
+    run.ports.reporter.status(`${node.name}: ${reasons[reboot.kind]}; retrying`);
     await requireSafety(run, node);
     // The node may have been uncordoned or locked in the meantime.
     await requireNoCoveredPod(run.ports, { node: node.name, replaced });
@@ -88,9 +92,11 @@ function recordUpgraded({ record, before }: RunState, change: UpgradeNode): void
 
 type NotBooted = Exclude<Reboot, { readonly kind: "booted" }>;
 
-function reasonOf(reboot: NotBooted): string {
-  return reboot.kind === "busy" ? "refused the upgrade" : "was held back from rebooting";
-}
+const reasons: Readonly<Record<NotBooted["kind"], string>> = {
+  busy: "refused the upgrade",
+  disconnected: "closed talosctl's connection while it downloaded the installer",
+  "held-back": "was held back from rebooting",
+};
 
 function notBootedError({ name }: Node, reboot: NotBooted): UpgradeError {
   if (reboot.kind === "held-back") return quorumAtRisk(name, reboot.obstacle);
@@ -106,6 +112,8 @@ interface Installation extends Pick<AwaitedReboot, "systemUuid" | "names"> {
   readonly change: UpgradeNode;
   readonly expected: ExpectedSystem;
   readonly rebootMode: RebootMode;
+  /** Whether talosctl follows the upgrade after the node has accepted it. Default: true. */
+  readonly wait?: boolean;
   /** Why the node must not go down now. Polled until it reboots. */
   readonly obstacles: () => Promise<readonly Obstacle[]>;
   /** Applies to both talosctl and the concurrent wait for the reboot. */
@@ -128,15 +136,16 @@ export async function installAndReboot(
   ports: Ports,
   installation: Installation,
 ): Promise<Installed> {
-  const { change } = installation;
+  const { change, wait = true } = installation;
   const bootId = await bootIdWithRetry(ports, change);
   const controller = new AbortController();
-  const command = startCommand(upgrade(ports, installation, controller.signal));
+  const command = startCommand(upgrade(ports, { ...installation, wait }, controller.signal));
   try {
     const endCommand = (): void => {
       controller.abort();
     };
-    const reboot = await waitForReboot(ports, { ...installation, bootId, command, endCommand });
+    const awaited = { ...installation, wait, bootId, command, endCommand };
+    const reboot = await waitForReboot(ports, awaited);
     await waitForExit(ports.clock, command, lingerMs);
     return { reboot, previousBootId: bootId };
   } finally {
@@ -146,7 +155,7 @@ export async function installAndReboot(
 
 async function upgrade(
   ports: Ports,
-  { change, rebootMode, deadlineMs }: Installation,
+  { change, rebootMode, wait, deadlineMs }: Required<Installation>,
   signal: AbortSignal,
 ): Promise<CommandResult> {
   const { address, image, legacy } = change;
@@ -154,7 +163,7 @@ async function upgrade(
   ports.reporter.phaseStarted?.({ of: "node", name: change.node, does: "installs" });
   ports.reporter.status(`${change.node}: upgrading to Talos ${change.to}`);
   return ports.talosctl.upgrade(
-    { node: address, image, legacy, rebootMode, endpoints },
+    { node: address, image, legacy, rebootMode, wait, endpoints },
     { deadlineMs, signal, onLine: (line) => ports.reporter.detail?.(`${change.node}: ${line}`) },
   );
 }

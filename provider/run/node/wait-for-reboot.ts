@@ -6,7 +6,7 @@ import type { UpgradeNode } from "../../model/plan";
 import { PortError, type Ports } from "../../ports";
 import { type PollResult, reasonOf, waitFor } from "../../verify/wait-for";
 import { throwIfDeleted } from "../drain/cordon";
-import { describeOutcome, isBusy, type StartedCommand } from "../talosctl-command";
+import { describeOutcome, isBusy, isDisconnected, type StartedCommand } from "../talosctl-command";
 import {
   type ExpectedSystem,
   followMachine,
@@ -41,6 +41,8 @@ export interface AwaitedReboot {
   /** Names of all nodes before the upgrade, because some machines share a UUID. */
   readonly names: readonly string[];
   readonly command: StartedCommand;
+  /** Whether talosctl follows the upgrade after the node has accepted it. */
+  readonly wait: boolean;
   /** Terminates talosctl, so that it sends no further requests. */
   readonly endCommand: () => void;
   /** Why the node must not go down now. Polled as long as the reboot can still be prevented. */
@@ -53,6 +55,8 @@ export type Reboot =
   | { readonly kind: "booted"; readonly address: string }
   /** It refused because another upgrade is in progress, and has not rebooted. */
   | { readonly kind: "busy"; readonly outcome: string }
+  /** It closed the connection of a waiting talosctl before it accepted the upgrade. */
+  | { readonly kind: "disconnected"; readonly outcome: string }
   /** The run prevented the reboot. */
   | { readonly kind: "held-back"; readonly obstacle: Obstacle };
 
@@ -210,6 +214,8 @@ function createPreRebootPoll(
     }
     const outcome = outcomeOf(command);
     if (isBusy(command.result())) return { kind: "passed", value: { kind: "busy", outcome } };
+    if (awaited.wait && isDisconnected(command.result()))
+      return { kind: "passed", value: { kind: "disconnected", outcome } };
     return { kind: "failed", error: notUpgraded(awaited, outcome) };
   };
 }

@@ -38,7 +38,7 @@ function requireEndpoint({ sim }: RunningCommand, { endpoints }: UpgradeTask): v
 async function upgradeByLifecycle(
   command: RunningCommand,
   node: SimulatedNode,
-  { image, limitMs, rebootMode }: UpgradeTask,
+  { image, limitMs, rebootMode, wait = true }: UpgradeTask,
 ): Promise<void> {
   const { sim } = command;
   const { bootId } = node;
@@ -59,18 +59,32 @@ async function upgradeByLifecycle(
   }
   command.stderr(`${node.address}: upgrade completed`);
   const { actorId } = reboot(sim, node, rebootMode);
-  await trackReboot(command, { node, actorId, bootId, limitMs });
+  if (wait) await trackReboot(command, { node, actorId, bootId, limitMs });
 }
+
+/**
+ * Since 1.13, a talosctl that waits pings every 10 s, and Talos closes a silent connection at the fourth ping (v1.13.0
+ * cmd/talosctl/pkg/talos/action/tracker.go, test/e2e/real/machine.test.ts).
+ */
+const maxSilenceMs = 40_000;
 
 async function upgradeByLegacy(
   command: RunningCommand,
   node: SimulatedNode,
-  { image, limitMs, rebootMode }: UpgradeTask,
+  { image, limitMs, rebootMode, clientVersion, wait = true }: UpgradeTask,
 ): Promise<void> {
   const { bootId } = node;
+  const silenceMs = node.images.inmem.has(image) ? 0 : command.sim.options.durations.pullImage;
+  if (wait && isAtLeastMinor(clientVersion, 13) && silenceMs > maxSilenceMs) {
+    await command.wait(maxSilenceMs);
+    throw new CommandFailure(
+      `"${node.address}": rpc error: code = Unavailable desc = closing transport due to: connection error: desc = "error reading from server: EOF", received prior goaway: code: ENHANCE_YOUR_CALM, debug data: "too_many_pings"`,
+    );
+  }
   const powercycle = rebootMode === "powercycle";
   const request = { image, preserve: false, stage: false, force: false, powercycle };
   const { actorId } = await during(command, upgradeLegacy(command.sim, node, request));
+  if (!wait) return;
   command.stderr(`"${node.address}": actor ID: ${actorId}`);
   await trackReboot(command, { node, actorId, bootId, limitMs });
 }

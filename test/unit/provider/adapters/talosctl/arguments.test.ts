@@ -11,7 +11,7 @@ const image = "factory.talos.dev/metal-installer/3765:v1.13.0";
 type UpgradeTask = Parameters<typeof talosctl.upgradeArguments>[0];
 const upgrade = (clientVersion: string, more: Partial<UpgradeTask> = {}) =>
   talosctl.upgradeArguments({
-    ...{ target, clientVersion, image, legacy: false, rebootMode: "default" },
+    ...{ target, clientVersion, image, legacy: false, rebootMode: "default", wait: true },
     deadlineMs: 1_800_000,
     ...more,
   });
@@ -44,6 +44,11 @@ const cases: readonly (readonly [name: string, given: string[], expected: string
     "upgrade, by client 1.13, legacy",
     upgrade("1.13.9", { legacy: true }),
     [...upgradeTo, ...withoutDrain, "--legacy"],
+  ],
+  [
+    "upgrade without waiting",
+    upgrade("1.13.0", { wait: false }),
+    [...upgradeTo.map((flag) => flag.replace("--wait=true", "--wait=false")), ...withoutDrain],
   ],
   ["upgrade, by a pre-release", upgrade("1.14.0-rc.1"), [...upgradeTo, ...withoutDrain]],
   [

@@ -11,6 +11,7 @@ import {
 } from "../../../../../provider/run/node/boot-image";
 import { pendingNodes } from "../../../../../provider/run/progress";
 import type { RunState } from "../../../../../provider/run/run-state";
+import { runUpgrade } from "../../../../../provider/run/run";
 import { startMember, stopMember } from "../../../../../simulator/cluster/etcd/membership";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { buildCommandResult } from "../../../../support/command-result-builder";
@@ -163,6 +164,39 @@ describe("bootImage", () => {
     assert.ok(simulation.clock.now() >= 120_000);
   });
 
+  // As on a real Talos 1.12 machine (test/e2e/real/machine.test.ts).
+  it("stops talosctl from waiting once a slow download has cost it the connection", async () => {
+    const simulation = simulate({
+      sim: { ...onlyTalos, durations: { pullImage: 100_000 } },
+    });
+    const waits: (boolean | undefined)[] = [];
+    const { ports, upgrade } = simulation.start();
+    const talosctl: Talosctl = {
+      ...ports.talosctl,
+      upgrade: (command, options) => {
+        waits.push(command.wait);
+        return ports.talosctl.upgrade(command, options);
+      },
+    };
+    const result = await simulation.settle(
+      runUpgrade({ ...upgrade, ports: { ...ports, talosctl } }),
+    );
+    assert.ifError(result.kind === "failed" ? result.error : undefined);
+    assert.deepEqual(waits, [true, false, false, false, false, false]);
+    for (const node of simulation.sim.nodes.values())
+      assert.equal(node.running.talosVersion, "1.13.0");
+  });
+
+  it("fails if talosctl loses the connection without waiting, too", async () => {
+    let tries = 0;
+    const cutOff = ({ tries: count }: { tries: number }): Talosctl["upgrade"] => {
+      tries = count;
+      return ended({ exitCode: 1, stderr: 'debug data: "too_many_pings"' });
+    };
+    await assert.rejects(bootWith("upgrade-worker", cutOff), /Code: NODE_NOT_UPGRADED$/);
+    assert.equal(tries, 2);
+  });
+
   it("retries at the node's new address", async () => {
     const address = "10.5.200.7";
     const { commands } = await bootWith(
@@ -280,6 +314,7 @@ describe("installAndReboot", () => {
         image: change.image,
         legacy: false,
         rebootMode: "default",
+        wait: true,
         endpoints: ["10.5.0.3", "10.5.0.4"],
       },
     ]);

@@ -60,6 +60,7 @@ async function waitDuring(scenario: Scenario, given: Given = {}): Promise<Awaite
     ...{ change, bootId, systemUuid: uuid, names: [...sim.nodes.keys()], deadlineMs, endCommand },
     expected: { extensions: [], schematic: undefined, extensionsMayGo: false, ...expected },
     command: startCommand(command === undefined ? killed : Promise.race([command(), killed])),
+    wait: true,
     obstacles: () =>
       Promise.resolve((obstacles?.(clock.now()) ?? []).map((what) => ({ what, remedy: "Wait." }))),
   };
