@@ -4,7 +4,7 @@ import { findTalosctl } from "../../../scripts/find-tools";
 import type { Versions } from "../accept/evaluate";
 import { queryAll, requireRecorded } from "../../integration/contract/talos-responses";
 import { fail, succeed } from "../../integration/engine/support/engine";
-import { type CheckedUpgrades, useRealMachine } from "./checked-upgrades";
+import { type CheckedUpgrades, until, useRealMachine } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
 import { generateRecoveryScript } from "./recovery-script";
 
@@ -28,8 +28,13 @@ describe("a real Talos 1.12 machine", function () {
 
   it("reaches the next minors of Talos and Kubernetes despite kill -9 during the reboot", async () => {
     const { upgrades } = real();
+    const kubectl = await upgrades.inNamespace("default");
     await upgrades.checked(request(upgrades, "1.13.0"), async () => {
       await upgrades.killUpAt(/machine: Rebooting,/);
+      // A run that starts while the only node is down fails with CLUSTER_UNREACHABLE.
+      await until("the machine to boot", async () =>
+        (await kubectl("get nodes --output=wide")).includes("Talos (v1.13.0)"),
+      );
       succeed(await upgrades.up().ended);
     });
   });
