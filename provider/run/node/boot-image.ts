@@ -51,7 +51,8 @@ export async function bootImage(
     }
     if (tries === maxAttempts) throw notBootedError(node, reboot);
     if (reboot.kind === "disconnected") run.record.hasSlowDownloads = true;
-    run.ports.reporter.status(`${node.name}: ${reasons[reboot.kind]}; retrying`);
+    // Not a status line, which the next attempt would replace at once.
+    run.ports.reporter.info(`${node.name}: ${reasons[reboot.kind]}; retrying`);
     await requireSafety(run, node);
     // The node may have been uncordoned or locked in the meantime.
     await requireNoCoveredPod(run.ports, { node: node.name, replaced });
@@ -94,7 +95,7 @@ type NotBooted = Exclude<Reboot, { readonly kind: "booted" }>;
 
 const reasons: Readonly<Record<NotBooted["kind"], string>> = {
   busy: "refused the upgrade",
-  disconnected: "closed talosctl's connection while it downloaded the installer",
+  disconnected: "closed talosctl's connection (too_many_pings) while it downloaded the installer",
   "held-back": "was held back from rebooting",
 };
 

@@ -183,6 +183,11 @@ describe("bootImage", () => {
     );
     assert.ifError(result.kind === "failed" ? result.error : undefined);
     assert.deepEqual(waits, [true, false, false, false, false, false]);
+    const retries = ports.reporter.lines.filter(({ text }) => text.includes("too_many_pings"));
+    assert.deepEqual(
+      retries.map(({ kind }) => kind),
+      ["info"],
+    );
     for (const node of simulation.sim.nodes.values())
       assert.equal(node.running.talosVersion, "1.13.0");
   });

@@ -202,6 +202,28 @@ describe("step upgrade-kubernetes", () => {
     });
   }
 
+  for (const [title, isStopped, error] of [
+    ["waits for an API that is still down when talosctl fails", false, /^$/],
+    ["stops on request while it waits for the API", true, /Code: RUN_STOPPED$/],
+  ] as const) {
+    it(title, async () => {
+      const simulation = simulate();
+      let hasFailed = false;
+      const result = await performWith(simulation, (upgrade, run) => async (...given) => {
+        const done = await upgrade(...given);
+        if (hasFailed) return done;
+        hasFailed = true;
+        const clear = armFault(simulation.sim, { kind: "kubernetes-api-away" });
+        void run.ports.clock.sleep(150_000).then(() => {
+          if (isStopped) run.stopping.requestStop(stop);
+          else clear();
+        });
+        return { ...failed, stderr: "connection refused" };
+      });
+      assert.match(result.error, error);
+    });
+  }
+
   it("lets a long-running talosctl finish", async () => {
     const simulation = simulate({ sim: { controlPlanes: 3, workers: 12 } });
     const exits: unknown[] = [];
