@@ -276,6 +276,23 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       ],
     },
   ],
+  [
+    "the oracle objected to a reused backup, because a run in between had failed the built-in health checks",
+    "1065 3+0 1.12.0/1.34.1 1.13.0/1.35.1",
+    {
+      faults: [
+        plan(
+          { kind: "pull-fails", node: "demo-control-plane-3" },
+          { begins: { kind: "log", action: "pull-image", times: 3 } },
+        ),
+        plan(
+          { kind: "etcd-lagging", node: "demo-control-plane-2", entries: 100 },
+          { begins: { kind: "log", action: "pull-image", times: 4 } },
+        ),
+      ],
+      shows: /KUBERNETES_NOT_UPGRADED[^]*CHECKS_FAILED/,
+    },
+  ],
 ];
 
 /** A fault that begins at once and lasts until all faults are cleared, unless `when` overrides that. */

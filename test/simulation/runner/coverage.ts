@@ -91,4 +91,6 @@ export const rare: readonly string[] = [
   "WORKERS_FAILED",
   // Faults that fire only while a node is being drained.
   "operator-uncordons",
+  // Faults that fire only while a particular node is being upgraded.
+  "etcd-leader-moves",
 ];

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
+import { backUpEtcd } from "../../../provider/run/steps/back-up";
 import { attachChecker, invariants } from "../../../simulator/invariants";
 import { cordonStateRestored } from "../../../simulator/invariants/conduct";
 import {
@@ -201,10 +202,9 @@ function earlierBackupCovers({
   const at = history.backedUpAt();
   if (last?.kind !== "failed" || last.codes.includes("RUN_STOPPED") || at === undefined)
     return "nothing";
-  // A run that stops at the first health check keeps the failure of the one before it.
+  // A run that fails before its backup keeps the failure of the one before it.
   const recorded = ends.findLast(
-    ({ kind, codes }) =>
-      kind === "done" || (kind === "failed" && !codes.includes("HEALTH_CHECK_FAILED")),
+    ({ kind, hasReachedBackup }) => kind === "done" || (kind === "failed" && hasReachedBackup),
   );
   const isOfTalosctl = recorded?.codes.some((code) => talosctlFailures.includes(code)) === true;
   return isOfTalosctl && clock.now() - at <= dayMs ? "everything" : "preparation";
@@ -245,7 +245,8 @@ function checkRunEnd(
   for (const reason of reasons) requireTrue(reason, seen);
   if (outcome.kind === "failed") requireCause(reasons, seen);
   fixture.request = followAdvice(fixture.request, reasons, fixture.isCalm);
-  return { kind: outcome.kind, codes: reasons.map(({ code }) => code) };
+  const hasReachedBackup = fixture.running?.lines.includes(`${backUpEtcd.title}.`) === true;
+  return { kind: outcome.kind, codes: reasons.map(({ code }) => code), hasReachedBackup };
 }
 
 /** Whether we changed more than the Lease and the journal. Without pending changes a run checks nothing. */
