@@ -9,7 +9,6 @@ import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
 import { callFailedError } from "../../verify/wait-for";
 import type { Condition } from "../conditions/await-conditions";
-import { requireConditions } from "../conditions/require-conditions";
 import type { RunState } from "../run-state";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { observeWork } from "./await-work";
@@ -36,22 +35,9 @@ interface Delay {
 }
 
 /**
- * Waits until nothing that resolves itself would block the drain of the nodes: protected pods that will finish, and
- * PodDisruptionBudgets that will allow disruptions again.
- *
- * @throws UpgradeError DRAIN_BLOCKED or DRAIN_REFUSED at the deadline, RUN_STOPPED, CLUSTER_CALL_FAILED.
+ * Nothing that resolves itself would block the drain of the nodes: protected pods that will finish, and
+ * PodDisruptionBudgets that will allow disruptions again. Fails with DRAIN_BLOCKED or DRAIN_REFUSED at the deadline.
  */
-export async function awaitDrainable(
-  run: RunState,
-  nodes: readonly string[],
-  phase: Phase,
-): Promise<void> {
-  const node = phase === "start" ? "cluster" : listed(nodes);
-  const before = phase === "start" ? "before it changed anything" : `before ${node} went down`;
-  await requireConditions(run, [isDrainable(run, nodes, phase)], { node, before });
-}
-
-/** The condition of `awaitDrainable`. */
 export function isDrainable(run: RunState, nodes: readonly string[], phase: Phase): Condition {
   const { drain, timeouts } = run.request;
   const poll = delayPoller(run, nodes, phase);

@@ -1,11 +1,12 @@
 import { workloadName } from "../../disruption/assess-node";
 import { readPodOwners } from "../../disruption/pod-owners";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
-import { describeDuration, listed } from "../../model/text";
+import { listed } from "../../model/text";
 import type { PodFacts } from "../../ports";
-import { waitFor, withRetry } from "../../verify/wait-for";
+import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
-import { stopError } from "../stopping";
+import type { Node } from "../../model/node";
+import type { Condition, Verdict } from "../conditions/await-conditions";
 
 const intervalMs = 10_000;
 
@@ -59,56 +60,49 @@ function spendAllowances(run: RunState, work: readonly RunningWork[], since: num
   }
 }
 
-/**
- * Waits until the work on the node has finished or has used up its allowance. Call it after the cordon, which keeps new
- * work away. Where it does not, only the pods that are there at first are waited for.
- *
- * @throws UpgradeError RUN_STOPPED, CLUSTER_CALL_FAILED.
- */
-export async function awaitRunningWork(
-  run: RunState,
-  node: string,
-  { isCordoned }: { readonly isCordoned: boolean },
-): Promise<void> {
-  const { ports } = run;
-  let firstPods: ReadonlySet<string> | undefined;
-  const readAwaited = async (): Promise<readonly RunningWork[]> => {
-    const pods = await ports.kubernetes.podsOnNode(node);
-    const first = (firstPods ??= new Set(pods.map(({ uid }) => uid)));
-    return (await observeWork(run, pods))
-      .filter(({ pod }) => first.has(pod.uid) || (isCordoned && !pod.toleratesCordon))
-      .filter((work) => work.state === "awaited" && remainingMs(run, work) > 0);
-  };
-  let awaited = await withRetry(ports, {
-    node,
-    what: "its pods to be listed",
-    request: readAwaited,
-  });
-  if (awaited.length === 0) return;
-  const limit = describeDuration(Math.max(...awaited.map((work) => remainingMs(run, work))));
-  ports.reporter.info(
-    `${node}: waiting up to ${limit} for ${describeWork(awaited)} to finish`,
-    "progress",
-  );
-  let polledAt = ports.clock.now();
-  await waitFor(ports, {
-    node,
-    what: "running work to finish",
-    deadlineMs: run.request.drain.waitMs,
-    intervalMs,
-    interruption: () => stopError(run, `before ${node} went down`),
-    poll: async () => {
-      spendAllowances(run, awaited, polledAt);
-      polledAt = ports.clock.now();
-      awaited = await readAwaited();
-      if (awaited.length === 0) return { kind: "passed", value: undefined };
-      return { kind: "waiting", reason: describeWork(awaited) };
-    },
-  });
-}
+/** By node and boot ID, so that reading the conditions again does not restart the wait. */
+const nodeWaits = perRun(() => new Map<string, Condition>());
 
-function describeWork(work: readonly RunningWork[]): string {
-  return listed([...new Set(work.map(({ pod }) => workloadName(pod)))]);
+/**
+ * The work on the node has finished or has used up its allowance. Wait for it after the cordon, which keeps new work
+ * away. Where it does not, only the pods that are there at first are waited for.
+ */
+export function workHasFinished(
+  run: RunState,
+  { name, bootId }: Pick<Node, "name" | "bootId">,
+  { isCordoned }: { readonly isCordoned: boolean },
+): Condition {
+  const { clock, kubernetes } = run.ports;
+  const deadline = clock.now() + run.request.drain.waitMs;
+  let firstPods: ReadonlySet<string> | undefined;
+  let awaited: readonly RunningWork[] = [];
+  let polledAt = clock.now();
+  const probe = async (): Promise<Verdict> => {
+    spendAllowances(run, awaited, polledAt);
+    polledAt = clock.now();
+    if (firstPods !== undefined && polledAt >= deadline) {
+      awaited = [];
+      return { kind: "passed" };
+    }
+    const pods = await kubernetes.podsOnNode(name);
+    const work = await observeWork(run, pods);
+    const first = (firstPods ??= new Set(pods.map(({ uid }) => uid)));
+    awaited = work
+      .filter(({ pod }) => first.has(pod.uid) || (isCordoned && !pod.toleratesCordon))
+      .filter((each) => each.state === "awaited" && remainingMs(run, each) > 0);
+    if (awaited.length === 0) return { kind: "passed" };
+    const reason = listed([...new Set(awaited.map(({ pod }) => workloadName(pod)))]);
+    const upToMs = Math.max(...awaited.map((each) => remainingMs(run, each)));
+    return { kind: "waiting", reason, upToMs };
+  };
+  const key = `${name} ${bootId}`;
+  const condition = nodeWaits(run).get(key) ?? {
+    what: "running work to finish",
+    intervalMs,
+    probe,
+  };
+  nodeWaits(run).set(key, condition);
+  return condition;
 }
 
 /**

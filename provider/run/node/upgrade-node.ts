@@ -8,8 +8,7 @@ import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
 import { pendingNodes } from "../progress";
 import { releaseWorkers } from "../drain/autoscalers";
-import { awaitDrainable } from "../drain/await-drainable";
-import { awaitRunningWork, readIdlePods, warnOfRemainingWork } from "../drain/await-work";
+import { readIdlePods, warnOfRemainingWork } from "../drain/await-work";
 import { isSingleNode } from "../../disruption/assess-node";
 import { hasPreparingHook } from "../../model/request";
 import { pullReplicaImages } from "../drain/pull-replica-images";
@@ -218,15 +217,12 @@ async function drainUnlessSingle(run: RunState, target: Node): Promise<ReplacedP
   const request = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
   if (isSingleNode(await withRetry(ports, { node, what: "the nodes to be listed", request }))) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
-    await awaitRunningWork(run, node, { isCordoned: false });
-    await refreshNodeConditions(run, target);
+    await refreshNodeConditions(run, target, "undrained");
     return new Map();
   }
   ports.reporter.phaseStarted?.({ of: "node", name: node, does: "drains" });
   await taintWaitingNodes(run);
-  await awaitDrainable(run, [node], "cordoned");
-  await awaitRunningWork(run, node, { isCordoned: true });
-  await refreshNodeConditions(run, target);
+  await refreshNodeConditions(run, target, "cordoned");
   await storeBeforeEviction(run, node);
   const replaced = await drainNode(run, node);
   ports.reporter.status(`${node}: drained`);

@@ -2,7 +2,7 @@ import { fieldsOf, isReady } from "../../model/fields";
 import { nameOf } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
 import { requireConditions } from "../conditions/require-conditions";
-import { awaitDrainable } from "../drain/await-drainable";
+import { isDrainable } from "../drain/await-drainable";
 import { awaitRebuilds } from "../node/protect-storage";
 import { addOnsAreSafeAtStart } from "../node/workload-safety";
 import { requireNothing, type RunState, type Step } from "../run-state";
@@ -39,7 +39,10 @@ async function checkAll(run: RunState): Promise<void> {
       before: "before it changed anything",
     });
     await awaitRebuilds(run, rebootedNodes(run));
-    await awaitDrainable(run, rebootedNodes(run), "start");
+    await requireConditions(run, [isDrainable(run, rebootedNodes(run), "start")], {
+      node: "cluster",
+      before: "before it changed anything",
+    });
   }
   run.progress.baseline = await withRetry(run.ports, {
     node: "cluster",

@@ -62,7 +62,7 @@ async function begin(name: string, more: Partial<Request> = {}) {
       (error: UpgradeError) => error.code,
     );
   const at = (moment: Moment) => outcome(awaitNodeConditions(run, node, moment));
-  const refresh = () => outcome(refreshNodeConditions(run, node));
+  const refresh = () => outcome(refreshNodeConditions(run, node, "cordoned"));
   return { ...simulation, state, run, at, refresh, lines: engine.ports.reporter.lines };
 }
 

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
-import type { PodFacts } from "../../../../../provider/ports";
-import { awaitRunningWork, readIdlePods } from "../../../../../provider/run/drain/await-work";
+import { type PodFacts, PortError } from "../../../../../provider/ports";
+import { readIdlePods, workHasFinished } from "../../../../../provider/run/drain/await-work";
 import type { RunState } from "../../../../../provider/run/run-state";
 import { simulate } from "../../../../simulation/simulate";
 import { buildPodFacts } from "../pods";
+import { requireConditions } from "../../../../../provider/run/conditions/require-conditions";
 
 const minute = 60_000;
 
@@ -41,7 +42,12 @@ async function runWith(
   return { run, settle, minutes };
 }
 
-describe("awaitRunningWork", () => {
+function awaitRunningWork(run: RunState, name: string, options: { isCordoned: boolean }) {
+  const condition = workHasFinished(run, { name, bootId: "1" }, options);
+  return requireConditions(run, [condition], { node: name, before: "before the test ended" });
+}
+
+describe("workHasFinished", () => {
   // The pods, the nodes that are waited for together in each turn, and the total minutes. The allowance is an hour.
   // prettier-ignore
   const cases = [
@@ -65,6 +71,18 @@ describe("awaitRunningWork", () => {
     const { run, settle, minutes } = await runWith([step("a", 0, 10), step("a", 5, 20)]);
     await settle(awaitRunningWork(run, "a", { isCordoned: false }));
     assert.equal(minutes(), 10);
+    await settle(awaitRunningWork(run, "a", { isCordoned: false }));
+    assert.equal(minutes(), 10);
+  });
+
+  it("gives up at the end of the allowance if the pods can no longer be listed", async () => {
+    const { run, settle, minutes } = await runWith([step("a", 0, 100)]);
+    const { podsOnNode } = run.ports.kubernetes;
+    const error = new PortError({ kind: "unreachable", message: "no response" });
+    run.ports.kubernetes.podsOnNode = (node) =>
+      minutes() < 5 ? podsOnNode(node) : Promise.reject(error);
+    await settle(awaitRunningWork(run, "a", { isCordoned: true }));
+    assert.equal(minutes(), 60);
   });
 });
 
