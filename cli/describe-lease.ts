@@ -7,9 +7,10 @@ import {
   type RaftIndexes,
   restoreAdvice,
 } from "../provider/lease/restored";
-import { activitiesOn, holderState, recordOfHolder, withStepTitle } from "./run-status";
+import { activitiesOn, holderState, withStepTitle } from "./run-status";
 import { holderOf } from "../provider/model/holder";
 import { describeProgress } from "../provider/state/describe-run";
+import { recordOfHolder } from "../provider/state/read-lease";
 
 export const howToResume = "Run pulumi up to take over the Lease and continue.";
 

@@ -1,9 +1,8 @@
 import { phaseNames } from "../provider/model/timeline";
-import { type LeaseFacts, recordAnnotation } from "../provider/ports/leases";
+import type { LeaseFacts } from "../provider/ports/leases";
 import { hasHolderEnded, progressOn } from "../provider/lease/lease";
-import { type LeaseRecord, parseRecord } from "../provider/state/run-record";
+import type { LeaseRecord } from "../provider/state/run-record";
 import { steps } from "../provider/run/steps";
-import { holderIdentity } from "../provider/model/holder";
 
 /**
  * What a held Lease says about its holder. `stale`: the last renewal is further from this machine's time than the
@@ -17,12 +16,6 @@ export function holderState(lease: LeaseFacts, now: number): HolderState {
   const { renewedAt, durationMs } = lease;
   if (renewedAt === undefined || durationMs === undefined) return "stale";
   return Math.abs(now - renewedAt) > durationMs ? "stale" : "running";
-}
-
-/** The record on the Lease, unless an earlier run left it. */
-export function recordOfHolder({ holder, annotations }: LeaseFacts): LeaseRecord | undefined {
-  const record = parseRecord(annotations[recordAnnotation]);
-  return record !== undefined && holderIdentity(record.run) === holder ? record : undefined;
 }
 
 /** The id itself for a step of another release. */

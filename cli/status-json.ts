@@ -1,8 +1,9 @@
 import type { ClusterSnapshot } from "../provider/model/snapshot";
 import type { LeaseFacts } from "../provider/ports/leases";
 import { inFlightOn, progressOn, stopRequestedOn } from "../provider/lease/lease";
-import { recordOfHolder, stepTitle } from "./run-status";
+import { stepTitle } from "./run-status";
 import { holderOf } from "../provider/model/holder";
+import { recordOfHolder } from "../provider/state/read-lease";
 
 /** A node in `status`. A node that is unreachable keeps the versions it was last seen with. */
 export interface NodeStatus {

@@ -1,24 +1,18 @@
 import { counted, describeDuration, printable } from "../provider/model/text";
-import { type LeaseFacts, recordAnnotation } from "../provider/ports/leases";
+import type { LeaseFacts } from "../provider/ports/leases";
 import { heldSince, progressOn, renewedWhen } from "../provider/lease/lease";
-import { parseRecord } from "../provider/state/run-record";
 import { readPause } from "../provider/state/pause";
 import type { CommandResult } from "./command-line/command";
 import { wrapLine } from "./command-line/wrap";
 import { howToResume } from "./describe-lease";
 import { isHeld } from "./lease";
 import { explainPause } from "./pause";
-import {
-  isActiveRow,
-  otherActivityOn,
-  recordOfHolder,
-  stepTitle,
-  withStepTitle,
-} from "./run-status";
+import { isActiveRow, otherActivityOn, stepTitle, withStepTitle } from "./run-status";
 import { type NodeStatus, runAsJson, timeAsJson } from "./status-json";
 import type { Frame, LastFrame } from "./watch";
 import { holderOf } from "../provider/model/holder";
 import { describeUnfinishedRun } from "../provider/state/describe-run";
+import { recordOfHolder, unfinishedRunOn } from "../provider/state/read-lease";
 
 interface Size {
   readonly columns: number;
@@ -122,8 +116,8 @@ export function frameAsJson({ at, state, lease, nodes, problem }: Frame): object
 /** How the run ended, and what to do next. */
 export function describeOutcome(frame: LastFrame): CommandResult {
   const { state, lease } = frame;
-  const record = parseRecord(lease?.annotations[recordAnnotation]);
-  const left = record?.hasSucceeded === false ? [describeUnfinishedRun(withStepTitle(record))] : [];
+  const record = unfinishedRunOn(lease);
+  const left = record ? [describeUnfinishedRun(withStepTitle(record))] : [];
   switch (state) {
     case "succeeded":
       return success("Done. For details, run: npx --no-install pulumi-talos-upgrade report");

@@ -1,15 +1,15 @@
 import type { Request } from "../provider/model/request";
 import { UpgradeError } from "../provider/errors/upgrade-error";
 import { PortError } from "../provider/ports";
-import { type LeaseFacts, recordAnnotation } from "../provider/ports/leases";
+import type { LeaseFacts } from "../provider/ports/leases";
 import { createLeaseWatch } from "../provider/lease/await-turn";
 import { hasHolderEnded } from "../provider/lease/lease";
-import { parseRecord } from "../provider/state/run-record";
 import type { Dependencies, OpenCluster } from "../provider/lifecycle/dependencies";
 import { reasonOf } from "../provider/verify/wait-for";
 import { isHeld } from "./lease";
 import type { HolderState } from "./run-status";
 import { type NodeStatus, nodeStatuses } from "./status-json";
+import { outcomeOf } from "../provider/state/read-lease";
 
 /** A poll makes several API calls per node. */
 const minIntervalMs = 5_000;
@@ -103,14 +103,4 @@ function followHolder(clock: Pick<Dependencies["clock"], "now">, durationMs: num
       return { state: "unknown", remainingMs: 0 };
     },
   };
-}
-
-/** Only a run that succeeds removes the record from the Lease or marks it as ended (with-lease.ts). */
-function outcomeOf(held: LeaseFacts, released: LeaseFacts | undefined): Outcome {
-  if (released === undefined) return "ended";
-  const [before, after] = [held, released].map(({ annotations }) => annotations[recordAnnotation]);
-  if (after === undefined) return before === undefined ? "ended" : "succeeded";
-  const record = parseRecord(after);
-  if (record?.hasSucceeded === false) return "unfinished";
-  return record !== undefined && after !== before ? "succeeded" : "ended";
 }

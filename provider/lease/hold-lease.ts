@@ -1,6 +1,6 @@
 import { messageOf } from "../errors/message-of";
 import { UpgradeError } from "../errors/upgrade-error";
-import type { Pause } from "../model/gate";
+import { type Pause, describePause } from "../model/gate";
 import { describeDuration, lineOf } from "../model/text";
 import { PortError } from "../ports";
 import {
@@ -24,6 +24,7 @@ import {
 import { readPause } from "../state/pause";
 import { holderOf } from "../model/holder";
 import { createQueue } from "../ports/waiting";
+import type { Stopping } from "../ports/external";
 
 const retryMs = 5_000;
 /** Short, because a terminating process waits for it. */
@@ -37,6 +38,25 @@ export interface LeaseListener {
   /** The Lease is permanently lost. The reason is a sentence without a full stop. */
   readonly onLost: (reason: string) => void;
   readonly onStopRequested: (request: StopRequest | Pause) => void;
+}
+
+/** Stops the run if the Lease is lost, or carries a stop request or a pause. */
+export function listenerFor(stopping: Stopping): LeaseListener {
+  return {
+    onLost: (reason) => {
+      stopping.requestStop({ cause: "lease-lost", reason });
+    },
+    onStopRequested: (request) => {
+      stopping.requestStop({ cause: "stop-requested", reason: describe(request) });
+    },
+  };
+}
+
+function describe(request: StopRequest | Pause): string {
+  if ("reason" in request) return describePause(request);
+  const { by, at } = request;
+  const when = at === undefined ? "" : ` at ${new Date(at).toISOString()}`;
+  return `${by} requested it${when}, through the cluster's Lease`;
 }
 
 interface ProgressPublisher {

@@ -1,7 +1,7 @@
 import type { EtcdView } from "../model/snapshot";
-import { type LeaseFacts, recordAnnotation } from "../ports/leases";
-import { parseRecord } from "../state/run-record";
-import { holderIdentity, holderOf } from "../model/holder";
+import type { LeaseFacts } from "../ports/leases";
+import { holderOf } from "../model/holder";
+import { isHolderPastBackup } from "../state/read-lease";
 
 /** What is needed of each etcd member to recognise a restore. */
 export type RaftIndexes = readonly Pick<EtcdView, "raftIndex">[];
@@ -14,9 +14,7 @@ export type RaftIndexes = readonly Pick<EtcdView, "raftIndex">[];
  * revision and starts a new log (etcd v3.6.8 etcdutl/snapshot/v3_snapshot.go, saveWALAndSnap).
  */
 export function isLeaseFromBackup(lease: LeaseFacts, etcd: RaftIndexes): boolean {
-  const record = parseRecord(lease.annotations[recordAnnotation]);
-  const isPastBackup = record?.backup !== undefined && record.isBackingUp !== true;
-  if (isPastBackup && holderIdentity(record.run) === lease.holder) return false;
+  if (isHolderPastBackup(lease)) return false;
   const revision = Number(lease.resourceVersion);
   return (
     lease.holder !== "" && etcd.length > 0 && etcd.every(({ raftIndex }) => raftIndex < revision)

@@ -20,7 +20,7 @@ import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
 import { mergeByNode } from "../model/text";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
-import { type UnresolvedFallback, unresolvedFallbacks } from "../state/fallbacks";
+import { type UnresolvedFallback, fallbacksOnNodes } from "../state/fallbacks";
 import {
   containerRefusals,
   lockRefusals,
@@ -67,7 +67,7 @@ export function makePlan(
   request: Request,
   context: PlanContext = {},
 ): Planned {
-  const { fallbacks = unresolvedFallbacks(observed), matrix = builtInMatrix } = context;
+  const { fallbacks = fallbacksOnNodes(observed), matrix = builtInMatrix } = context;
   const snapshot = withFallbacks(observed, fallbacks);
   const planInput = { snapshot, request };
   const path = findPath(pathRequest(snapshot, request), matrix);

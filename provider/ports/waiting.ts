@@ -145,3 +145,7 @@ export function createQueue(): <T>(work: () => Promise<T>) => Promise<T> {
     return turn;
   };
 }
+
+export function succeeds(work: Promise<unknown>): Promise<boolean> {
+  return work.then(() => true).catch(() => false);
+}

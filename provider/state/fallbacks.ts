@@ -50,6 +50,27 @@ export function unresolvedFallbacks(
     .toSorted((left, right) => (left.node < right.node ? -1 : 1));
 }
 
+/** The fallbacks of a cluster that has neither Pulumi's state nor run records, such as a simulated one. */
+export function fallbacksOnNodes(snapshot: NodesOf): readonly Fallback[] {
+  return unresolvedFallbacks(snapshot);
+}
+
+/** What a run has found and cleared. */
+export interface FallbackChanges {
+  readonly fallbacks: readonly Fallback[];
+  readonly cleared: readonly string[];
+}
+
+/** The fallbacks that Pulumi's state keeps. It never takes over the hints of run records. */
+export function fallbacksToStore(
+  snapshot: NodesOf,
+  before: readonly Fallback[],
+  { fallbacks, cleared }: FallbackChanges = { fallbacks: [], cleared: [] },
+): readonly Fallback[] {
+  const stored = [...before.filter(({ node }) => !cleared.includes(node)), ...fallbacks];
+  return unresolvedFallbacks(snapshot, { stored });
+}
+
 function hintOf(fallback: Fallback | undefined): UnresolvedFallback | undefined {
   return fallback && { ...fallback, isHint: true };
 }

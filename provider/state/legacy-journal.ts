@@ -2,9 +2,10 @@ import { join } from "node:path";
 import { reasonOf } from "../errors/upgrade-error";
 import { fieldsOf, parseJson } from "../model/fields";
 import type { Request } from "../model/request";
-import { type Files, unlessPortError } from "../ports";
+import { type Files, unlessPortError, type Clock } from "../ports";
 import { journalKey, type Journals } from "../ports/leases";
 import { type LeaseRecord, maxRecordLength, parseRecord } from "./run-record";
+import { succeeds } from "../ports/waiting";
 
 /** The result of reading a run record from one location. */
 export interface FoundRecord {
@@ -100,4 +101,15 @@ async function readText(path: string, files: Files): Promise<string | undefined>
 
 function fileName(clusterUid: string): string {
   return `journal-${clusterUid.replace(/[^A-Za-z0-9-]/g, "-").slice(0, 64)}.json`;
+}
+
+const removalAttempts = 3;
+const removalPauseMs = 2_000;
+
+/** Gives up silently: a stale record is harmless, and the next run reports and removes it. */
+export async function removeLegacyRecord(remove: () => Promise<void>, clock: Clock): Promise<void> {
+  for (let attempt = 1; attempt <= removalAttempts; attempt += 1) {
+    if (await succeeds(remove())) return;
+    if (attempt < removalAttempts) await clock.sleep(removalPauseMs);
+  }
 }

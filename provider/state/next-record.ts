@@ -4,7 +4,7 @@ import { mergeTargets } from "../model/target-versions";
 import type { BackupPoint, BegunHop } from "../model/unresolved";
 import { isOpen } from "./fallbacks";
 import { knownBackups, type UpgradeState } from "./read-state";
-import type { AnnotatedNode, LeaseRecord } from "./run-record";
+import { type AnnotatedNode, type LeaseRecord, recordText } from "./run-record";
 
 /** Changes to a Node's annotations. An undefined value removes one. `hasTaints` concerns the whole cluster. */
 export type AnnotationChanges =
@@ -153,4 +153,9 @@ function withSuccess(record: LeaseRecord, snapshot: ClusterSnapshot): LeaseRecor
   const nodes = record.nodes.filter((node) => isOpen(node, snapshot));
   const nothing = { step: undefined, backup: undefined, neededBackups: [], unread: [] };
   return { ...rest, ...nothing, hasSucceeded: true, nodes };
+}
+
+/** A success that leaves nothing open removes the annotation. */
+export function annotationOf(record: LeaseRecord): string {
+  return record.hasSucceeded && record.nodes.length === 0 ? "" : recordText(record);
 }

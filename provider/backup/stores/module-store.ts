@@ -88,7 +88,7 @@ function missingIn(opened: unknown): readonly string[] {
 }
 
 function guarded(store: BackupStore): BackupStore {
-  // Locations end up in the state, manifests and journals.
+  // Locations end up in the state, manifests and run records.
   const place = redact(store.place);
   const named = (name: string): string => {
     assertStoredName(place, name);

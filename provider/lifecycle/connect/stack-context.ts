@@ -5,6 +5,7 @@ import { type Fields, fieldsOf, isFields, listOf, textIn } from "../../model/fie
 import { rememberPulumiSecrets } from "../../settings/pulumi-secrets";
 import { readStackFiles, type StackFiles, writtenSettings } from "../../settings/stack-files";
 import type { Dependencies } from "../dependencies";
+import { parseUrn } from "../../model/urn";
 
 type Method<Args extends readonly unknown[], Result> = (...args: Args) => Promise<Result>;
 
@@ -62,7 +63,7 @@ export async function readCurrentStack(
   urn: unknown,
   { files, inputContext }: Pick<Dependencies, "files" | "inputContext">,
 ): Promise<StackFiles & { readonly stack: string }> {
-  const stack = /^urn:pulumi:([^:]+)::/.exec(textIn(urn) ?? "")?.[1] ?? "";
+  const stack = parseUrn(textIn(urn)).stack ?? "";
   const directory = inputContext().projectDirectory;
   return { stack, ...(await readStackFiles({ directory, stack }, files)) };
 }

@@ -40,6 +40,7 @@ import {
   isUnreachable,
   logFindings,
   withAdvice,
+  requireRequest,
 } from "./failures";
 import { type Preview, previewCache, type PreviewCache, previewUpgrade } from "./preview";
 import {
@@ -63,7 +64,7 @@ import {
 } from "./log-preview";
 import { confirmProblem, describeOutage } from "./observe-health";
 import { inOrganization } from "./read-gate";
-import { upgrade, type UpgradeCall, requireRequest } from "./upgrade";
+import { upgrade, type UpgradeCall } from "./upgrade";
 import { withNodesAtStart } from "../../model/desired-system";
 import { ifSameCluster, deriveState } from "../../state/read-state";
 

@@ -1,12 +1,14 @@
 import { catalogue } from "../../errors/catalogue";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { redact } from "../../errors/redact";
-import { adviceOf, type UpgradeError } from "../../errors/upgrade-error";
-import type { ValidationError } from "../../inputs/validation-error";
+import { adviceOf, UpgradeError } from "../../errors/upgrade-error";
+import { type ValidationError, invalidInputsError } from "../../inputs/validation-error";
 import type { Finding, Refusal } from "../../model/plan";
 import { mergeByNode } from "../../model/text";
 import { PortError, type Reporter } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
+import type { parseRequest } from "../../inputs/parse-request";
+import type { Request } from "../../model/request";
 
 /**
  * A check failure. `property` is empty because the engine would print its value, even a secret one
@@ -91,4 +93,11 @@ export function logFindings(
 export function describeFinding({ code, node, message, remedy }: Finding): string {
   const where = node === undefined || message.startsWith(`${node}: `) ? "" : `[${node}] `;
   return `${where}${message} ${remedy} (${code})`;
+}
+
+/** Throws UpgradeError if the inputs are invalid or unknown. */
+export function requireRequest(parsed: ReturnType<typeof parseRequest>): Request {
+  if (parsed.kind === "invalid") throw invalidInputsError(parsed.validationErrors);
+  if (parsed.kind === "unknown") throw new UpgradeError("INPUTS_UNKNOWN");
+  return parsed.request;
 }

@@ -17,7 +17,7 @@ import type { unknownValue } from "../../inputs/unknown-values";
 import { textIn } from "../../model/fields";
 import { isDeeperThan } from "../../model/parse-yaml";
 import type { Request } from "../../model/request";
-import { readFallback, unresolvedFallbacks } from "../../state/fallbacks";
+import { readFallback, type FallbackChanges, fallbacksToStore } from "../../state/fallbacks";
 import { desiredSystem, selects } from "../../model/desired-system";
 
 interface ObservedCluster {
@@ -28,6 +28,7 @@ interface ObservedCluster {
   readonly talosctl: LiveState["talosctl"];
   /** Recorded fallbacks, in addition to those in the nodes' annotations. */
   readonly fallbacks: readonly Fallback[];
+  readonly run?: FallbackChanges;
   readonly report?: UpgradeReport | undefined;
   readonly versionHistory?: VersionHistory | undefined;
   /** The closed gate that left the plan pending. */
@@ -42,7 +43,7 @@ export function outputsFor(inputs: Properties, observed: ObservedCluster): Recor
     plan: [...observed.plan],
     lastUpgrade: observed.lastUpgrade,
     talosctl: observed.talosctl,
-    fallbacks: [...unresolvedFallbacks(observed.snapshot, { stored: observed.fallbacks })],
+    fallbacks: [...fallbacksToStore(observed.snapshot, observed.fallbacks, observed.run)],
     ...(observed.report && { report: observed.report }),
     ...(observed.versionHistory && { versionHistory: observed.versionHistory }),
     ...(observed.gate && { gate: observed.gate }),
@@ -73,18 +74,12 @@ export function outputsAfterRun(
     plan: facts.pending,
     lastUpgrade: lastUpgradeOf(facts, isPart ? last : null) ?? last,
     talosctl: facts.talosctl ?? stored?.talosctl ?? null,
-    fallbacks: fallbacksAfter(facts, stored?.fallbacks ?? []),
+    fallbacks: stored?.fallbacks ?? [],
+    run: facts,
     report: facts.report ?? stored?.report,
     versionHistory: facts.versionHistory,
     gate: facts.gate,
   });
-}
-
-export function fallbacksAfter(
-  { fallbacks, cleared }: RunFacts,
-  before: readonly Fallback[],
-): readonly Fallback[] {
-  return [...before.filter(({ node }) => !cleared.includes(node)), ...fallbacks];
 }
 
 /** The whole upgrade, including interrupted runs. Undefined for a run that took no backup and changed nothing. */

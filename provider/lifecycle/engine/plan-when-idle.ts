@@ -3,7 +3,7 @@ import type { VersionHistory } from "../../model/gate";
 import type { Planned } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { assertKnownCluster } from "../../observe/identity";
-import { PortError } from "../../ports";
+import { PortError, type Reporter } from "../../ports";
 import { waitForRelease } from "../../lease/claim-lease";
 import { toUpgradeError } from "../../run/run-result";
 import {
@@ -12,12 +12,25 @@ import {
   type RecordSources,
   type UpgradeState,
 } from "../../state/read-state";
-import type { Dependencies } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../dependencies";
 import { type PatchChoice, runPatches } from "./choose-patches";
 import { isRefusedForConcurrentRun, mayBeActive } from "./explain-concurrent-run";
 import type { StoredState } from "./outputs";
 import { planUpgrade } from "./plan-upgrade";
-import { type Clocks, leaseWait, type WaitingRun } from "./with-lease";
+import type { Request } from "../../model/request";
+import type { Stopping } from "../../ports/external";
+import type { LeasePorts, LeaseWait } from "../../lease/await-turn";
+import { stopError } from "../../run/stopping";
+
+/** A run that does not hold the Lease, since it has changed nothing yet. */
+export interface WaitingRun {
+  readonly request: Request;
+  readonly cluster: Pick<OpenCluster, "leases" | "observe">;
+  readonly progress: Reporter;
+  readonly stopping: Stopping;
+}
+
+export type Clocks = Pick<Dependencies, "clock" | "leaseClock">;
 
 interface Planning extends WaitingRun {
   readonly cluster: WaitingRun["cluster"] & RecordSources["cluster"];
@@ -128,6 +141,22 @@ export function waitForOtherRuns(
 ): Promise<boolean> {
   const { ports, wait } = leaseWait(run, clocks);
   return waitForRelease(ports, { ...wait, request: { ...wait.request, waitMs } });
+}
+
+/** How a run waits for the Lease, whether or not it goes on to acquire it. */
+export function leaseWait(
+  { request, cluster, progress, stopping }: WaitingRun,
+  { clock, leaseClock = clock }: Clocks,
+): { readonly ports: LeasePorts; readonly wait: LeaseWait } {
+  return {
+    ports: { leases: cluster.leases, clock: leaseClock, reporter: progress },
+    wait: {
+      request: request.lease,
+      observe: () => cluster.observe(),
+      stabilizeMs: request.timeouts.nodeMs,
+      interruption: () => stopError({ stopping }, "before it changed anything"),
+    },
+  };
 }
 
 /**

@@ -4,7 +4,7 @@ import { withAllowCommand } from "../../errors/config-command";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { previewChecks, previewExecutables } from "../../health-checks/preview-checks";
-import type { ImagePorts } from "../../adapters/image-factory/http";
+import { type ImagePorts, imageQueries } from "../../adapters/image-factory/http";
 import { checkReleases } from "../../adapters/image-factory/check-releases";
 import type { Finding } from "../../model/plan";
 import type { Version } from "../../model/version";
@@ -20,6 +20,7 @@ import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
 import type { Dependencies, PreflightRequest } from "../dependencies";
 import { clusterAdvisories } from "./cluster-advisories";
+import { listPulls } from "../../run/steps/images";
 
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
@@ -167,4 +168,17 @@ function clientWarning(error: unknown): Finding {
     message: `${title} ${why(values)}`,
     remedy: next(values),
   };
+}
+
+/** The images of the plan whose registry this machine cannot query. */
+export async function findUncheckedImages(
+  { plan, snapshot }: Pick<PreflightRequest, "plan" | "snapshot">,
+  { images }: Pick<Dependencies, "images">,
+): Promise<readonly string[]> {
+  if (images === undefined) return [];
+  const queries = imageQueries(images);
+  const unchecked = listPulls(plan, snapshot).map(async ({ image }) =>
+    (await queries.exists(image)).kind === "unknown" ? [image] : [],
+  );
+  return (await Promise.all(unchecked)).flat();
 }

@@ -7,17 +7,11 @@ import type { Stopping } from "../../ports/external";
 import type { Dependencies, OpenCluster } from "../dependencies";
 import { isUnreachable } from "./failures";
 import { confirmProblem, describeOutage } from "./observe-health";
-import {
-  differsFromState,
-  fallbacksAfter,
-  outputsFor,
-  type Properties,
-  type StoredState,
-} from "./outputs";
+import { differsFromState, outputsFor, type Properties, type StoredState } from "./outputs";
 import type { InitialPlan } from "./plan-when-idle";
 import { isStop } from "../../run/stopping";
 import type { RunResult } from "../../run/run-result";
-import { unresolvedFallbacks } from "../../state/fallbacks";
+import { fallbacksToStore } from "../../state/fallbacks";
 import { withHealth, withStop } from "../../state/outages";
 import {
   historyAfterObservation,
@@ -26,7 +20,7 @@ import {
 } from "../../state/version-history";
 import { pendingLines } from "../../state/unresolved";
 
-interface IdleUpdate extends InitialPlan {
+export interface IdleUpdate extends InitialPlan {
   readonly inputs: Properties;
   readonly request: Request;
   readonly cluster: OpenCluster;
@@ -101,8 +95,7 @@ export function recordRun(
 ): VersionHistory {
   const { state, stored, startedAt } = initial;
   const { before, snapshot, hop } = result;
-  const kept = fallbacksAfter(result, stored?.fallbacks ?? []);
-  const fallbacks = unresolvedFallbacks(snapshot, { stored: kept });
+  const fallbacks = fallbacksToStore(snapshot, stored?.fallbacks ?? [], result);
   const observation = { ...toObservation(initial, clock), snapshot, fallbacks };
   const lastRun = { ...classify(result, state.unresolved.hasBegun), time: observation.now };
   const run = { before, hop, lastRun, started: new Date(startedAt).toISOString() };

@@ -14,6 +14,7 @@ import { earlierBackups, type UnfinishedRun, withBackup } from "../../report/upg
 import type { RunResult } from "../../run/run-result";
 import type { Dependencies } from "../dependencies";
 import { holderOf } from "../../model/holder";
+import { parseUrn } from "../../model/urn";
 
 interface ReportedUpgrade {
   readonly request: Request;
@@ -51,8 +52,7 @@ export async function recordReport(
   const resumed =
     upgrade.unfinished.length > 0 ? await unfinishedReport(upgrade, files) : undefined;
   const earlier = resumed?.report;
-  // urn:pulumi:<stack>::<project>::…
-  const project = request.urn?.split("::")[1];
+  const { project } = parseUrn(request.urn);
   const run: ReportedRun = {
     began: timeText(clock.now()),
     by: holderOf(upgrade).replace(/, process \d+$/, ""),

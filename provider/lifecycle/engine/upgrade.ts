@@ -1,11 +1,9 @@
 import { messageOf } from "../../errors/message-of";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { invalidInputsError } from "../../inputs/validation-error";
 import { parseRequest } from "../../inputs/parse-request";
 import { describeGate, describePause, type Gate } from "../../model/gate";
-import { hasClusterChanges, type Plan, type ProfileVersions } from "../../model/plan";
+import { hasClusterChanges, type Plan } from "../../model/plan";
 import type { Request } from "../../model/request";
-import type { ClusterSnapshot } from "../../model/snapshot";
 import type { UpgradeReport } from "../../model/state";
 import {
   defaultDurations,
@@ -21,22 +19,18 @@ import type { Stopping } from "../../ports/external";
 import type { RunResult } from "../../run/run-result";
 import { adviceAfterRefusal } from "../../run/rollback-advice";
 import { stopError, withinWindows } from "../../run/stopping";
-import { listPulls } from "../../run/steps/images";
-import { imageQueries } from "../../adapters/image-factory/http";
 import { engineText } from "../../adapters/system/engine-log";
 import { withKubernetesEndpoint } from "../connect/endpoint-for-talosctl";
 import { requirePersistentBackup } from "../../backup/directory/persistent-directory";
 import { withAccess } from "../connect/program-access";
 import { readDurations, writeDurations } from "../connect/durations-file";
-import { writeProfileVersions } from "../connect/profile-file";
 import { type ActivityTracker, trackActivity } from "../../report/activity";
-import { type ClusterDirectory, talosctlLogPath } from "../../report/cluster-files";
+import { talosctlLogPath } from "../../report/cluster-files";
 import { neededBackups, readRecords } from "../../state/read-state";
 import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./add-last-backup";
 import { withLease } from "./with-lease";
 import type { Dependencies, OpenCluster, Progress } from "../dependencies";
-import type { PatchChoice } from "./choose-patches";
 import {
   failureAfter,
   outputsAfterRun,
@@ -46,12 +40,20 @@ import {
 } from "./outputs";
 import { type GateCheck, openGateCheck } from "./gate-check";
 import { pausedGate, windowGate } from "./read-gate";
-import { outputsWhileUnreachable, outputsWithoutRun, recordRun } from "./record-observation";
+import {
+  outputsWhileUnreachable,
+  outputsWithoutRun,
+  recordRun,
+  type IdleUpdate,
+} from "./record-observation";
 import { recordReport } from "./record-report";
 import { describeSuccess } from "./summary";
 import { type InitialPlan, planWhenIdle, clearDeadLease } from "./plan-when-idle";
 import { withNodesAtStart } from "../../model/desired-system";
 import { planUpgrade } from "./plan-upgrade";
+import { requireRequest } from "./failures";
+import { findUncheckedImages } from "./preflight-upgrade";
+import { saveProfile } from "./save-profile";
 
 export interface UpgradeCall {
   readonly inputs: Properties;
@@ -91,8 +93,12 @@ export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Pr
       progress.warn(line);
     });
     try {
+      // A preview compares no snapshots, so only a run pays for these calls.
+      const addNodeIds = nodeIdReader(cluster.talos);
+      const observe: OpenCluster["observe"] = async (onCandidates) =>
+        addNodeIds(await cluster.observe(onCandidates));
       const open = { ...call, inputs, request, progress, activity, stopping };
-      return await upgradeCluster({ ...open, cluster: withNodeIds(cluster) }, dependencies);
+      return await upgradeCluster({ ...open, cluster: { ...cluster, observe } }, dependencies);
     } finally {
       cluster.close();
     }
@@ -100,31 +106,12 @@ export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Pr
     if (!(error instanceof UpgradeError)) throw error;
     const outputs = outputsWhileUnreachable(error, { ...call, request }, dependencies);
     if (outputs !== undefined && call.id !== undefined) return { id: call.id, outputs };
-    throw await withLastBackup(
-      error,
-      { request, clusterUid: call.stored?.clusterUid },
-      dependencies,
-    );
+    const clusterUid = call.stored?.clusterUid;
+    throw await withLastBackup(error, { request, clusterUid }, dependencies);
   } finally {
     await progress.end();
     stopping.end();
   }
-}
-
-/** A preview compares no snapshots, so only a run pays for these calls. */
-function withNodeIds(cluster: OpenCluster): OpenCluster {
-  const addNodeIds = nodeIdReader(cluster.talos);
-  return {
-    ...cluster,
-    observe: async (...options) => addNodeIds(await cluster.observe(...options)),
-  };
-}
-
-/** Throws UpgradeError if the inputs are invalid or unknown. */
-export function requireRequest(parsed: ReturnType<typeof parseRequest>): Request {
-  if (parsed.kind === "invalid") throw invalidInputsError(parsed.validationErrors);
-  if (parsed.kind === "unknown") throw new UpgradeError("INPUTS_UNKNOWN");
-  return parsed.request;
 }
 
 interface OpenUpgrade extends UpgradeCall {
@@ -140,32 +127,21 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
   const initial = await planWhenIdle(call, dependencies);
   const { snapshot, state, stored, planned } = initial;
   const { unresolved } = state;
-  const open = { ...call, stored, id: call.id ?? snapshot.clusterUid };
-  const withoutRun = async (gate?: Gate): Promise<Upgraded> => ({
-    id: open.id,
-    outputs: await outputsWithoutRun({ ...open, ...initial, gate }, dependencies),
-  });
+  const open = { ...call, ...initial, id: call.id ?? snapshot.clusterUid };
   // For an update, `diff` has already logged this.
   if (stored === undefined)
     for (const line of unusedRetryWarnings(snapshot, state.fallbacks, request))
       open.progress.info(line);
   if (planned.kind === "refused" && unresolved.pause === undefined) {
-    const advice = adviceAfterRefusal({
-      request,
-      snapshot,
-      plan: planned.plan,
-      hop: unresolved.hop,
-    });
+    const { plan } = planned;
+    const advice = adviceAfterRefusal({ request, snapshot, plan, hop: unresolved.hop });
     throw refusalError(planned.refusals).withAdvice(advice);
   }
-  const gateCheck = await openGateCheck(
-    { ...open, snapshot, unresolved, plan: planned.plan },
-    dependencies,
-  );
+  const gateCheck = await openGateCheck({ ...open, unresolved, plan: planned.plan }, dependencies);
   const gate = gateCheck.closedGate();
   if (gate?.pause !== undefined) {
     open.progress.info(`Nothing was changed: ${describePause(gate.pause)}.`);
-    return withoutRun(gate);
+    return withoutRun({ ...open, gate }, dependencies);
   }
   if (gateCheck.allowed(planned, snapshot).plan.changes.length === 0) {
     const refusal = gateCheck.error();
@@ -174,27 +150,26 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
     // The result of an unfinished run was never verified, so a run is needed even if nothing is pending.
     if (!isAlone || !unresolved.isUnverified) {
       if (gate) open.progress.info(`Nothing was changed: the gate is closed (${gate.state}).`);
-      return withoutRun(gate);
+      return withoutRun({ ...open, gate }, dependencies);
     }
   }
-  return runAndStore(open, { ...initial, gateCheck }, dependencies);
+  return runAndStore({ ...open, gateCheck }, dependencies);
 }
 
-/** Even a run that may not start must run the afterRun hooks of a killed one. */
-function hasPendingHooks({ changes }: Plan): boolean {
-  return changes.some(({ kind }) => kind === "finish-hooks");
-}
-
-async function runAndStore(
-  open: OpenUpgrade & { readonly id: string },
-  initial: InitialPlan & { readonly gateCheck: GateCheck },
+async function withoutRun(
+  update: IdleUpdate & { readonly id: string },
   dependencies: Dependencies,
 ): Promise<Upgraded> {
-  const { id, inputs, request, stored } = open;
-  const { snapshot, state, matrix, patches, gateCheck } = initial;
-  const { unresolved } = state;
+  return { id: update.id, outputs: await outputsWithoutRun(update, dependencies) };
+}
+
+type PlannedUpgrade = OpenUpgrade &
+  InitialPlan & { readonly id: string; readonly gateCheck: GateCheck };
+
+async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Promise<Upgraded> {
+  const { id, inputs, request, stored, snapshot, state, gateCheck, progress } = open;
   const { clock, files } = dependencies;
-  const { plan } = gateCheck.allowed(initial.planned, snapshot);
+  const { plan } = gateCheck.allowed(open.planned, snapshot);
   const fail = (cause: UpgradeError, outputs: Properties): Error => {
     // The failure copies the message, and must know its final size.
     cause.message = engineText(cause.message);
@@ -207,29 +182,32 @@ async function runAndStore(
   const stopping = withinWindows(open.stopping, request.maintenanceWindows, { clock, changeMs });
   if (hasClusterChanges(plan)) {
     const stop = stopError({ stopping }, "before it changed anything");
-    if (stop !== undefined && !hasPendingHooks(plan)) {
+    // Even a run that may not start must run the afterRun hooks of a killed one.
+    if (stop !== undefined && !plan.changes.some(({ kind }) => kind === "finish-hooks")) {
       const gate = windowGate(stop, request);
       if (gate !== undefined) {
-        open.progress.info(describeGate(gate));
-        return {
-          id,
-          outputs: await outputsWithoutRun({ ...open, ...initial, gate }, dependencies),
-        };
+        progress.info(describeGate(gate));
+        return withoutRun({ ...open, gate }, dependencies);
       }
       if (stored === undefined || stopping.signal.aborted) throw stop;
       // A cluster that waits days for its maintenance window is still observed, so its soak continues.
-      throw fail(stop, await outputsWithoutRun({ ...open, ...initial, stop }, dependencies));
+      throw fail(stop, await outputsWithoutRun({ ...open, stop }, dependencies));
     }
     await requirePersistentBackup(request, dependencies);
   }
   const startedAt = timeOfDay(clock);
   const result = await runUnderLease(
     { ...open, request: withNodesAtStart(request, snapshot.nodes) },
-    { snapshot, plan, stopping, matrix, patches, gateCheck },
+    { plan, changeStopping: stopping },
     dependencies,
   );
-  await saveDurations({ location, progress: open.progress }, result, dependencies);
-  const versionHistory = recordRun({ ...initial, request, startedAt }, result, clock);
+  // A failure here must not lose the run's result.
+  await writeDurations(location, result.durations, files).catch((error: unknown) => {
+    progress.warn(
+      `Cannot store the durations of this run for later estimates: ${messageOf(error)}`,
+    );
+  });
+  const versionHistory = recordRun({ ...open, startedAt }, result, clock);
   const error = result.kind === "failed" ? result.error : undefined;
   const cause = error?.code === "RUN_STOPPED" ? error.values["cause"] : undefined;
   // The command `pause` stops a run too, and later stacks must learn of it.
@@ -244,41 +222,19 @@ async function runAndStore(
   if (error && !window && cause !== "gate-closed") throw fail(error, outputs);
   const refusal = gateCheck.error();
   if (refusal !== undefined) throw fail(refusal.withChanged(result.changed), outputs);
-  if (result.kind === "done" && (result.changed.length > 0 || unresolved.isUnverified))
-    open.progress.info(describeSuccess(result, open.owner));
-  if (gate !== undefined) open.progress.info(describeGate(gate));
+  if (result.kind === "done" && (result.changed.length > 0 || state.unresolved.isUnverified))
+    progress.info(describeSuccess(result, open.owner));
+  if (gate !== undefined) progress.info(describeGate(gate));
   return { id, outputs };
 }
 
-// A failure here must not lose the run's result.
-async function saveDurations(
-  { location, progress }: { readonly location: ClusterDirectory; readonly progress: Progress },
-  { durations }: RunResult,
-  { files }: Dependencies,
-): Promise<void> {
-  try {
-    await writeDurations(location, durations, files);
-  } catch (error) {
-    const reason = messageOf(error);
-    progress.warn(`Cannot store the durations of this run for later estimates: ${reason}`);
-  }
-}
-
-type ReportedResult = RunResult & { readonly report: UpgradeReport | undefined };
-
-interface RunStart extends Pick<PatchChoice, "matrix" | "patches"> {
-  readonly snapshot: ClusterSnapshot;
-  readonly plan: Plan;
-  /** Applies to changes of the cluster, so it also respects the maintenance windows. */
-  readonly stopping: Stopping;
-  readonly gateCheck: GateCheck;
-}
-
+/** `changeStopping` applies to changes of the cluster, so it also respects the maintenance windows. */
 async function runUnderLease(
-  { request, cluster, progress, activity, stopping, stored }: OpenUpgrade,
-  { snapshot, plan, stopping: changeStopping, matrix, patches, gateCheck }: RunStart,
+  open: PlannedUpgrade,
+  { plan, changeStopping }: { readonly plan: Plan; readonly changeStopping: Stopping },
   dependencies: Dependencies,
-): Promise<ReportedResult> {
+): Promise<RunResult & { readonly report: UpgradeReport | undefined }> {
+  const { request, cluster, progress, activity, stored, snapshot, matrix, gateCheck } = open;
   const { clock, files, restorations, backupStores, toolVersion } = dependencies;
   const external = withAccess(dependencies.external, cluster.readAccess);
   const { talos, kubernetes } = cluster;
@@ -290,117 +246,75 @@ async function runUnderLease(
   let report: UpgradeReport | undefined;
   const log = dependencies.openRunLog?.(talosctlLogPath(location));
   const running = dependencies.withTalosctl({ request, snapshot }, (talosctl) =>
-    withLease(
-      { request, snapshot, cluster, progress, stopping, patches, stored },
-      dependencies,
-      async ({ guard, note, flushRecord, state, stateAt, holder, publishProgress }) => {
-        // A factory stores schematics permanently, so a run that may not start uploads none.
-        if (changeStopping.reason() === undefined)
-          await dependencies.publishSchematic({ plan, request, snapshot });
-        let overview = "";
-        const { notifyChanged } = publishProgress(() => {
-          const { headline, rows } = activity.current();
-          return { overview, doing: headline, rows };
-        });
-        const rows = rowNames(plan);
-        progress.addRows?.(rows);
-        const reporter: Reporter = {
-          ...activity.reporter,
-          phaseStarted: (phase) => {
-            activity.reporter.phaseStarted?.(phase);
-            notifyChanged();
-          },
-        };
-        const recorder = await recordReport(
-          {
-            request,
-            cluster: cluster.name,
-            snapshot,
-            holder,
-            reporter,
-            stored: stored?.report,
-            unfinished: state.unfinished,
-          },
-          dependencies,
-        );
-        const overviewOf = progressFormatter(
-          estimate,
-          countCompleted(plan, snapshot, recorder.nodes),
-        );
-        const result = await dependencies.run({
-          ports: guard({
-            talosctl: withKubernetesEndpoint(talosctl, cluster),
-            talos,
-            kubernetes,
-            clock,
-            files,
-            restorations,
-            backupStores,
-            external,
-            reporter: { ...recorder.reporter, ...(log && { detail: log.write }) },
-          }),
-          request,
-          stopping: changeStopping,
-          note: (event) => {
-            if (event.kind === "backed-up") recorder.noteBackup(event.backup);
-            note(event);
-          },
-          flushRecord,
-          unresolved: state.unresolved,
-          uncheckedImages,
-          mayStartHop: gateCheck.mayStartHop,
-          checkGate: gateCheck.checkBeforeNode,
-          clusterName: cluster.name,
-          talosAuthority: cluster.talosAuthority,
-          toolVersion,
-          neededBackups: () => neededBackups(state),
-          observe: () => cluster.observe(),
-          plan: async (seen) => {
-            const live = { snapshot: seen, request, state: stateAt(seen), matrix };
-            const planned = gateCheck.allowed(await planUpgrade(live, files), seen);
-            activity.setPlan(planned.plan, [...rows.keys()]);
-            overview = overviewOf(planned.plan);
-            progress.overview(overview);
-            return planned;
-          },
-          updateProfile: (path, versions) =>
-            writeProfile({ path, versions }, { request, progress }, dependencies),
-        });
-        report = await recorder.end(result);
-        return result;
-      },
-    ),
+    withLease(open, dependencies, async (leased) => {
+      const { guard, note, flushRecord, state, stateAt, holder, publishProgress } = leased;
+      // A factory stores schematics permanently, so a run that may not start uploads none.
+      if (changeStopping.reason() === undefined)
+        await dependencies.publishSchematic({ plan, request, snapshot });
+      let overview = "";
+      const { notifyChanged } = publishProgress(() => {
+        const { headline, rows } = activity.current();
+        return { overview, doing: headline, rows };
+      });
+      const rows = rowNames(plan);
+      progress.addRows?.(rows);
+      const reporter: Reporter = {
+        ...activity.reporter,
+        phaseStarted: (phase) => {
+          activity.reporter.phaseStarted?.(phase);
+          notifyChanged();
+        },
+      };
+      const { unfinished } = state;
+      const reported = { request, cluster: cluster.name, snapshot, holder, reporter, unfinished };
+      const recorder = await recordReport({ ...reported, stored: stored?.report }, dependencies);
+      const overviewOf = progressFormatter(
+        estimate,
+        countCompleted(plan, snapshot, recorder.nodes),
+      );
+      const result = await dependencies.run({
+        ports: guard({
+          talosctl: withKubernetesEndpoint(talosctl, cluster),
+          talos,
+          kubernetes,
+          clock,
+          files,
+          restorations,
+          backupStores,
+          external,
+          reporter: { ...recorder.reporter, ...(log && { detail: log.write }) },
+        }),
+        request,
+        stopping: changeStopping,
+        note: (event) => {
+          if (event.kind === "backed-up") recorder.noteBackup(event.backup);
+          note(event);
+        },
+        flushRecord,
+        unresolved: state.unresolved,
+        uncheckedImages,
+        mayStartHop: gateCheck.mayStartHop,
+        checkGate: gateCheck.checkBeforeNode,
+        clusterName: cluster.name,
+        talosAuthority: cluster.talosAuthority,
+        toolVersion,
+        neededBackups: () => neededBackups(state),
+        observe: () => cluster.observe(),
+        plan: async (seen) => {
+          const live = { snapshot: seen, request, state: stateAt(seen), matrix };
+          const planned = gateCheck.allowed(await planUpgrade(live, files), seen);
+          activity.setPlan(planned.plan, [...rows.keys()]);
+          overview = overviewOf(planned.plan);
+          progress.overview(overview);
+          return planned;
+        },
+        updateProfile: (path, versions) =>
+          saveProfile({ path, versions }, { request, progress }, dependencies),
+      });
+      report = await recorder.end(result);
+      return result;
+    }),
   );
   const result = await running.finally(() => log?.end());
   return { ...result, report };
-}
-
-async function findUncheckedImages(
-  { plan, snapshot }: Pick<RunStart, "plan" | "snapshot">,
-  { images }: Pick<Dependencies, "images">,
-): Promise<readonly string[]> {
-  if (images === undefined) return [];
-  const queries = imageQueries(images);
-  const unchecked = listPulls(plan, snapshot).map(async ({ image }) =>
-    (await queries.exists(image)).kind === "unknown" ? [image] : [],
-  );
-  return (await Promise.all(unchecked)).flat();
-}
-
-/** A failed commit is only a warning: the profile is already written. */
-async function writeProfile(
-  { path, versions }: { readonly path: string; readonly versions: Partial<ProfileVersions> },
-  { request, progress }: Pick<OpenUpgrade, "request" | "progress">,
-  dependencies: Dependencies,
-): Promise<void> {
-  const { talosVersion, kubernetesVersion } = versions;
-  const written = await writeProfileVersions(path, versions, dependencies);
-  if (!request.profileCommit || dependencies.commitFile === undefined) return;
-  const message = [
-    ...(talosVersion === undefined ? [] : [`Talos ${talosVersion}`]),
-    ...(kubernetesVersion === undefined ? [] : [`Kubernetes ${kubernetesVersion}`]),
-  ].join(", ");
-  const problem = await dependencies.commitFile(written, message);
-  if (problem === undefined) return;
-  progress.warn(`The profile ${path} has the new versions, but is not committed: ${problem}.`);
 }

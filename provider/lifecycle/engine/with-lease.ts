@@ -1,10 +1,6 @@
-import { describePause, type Pause } from "../../model/gate";
-import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
-import type { Clock, Ports, Reporter } from "../../ports";
-import type { Stopping } from "../../ports/external";
-import type { LeasePorts, LeaseWait } from "../../lease/await-turn";
+import type { Ports } from "../../ports";
 import { claimLease } from "../../lease/claim-lease";
 import {
   deriveState,
@@ -14,42 +10,22 @@ import {
   type UpgradeState,
 } from "../../state/read-state";
 import { guardPorts, verifyLeaseOrWait } from "../../lease/guard-ports";
-import { holdLease, type HeldLease, type LeaseListener } from "../../lease/hold-lease";
-import type { StopRequest } from "../../lease/lease";
-import { type LeaseRecord, recordText } from "../../state/run-record";
+import { holdLease, type HeldLease, listenerFor } from "../../lease/hold-lease";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import type { UpgradeRun } from "../../run/run-state";
-import { stopError } from "../../run/stopping";
-import type { Dependencies, OpenCluster } from "../dependencies";
+import type { Dependencies } from "../dependencies";
 import { type Holder, holderIdentity } from "../../model/holder";
 import { describePreviousRun } from "../../state/describe-run";
-import { nextRecording, type RunEvent, startRecording } from "../../state/next-record";
-
-/** A run that does not hold the Lease, since it has changed nothing yet. */
-export interface WaitingRun {
-  readonly request: Request;
-  readonly cluster: Pick<OpenCluster, "leases" | "observe">;
-  readonly progress: Reporter;
-  readonly stopping: Stopping;
-}
-
-export type Clocks = Pick<Dependencies, "clock" | "leaseClock">;
-
-/** How a run waits for the Lease, whether or not it goes on to acquire it. */
-export function leaseWait(
-  { request, cluster, progress, stopping }: WaitingRun,
-  { clock, leaseClock = clock }: Clocks,
-): { readonly ports: LeasePorts; readonly wait: LeaseWait } {
-  return {
-    ports: { leases: cluster.leases, clock: leaseClock, reporter: progress },
-    wait: {
-      request: request.lease,
-      observe: () => cluster.observe(),
-      stabilizeMs: request.timeouts.nodeMs,
-      interruption: () => stopError({ stopping }, "before it changed anything"),
-    },
-  };
-}
+import {
+  nextRecording,
+  type RunEvent,
+  startRecording,
+  annotationOf,
+} from "../../state/next-record";
+import { succeeds } from "../../ports/waiting";
+import { removeLegacyRecord } from "../../state/legacy-journal";
+import { parseUrn } from "../../model/urn";
+import { type Clocks, leaseWait, type WaitingRun } from "./plan-when-idle";
 
 /** A run that needs exclusive access to its cluster. */
 interface ExclusiveRun extends WaitingRun {
@@ -86,7 +62,7 @@ export async function withLease(
 ): Promise<RunResult> {
   const { request, cluster, stopping } = run;
   const { ports, wait } = leaseWait(run, dependencies);
-  const holder = { ...dependencies.newHolder(), stack: stackOf(request.urn) };
+  const holder = { ...dependencies.newHolder(), stack: parseUrn(request.urn).stack ?? "unknown" };
   const claimed = await claimLease(ports, { ...wait, holder }).catch((error: unknown) => {
     throw toUpgradeError(error);
   });
@@ -106,29 +82,6 @@ export async function withLease(
     await heldLease.release();
     unregister?.();
   }
-}
-
-function listenerFor(stopping: Stopping): LeaseListener {
-  return {
-    onLost: (reason) => {
-      stopping.requestStop({ cause: "lease-lost", reason });
-    },
-    onStopRequested: (request) => {
-      stopping.requestStop({ cause: "stop-requested", reason: describe(request) });
-    },
-  };
-}
-
-function describe(request: StopRequest | Pause): string {
-  if ("reason" in request) return describePause(request);
-  const { by, at } = request;
-  const when = at === undefined ? "" : ` at ${new Date(at).toISOString()}`;
-  return `${by} requested it${when}, through the cluster's Lease`;
-}
-
-/** `urn:pulumi:<stack>::<project>::…` */
-function stackOf(urn: string | undefined): string {
-  return /^urn:pulumi:([^:]+)::/.exec(urn ?? "")?.[1] ?? "unknown";
 }
 
 /** Logs what earlier runs were doing, and puts each event of this run into the record on the Lease. */
@@ -173,24 +126,4 @@ async function withRecord(
       await Promise.all(state.removals.map((remove) => removeLegacyRecord(remove, clock)));
   }
   return result;
-}
-
-/** A success that leaves nothing open removes the annotation. */
-function annotationOf(record: LeaseRecord): string {
-  return record.hasSucceeded && record.nodes.length === 0 ? "" : recordText(record);
-}
-
-const removalAttempts = 3;
-const removalPauseMs = 2_000;
-
-/** Gives up silently: a stale record is harmless, and the next run reports and removes it. */
-async function removeLegacyRecord(remove: () => Promise<void>, clock: Clock): Promise<void> {
-  for (let attempt = 1; attempt <= removalAttempts; attempt += 1) {
-    if (await succeeds(remove())) return;
-    if (attempt < removalAttempts) await clock.sleep(removalPauseMs);
-  }
-}
-
-function succeeds(work: Promise<void>): Promise<boolean> {
-  return work.then(() => true).catch(() => false);
 }
