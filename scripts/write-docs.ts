@@ -28,7 +28,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     "docs/arguments.md": argumentsPage(),
     "docs/findings.md": findingsPage(),
     "docs/reference.md": referencePage(),
-    "docs/safety.md": safetyPage(),
+    "contributing/safety.md": safetyPage(),
   };
   const formatted = Object.entries(pages).map(
     async ([path, text]) =>
@@ -74,7 +74,11 @@ function safetyPage(): string {
     defect,
     ...verificationLevels.map((level) => (levels.includes(level) ? "yes" : "no")),
   ]);
-  return withSection(readText("docs/safety.md"), "verification levels", table(header, rows));
+  return withSection(
+    readText("contributing/safety.md"),
+    "verification levels",
+    table(header, rows),
+  );
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -1,4 +1,4 @@
-# Keeps provider/releases/releases.json current: see docs/releases.md.
+# Keeps provider/releases/releases.json current: see contributing/release-data.md.
 # The repository must allow GitHub Actions to create pull requests (Settings, Actions, General).
 name: refresh-releases
 

@@ -14,13 +14,16 @@ function assertSubset(lines: readonly string[], of: readonly string[], problem: 
   assert.ok(missing.length === 0, `${problem}\n${missing.join("\n")}`);
 }
 
+/** Development scripts are not public. Those that earlier releases recorded are kept, but no new ones are added. */
+const isPublic = (line: string): boolean => !line.startsWith("npm run ");
+
 describe("the public surface", () => {
   let current: readonly string[] = [];
 
   before(() => {
     current = publicSurface();
     if (process.env["RECORD"] !== "1") return;
-    const lines = [...new Set([...readSnapshot(), ...current])].sort();
+    const lines = [...new Set([...readSnapshot(), ...current.filter(isPublic)])].sort();
     writeFileSync(snapshot, `${lines.join("\n")}\n`);
   });
 
@@ -30,7 +33,7 @@ describe("the public surface", () => {
 
   it("has no unrecorded name", () => {
     assertSubset(
-      current,
+      current.filter(isPublic),
       readSnapshot(),
       "These names are new. If they are meant to be public, run this test with RECORD=1:",
     );

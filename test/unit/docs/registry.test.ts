@@ -25,6 +25,7 @@ function findRegistryLookups(text: string): readonly string[] {
 const directories = [
   "cli",
   "components",
+  "contributing",
   "docs",
   "provider",
   "scripts",

@@ -18,7 +18,7 @@ import {
 } from "./truth";
 
 // One of the gate's two bounds, which gives the product the benefit of every doubt. `must-be-open.ts` has the other.
-// Each excuse is marked, and docs/testing.md lists them.
+// Each excuse is marked, and contributing/testing.md lists them.
 
 export interface Closure {
   readonly invariant: Violation["invariant"];
