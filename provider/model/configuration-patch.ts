@@ -32,3 +32,16 @@ export function imagePatch(
     ? { apiVersion: "v1alpha1", kind, image }
     : { [section]: { [key]: { image } } };
 }
+
+/**
+ * The patch that sets the installer. There is none for an UnattendedInstallConfig: every patch of that document replaces
+ * its disk selector, even with an empty one (v1.14.0-rc.1 pkg/machinery/cel/cel.go, Merge).
+ */
+export function installerPatch(
+  { configuration }: Pick<Node, "configuration">,
+  image: string,
+): Fields | undefined {
+  return configuration?.documentKinds.includes("UnattendedInstallConfig") === true
+    ? undefined
+    : { machine: { install: { image } } };
+}

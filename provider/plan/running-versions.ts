@@ -1,4 +1,4 @@
-import { componentLocations, imagePatch } from "../model/configuration-patch";
+import { componentLocations, imagePatch, installerPatch } from "../model/configuration-patch";
 import { effectiveImages } from "../model/configured-versions";
 import type { Fields } from "../model/fields";
 import { installerContents } from "../model/images";
@@ -21,23 +21,14 @@ export function nodeVersions(node: ConfiguredNode): NodeVersions {
   const installerImage = runningInstaller(node) ?? "";
   const patches = [
     ...effectiveImages(node).map(([component, image]) => imagePatch(node, component, image)),
-    ...installerPatch(node, installerImage),
-  ];
+    node.install.image && installerImage ? installerPatch(node, installerImage) : undefined,
+  ].filter((patch) => patch !== undefined);
   const main = patches.filter((patch) => !("kind" in patch));
   const documents = [
     ...(main.length === 0 ? [] : [mergeSections(main)]),
     ...patches.filter((patch) => "kind" in patch),
   ];
   return { installerImage, patch: documents.map((each) => JSON.stringify(each)).join("\n---\n") };
-}
-
-/** A configuration without an installer, as in a container, gets none. */
-function installerPatch({ install, configuration }: ConfiguredNode, image: string): Fields[] {
-  if (install.image === undefined || image === "") return [];
-  const kind = "UnattendedInstallConfig";
-  return configuration?.documentKinds.includes(kind) === true
-    ? [{ apiVersion: "v1alpha1", kind, installer: { image } }]
-    : [{ machine: { install: { image } } }];
 }
 
 function mergeSections(patches: readonly Fields[]): Fields {

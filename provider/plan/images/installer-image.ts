@@ -1,4 +1,5 @@
 import { configSetCommand, shellQuote } from "../../errors/config-command";
+import { installerPatch } from "../../model/configuration-patch";
 import {
   formatImageReference,
   formatInstallerName,
@@ -132,16 +133,17 @@ function refuseCustomBuild(
       ...conflicts.map((name) => `pulumi config rm ${name}`),
       configSetCommand("installerImage", value),
     ].join(" && ");
-  const patch = shellQuote(JSON.stringify({ machine: { install: { image } } }));
+  const patch = installerPatch(node, image);
+  const change =
+    patch === undefined
+      ? `set installer.image to ${image} with talosctl edit machineconfig -n ${node.address}`
+      : `talosctl patch machineconfig -n ${node.address} -p ${shellQuote(JSON.stringify(patch))}`;
   const values = {
     node: node.name,
     runs: `v${node.talosVersion}${node.buildSuffix ?? ""}`,
     custom: setImage(image),
     // A requested schematic overrides the image in the machine configuration.
-    patch:
-      request.schematicId === undefined
-        ? `talosctl patch machineconfig -n ${node.address} -p ${patch}`
-        : "",
+    patch: request.schematicId === undefined ? change : "",
     official: setImage(official),
     skip: `kubectl annotate node ${node.name} ${lockAnnotation}=custom-build && ${configSetCommand("upgradeType", "os")}`,
   };
