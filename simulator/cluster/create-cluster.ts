@@ -68,6 +68,7 @@ export const defaultClusterOptions: ClusterOptions = {
     extensions,
   },
   namedEndpoint: undefined,
+  documents: {},
   kubernetesDigest: undefined,
   etcdImage: undefined,
   hasEtcdVolume: false,

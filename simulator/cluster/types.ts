@@ -3,6 +3,7 @@ import type { MachineStage, Role } from "../../provider/model/node";
 import type { SimulatedClock } from "./clocks";
 import type { Defect } from "./defects/defect";
 import type { Fault, FaultKind } from "./fault";
+import type { DocumentKind } from "./machine-configuration/layout";
 import type { ObjectStore } from "./object-store";
 import type { Random } from "./seeded-random";
 
@@ -118,6 +119,8 @@ export interface ClusterOptions {
     | undefined;
   /** `cluster.controlPlane.endpoint`, if it is a name that only the nodes resolve, through `extraHostEntries`. */
   readonly namedEndpoint: string | undefined;
+  /** By role, the components that have their own document in the machine configuration. Needs Talos 1.14. */
+  readonly documents: Readonly<Partial<Record<Role, readonly DocumentKind[]>>>;
   /** A digest, such as `sha256:…`, appended to every Kubernetes image in the machine configurations. */
   readonly kubernetesDigest: string | undefined;
   /** `cluster.etcd.image` of the control-plane nodes, which stays through upgrades. */

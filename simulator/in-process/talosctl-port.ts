@@ -1,3 +1,4 @@
+import { isAtLeastMinor } from "../../provider/model/version";
 import { messageOf } from "../../provider/errors/message-of";
 import type { CommandOptions, CommandResult, Talosctl, ValidationMode } from "../../provider/ports";
 import { hasLifecycleApi } from "../cluster/compatibility";
@@ -91,7 +92,9 @@ export function talosctlPort(context: TalosctlContext): Talosctl {
         pullImage(command, { node, image }, options.namespace),
       ),
     validateConfiguration: (text, { mode }, options) =>
-      run("validate", options, (command) => validateConfiguration(command, { text, mode })),
+      run("validate", options, (command) =>
+        validateConfiguration(command, { text, mode, clientVersion }),
+      ),
   };
 }
 
@@ -213,15 +216,23 @@ const workMs = 200;
 
 const machineTypes = ["controlplane", "worker", "init"];
 
+interface ValidationTask {
+  readonly text: string;
+  readonly mode: ValidationMode;
+  readonly clientVersion: string;
+}
+
 /** `talosctl validate`, for the fields that the simulator uses (cmd/talosctl/cmd/talos/validate.go). */
 async function validateConfiguration(
   command: RunningCommand,
-  { text, mode }: { readonly text: string; readonly mode: ValidationMode },
+  { text, mode, clientVersion }: ValidationTask,
 ): Promise<void> {
   await command.wait(workMs);
-  const { type, machine } = read(text);
+  const { type, machine, documentProblems } = read(text);
+  const needsInstall = mode === "metal" && !isAtLeastMinor(clientVersion, 14);
   const problems = [
-    ...(mode === "metal" && machine.install === undefined
+    ...documentProblems,
+    ...(needsInstall && machine.install === undefined
       ? ['install instructions are required in "metal" mode']
       : []),
     ...(machineTypes.includes(type ?? "") ? [] : [`unknown machine type "${type ?? ""}"`]),

@@ -1,7 +1,8 @@
 import { stringify } from "yaml";
-import { injectConfiguration, withField } from "../defects/configuration-defects";
+import { injectConfiguration } from "../defects/configuration-defects";
 import { injectObjects, removeWithPods } from "../defects/workload-defects";
 import { inlineManifestsOf } from "../kubernetes/inline-manifests";
+import { withField } from "../machine-configuration/layout";
 import { readConfiguration } from "../machine-configuration/read";
 import { controlPlanesOf } from "../nodes";
 import type { KubernetesObject } from "../object-store";

@@ -1,6 +1,6 @@
-import { parseAllDocuments } from "yaml";
 import { imageVersion } from "../compatibility";
 import { internalsOf, requestReconcile } from "../internals";
+import { withField } from "../machine-configuration/layout";
 import { configurationOf } from "../machine-configuration/read";
 import { changeAndConverge } from "../reconcile";
 import { notifyListeners } from "../record";
@@ -65,12 +65,4 @@ export function injectConfiguration(
 /** Appends documents to a configuration. */
 export function withDocuments(yaml: string, documents: readonly string[]): string {
   return [yaml, ...documents].join("---\n");
-}
-
-/** Sets one field of the v1alpha1 document. Other documents are unchanged. */
-export function withField(yaml: string, path: readonly string[], value: unknown): string {
-  const documents = [...parseAllDocuments(yaml)];
-  for (const document of documents)
-    if (document.get("version") === "v1alpha1") document.setIn(path, value);
-  return documents.map((document) => document.toString({ lineWidth: 0, indent: 4 })).join("---\n");
 }

@@ -6,7 +6,8 @@ import { changeAndConverge } from "../reconcile";
 import { notifyListeners } from "../record";
 import type { SimulatedCluster, SimulatedEtcdMember } from "../types";
 import { ClusterError } from "../cluster-error";
-import { injectConfiguration, withField } from "./configuration-defects";
+import { withField } from "../machine-configuration/layout";
+import { injectConfiguration } from "./configuration-defects";
 import type { DefectOf } from "./defect";
 import { type ClearDefect, memberOn, nodeOf, injectObjects } from "./workload-defects";
 

@@ -1,8 +1,10 @@
 import { parseAllDocuments } from "yaml";
+import { isAtLeastMinor } from "../../../provider/model/version";
 import { imageVersion, validatesKubernetesImages, kubernetesProblem } from "../compatibility";
 import { isJsonObject, isSameJson, type JsonObject } from "../json";
 import type { ControlPlaneComponentName, SimulatedNode, AddedReleases } from "../types";
 import { ClusterError } from "../cluster-error";
+import { documentProblems, foldDocuments, isDocumentKind, valueAt } from "./layout";
 
 /** The setting that disables each component (v1.13.0 …/controllers/k8s/control_plane.go). */
 export const disablingSettings = {
@@ -18,10 +20,18 @@ export const disablingSettings = {
 
 export type OptionalComponent = keyof typeof disablingSettings;
 
-/** The parts of a v1alpha1 document that the simulator uses. */
-export interface Configuration {
+/** A machine configuration in the layout of the v1alpha1 document, whichever documents hold its values. */
+interface Sections {
   readonly machine: JsonObject;
   readonly cluster: JsonObject;
+  /** The kinds of the documents next to the v1alpha1 document. */
+  readonly kinds?: readonly unknown[];
+  /** Conflicts between the documents, and their missing fields. */
+  readonly documentProblems?: readonly string[];
+}
+
+/** The parts of a machine configuration that the simulator uses. */
+export interface Configuration extends Required<Sections> {
   readonly type: string | undefined;
   readonly kubeletImage: string | undefined;
   /** The kubelet runs static pods, but does not register a Node. */
@@ -58,22 +68,19 @@ function addToCache(yaml: string, configuration: Configuration): Configuration {
 }
 
 /** Caches a configuration that the simulator rendered itself, to avoid parsing it. */
-export function cacheConfiguration(
-  yaml: string,
-  sections: Pick<Configuration, "machine" | "cluster">,
-): void {
+export function cacheConfiguration(yaml: string, sections: Sections): void {
   addToCache(yaml, configurationWith(sections));
 }
 
-function configurationWith({
-  machine,
-  cluster,
-}: Pick<Configuration, "machine" | "cluster">): Configuration {
+function configurationWith(sections: Sections): Configuration {
+  const { machine, cluster } = sections;
   const install = sectionOf(machine, "install");
   const image = (component: string) => textOf(sectionOf(cluster, component).image);
   return {
     machine,
     cluster,
+    kinds: sections.kinds ?? [],
+    documentProblems: sections.documentProblems ?? [],
     type: textOf(machine.type),
     kubeletImage: textOf(sectionOf(machine, "kubelet").image),
     skipsRegistration: sectionOf(machine, "kubelet").skipNodeRegistration === true,
@@ -92,13 +99,7 @@ function configurationWith({
 function disabledIn(sections: JsonObject): OptionalComponent[] {
   return (Object.keys(disablingSettings) as OptionalComponent[]).filter((component) => {
     const { path, value } = disablingSettings[component];
-    const keys: readonly string[] = path;
-    return (
-      keys.reduce<unknown>(
-        (parent, key) => (isJsonObject(parent) ? parent[key] : undefined),
-        sections,
-      ) === value
-    );
+    return valueAt(sections, path) === value;
   });
 }
 
@@ -112,14 +113,17 @@ function listOf(value: unknown): string[] {
 
 /** Like `readConfiguration`, but bypasses the cache. */
 export function parseConfiguration(yaml: string): Configuration {
-  const document = findV1Alpha1(yaml);
+  const { main, others } = parseDocuments(yaml);
+  const document = foldDocuments(main, others);
   return configurationWith({
     machine: sectionOf(document, "machine"),
     cluster: sectionOf(document, "cluster"),
+    kinds: others.map(({ kind }) => kind),
+    documentProblems: documentProblems(main, others),
   });
 }
 
-function findV1Alpha1(yaml: string): JsonObject {
+function parseDocuments(yaml: string): { main: JsonObject; others: JsonObject[] } {
   const documents = parseAllDocuments(yaml);
   const parsed = Array.isArray(documents) ? documents : [];
   const broken = parsed.flatMap(({ errors }) => errors)[0];
@@ -131,12 +135,19 @@ function findV1Alpha1(yaml: string): JsonObject {
       "invalid-argument",
       "the applied machine configuration doesn't contain v1alpha1 config, did you mean to patch the machine config instead?",
     );
-  return found;
+  return { main: found, others: values.filter(isJsonObject).filter((value) => value !== found) };
 }
 
 export function sectionOf(parent: JsonObject, key: string): JsonObject {
   const value = parent[key];
   return isJsonObject(value) ? value : {};
+}
+
+/** @throws ClusterError `invalid-argument` for a document of Talos 1.14 before then (v1.13.9 pkg/machinery/config/internal/registry). */
+export function requireKnownKinds({ kinds }: Configuration, talosVersion: string): void {
+  const added = kinds.find((kind) => kind === "EtcFileConfig" || isDocumentKind(kind));
+  if (added !== undefined && !isAtLeastMinor(talosVersion, 14))
+    throw new ClusterError("invalid-argument", `"${added}" "v1alpha1": not registered`);
 }
 
 /** The node's validation errors for a configuration. */
@@ -146,6 +157,7 @@ export function configurationProblems(
   releases?: AddedReleases,
 ): string[] {
   return [
+    ...wanted.documentProblems,
     ...typeProblems(wanted),
     ...argumentProblems(wanted),
     ...imageProblems(node, wanted, releases),

@@ -4,6 +4,7 @@ import { memoize } from "../../../provider/model/memoize";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import type { Random } from "../seeded-random";
 import type { ClusterOptions } from "../types";
+import { moveToDocuments } from "./layout";
 import { cacheConfiguration } from "./read";
 
 interface ConfigurationOptions {
@@ -17,7 +18,7 @@ interface ConfigurationOptions {
 /** The nodes of one role have the same configuration. */
 const yamlOf = memoize(2, (json) => stringify(JSON.parse(json), { lineWidth: 0, indent: 4 }));
 
-/** A machine configuration as `talosctl gen config` of the starting Talos version writes it, without the comments. */
+/** A machine configuration as `talosctl gen config` up to Talos 1.13 writes it, without the comments, but with the cluster's `documents`. */
 export function renderConfiguration(options: ConfigurationOptions): string {
   const { role } = options;
   const sections = {
@@ -27,6 +28,8 @@ export function renderConfiguration(options: ConfigurationOptions): string {
   const yaml = yamlOf(
     JSON.stringify({ version: "v1alpha1", debug: false, persist: true, ...sections }),
   );
+  const kinds = options.sim.documents[role] ?? [];
+  if (kinds.length > 0) return moveToDocuments(yaml, kinds);
   cacheConfiguration(yaml, sections);
   return yaml;
 }

@@ -1,5 +1,5 @@
-import { parseDocument } from "yaml";
 import type { SimulatedNode } from "../types";
+import { withField } from "./layout";
 
 /** Changes one value of a node's machine configuration as if it had always been so: nothing is logged or restarted. */
 export function setConfigurationValue(
@@ -7,7 +7,5 @@ export function setConfigurationValue(
   path: readonly string[],
   value: unknown,
 ): void {
-  const document = parseDocument(node.machineConfig);
-  document.setIn(path, value);
-  node.machineConfig = document.toString({ lineWidth: 0, indent: 4 });
+  node.machineConfig = withField(node.machineConfig, path, value);
 }

@@ -1,13 +1,12 @@
-import { isAtLeastMinor } from "../../../provider/model/version";
 import { internalsOf } from "../internals";
 import { isSameJson } from "../json";
-import { documentsOfKind } from "../machine-configuration/documents";
 import {
   appliesImmediately,
   type Configuration,
   configurationOf,
   configurationProblems,
   readConfiguration,
+  requireKnownKinds,
 } from "../machine-configuration/read";
 import { syncMultipathService } from "../node/extension-services";
 import { requireUp, runOnNode, type Procedure } from "../procedure";
@@ -57,7 +56,7 @@ export function applyConfiguration(
 ): ApplyResult {
   requireUp(node);
   const wanted = readConfiguration(request.yaml);
-  requireKnownKinds(node, request.yaml);
+  requireKnownKinds(wanted, node.running.talosVersion);
   const problems = configurationProblems(node, wanted, sim.options.releases);
   if (problems.length > 0) throw new ClusterError("invalid-argument", multierror(problems));
   const mode = chooseMode(node, request, wanted);
@@ -70,13 +69,6 @@ export function applyConfiguration(
   record(sim, node, { wanted, mode });
   apply(sim, node, { yaml: request.yaml, mode });
   return { warnings: [], mode, modeDetails: details[mode] };
-}
-
-/** EtcFileConfig was added in Talos 1.14 (v1.13.9 pkg/machinery/config/internal/registry). */
-function requireKnownKinds({ running }: SimulatedNode, yaml: string): void {
-  if (isAtLeastMinor(running.talosVersion, 14)) return;
-  if (documentsOfKind(yaml, "EtcFileConfig").length > 0)
-    throw new ClusterError("invalid-argument", '"EtcFileConfig" "v1alpha1": not registered');
 }
 
 function multierror(problems: readonly string[]): string {

@@ -1,10 +1,10 @@
 import semver from "semver";
-import { parseDocument } from "yaml";
 import type { UpgradeKubernetesCommand } from "../../../provider/ports";
 import { kubernetesProblem } from "../../cluster/compatibility";
 import { bootstrapManifests } from "../../cluster/kubernetes/bootstrap-manifests";
 import { addressesIn, hasCondition } from "../../cluster/kubernetes/read-objects";
 import { effectiveImage } from "../../cluster/machine-configuration/default-images";
+import { withField } from "../../cluster/machine-configuration/layout";
 import {
   configurationOf,
   cacheConfiguration,
@@ -298,7 +298,8 @@ export function setImage(
   const [section, component] = path;
   const from = sectionOf(configurationOf(node)[section], component).image;
   if ((part === "proxy" ? from : effectiveImage(node, part)) === to) return false;
-  const yaml = replaceImage(node, { path, from, to }) ?? setInDocument(node, { path, to });
+  const yaml =
+    replaceImage(node, { path, from, to }) ?? withField(node.machineConfig, [...path, "image"], to);
   applyConfiguration(sim, node, { yaml, mode: "no-reboot", dryRun: false });
   return true;
 }
@@ -320,10 +321,4 @@ function replaceImage(node: SimulatedNode, { path, from, to }: ImageChange): str
   const changed = { ...sections, [component]: { ...sectionOf(sections, component), image: to } };
   cacheConfiguration(yaml, { ...configuration, [section]: changed });
   return yaml;
-}
-
-function setInDocument(node: SimulatedNode, { path, to }: Omit<ImageChange, "from">): string {
-  const document = parseDocument(node.machineConfig);
-  document.setIn([...path, "image"], to);
-  return document.toString();
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { documentKinds } from "../../../simulator/cluster/machine-configuration/layout";
 import { sample } from "../../support/sample";
 import { type Pick, referenceClusters } from "./clusters";
 import { scenarioOf, upgrades, upgradeUnattended } from "./upgrade-cluster";
@@ -12,6 +13,11 @@ const blockersOf: Readonly<Record<string, readonly string[]>> = {
   boards: ["INSTALLER_CUSTOM_BUILD"],
 };
 
+const layouts = {
+  "the new documents": { controlplane: documentKinds, worker: documentKinds },
+  "mixed layouts": { controlplane: ["KubeAPIServerConfig", "KubeProxyConfig"] },
+} as const;
+
 for (const reference of referenceClusters)
   describe(`the reference cluster "${reference.name}"`, () => {
     // The least common form covers the legacy API.
@@ -20,6 +26,15 @@ for (const reference of referenceClusters)
         const scenario = scenarioOf(reference, upgrades[api]);
         assert.match(await scenario.cluster.preview(scenario.request), /^hop 1 of/m);
         assert.deepEqual(await upgradeUnattended(scenario), []);
+      });
+
+    for (const [layout, documents] of sample(1, Object.entries(layouts)))
+      it(`is upgraded on Talos 1.14 with ${layout}`, async () => {
+        const options = { ...reference.options, documents };
+        // The remedy for a custom build depends on the layout.
+        const pick = reference.name === "boards" ? unusual : undefined;
+        const scenario = scenarioOf({ ...reference, options }, upgrades.documents, pick);
+        assert.deepEqual(await upgradeUnattended(scenario), pick ? blockersOf["boards"] : []);
       });
 
     it("is upgraded in its least common form, after the printed remedy of each blocker", async () => {

@@ -39,9 +39,9 @@ export function applyRemedy(
     return request;
   }
   // The cluster does not reveal where a custom build is published, so the user fills that in.
-  const [, address, image] =
-    /talosctl patch machineconfig -n (\S+) .*?"image":"([^"]+)"/.exec(text) ?? [];
-  if (image !== undefined) {
+  const [, address] = /talosctl (?:patch|edit) machineconfig -n ([\d.]*\d)/.exec(text) ?? [];
+  const [, image] = /(?:"image":"|installer\.image to )([^"\s]+)/.exec(text) ?? [];
+  if (address !== undefined && image !== undefined) {
     const node =
       [...sim.nodes.values()].find((each) => each.address === address) ?? assert.fail(text);
     const installer = image.replace("<registry>/<repository>", communityInstaller);

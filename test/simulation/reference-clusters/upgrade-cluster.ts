@@ -13,6 +13,7 @@ import { invariantOptions } from "../oracle/check-success";
 import { drawOperator, type Pick, type ReferenceCluster, referenceClusters } from "./clusters";
 import { watchKilledWork } from "./killed-work";
 import { applyRemedy } from "./remedies";
+import { drawDocumentsCluster } from "../scenario/generate-documents";
 import { withOverrides } from "../scenario/generate-overrides";
 
 /** A cluster with the request for its upgrade. */
@@ -28,6 +29,7 @@ export const upgrades = {
   lifecycle: ["1.13.0", "1.34.1", "1.13.9", "1.35.1"],
   patch: ["1.13.0", "1.35.1", "1.13.9", "1.35.1"],
   twoMinors: ["1.11.6", "1.33.1", "1.13.0", "1.35.1"],
+  documents: ["1.14.1", "1.35.1", "1.14.8", "1.36.1"],
 } as const;
 
 type Upgrade = (typeof upgrades)[keyof typeof upgrades];
@@ -55,7 +57,12 @@ export function drawScenario(seed: number): Scenario {
     referenceClusters[seed % referenceClusters.length] ?? assert.fail();
   const { legacy, lifecycle, patch, twoMinors } = upgrades;
   const upgrade = pick<Upgrade>([4, legacy], [3, lifecycle], [3, patch], [1, twoMinors]);
-  const scenario = scenarioOf({ ...reference, options: { ...options, seed } }, upgrade, pick);
+  const layout = drawDocumentsCluster(seed)?.options;
+  const scenario = scenarioOf(
+    { ...reference, options: { ...options, ...layout, seed } },
+    layout === undefined ? upgrade : upgrades.documents,
+    pick,
+  );
   if (pick([1, true], [1, false])) drawOperator(scenario.cluster.sim, pick);
   const request = withOverrides(scenario.request, scenario.cluster.sim, { seed, percent: 40 });
   return { ...scenario, request };

@@ -3,10 +3,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../../../scripts/project-root";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
+import { documentKinds } from "../../../simulator/cluster/machine-configuration/layout";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { sample } from "../../support/sample";
 import { runScenario } from "../runner/run-scenario";
+import { drawDocumentsCluster } from "./generate-documents";
 import { generateScenario } from "./generate-scenario";
 import type { Move } from "./generate-cluster";
 import { logTexts, rareCases, type RareCase } from "./rare-cases";
@@ -18,6 +20,14 @@ describe("generateScenario", () => {
   it("the same seed gives the same scenario", () => {
     for (const seed of seeds.slice(0, 40))
       assert.deepEqual(generateScenario(seed), generateScenario(seed));
+  });
+
+  it("includes the old layout, the new documents and mixtures on Talos 1.14", () => {
+    const counts = Array.from({ length: 500 }, (_, seed) => drawDocumentsCluster(seed))
+      .flatMap((drawn) => drawn?.options.documents ?? [])
+      .map(({ controlplane = [] }) => controlplane.length);
+    assert.ok(counts.includes(0) && counts.includes(documentKinds.length));
+    assert.ok(new Set(counts).size > 3);
   });
 
   it("3+2 is the most common size, and most clusters have at least three control-plane nodes", () => {

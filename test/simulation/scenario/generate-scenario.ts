@@ -4,6 +4,7 @@ import { type Random, seededRandom } from "../../../simulator/cluster/seeded-ran
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { happens, logarithmic } from "./choose";
 import { drawCluster, drawDefects, drawMove, drawRequest } from "./generate-cluster";
+import { drawDocumentsCluster } from "./generate-documents";
 import { drawActions, drawFaults, drawSlowDrains } from "./generate-faults";
 import { withRareCases } from "./rare-cases";
 import type { Kill, Scenario } from "./scenario";
@@ -20,8 +21,10 @@ export function generateScenario(seed: number): Scenario {
   const random = seededRandom(seed);
   // Neighbouring seeds give similar first numbers, so these are thrown away.
   for (let turn = 0; turn < 4; turn += 1) random.integer(2);
-  const move = drawMove(random);
-  const options = drawCluster(random, seed, move);
+  const drawn = drawMove(random);
+  const onDocuments = drawDocumentsCluster(seed);
+  const move = onDocuments?.move ?? drawn;
+  const options = { ...drawCluster(random, seed, move), ...onDocuments?.options };
   const request = drawRequest(random, options, move);
   // Used only for the names of nodes and objects. Running the scenario creates its own cluster.
   const sim = createCluster(options, virtualClock());

@@ -4,10 +4,8 @@ import { PortError, type Ports } from "../../../../../provider/ports";
 import { errorLines } from "../../../../../provider/run/kubernetes/component-containers";
 import { runUpgrade } from "../../../../../provider/run/run";
 import { imageVersion } from "../../../../../simulator/cluster/compatibility";
-import {
-  injectConfiguration,
-  withField,
-} from "../../../../../simulator/cluster/defects/configuration-defects";
+import { injectConfiguration } from "../../../../../simulator/cluster/defects/configuration-defects";
+import { withField } from "../../../../../simulator/cluster/machine-configuration/layout";
 import { controlPlanesOf } from "../../../../../simulator/cluster/nodes";
 import { applyConfiguration } from "../../../../../simulator/cluster/operations/apply-configuration";
 import { setImage } from "../../../../../simulator/in-process/talosctl/upgrade-kubernetes";

@@ -7,10 +7,8 @@ import {
   upgradeKubernetes,
   waitForKubernetes,
 } from "../../../../../provider/run/steps/upgrade-kubernetes";
-import {
-  injectConfiguration,
-  withField,
-} from "../../../../../simulator/cluster/defects/configuration-defects";
+import { injectConfiguration } from "../../../../../simulator/cluster/defects/configuration-defects";
+import { withField } from "../../../../../simulator/cluster/machine-configuration/layout";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { rowsOf } from "../../../../support/rows-of";
