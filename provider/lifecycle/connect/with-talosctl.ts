@@ -1,17 +1,19 @@
 import type { Request } from "../../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import { highestVersion, isOlder, type Version } from "../../model/version";
-import type { Clock, Files, Talosctl } from "../../ports";
+import { highestVersion, isOlder, minorOf, type Version } from "../../model/version";
+import type { Clock, Files, TalosApi, Talosctl } from "../../ports";
 import { printLine } from "../../adapters/system/engine-log";
 import type { Environment } from "../../adapters/system/environment";
 import { withTemporaryDirectory } from "../../adapters/system/temporary-directory";
 import type {
   DefectiveClients,
+  FoundTalosctl,
   TalosctlLocations,
+  TalosctlRequest,
   VersionsAhead,
 } from "../../adapters/talosctl/find-talosctl";
 import { readMatrix } from "./matrix-file";
-import { choosePullClient, type PullClient } from "./pull-client";
+import { chooseHopClients } from "./hop-clients";
 import { readTalosconfig } from "./read-access";
 import { desiredVersions } from "../../model/desired-system";
 
@@ -29,6 +31,8 @@ export interface TalosctlSelection {
   readonly snapshot: ClusterSnapshot | Parameters<typeof talosVersionsOf>[0];
   /** The versions that `prepareTalosctl` prefetched. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
+  /** For a run, in which the nodes' versions change. */
+  readonly talos?: Pick<TalosApi, "version">;
 }
 
 /**
@@ -46,58 +50,64 @@ export async function withTalosctl<T>(
   const { getTalosctl } = await import("./get-talosctl.js");
   const { talosctl } = await import("../../adapters/talosctl/talosctl.js");
   const environment = ports.environment();
-  const found = await getTalosctl(
-    {
-      target: highestTarget(options),
-      running: talosVersionsOf(snapshot),
-      ahead,
-      defective: await defectiveClients(options, ports),
-    },
-    talosctlLocations(environment),
-    printLine,
-  );
-  const pulls = await pullClient(options, found.version, ports);
-  const older =
-    pulls && (await getTalosctl(pulls.request, talosctlLocations(environment), printLine));
+  const target = highestTarget(options);
+  const running = talosVersionsOf(snapshot);
+  const defective = await defectiveClients(options, ports);
+  const get = (wanted: TalosctlRequest): Promise<FoundTalosctl> =>
+    getTalosctl({ ...wanted, ahead, defective }, talosctlLocations(environment), printLine);
+  const newest = await get({ target, running });
+  const pathsByMinor = new Map<string, string>();
+  // A backup's only command works with every client.
+  if ("kubeProxy" in snapshot) {
+    const upgrade = { client: newest.version, target, running };
+    for (const hop of chooseHopClients(
+      upgrade,
+      await readMatrix(request.supportMatrix, ports.files),
+    )) {
+      const older = get(hop.request);
+      const { path } = await (hop.isRequired ? older : older.catch(() => newest));
+      if (path !== newest.path) pathsByMinor.set(hop.minor, path);
+    }
+  }
+  const pathFor = async (node: string): Promise<string> => {
+    if (pathsByMinor.size === 0) return newest.path;
+    const version = await currentVersion(options, node);
+    return (version && pathsByMinor.get(minorOf(version))) ?? newest.path;
+  };
   const { text } = await readTalosconfig(request, ports);
   let opened = 0;
   return withTemporaryDirectory((directory) => {
-    const clientAt = (path: string): Talosctl =>
-      freshTalosctl({
-        text,
-        read: async () => (await readTalosconfig(request, ports)).text,
-        open: (fresh) => {
-          const file = directory.transientFile(`talosconfig-${String((opened += 1))}`, fresh);
-          const given = {
-            path,
-            talosconfigPath: file.path,
-            context: request.context,
-            environment: environment.variables,
-            secretsDirectory: directory.path,
-          };
-          return { talosctl: talosctl(given), withTalosconfigFile: (command) => file.use(command) };
-        },
-      });
-    const main = clientAt(found.path);
-    const forOldNodes = older ? clientAt(older.path) : main;
-    return work({
-      ...main,
-      pullImage: (node, ...rest) =>
-        (pulls?.addresses.includes(node) ? forOldNodes : main).pullImage(node, ...rest),
-    });
+    const open = (fresh: string): OpenTalosctl => {
+      const file = directory.transientFile(`talosconfig-${String((opened += 1))}`, fresh);
+      const clientAt = (path: string): Talosctl =>
+        talosctl({
+          path,
+          talosconfigPath: file.path,
+          context: request.context,
+          environment: environment.variables,
+          secretsDirectory: directory.path,
+        });
+      const main = clientAt(newest.path);
+      return {
+        talosctl: main,
+        forNode: (node) =>
+          pathFor(node).then((path) => (path === main.path ? main : clientAt(path))),
+        withTalosconfigFile: (command) => file.use(command),
+      };
+    };
+    const read = async (): Promise<string> => (await readTalosconfig(request, ports)).text;
+    return work(freshTalosctl({ text, read, open }));
   });
 }
 
-/** A backup pulls no images. */
-async function pullClient(
-  options: TalosctlSelection,
-  client: Version,
-  { files }: Pick<TalosctlPorts, "files">,
-): Promise<PullClient | undefined> {
-  const { request, snapshot } = options;
-  if (!("kubeProxy" in snapshot)) return undefined;
-  const upgrade = { client, target: highestTarget(options), nodes: snapshot.nodes };
-  return choosePullClient(upgrade, await readMatrix(request.supportMatrix, files));
+/** A node that does not respond counts as unchanged. Its command fails with any client. */
+async function currentVersion(
+  { snapshot, talos }: TalosctlSelection,
+  address: string,
+): Promise<Version | undefined> {
+  const live = await talos?.version(address).catch(() => undefined);
+  const nodes = "kubeProxy" in snapshot ? snapshot.nodes : [];
+  return live?.talosVersion ?? nodes.find((node) => node.address === address)?.talosVersion;
 }
 
 /** A client must be as new as the newest version that it installs. */
@@ -156,6 +166,8 @@ interface FreshTalosctl {
 
 interface OpenTalosctl {
   readonly talosctl: Talosctl;
+  /** The client that suits the node's current version. */
+  readonly forNode: (address: string) => Promise<Talosctl>;
   /** Keeps the talosconfig file on disk while the command runs. */
   readonly withTalosconfigFile: <T>(command: () => Promise<T>) => Promise<T>;
 }
@@ -163,22 +175,27 @@ interface OpenTalosctl {
 /** A talosctl that rereads its talosconfig before each command, because a run may outlive the certificate. */
 export function freshTalosctl({ text, read, open }: FreshTalosctl): Talosctl {
   let current = { text, ...open(text) };
-  const run = async <T>(command: (talosctl: Talosctl) => Promise<T>): Promise<T> => {
+  const run = async <T>(
+    node: string | undefined,
+    command: (talosctl: Talosctl) => Promise<T>,
+  ): Promise<T> => {
     const now = await read().catch(() => current.text);
     if (now !== current.text) current = { text: now, ...open(now) };
-    const { talosctl, withTalosconfigFile } = current;
-    return withTalosconfigFile(() => command(talosctl));
+    const { talosctl, forNode, withTalosconfigFile } = current;
+    const client = node === undefined ? talosctl : await forNode(node);
+    return withTalosconfigFile(() => command(client));
   };
   return {
     path: current.talosctl.path,
     version: () => current.talosctl.version(),
-    health: (...given) => run((talosctl) => talosctl.health(...given)),
-    etcdSnapshot: (...given) => run((talosctl) => talosctl.etcdSnapshot(...given)),
-    upgrade: (...given) => run((talosctl) => talosctl.upgrade(...given)),
-    upgradeKubernetes: (...given) => run((talosctl) => talosctl.upgradeKubernetes(...given)),
-    forfeitLeadership: (...given) => run((talosctl) => talosctl.forfeitLeadership(...given)),
-    pullImage: (...given) => run((talosctl) => talosctl.pullImage(...given)),
+    health: (...given) => run(given[0], (client) => client.health(...given)),
+    etcdSnapshot: (...given) => run(given[0], (client) => client.etcdSnapshot(...given)),
+    upgrade: (...given) => run(given[0].node, (client) => client.upgrade(...given)),
+    upgradeKubernetes: (...given) =>
+      run(given[0].node, (client) => client.upgradeKubernetes(...given)),
+    forfeitLeadership: (...given) => run(given[0], (client) => client.forfeitLeadership(...given)),
+    pullImage: (...given) => run(given[0], (client) => client.pullImage(...given)),
     validateConfiguration: (...given) =>
-      run((talosctl) => talosctl.validateConfiguration(...given)),
+      run(undefined, (client) => client.validateConfiguration(...given)),
   };
 }

@@ -245,7 +245,7 @@ async function runUnderLease(
   const uncheckedImages = await findUncheckedImages({ plan, snapshot }, dependencies);
   let report: UpgradeReport | undefined;
   const log = dependencies.openRunLog?.(talosctlLogPath(location));
-  const running = dependencies.withTalosctl({ request, snapshot }, (talosctl) =>
+  const running = dependencies.withTalosctl({ request, snapshot, talos }, (talosctl) =>
     withLease(open, dependencies, async (leased) => {
       const { guard, note, flushRecord, state, stateAt, holder, publishProgress } = leased;
       // A factory stores schematics permanently, so a run that may not start uploads none.

@@ -127,9 +127,9 @@ describe("withTalosctl", () => {
     }
   });
 
-  describe("with talosctl 1.15, which cannot pull images on Talos 1.12", () => {
-    /** The clients of an upgrade and of an image pull, or the error code. */
-    function clients(running: string, target: string, onPath: readonly string[]): Promise<string> {
+  describe("per hop", () => {
+    /** The client of a command while the node runs each version of `path`, or the error code. */
+    function clients(path: readonly string[], onPath: readonly string[]): Promise<string> {
       const root = mkdtempSync(join(directory, "clients-"));
       const searchPath = onPath.map((version) => {
         mkdirSync(join(root, version));
@@ -138,34 +138,59 @@ describe("withTalosctl", () => {
         return join(root, version);
       });
       const request = buildRequest({
-        talosVersion: target,
+        talosVersion: path.at(-1),
         talosconfig: { kind: "content", content: talosconfig },
       });
-      const snapshot = buildSnapshot({ talosVersion: running });
+      let [talosVersion = ""] = path;
+      const snapshot = buildSnapshot({ talosVersion });
+      const talos = {
+        version: () => Promise.resolve({ talosVersion, platform: "metal", mode: "metal" }),
+      };
       const environment = () => ({
         ...{ talosctl: undefined, etcd: undefined, etcdutl: undefined, searchPath },
         ...{ talosReleases: undefined, cacheDirectory: join(root, "cache"), variables: {} },
       });
       const work = async (talosctl: Talosctl): Promise<string> => {
+        const node = "10.5.0.2";
         const options = { namespace: "system", deadlineMs: 120_000 } as const;
-        const { stdout } = await talosctl.pullImage("10.5.0.2", "installer:v1", options);
-        return `${await talosctl.version()} ${stdout.trim().replace("Talos v", "")}`;
+        const used: string[] = [];
+        for (talosVersion of path) {
+          const upgrade = {
+            node,
+            image: "installer:v1",
+            legacy: false,
+            endpoints: [],
+            rebootMode: "default",
+          } as const;
+          const pulled = await talosctl.pullImage(node, upgrade.image, options);
+          assert.equal((await talosctl.upgrade(upgrade, options)).stdout, pulled.stdout);
+          used.push(pulled.stdout.trim().replace("Talos v", ""));
+        }
+        return used.join(" ");
       };
       const ports = { clock: systemClock, files: systemFiles, environment };
-      return withTalosctl({ request, snapshot }, work, ports).catch(
+      return withTalosctl({ request, snapshot, talos }, work, ports).catch(
         (error: unknown) => (error as UpgradeError).code,
       );
     }
 
-    for (const [running, target, onPath, expected] of [
-      ["1.12.0", "1.15.0", ["1.14.8", "1.15.0"], "1.15.0 1.14.8"],
-      ["1.13.0", "1.15.0", ["1.14.8", "1.15.0"], "1.15.0 1.15.0"],
-      ["1.12.0", "1.13.0", ["1.14.8", "1.15.0"], "1.14.8 1.14.8"],
-      ["1.12.0", "1.13.0", ["1.15.0"], "TALOSCTL_MISSING"],
-      ["1.12.0", "1.15.0", ["1.16.0"], "TALOSCTL_MISSING"],
+    for (const [path, onPath, expected] of [
+      ["1.13.0 1.14.8 1.15.0", "1.14.8 1.15.0", "1.15.0 1.15.0 1.15.0"],
+      ["1.12.0 1.13.9 1.14.8 1.15.0", "1.14.8 1.15.0", "1.14.8 1.15.0 1.15.0 1.15.0"],
+      ["1.9.5 1.10.9 1.11.6 1.12.7 1.13.0", "1.11.0 1.13.0", "1.11.0 1.11.0 1.13.0 1.13.0 1.13.0"],
+      [
+        "1.9.5 1.10.9 1.11.6 1.12.7 1.13.0",
+        "1.10.0 1.12.0 1.13.0",
+        "1.10.0 1.12.0 1.13.0 1.13.0 1.13.0",
+      ],
+      ["1.12.0 1.13.0", "1.14.8 1.15.0", "1.14.8 1.14.8"],
+      // Without an older client, the newest one is used unless it is known to fail: 1.15 cannot pull images on 1.12.
+      ["1.9.5 1.10.0", "1.13.0", "1.13.0 1.13.0"],
+      ["1.12.0 1.13.0", "1.15.0", "TALOSCTL_MISSING"],
+      ["1.12.0 1.15.0", "1.16.0", "TALOSCTL_MISSING"],
     ] as const)
-      it(`gives ${expected} from ${running} to ${target} with ${onPath.join(" and ")}`, async () => {
-        assert.equal(await clients(running, target, onPath), expected);
+      it(`gives ${expected} for nodes on ${path} with the clients ${onPath}`, async () => {
+        assert.equal(await clients(path.split(" "), onPath.split(" ")), expected);
       });
   });
 
@@ -192,6 +217,7 @@ async function healthWith(texts: readonly (string | Error)[]): Promise<readonly 
       return next instanceof Error ? Promise.reject(next) : Promise.resolve(next);
     },
     open: (text) => ({
+      forNode: () => Promise.resolve(talosctl),
       talosctl,
       withTalosconfigFile: (command) => {
         used.push(text);
