@@ -5,9 +5,9 @@ import { execa } from "execa";
 import { succeed } from "../../integration/engine/support/engine";
 import { skipBecause } from "../../support/skip-because";
 import { startS3Server } from "../../unit/provider/backup/stores/s3-server";
-import { until, useRealNodes } from "./checked-upgrades";
+import { useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
-import { type BackupSource, generateRecoveryScript } from "./recovery-script";
+import { type BackupSource, generateRecoveryScript, loseEtcd } from "./recovery-script";
 
 const wanted = { talos: "1.13.4", kubernetes: "1.35.0" };
 
@@ -23,20 +23,6 @@ describe("the recovery script on real Talos nodes", function () {
   const runCli = (...args: readonly string[]) =>
     real().upgrades.runCli(...args, "--talosconfig", real().upgrades.access.talosconfig);
 
-  async function loseEtcd(): Promise<void> {
-    const { nodes, upgrades } = real();
-    for (const index of nodes.controlPlanes.keys())
-      await writeFile(join(nodes.directory, "nodes", `controlplane-${index + 1}`, "lose-etcd"), "");
-    const each = (...command: readonly string[]) =>
-      Promise.all(
-        nodes.controlPlanes.map((node) => upgrades.talosctl([node], "-e", node, ...command)),
-      );
-    await each("reboot", "--wait=false");
-    await until("etcd to be lost", async () =>
-      (await each("service", "etcd")).every((text) => /^STATE +Preparing/m.test(text)),
-    );
-  }
-
   /** Stops an upgrade after one node, loses etcd, and restores it from the backup of that run. */
   async function drill({ name, backup, ...source }: Drill): Promise<void> {
     const { upgrades } = real();
@@ -45,7 +31,7 @@ describe("the recovery script on real Talos nodes", function () {
     upgrades.request(wanted, { backup });
     assert.match(await upgrades.interruptUpAt(/: Rebooting,/), /Code: RUN_STOPPED/);
     await kubectl("create configmap after-backup");
-    await loseEtcd();
+    await loseEtcd(real());
 
     assert.match(await runCli("status"), /ETCD_WITHOUT_LEADER/);
     const { output } = succeed(await upgrades.engine.run("dev", "preview"));

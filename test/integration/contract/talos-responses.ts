@@ -166,6 +166,8 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/\b(?:demo-)?(?:control-?plane|worker)-\d+\b/g, "<node>"],
   [/\b(?:[0-9a-f]{12,}|[0-9A-Za-z]{43,45})\b/g, "<id>"],
   [/\b\d+(?:\.\d+)? ?[kMGT]?i?B\b/g, "<size>"],
+  // In `etcd status`, before the storage version.
+  [/(?<=\s3\.\d\.)\d+(?=\s+3\.\d\.0\b)/, "<patch>"],
   [/\b\d+\.\d+%/g, "<share>"],
   [/(?<=: | {2})\d+(?=$| {2})/g, "<number>"],
   [/ {2,}/g, "  "],

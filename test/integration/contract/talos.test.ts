@@ -20,7 +20,6 @@ const acceptedDifferences: readonly (readonly [RegExp, RegExp, string])[] = [
   ],
   [/get securitystate$/, /bootedWithUKI/, "the machine booted with GRUB"],
   [/get volumestatus/, /ocation: /, "with GRUB there are two partitions more"],
-  [/etcd status$/, / 3\.6\.[79] /, "the recorded nodes ran etcd 3.6.8"],
   [/get manifests$/, /./, "the recorded cluster had neither Flannel nor CoreDNS"],
   [/get bootstrapmanifestsconfig$/, /cniName/, "the recorded cluster had none"],
   [/unknown: version$/, /no route to host/, "networks differ in how soon they report it"],

@@ -131,16 +131,28 @@ build_root() {
 # image: builds the images listed on standard input
 image() { node "$here/image.mjs" "$cache/images"; }
 
-build_small_images() {
-  local layers=$cache/layers
-  mkdir -p "$layers"/{pause,etcd/usr/local/bin}
-  ln -f "$cache/bin/pause" "$layers/pause/pause"; ln -f "$cache/bin/etcd" "$layers/etcd/usr/local/bin/etcd"
-  # tagged with the names that this Talos pulls
+build_pause_image() {
+  local layer=$cache/layers/pause
+  mkdir -p "$layer"; ln -f "$cache/bin/pause" "$layer/pause"
+  # tagged with the names that Talos pulls
   image <<J
-[{"names":["pause:3.10","pause:3.10.1"],"layers":["$layers/pause"],"config":{"Entrypoint":["/pause"],"User":"65535:65535"}},
- {"names":["etcd:v3.6.7","etcd:v3.6.8","etcd:v3.6.9","etcd-development/etcd:v3.6.4"],"layers":["$layers/etcd"],"config":{"Entrypoint":["/usr/local/bin/etcd"]}}]
+[{"names":["pause:3.10","pause:3.10.1"],"layers":["$layer"],"config":{"Entrypoint":["/pause"],"User":"65535:65535"}}]
 J
 }
+
+# The release's own go.mod decides on its dependencies, and Go's checksum database verifies them.
+build_etcd() {
+  local module=$here/modules/etcd modfile=$cache/etcd-$1.mod layer=$cache/layers/etcd-$1
+  checked_sed "/^require/ s/v[0-9.]*$/v$1/" "$module/go.mod" > "$modfile"
+  go_build "$module" "etcd-$1" . -mod=mod -modfile="$modfile" -ldflags "-s -w"
+  mkdir -p "$layer/usr/local/bin"; ln -f "$cache/bin/etcd-$1" "$layer/usr/local/bin/etcd"
+  image <<J
+[{"names":["etcd:v$1","etcd-development/etcd:v$1"],"layers":["$layer"],"config":{"Entrypoint":["/usr/local/bin/etcd"]}}]
+J
+}
+
+# default_etcd MINOR: the version of etcd that this Talos pulls
+default_etcd() { sed -n 's/.*DefaultEtcdVersion = "v\(.*\)"/\1/p' "$(talos_source "$1" talos/pkg/machinery)/constants/constants.go"; }
 
 build_installer() {
   local layer=$cache/layers/installer-$1
@@ -175,14 +187,13 @@ build_broken_kubernetes() {
   done
 }
 
-# build: builds everything for a cluster, with images of the versions in $talos and $kubernetes
+# build: builds everything for a cluster, with images of the versions in $talos, $kubernetes and $etcd
 build() {
-  local version program minor module modules=$here/modules done=$cache/done
+  local version program minor module etcds=("${etcd[@]}") modules=$here/modules done=$cache/done
   mkdir -p "$cache"/{bin,done,log}
   exec {lock}> "$cache/lock"
   flock -n "$lock" || { say "waiting for another build"; until flock -n "$lock"; do sleep 1; done; }
   step debian -- build_debian
-  step etcd "$project"/scripts/tools/etcd/go.{mod,sum} -- go_build "$project/scripts/tools/etcd" etcd go.etcd.io/etcd/server/v3 -ldflags "-s -w"
   for program in containerd containerd-shim-runc-v2; do
     step $program "$modules"/containerd/go.{mod,sum} -- go_build "$modules/containerd" $program \
       github.com/containerd/containerd/v2/cmd/$program -ldflags "-s -w -X github.com/containerd/containerd/v2/version.Version=v2.2.2"
@@ -190,7 +201,7 @@ build() {
   for program in pause discovery; do
     step $program "$modules"/talos/{go.mod,go.sum,$program/main.go} -- go_build "$modules/talos" $program ./$program -ldflags "-s -w"
   done
-  step images "$here/image.mjs" "$done"/{pause,etcd} -- build_small_images
+  step pause-image "$here/image.mjs" "$done/pause" -- build_pause_image
   for version in "${talos[@]}"; do
     minor=${version%.*} module=$project/scripts/tools/talosctl-${version%.*}.0
     [ "$minor" != 1.13 ] || module=$modules/talos
@@ -198,9 +209,11 @@ build() {
     step "machined-$version" "$done/talos-$minor" -- build_machined "$version"
     step "root-$version" "$here/runc" "$done"/{debian,containerd,containerd-shim-runc-v2,"machined-$version"} -- build_root "$version"
     step "installer-$version" "$here/image.mjs" "$modules/talos/installer/main.go" -- build_installer "$version"
+    etcds+=("$(default_etcd "$minor")")
   done
   # the last version, because the target's talosctl performs the upgrade
   step "talosctl-$version" "$modules"/talos/go.{mod,sum} -- build_talosctl "$version"
+  for version in "${etcds[@]}"; do step "etcd-$version" "$here/image.mjs" "$modules"/etcd/* -- build_etcd "$version"; done
   for version in "${kubernetes[@]}"; do
     step "kubernetes-$version" "$modules"/kubernetes/* -- build_kubernetes "$version"
     step "images-$version" "$here"/{image.mjs,kubelet} "$done"/{debian,"kubernetes-$version"} -- build_kubernetes_images "$version"
