@@ -22,30 +22,41 @@ import {
   isOutOfService,
   ourMutationOf,
   ourEntryOf,
+  upgradeActions,
   type InvariantOptions,
 } from "./invariant";
 
 /**
  * No pod is deleted or shut down with its node in violation of a PodDisruptionBudget, unless `budgetsMayBreak` is set.
- * Single-node clusters are exempt from the shutdown rule.
+ * Single-node clusters are exempt from the shutdown rule. So are pods that arrive because somebody else uncordons a node
+ * whose upgrade has been requested.
  */
 export const pdbsRespected: Invariant = {
   name: "budgets-respected",
   watch(sim, report, { budgetsMayBreak }) {
     /** By node. Pods terminate when the shutdown starts, but only the later log entry identifies the actor. */
     const atShutdown = new Map<string, readonly string[]>();
+    const lateArrivals = trackLateArrivals(sim);
+    const breachesOn = (node: string): readonly string[] => {
+      const pods = sim.nodes.size === 1 ? [] : movablePods(sim, node);
+      return breaches(
+        sim,
+        pods.filter((pod) => !lateArrivals.includes(pod)),
+      );
+    };
     const breachesOf = (entry: LogEntry): readonly string[] => {
       if (entry.action === "kubernetes-delete") return breaches(sim, deletedPods(sim, entry));
       if (entry.action !== "down" || entry.node === undefined) return [];
-      return atShutdown.get(entry.node) ?? breachesOn(sim, entry.node);
+      return atShutdown.get(entry.node) ?? breachesOn(entry.node);
     };
     return {
       onChange(change) {
         if (budgetsMayBreak) return;
+        lateArrivals.observe(change);
         const node = change.kind === "node" ? sim.nodes.get(change.node) : undefined;
         if (node !== undefined && !isShuttingDown(node)) atShutdown.delete(node.name);
         else if (node !== undefined && !atShutdown.has(node.name))
-          atShutdown.set(node.name, breachesOn(sim, node.name));
+          atShutdown.set(node.name, breachesOn(node.name));
         const entry = ourEntryOf(change);
         if (entry === undefined) return;
         for (const breach of breachesOf(entry)) report(`${entry.action} disrupts ${breach}`);
@@ -70,12 +81,32 @@ function deletedPods(sim: SimulatedCluster, { detail }: LogEntry): readonly Kube
 }
 
 /** DaemonSet pods and static pods go down and up with their node. */
-function breachesOn(sim: SimulatedCluster, node: string): readonly string[] {
-  if (sim.nodes.size === 1) return [];
-  const pods = internalsOf(sim)
+function movablePods(sim: SimulatedCluster, node: string): readonly KubernetesObject[] {
+  return internalsOf(sim)
     .store.peekAll("Pod")
     .filter((pod) => nodeNameOf(pod) === node && !isTerminating(pod) && mayMove(pod));
-  return breaches(sim, pods);
+}
+
+/** Tracks the pods that reach a node after its upgrade was requested and another actor uncordoned it. */
+function trackLateArrivals(sim: SimulatedCluster) {
+  const upgrading = new Map<string, { uids: readonly unknown[]; isUncordoned: boolean }>();
+  return {
+    observe(change: SimulatedChange): void {
+      const { action = "", node, by } = entryOf(change) ?? {};
+      if (node === undefined) return;
+      if (upgradeActions.has(action)) {
+        const uids = movablePods(sim, node).map(({ metadata }) => metadata.uid);
+        upgrading.set(node, { uids, isUncordoned: false });
+      }
+      const upgrade = upgrading.get(node);
+      if (upgrade && action === "uncordon" && by !== undefined) upgrade.isUncordoned = true;
+      if (action === "up") upgrading.delete(node);
+    },
+    includes(pod: KubernetesObject): boolean {
+      const upgrade = upgrading.get(nodeNameOf(pod) ?? "");
+      return upgrade?.isUncordoned === true && !upgrade.uids.includes(pod.metadata.uid);
+    },
+  };
 }
 
 /** A node from which some ready replicas of a workload were drained, and when the wait for them started. */

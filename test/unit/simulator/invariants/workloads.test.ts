@@ -11,7 +11,7 @@ import { evictPod } from "../../../../simulator/cluster/kubernetes/pdbs";
 import { installLonghorn } from "../../../../simulator/cluster/kubernetes/longhorn";
 import { nodeNameOf } from "../../../../simulator/cluster/kubernetes/read-objects";
 import { reboot } from "../../../../simulator/cluster/operations/power";
-import { recordEvent, recordMutation } from "../../../../simulator/cluster/record";
+import { actAs, recordEvent, recordMutation } from "../../../../simulator/cluster/record";
 import type { WorkloadOptions } from "../../../../simulator/cluster/types";
 import { cordon, type SmallCluster } from "../cluster/fixtures/small-cluster";
 import { describeInvariant } from "./fixture";
@@ -26,6 +26,25 @@ function podsOn({ sim, worker }: SmallCluster, number: number): readonly string[
 
 function deleteOne(at: SmallCluster): void {
   at.sim.kubernetes.delete("Pod", "default", podsOn(at, 1)[0] ?? "");
+}
+
+/** Empties a worker and requests its upgrade. Then the actor uncordons it, two pods return, and it reboots. */
+function arriveDuringUpgrade(at: SmallCluster, actor: string | undefined): void {
+  const { sim, worker, rest } = at;
+  const evict = (number: number, count: number): void => {
+    for (const name of podsOn(at, number).slice(0, count)) {
+      actAs(sim, "operator", () => sim.kubernetes.delete("Pod", "default", name));
+      rest();
+    }
+  };
+  cordon(sim, worker(1).name);
+  evict(1, 2);
+  recordMutation(sim, { node: worker(1).name, action: "lifecycle-upgrade", detail: "" });
+  actAs(sim, actor, () => cordon(sim, worker(1).name, false));
+  evict(2, 2);
+  assert.equal(podsOn(at, 1).length, 2);
+  reboot(sim, worker(1), "force");
+  rest();
 }
 
 const guarded = (minAvailable: number): CreateClusterOptions => ({
@@ -68,6 +87,15 @@ describeInvariant(pdbsRespected, {
       reboot(sim, worker(1), "force");
       rest();
     },
+    found: Array<RegExp>(2).fill(/^down disrupts pod default\/web-.* in violation of PDB web$/),
+  },
+  "allows pods that arrive because another actor uncordons a node during its upgrade": {
+    sim: guarded(4),
+    act: (at) => arriveDuringUpgrade(at, "operator"),
+  },
+  "fails on pods that arrive because the client itself uncordons it": {
+    sim: guarded(4),
+    act: (at) => arriveDuringUpgrade(at, undefined),
     found: Array<RegExp>(2).fill(/^down disrupts pod default\/web-.* in violation of PDB web$/),
   },
   "ignores pods that come back with their node": {
