@@ -6,26 +6,43 @@ import type { StackRow } from "./read-all-stacks";
 
 const heading = ["STACK", "TALOS", "KUBERNETES", "PENDING", "WAITING FOR", "LAST RESULT"];
 
-/** One line for each cluster, followed by the reasons that would not fit in a column. */
-export function describeStacks(rows: readonly StackRow[]): string {
+/**
+ * A table of the clusters, followed by the reasons that would not fit in a column. If the table is wider than the
+ * terminal, each cluster gets a few lines instead.
+ */
+export function describeStacks(rows: readonly StackRow[], columns = Infinity): string {
   if (rows.length === 0) return "This project has no stacks.\n";
   const byStack = groupBy(rows, ({ stack }) => stack);
   const nameOf = ({ stack, cluster }: StackRow): string =>
     byStack.get(stack)?.length === 1 ? stack : `${stack} (${cluster ?? ""})`;
-  const table = [heading, ...rows.map((row) => [nameOf(row), ...cellsOf(row)])].map((cells) =>
-    cells.map((cell) => printable(cell)),
+  const cells = rows.map((row) => [nameOf(row), ...cellsOf(row)].map((cell) => printable(cell)));
+  const table = formatTable([heading, ...cells]);
+  const lines = table.every(({ length }) => length <= columns) ? table : cells.flatMap(formatBlock);
+  const unhealthy = new Set(rows.flatMap(({ stack, outage }) => (outage === null ? [] : stack)));
+  const notes = [...new Set(rows.flatMap((row) => notesOf(row, unhealthy)))].map((note) =>
+    printable(note),
   );
+  return `${[...lines, ...(notes.length === 0 ? [] : ["", ...notes])].join("\n")}\n`;
+}
+
+function formatTable(table: readonly (readonly string[])[]): readonly string[] {
   const widths = heading.map((_, column) =>
     table.reduce((widest, cells) => Math.max(widest, cells[column]?.length ?? 0), 0),
   );
-  const lines = table.map((cells) =>
+  return table.map((cells) =>
     cells
       .map((cell, column) => cell.padEnd(widths[column] ?? 0))
       .join("  ")
       .trimEnd(),
   );
-  const notes = [...new Set(rows.flatMap(notesOf))].map((note) => printable(note));
-  return `${[...lines, ...(notes.length === 0 ? [] : ["", ...notes])].join("\n")}\n`;
+}
+
+function formatBlock([name, talos, kubernetes, ...details]: readonly string[]): readonly string[] {
+  const labels = ["Pending:    ", "Waiting for:", "Last result:"];
+  return [
+    talos === "-" ? `${name}:` : `${name}: Talos ${talos}, Kubernetes ${kubernetes}`,
+    ...details.flatMap((text, at) => (text === "-" ? [] : `  ${labels[at]} ${text}`)),
+  ];
 }
 
 function cellsOf(row: StackRow): readonly string[] {
@@ -58,7 +75,11 @@ function describeResult({ cluster, lastRun, problem, outage }: StackRow): string
   return `${lastRun.result} ${lastRun.time.slice(0, 10)}${code}`;
 }
 
-function notesOf({ stack, problem, gate, outage, pause, held }: StackRow): readonly string[] {
+/** The outage of a stack in `unhealthy` has a note of its own, so the gates that wait for it do not repeat it. */
+function notesOf(
+  { stack, problem, gate, outage, pause, held }: StackRow,
+  unhealthy: ReadonlySet<string>,
+): readonly string[] {
   const own = [
     problem,
     outage && `unhealthy since ${outage.since}: ${outage.reason}`,
@@ -67,7 +88,11 @@ function notesOf({ stack, problem, gate, outage, pause, held }: StackRow): reado
   ];
   return [
     ...own.flatMap((note) => (note === null ? [] : `${stack}: ${note}.`)),
-    ...(gate?.waitingFor ?? []).map((awaited) => `${awaited.stack}: ${awaited.reason}.`),
+    ...(gate?.waitingFor ?? [])
+      .filter(
+        (awaited) => !(unhealthy.has(awaited.stack) && awaited.reason.includes("unhealthy since")),
+      )
+      .map((awaited) => `${awaited.stack}: ${awaited.reason}.`),
   ];
 }
 

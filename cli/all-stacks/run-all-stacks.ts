@@ -26,7 +26,9 @@ export async function runAllStacks(asJson: boolean, terminal: Terminal): Promise
     now,
   });
   const json = { time: new Date(now()).toISOString(), stacks };
-  const stdout = asJson ? `${JSON.stringify(json)}\n` : describeStacks(stacks);
+  const stdout = asJson
+    ? `${JSON.stringify(json)}\n`
+    : describeStacks(stacks, terminal.widths.stdout);
   return { exitCode: exitCodeOf(stacks), stdout, stderr: "" };
 }
 

@@ -27,6 +27,7 @@ export const backupCommand: Command = {
     ...leaseFlags,
     config: {
       kind: "text",
+      value: "file",
       description:
         "settings file for scheduled backups; needs only the Talos role os:etcd:backup and applies the retention policy",
     },

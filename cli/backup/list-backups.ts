@@ -18,6 +18,7 @@ export const listBackupsCommand: Command = {
   summary: "list the backups in a directory, a bucket, or all stores of a stack",
   positional: {
     name: "store",
+    isOptional: true,
     description: "directory or s3://bucket/prefix; default: the stack's stores",
   },
   flags: {

@@ -34,6 +34,7 @@ export const restoreHelpCommand: Command = {
     ...accessFlags,
     identity: {
       kind: "text",
+      value: "file",
       description: "age identity file, for an encrypted snapshot; default identity.txt",
     },
     ...bucketFlags,

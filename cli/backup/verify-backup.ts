@@ -29,9 +29,14 @@ import { resolvePath } from "../../provider/model/home-directory";
 
 /** Secrets are passed as files, because other users of the machine can see the command line. */
 const identityFlags: Readonly<Record<string, Flag>> = {
-  identity: { kind: "text", description: "age identity file, for an encrypted snapshot" },
+  identity: {
+    kind: "text",
+    value: "file",
+    description: "age identity file, for an encrypted snapshot",
+  },
   "passphrase-file": {
     kind: "text",
+    value: "file",
     description: "file whose first line is the passphrase, for a passphrase-encrypted snapshot",
   },
 };

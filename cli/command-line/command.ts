@@ -16,6 +16,10 @@ export interface Flag {
   readonly kind: "switch" | "text" | "list";
   /** Help text: one clause, without a full stop. */
   readonly description: string;
+  /** What the help calls its value, such as `file`. Default: the flag's name. */
+  readonly value?: string;
+  /** An old name that still works, but is not listed. */
+  readonly isHidden?: boolean;
   /** Values for shell completion. The command validates the flag itself. */
   readonly choices?: readonly string[];
 }
@@ -24,6 +28,7 @@ export interface Flag {
 export interface Positional {
   readonly name: string;
   readonly description: string;
+  readonly isOptional?: boolean;
   /** The accepted values; omitted for a free-form argument, such as a file name. */
   readonly choices?: readonly string[];
 }

@@ -29,7 +29,10 @@ export function parseCommandLine(words: readonly string[], program: Program): Co
     const candidates = complete(words.slice(2), commands);
     return { kind: "text", text: candidates.map((candidate) => `${candidate}\n`).join("") };
   }
-  const at = words.findIndex((word) => !word.startsWith("-"));
+  if (words[0] === "help") return parseCommandLine([...words.slice(1), "--help"], program);
+  const at = words.findIndex(
+    (word, index) => !word.startsWith("-") && !["-s", "--stack"].includes(words[index - 1] ?? ""),
+  );
   const command = commands.find(({ name }) => name === words[at]);
   const found = command === undefined ? words : words.toSpliced(at, 1);
   const tokens = tokensOf(found, command?.flags ?? {});
@@ -54,11 +57,13 @@ function tokensOf(words: readonly string[], flags: Command["flags"]): readonly T
   );
   const takesValue = (word: string) =>
     kinds.some(([name, { type }]) => type === "string" && word === `--${name}`);
-  // Keeps parseArgs from consuming the next flag as this flag's value.
-  const args = words.map((word, at) =>
-    takesValue(word) && words[at + 1]?.startsWith("--") === true ? `${word}=` : word,
-  );
-  const options = Object.fromEntries(kinds);
+  const args = words
+    .map((word) => ("stack" in flags ? word.replace(/^-s(?==|$)/, "--stack") : word))
+    // Keeps parseArgs from consuming the next flag as this flag's value.
+    .map((word, at) =>
+      takesValue(word) && words[at + 1]?.startsWith("--") === true ? `${word}=` : word,
+    );
+  const options = { ...Object.fromEntries(kinds), help: { type: "boolean", short: "h" } } as const;
   return parseArgs({ args, options, strict: false, allowPositionals: true, tokens: true }).tokens;
 }
 
@@ -132,7 +137,7 @@ function flagErrors(
 }
 
 function unknownFlag(property: string, { name, flags }: Command): ValidationError {
-  const known = [...Object.keys(flags), "help", "version"];
+  const known = [...listedFlags(flags).map(([flag]) => flag), "help", "version"];
   const suggestion = closestName(property.replace(/^-+/, ""), known);
   const hint =
     suggestion === undefined
@@ -176,13 +181,16 @@ function completeArguments(
   const flag = Object.entries(flags).find(([name]) => `--${name}` === before.at(-1))?.[1];
   if (flag !== undefined && flag.kind !== "switch") return flag.choices ?? [];
   if (positional !== undefined && !current.startsWith("-")) return positional.choices ?? [];
-  return Object.entries(flags)
+  return listedFlags(flags)
     .filter(([name, { kind }]) => kind === "list" || !before.includes(`--${name}`))
     .map(([name]) => `--${name}`)
     .concat("--help");
 }
 
 export const programName = "pulumi-talos-upgrade";
+
+/** How to run the program in a project, where it is not on PATH. */
+export const invocation = `npx --no-install ${programName}`;
 
 function programHelp(commands: readonly Command[], columns: number): string {
   return paragraphs(columns, [
@@ -195,25 +203,25 @@ function programHelp(commands: readonly Command[], columns: number): string {
         columns,
       ),
     ],
-    `For flags and examples, run: ${programName} <command> --help`,
+    `For flags and examples, run: ${invocation} help <command>`,
   ]);
 }
 
-const defaultExitCodes =
+export const defaultExitCodes =
   "0 when nothing is pending, 2 when something is, 1 when it is refused or fails.";
 
 function commandHelp(command: Command, columns: number): string {
   const { summary, positional, flags, examples } = command;
-  const words =
-    positional === undefined ? [] : [[positional.name, positional.description] as const];
-  const listed = Object.entries(flags).map(([name, { kind, description: means, choices }]) => {
-    const value = kind === "switch" ? "" : choices === undefined ? " <text>" : " <name>";
-    return [`--${name}${value}`, means] as const;
-  });
+  const listed = listedFlags(flags).map(
+    ([name, flag]) => [flagUsage(name, flag), flag.description] as const,
+  );
   return paragraphs(columns, [
     `${programName} ${usage(command)} [flags]`,
     `${summary.slice(0, 1).toUpperCase()}${summary.slice(1)}.`,
-    ["Flags:", ...rows([...words, ...listed, ["--help", "show this help"]], columns)],
+    ...(positional === undefined
+      ? []
+      : [["Arguments:", ...rows([[positional.name, positional.description]], columns)]]),
+    ["Flags:", ...rows([...listed, ["-h, --help", "show this help"]], columns)],
     [
       "Examples:",
       ...examples.flatMap(([line, description]) => [
@@ -225,8 +233,20 @@ function commandHelp(command: Command, columns: number): string {
   ]);
 }
 
-function usage({ name, positional }: Command): string {
-  return positional === undefined ? name : `${name} <${positional.name}>`;
+/** `plan`, `verify-backup <file>` or `report [file]`. */
+export function usage({ name, positional }: Command): string {
+  if (positional === undefined) return name;
+  return positional.isOptional ? `${name} [${positional.name}]` : `${name} <${positional.name}>`;
+}
+
+/** `--json`, `--talosconfig <file>` or `-s, --stack <stack>`. */
+export function flagUsage(name: string, { kind, value = name }: Flag): string {
+  const short = name === "stack" ? "-s, " : "";
+  return kind === "switch" ? `--${name}` : `${short}--${name} <${value}>`;
+}
+
+export function listedFlags(flags: Command["flags"]): readonly (readonly [string, Flag])[] {
+  return Object.entries(flags).filter(([, { isHidden }]) => isHidden !== true);
 }
 
 /** Wraps strings to the width. Arrays are already formatted. */
@@ -246,7 +266,13 @@ function rows(entries: readonly (readonly [string, string])[], columns: number):
 
 /** Long examples continue after a backslash, so that they can still be pasted. */
 function exampleLines(line: string, columns: number): readonly string[] {
-  const full = `  ${programName} ${line}`;
-  const lines = full.length <= columns ? [full] : wrapLine(full, columns - 2, 4);
-  return lines.map((each, at) => (at < lines.length - 1 ? `${each} \\` : each));
+  const lines: string[] = [];
+  let current = `  ${invocation}`;
+  // A flag stays with its value, and a redirection with its file.
+  for (const part of line.match(/(?:--\S+|>+) [^\s>-]\S*|\S+/g) ?? []) {
+    const fits = `${current} ${part} \\`.length <= columns;
+    if (!fits) lines.push(`${current} \\`);
+    current = fits ? `${current} ${part}` : `    ${part}`;
+  }
+  return [...lines, current];
 }

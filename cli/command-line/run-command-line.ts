@@ -14,7 +14,7 @@ import type { CommandResult, Command, ParsedArguments } from "./command";
 import { forTerminal } from "./output";
 import { wrapText } from "./wrap";
 import { logProgress, terminalProgress } from "./progress";
-import { parseCommandLine, type Program, programName } from "./parse-command-line";
+import { invocation, parseCommandLine, type Program } from "./parse-command-line";
 
 /** Runs the command in `process.argv` and exits with its code. */
 export async function runCommandLine(commands: readonly Command[]): Promise<void> {
@@ -194,7 +194,7 @@ function usageError(validationErrors: readonly ValidationError[], command?: Comm
   if (validationErrors.every(({ isStackSetting }) => isStackSetting))
     return invalidInputsError(validationErrors);
   const list = validationErrors.map(({ property, reason }) => `  ${property} ${reason}`).join("\n");
-  const help = [programName, ...(command === undefined ? [] : [command.name]), "--help"].join(" ");
+  const help = [invocation, ...(command === undefined ? [] : [command.name]), "--help"].join(" ");
   return new UpgradeError("COMMAND_LINE_WRONG", { values: { list, help } });
 }
 

@@ -13,9 +13,9 @@ export const patchCommand: Command = {
   name: "patch",
   summary: "print the machine configuration patch that keeps a node's current versions",
   flags: {
-    talosconfig: { kind: "text", description: "path of the talosconfig; required" },
+    talosconfig: { kind: "text", value: "file", description: "path of the talosconfig; required" },
     context: { kind: "text", description: "context of the talosconfig; default: its current one" },
-    node: { kind: "text", description: "address of the node; required" },
+    node: { kind: "text", value: "address", description: "address of the node; required" },
     json: { kind: "switch", description: "also print the installer and the cluster's versions" },
   },
   examples: [

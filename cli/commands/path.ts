@@ -43,18 +43,24 @@ export const pathCommand: Command = {
   name: "path",
   summary: "show the shortest safe upgrade path between two pairs of versions, offline",
   flags: {
-    from: { kind: "text", description: "running versions: Talos/Kubernetes" },
-    to: { kind: "text", description: "requested versions: Talos/Kubernetes" },
+    from: { kind: "text", value: "versions", description: "running versions: Talos/Kubernetes" },
+    to: { kind: "text", value: "versions", description: "requested versions: Talos/Kubernetes" },
     nodes: {
       kind: "text",
+      value: "size",
       description: "control-plane nodes and workers, such as 1+2; default 3",
     },
     allow: {
       kind: "list",
+      value: "hazard",
       description: `accept a hazard, repeatable: ${hazards.join(", ")}`,
       choices: hazards,
     },
-    matrix: { kind: "text", description: "file with additional support matrix entries" },
+    matrix: {
+      kind: "text",
+      value: "file",
+      description: "file with additional support matrix entries",
+    },
     json: { kind: "switch", description: "print JSON on one line" },
   },
   exitCodes: "0 if the versions are the same, 2 if there is a path, 1 if it is refused.",

@@ -8,7 +8,11 @@ export const pauseCommand: Command = {
   summary: "stop a running upgrade before its next change, and start none until resume",
   flags: {
     ...leaseFlags,
-    reason: { kind: "text", description: "why; shown by status, plan and pulumi up" },
+    reason: {
+      kind: "text",
+      value: "text",
+      description: "why; shown by status, plan and pulumi up",
+    },
   },
   examples: [
     ["pause", "the cluster of the selected stack"],

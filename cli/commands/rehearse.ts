@@ -17,23 +17,36 @@ export const rehearseCommand: Command = {
   flags: {
     ...stackFlags,
     ...argumentFlags,
-    page: { kind: "text", description: `path of the HTML page; default: ${defaultPage}` },
+    page: {
+      kind: "text",
+      value: "file",
+      description: `path of the HTML page; default: ${defaultPage}`,
+    },
     runs: {
       kind: "text",
+      value: "number",
       description:
         "number of simulation runs; default: one fault-free and one per failure scenario",
     },
-    stories: { kind: "text", description: "alias of --runs" },
-    save: { kind: "text", description: "save the cluster to this file, without secrets" },
+    stories: { kind: "text", isHidden: true, description: "alias of --runs" },
+    save: {
+      kind: "text",
+      value: "file",
+      description: "save the cluster to this file, without secrets",
+    },
     anonymous: { kind: "switch", description: "with --save: replace all names" },
     from: {
       kind: "text",
+      value: "file",
       description: "simulate a saved cluster, offline and without preflight checks",
     },
     json: { kind: "switch", description: "print JSON on one line" },
   },
   examples: [
-    ["rehearse --stack production", "the upgrade that pulumi up would run"],
+    [
+      "rehearse --stack production",
+      "the upgrade that pulumi up would run; also sends a test message to each webhook",
+    ],
     ["rehearse --runs 200", "a range of durations, and each failure on more nodes"],
     ["rehearse --save cluster.json --anonymous", "a file to attach to a bug report"],
     ["rehearse --from cluster.json", "without access to the cluster"],

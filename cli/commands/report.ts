@@ -25,17 +25,23 @@ export const reportCommand: Command = {
   summary: "show the report of the last upgrade: nodes, durations, waits, checks and backup",
   positional: {
     name: "file",
+    isOptional: true,
     description: `a report or the output of pulumi stack export, up to ${describeLimit(fileLimits.stateExport)}; default: the stack's newest report`,
   },
   flags: {
     ...stackFlags,
     directory: { kind: "text", description: "backup directory; default: the stack's" },
-    page: { kind: "text", description: "write the report to this file as an HTML page" },
+    page: {
+      kind: "text",
+      value: "file",
+      description: "write the report to this file as an HTML page",
+    },
     json: { kind: "switch", description: "print JSON on one line" },
     markdown: { kind: "switch", description: "print a summary for a CI job, also on failure" },
     prometheus: { kind: "switch", description: "print metrics in the Prometheus text format" },
     since: {
       kind: "text",
+      value: "time",
       description:
         "ignore upgrades with no run since this time: ISO 8601 with a zone, or Unix seconds",
     },

@@ -32,10 +32,15 @@ export const versionsCommand: Command = {
     ...stackFlags,
     write: {
       kind: "text",
+      value: "row",
       description: "set the versions of a row in the stack file: patch, minor or newest",
       choices: ["patch", "minor", "newest"],
     },
-    from: { kind: "text", description: "running versions, instead of a cluster: Talos/Kubernetes" },
+    from: {
+      kind: "text",
+      value: "versions",
+      description: "running versions, instead of a cluster: Talos/Kubernetes",
+    },
     nodes: {
       kind: "list",
       description: "upgrade Talos only on these nodes; with --from, the cluster size, such as 1+2",

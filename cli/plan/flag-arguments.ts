@@ -16,6 +16,7 @@ interface ArgumentFlag extends Flag {
 export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   talosconfig: {
     kind: "text",
+    value: "file",
     description:
       "path of the talosconfig; default: TALOSCONFIG or ~/.talos/config, as for talosctl",
     argument: "talosconfigPath",
@@ -29,19 +30,27 @@ export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   },
   kubeconfig: {
     kind: "text",
+    value: "file",
     description: "path of a kubeconfig; default: the one from Talos",
     argument: "kubeconfigPath",
     isPath: true,
     replaces: ["kubeconfig"],
   },
-  talos: { kind: "text", description: "requested Talos version", argument: "talosVersion" },
+  talos: {
+    kind: "text",
+    value: "version",
+    description: "requested Talos version",
+    argument: "talosVersion",
+  },
   kubernetes: {
     kind: "text",
+    value: "version",
     description: "requested Kubernetes version",
     argument: "kubernetesVersion",
   },
   "upgrade-type": {
     kind: "text",
+    value: "type",
     description: "what to upgrade: k8s, os or both; default both",
     choices: ["k8s", "os", "both"],
     argument: "upgradeType",
@@ -54,31 +63,41 @@ export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   },
   allow: {
     kind: "list",
+    value: "hazard",
     description: `accept a hazard, repeatable: ${hazards.join(", ")}; or retry-fallback:<node>, a node that fell back`,
     choices: hazards,
     argument: "allow",
   },
   "schematic-id": {
     kind: "text",
+    value: "id",
     description: "Image Factory schematic for every node",
     argument: "schematicId",
     replaces: ["schematic", "installerImage"],
   },
   "installer-image": {
     kind: "text",
+    value: "image",
     description: "installer image for every node, without tag",
     argument: "installerImage",
     replaces: ["schematic", "schematicId", "factory"],
   },
-  factory: { kind: "text", description: "host of the image factory", argument: "factory" },
+  factory: {
+    kind: "text",
+    value: "host",
+    description: "host of the image factory",
+    argument: "factory",
+  },
   profile: {
     kind: "text",
+    value: "file",
     description: "cluster profile to update after an upgrade",
     argument: "profile",
     isPath: true,
   },
   matrix: {
     kind: "text",
+    value: "file",
     description: "file with additional support matrix entries",
     argument: "supportMatrix",
     isPath: true,

@@ -8,6 +8,7 @@ export const stackFlags: Readonly<Record<string, Flag>> = {
   },
   "stack-file": {
     kind: "text",
+    value: "file",
     description:
       "read settings from this Pulumi.<stack>.yaml without running pulumi; flags override them",
   },

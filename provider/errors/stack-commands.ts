@@ -27,6 +27,11 @@ export function setCurrentStack(stack: CurrentStack | undefined): void {
   current = stack;
 }
 
+/** The namespace in which the current stack has this setting, unless it is the project's. */
+export function otherNamespace(name: string): string | undefined {
+  return current?.settings?.has(name) ? current.namespace : undefined;
+}
+
 /**
  * Rewrites the commands in a message so that they are safe to paste: each names the current stack, whichever one is
  * selected, and keeps the settings that the stack has. Commands that name a stack already are unchanged.

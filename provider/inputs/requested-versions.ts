@@ -1,4 +1,5 @@
 import { configSetCommand } from "../errors/config-command";
+import { otherNamespace } from "../errors/stack-commands";
 import type { UpgradeType } from "../model/request";
 import { isOlder, minorOf, parseBuildVersion, parseVersion, type Version } from "../model/version";
 import releases from "../releases/releases.json";
@@ -74,6 +75,11 @@ export function validateVersion(name: VersionName, value: unknown): ValidationEr
 
 /** The validation error for a missing version that the upgrade type requires. */
 function missingVersion(name: VersionName, upgradeType: UpgradeType): ValidationError {
+  const namespace = otherNamespace(name);
+  if (namespace !== undefined) {
+    const reason = `is set as ${namespace}:${name}, which the program does not read: remove the prefix "${namespace}:" from the settings in the stack file, or use stackSettings({ namespace: "${namespace}" })`;
+    return { property: name, reason };
+  }
   const other = name === "talosVersion" ? "k8s" : "os";
   return {
     property: name,

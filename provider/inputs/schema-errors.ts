@@ -54,7 +54,9 @@ export function suggestArgument(name: string, group = ""): string | undefined {
   const words = wordsOf(`${group}.${name}`);
   const reordered = elsewhere.find(({ path }) => wordsOf(path) === words);
   const [sameName, another] = elsewhere.filter((each) => each.name === name);
+  const withoutUnit = (each: string): string => each.replace(/Seconds$/, "");
   return (
+    argumentNames[group]?.find((each) => withoutUnit(each) === withoutUnit(name)) ??
     reordered?.path ??
     closestName(name, argumentNames[group] ?? []) ??
     (another === undefined ? sameName?.path : undefined)

@@ -47,7 +47,8 @@ export function listenerFor(stopping: Stopping): LeaseListener {
       stopping.requestStop({ cause: "lease-lost", reason });
     },
     onStopRequested: (request) => {
-      stopping.requestStop({ cause: "stop-requested", reason: describe(request) });
+      const cause = "reason" in request ? "paused" : "stop-requested";
+      stopping.requestStop({ cause, reason: describe(request) });
     },
   };
 }

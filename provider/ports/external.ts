@@ -48,12 +48,13 @@ export interface ExternalResponse {
 }
 
 /**
- * Why a run must stop. `stop-requested` comes through the Lease; `lease-lost` means that another run holds the
+ * Why a run must stop. `stop-requested` and `paused` come through the Lease; `lease-lost` means that another run holds the
  * Lease.
  */
 export type StopCause =
   | "cancelled"
   | "stop-requested"
+  | "paused"
   | "engine-gone"
   | "deadline"
   | "window-closed"

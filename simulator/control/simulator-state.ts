@@ -132,7 +132,7 @@ export function downtimes(log: readonly LogEntry[], factor: number): Record<stri
 
 type DescribedSimulator = Pick<
   Simulator,
-  "sim" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath"
+  "sim" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath" | "mirrors"
 >;
 
 /** The startup banner: the nodes, and example commands. */
@@ -151,6 +151,7 @@ export function describeSimulator(simulator: DescribedSimulator, control: string
     "Try:",
     "",
     `  export TALOSCONFIG=${simulator.talosconfigPath} KUBECONFIG=${simulator.kubeconfigPath} NO_PROXY=127.0.0.1`,
+    `  export PULUMI_TALOS_UPGRADE_MIRRORS=${simulator.mirrors} PULUMI_TALOS_UPGRADE_PACE=0.1`,
     `  talosctl -n ${first?.address ?? ""} version`,
     `  talosctl -n ${first?.address ?? ""} get members`,
     `  talosctl -n ${first?.address ?? ""} health`,

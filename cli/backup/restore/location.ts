@@ -97,7 +97,11 @@ export const snapshotPositional: Positional = {
 };
 
 export const bucketFlags: Readonly<Record<string, Flag>> = {
-  endpoint: { kind: "text", description: "URL of an S3-compatible server; default: AWS" },
+  endpoint: {
+    kind: "text",
+    value: "url",
+    description: "URL of an S3-compatible server; default: AWS",
+  },
   region: {
     kind: "text",
     description: "region of the bucket; default: from the AWS configuration",

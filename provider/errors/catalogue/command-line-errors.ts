@@ -5,7 +5,8 @@ export const commandLineErrors = {
   COMMAND_LINE_WRONG: {
     title: "Invalid command line.",
     why: ({ list = "it cannot be read" }) => `\n${list}\n`,
-    next: ({ help = "pulumi-talos-upgrade --help" }) => `Correct it. For help, run: ${help}`,
+    next: ({ help = "npx --no-install pulumi-talos-upgrade --help" }) =>
+      `Correct it. For help, run: ${help}`,
   },
   STACK_FILE_UNUSABLE: {
     title: "The stack's configuration file cannot be used.",

@@ -58,7 +58,7 @@ export const observeErrors = {
     why: ({ states = "no member reports a leader", run = "" }) =>
       `${states}.${run === "" ? "" : ` ${run}`}`,
     next: ({ backup = "" }) =>
-      `If a control-plane node is booting, wait a few minutes. Start those that are down: etcd recovers on its own once more than half of its members are running. etcd that stays in state Preparing has no data. For other states, see talosctl logs etcd -n <node>. Only if the data or the quorum is lost permanently, restore etcd from a backup${backup === "" ? ": find the newest with pulumi-talos-upgrade list-backups <directory or bucket>, then run npx --no-install pulumi-talos-upgrade restore-help <its snapshot>" : ` (this is the newest in backup.directory): npx --no-install pulumi-talos-upgrade restore-help ${backup}`}`,
+      `If a control-plane node is booting, wait a few minutes. Start those that are down: etcd recovers on its own once more than half of its members are running. etcd that stays in state Preparing has no data. For other states, see talosctl logs etcd -n <node>. Only if the data or the quorum is lost permanently, restore etcd from a backup${backup === "" ? ": find the newest with npx --no-install pulumi-talos-upgrade list-backups <directory or bucket>, then run npx --no-install pulumi-talos-upgrade restore-help <its snapshot>" : ` (this is the newest in backup.directory): npx --no-install pulumi-talos-upgrade restore-help ${backup}`}`,
   },
   CLUSTER_EMPTY: {
     title: "Cannot read any node of the cluster.",

@@ -43,7 +43,7 @@ export const runErrors = {
     why: ({ before = "before the next change", checks = "it gave no reason" }) =>
       `The run stopped ${before}; ${checks}.`,
     next: () =>
-      `Fix the cause, or correct the check in healthChecks, then ${again} If the running version is the cause, roll back, which does not wait for this check while it keeps failing. For the other ways out, see docs/rollback.md.`,
+      `Fix the cause, or correct the check in healthChecks, then ${again} If the running version is the cause, roll back, which does not wait for this check while it keeps failing. For the other ways out, see docs/operations.md in the package.`,
   },
   APPLICATION_NOT_READY: {
     title: "An application cannot safely lose a node.",
@@ -195,6 +195,9 @@ export const runErrors = {
       }
       if (cause === "window-closed") {
         return "Run pulumi up again in the next window: it skips what is done. For an urgent upgrade, remove maintenanceWindows.";
+      }
+      if (cause === "paused") {
+        return "To continue, run npx --no-install pulumi-talos-upgrade resume && pulumi up";
       }
       return "Run pulumi up again: it skips what is done. pulumi preview shows what remains.";
     },

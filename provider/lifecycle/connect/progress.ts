@@ -144,39 +144,42 @@ function logDisplay(
 /** With less width, the Info column is of no use. */
 const minInfoWidth = 20;
 
+/** Pulumi repeats its header in the scrollback once the table is higher than the terminal, which may have 24 lines. */
+const maxNarrowRows = 18;
+
 /**
  * For a terminal that cuts off the Info column. Type and Name remain, but they cannot change. So each step and each
- * phase of a node gets a new row, and the table reads like a log.
+ * node gets a new row when it begins, and the table reads like a log.
  */
 function narrowDisplay(log: EngineLog, overview: () => string): Display {
   let names: ReadonlyMap<string, RowName> = new Map();
   let count = 0;
-  const append = (label: string, target = ""): void => {
-    log.addRows([{ label, target, key: String(count++) }]);
+  const append = (label: string): void => {
+    const key = String(count++);
+    const [done = ""] = overview().split(",");
+    if (count < maxNarrowRows) log.addRows([{ label, target: done, key }]);
+    if (count === maxNarrowRows) log.addRows([{ label: "More: status --watch", target: "", key }]);
   };
   const isChanged = changeDetector();
+  const begun = new Set<string>();
   return {
     addRows: (rows) => {
       names = rows;
     },
     step: () => undefined,
-    update: ({ rows, step = "" }) => {
-      for (const [node, text] of rows) {
-        const phase = text.startsWith("Queued") ? "" : shortPhase(text);
-        const name = names.get(node);
-        if (name !== undefined && phase !== "" && isChanged(node, phase)) append(name.label, phase);
+    update: ({ active, step = "" }) => {
+      if (step !== "" && isChanged("", step)) {
+        begun.clear();
+        append(fitLabel(step));
       }
-      // The estimate after the comma changes more often than the count.
-      const [done = ""] = overview().split(",");
-      if (done !== "" && isChanged(":overview", done)) append(fitLabel(overview()));
-      if (step !== "" && isChanged(":step", step)) append(fitLabel(step));
+      for (const [node, text] of active) {
+        const name = names.get(node);
+        if (!name || begun.has(node) || !/^(?:Draining|Installing|Rebooting)/.test(text)) continue;
+        begun.add(node);
+        append(name.label);
+      }
     },
   };
-}
-
-/** `Draining` of `Draining, 5 s`, and `Runs 1.13.0` of `Runs Talos 1.13.0`. */
-function shortPhase(text: string): string {
-  return /^Runs \S+|^\w+/.exec(text.replace(/^Runs Talos /, "Runs "))?.[0] ?? "";
 }
 
 /** Each message replaces the text of its row. */

@@ -212,7 +212,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   const cause = error?.code === "RUN_STOPPED" ? error.values["cause"] : undefined;
   // The command `pause` stops a run too, and later stacks must learn of it.
   const { pause } =
-    cause === "stop-requested"
+    cause === "paused" || cause === "stop-requested"
       ? await readRecords({ ...open, files }).runsOn(snapshot.clusterUid)
       : {};
   const window = error && windowGate(error, request);

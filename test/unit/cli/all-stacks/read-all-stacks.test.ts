@@ -53,6 +53,19 @@ async function read(
 describe("status --all-stacks", () => {
   const canary = buildState([buildResource()]);
 
+  it("has a few lines for each cluster if the table is wider than the terminal", async () => {
+    const { rows } = await read({ prod: behind, canary }, { prod: bumped("canary") });
+    assert.deepEqual(describeStacks(rows, 80).split("\n").slice(0, 6), [
+      "canary: Talos 1.13.0, Kubernetes 1.35.1",
+      "  Last result: succeeded 2026-11-01",
+      "prod: Talos 1.12.0, Kubernetes 1.35.1",
+      "  Pending:     Talos 1.13.0",
+      "  Waiting for: canary until 2026-11-08T00:00:00Z",
+      "  Last result: succeeded 2026-11-01",
+    ]);
+    assert.equal(describeStacks(rows, 120), describeStacks(rows));
+  });
+
   it("has a row for each cluster, and for a stack that is unreadable or empty", async () => {
     const lastRun = { result: "failed", time: "2026-11-01T10:00:00Z", code: "NODE_FELL_BACK" };
     const failed = buildResource({ versionHistory: { lastRun } }, { urn: "u::p::t::second" });

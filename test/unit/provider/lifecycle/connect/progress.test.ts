@@ -91,31 +91,39 @@ describe("openProgress", () => {
       );
     });
 
-  it("adds a row for each step and phase on a narrow terminal, also when a later hop repeats one", async () => {
+  /** The Type and Name columns after one hop per version, in each of which `w-1` is upgraded. */
+  async function narrowRows(versions: readonly string[]): Promise<readonly string[][]> {
     const { progress, reporter, time } = start(80);
-    progress.overview("0/2 done, ~4 min");
-    reporter.phaseStarted?.({ of: "cluster", name: "", does: "Check the health of the cluster" });
-    progress.overview("0/2 done, ~3 min");
-    for (const version of ["1.13.0", "1.14.0"]) {
+    for (const [done, version] of versions.entries()) {
+      progress.overview(`${done}/${versions.length} done, ~4 min`);
+      reporter.phaseStarted?.({ of: "cluster", name: "", does: "Check the health of the cluster" });
+      reporter.phaseStarted?.({ of: "cluster", name: "", does: "Upgrade the workers" });
       reporter.phaseStarted?.(draining);
       time.ms += 5_000;
-      reporter.status("w-1: waiting for its pods to leave: 2 left");
+      reporter.status("w-1: is the etcd leader");
       reporter.info(`w-1: runs Talos ${version}`, "progress");
       reporter.phaseStarted?.({ ...draining, does: undefined });
     }
     await progress.end();
     const shown = [...new Set(engine.received.map(({ urn }) => urn))].slice(1);
+    return shown.map((urn) => urn.replace(/^.*\$/, "").split("::"));
+  }
+
+  it("adds a row for each step and node on a narrow terminal, also when a later hop repeats one", async () => {
     assert.deepEqual(
-      shown.map((urn) => urn.replace(/^.*\$/, "").split("::")),
-      [
-        ["0/2 done, ~4 min", ""],
-        ["Check health of cluster", ""],
-        ["w-1", "Draining"],
-        ["w-1", "Runs 1.13.0"],
-        ["w-1", "Draining"],
-        ["w-1", "Runs 1.14.0"],
-      ],
+      await narrowRows(["1.13.0", "1.14.0"]),
+      ["0/2 done", "1/2 done"].flatMap((done) => [
+        ["Check health of cluster", done],
+        ["Upgrade the workers", done],
+        ["w-1", done],
+      ]),
     );
+  });
+
+  it("adds no more rows than fit into 24 lines, and says where to see the rest", async () => {
+    const rows = await narrowRows(Array.from({ length: 10 }, (_, minor) => `1.${minor}.0`));
+    assert.equal(rows.length, 18);
+    assert.match(rows.at(-1)?.[0] ?? "", /status --watch/);
   });
 
   for (const width of [undefined, 120])
