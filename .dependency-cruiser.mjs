@@ -17,7 +17,10 @@ const allowed = [
   ["provider", [stages]],
   [
     "components",
-    ["provider/(index|backup/arguments|inputs/(fields|schema-errors|validation-error))"],
+    [
+      "provider/(index|backup/arguments|inputs/(defaults|fields|schema-errors|validation-error))",
+      "provider/ports/(leases|object-counts)",
+    ],
   ],
   ["stacks", ["provider/index", "components"]],
   // A rule that the provider shared with the simulator could be wrong in both without a test failing.

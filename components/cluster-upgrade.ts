@@ -8,6 +8,9 @@ import {
   programError,
   TalosClusterVersion,
   type TalosClusterVersionArgs,
+  type TalosctlState,
+  type UpgradeReport,
+  type VersionHistory,
 } from "../provider";
 
 /** The arguments of TalosClusterVersion, and optionally the stack that provisioned the cluster. */
@@ -33,7 +36,7 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
   public readonly talosVersion: pulumi.Output<string>;
   /** Lowest Kubernetes version that a component or kubelet runs. */
   public readonly kubernetesVersion: pulumi.Output<string>;
-  /** Every node as last observed. */
+  /** Every node as last observed; unknown in the preview of a change. */
   public readonly nodes: pulumi.Output<NodeState[]>;
   /** Pending steps; empty when nothing is pending. */
   public readonly plan: pulumi.Output<string[]>;
@@ -41,8 +44,16 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
   public readonly lastUpgrade: pulumi.Output<LastUpgrade | null>;
   /** Nodes that did not come back with their new image and are not retried. */
   public readonly fallbacks: pulumi.Output<FallbackState[]>;
-  /** Whether `after` or a pause made the last `pulumi up` wait, and why. Its `state` is `open` if not. */
+  /** Whether `after`, a pause or a maintenance window made the last `pulumi up` wait, and why. Its `state` is `open` if not. */
   public readonly gate: pulumi.Output<Gate>;
+  /** Step-by-step report of the last upgrade; undefined before the first. */
+  public readonly report: pulumi.Output<UpgradeReport | undefined>;
+  /** Since when the cluster has run its versions, its outages and rejected versions, and how its last run ended. */
+  public readonly versionHistory: pulumi.Output<VersionHistory | undefined>;
+  /** The talosctl in use; null if none has been needed yet. */
+  public readonly talosctl: pulumi.Output<TalosctlState | null>;
+  /** UID of the kube-system namespace, which identifies the cluster. */
+  public readonly clusterUid: pulumi.Output<string>;
 
   constructor(name: string, args: ClusterUpgradeArgs, opts?: pulumi.ComponentResourceOptions) {
     super("talos:index:ClusterUpgrade", name, {}, opts);
@@ -61,6 +72,10 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
     this.lastUpgrade = this.cluster.lastUpgrade;
     this.fallbacks = this.cluster.fallbacks;
     this.gate = gateOf(this.cluster);
+    this.report = this.cluster.report;
+    this.versionHistory = this.cluster.versionHistory;
+    this.talosctl = this.cluster.talosctl;
+    this.clusterUid = this.cluster.clusterUid;
     if (provisioned !== undefined) warnOfOlderDeclarations(this, provisioned.declared);
     // Not registered as outputs: after an upgrade they would differ from a saved plan (`pulumi up --plan`).
     this.registerOutputs({});

@@ -3,8 +3,14 @@ export {
   type AfterArgs,
   type BackupArgs,
   type BackupEncryptionArgs,
+  type ClientConfigurationArgs,
   type DrainArgs,
   type FolderStoreArgs,
+  type HealthCheckArgs,
+  type HookArgs,
+  type HooksArgs,
+  type LabelSelectorArgs,
+  type Labels,
   type TalosClusterVersionArgs,
   type LeaseArgs,
   type MaintenanceWindowArgs,
@@ -12,6 +18,7 @@ export {
   type NodeOverrideArgs,
   type RetentionArgs,
   type S3StoreArgs,
+  type SilencesArgs,
   type TimeoutsArgs,
   type WorkersArgs,
 } from "./resource";
@@ -24,8 +31,21 @@ export { stackSettings, type StackSettingsOptions } from "./settings/stack-setti
 export type { ErrorCode } from "./errors/catalogue";
 export type { Hazard } from "./model/request";
 export type { Role } from "./model/node";
-export type { DrainPolicy, UpgradeType } from "./model/request";
-export type { Gate, VersionHistory } from "./model/gate";
+export type { DrainPolicy, RebootMode, UpgradeType, Weekday } from "./model/request";
+export type { AwaitedStack, Gate, Outage, Pause, VersionHistory } from "./model/gate";
+export type {
+  AddOn,
+  AddOnReleases,
+  Advice,
+  PdbRule,
+  PodMatcher,
+  PodRule,
+  PrimaryRule,
+  ResourceRule,
+  Unchecked,
+} from "./model/add-on";
+export type { BackupStore, Removal, StoredFile } from "./backup/ports";
+export type { VerificationLevel } from "./backup/settings";
 export type { FallbackKind } from "./model/fallback";
 export type {
   BackupState,
@@ -36,14 +56,25 @@ export type {
   UpgradeBackup,
   UpgradeReport,
 } from "./model/state";
-export { defaultLease } from "./inputs/defaults";
-// Earlier releases exported it under this name.
-export { invalidInputsError as mistakesError } from "./inputs/validation-error";
+export {
+  /** @deprecated Internal. */
+  defaultLease,
+} from "./inputs/defaults";
+export {
+  /** @deprecated Internal. */
+  invalidInputsError as mistakesError,
+} from "./inputs/validation-error";
 // For the components.
 /** @internal */
 export { programError } from "./errors/program-error";
-export { journalKey } from "./ports/leases";
-export { countedResources } from "./ports/object-counts";
+export {
+  /** @deprecated Internal. */
+  journalKey,
+} from "./ports/leases";
+export {
+  /** @deprecated Internal. */
+  countedResources,
+} from "./ports/object-counts";
 
 // Earlier releases exported these two. They load zod, so they are loaded only when a program uses them.
 for (const [name, path] of [

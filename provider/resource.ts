@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import type { AddOn } from "./model/add-on";
 import type { Gate, VersionHistory } from "./model/gate";
 import type { DrainPolicy, Hazard, RebootMode, UpgradeType, Weekday } from "./model/request";
 import type { VerificationLevel } from "./backup/settings";
@@ -54,7 +55,7 @@ export interface S3StoreArgs {
   kmsKeyId?: pulumi.Input<string>;
 }
 
-/** A custom store: a module that exports `openStore(options)`, which returns a BackupStore. */
+/** A custom store: a module that exports `openStore(options)`, which returns a `BackupStore`. The package exports that type. */
 export interface ModuleStoreArgs {
   kind: "module";
   /**
@@ -73,7 +74,11 @@ export interface BackupEncryptionArgs {
   passphrasePath?: pulumi.Input<string>;
 }
 
-/** Which backups to keep: those that match any rule. Set at least `newest` or `days`. */
+/**
+ * Which backups to keep: those that match any rule. Set at least `newest` or `days`. The newest backup, those
+ * younger than six hours and those that an unfinished run may need are always kept. Other clusters' backups, and those
+ * from before `talosctl rotate-ca`, are never removed.
+ */
 export interface RetentionArgs {
   /** Keep this many of the most recent backups. */
   newest?: pulumi.Input<number>;
@@ -89,7 +94,8 @@ export interface BackupArgs {
    * Backup directory, absolute or relative to the program's directory. It contains every Secret of the cluster and
    * has mode 0700. Default: `talos-backups` next to the program, ignored by git. In CI (when `CI`,
    * `PULUMI_CI_SYSTEM`, `TF_BUILD` or a similar variable is set), an upgrade needs this or `stores`; a preview does not.
-   * Unwritable and ephemeral directories, such as /tmp, dist or an emptyDir volume, are rejected.
+   * Unwritable and ephemeral directories, such as /tmp, dist or an emptyDir volume, are rejected. With
+   * `main: dist/index.js` in Pulumi.yaml, relative paths start at `dist`.
    */
   directory?: pulumi.Input<string>;
   /**
@@ -103,14 +109,14 @@ export interface BackupArgs {
    * Where to store backups. Each copy is read back before the first change. Default: only `directory`. If `directory`
    * is not one of the stores, it holds the backup only until the stores have it.
    */
-  stores?: pulumi.Input<(FolderStoreArgs | S3StoreArgs | ModuleStoreArgs)[]>;
+  stores?: pulumi.Input<pulumi.Input<FolderStoreArgs | S3StoreArgs | ModuleStoreArgs>[]>;
   /** How many of the stores must have the backup before the first change. Default: all. */
   storesRequired?: pulumi.Input<number>;
   /** Default: no encryption. Without encryption, machine configurations are not uploaded to remote stores. */
   encryption?: pulumi.Input<BackupEncryptionArgs>;
   /**
    * Reuse a verified backup that is younger than this and has the same cluster, versions and verification level.
-   * Default: always take a new backup.
+   * Default: only the retry of a failed run reuses a backup, until it gets further than that run.
    */
   maxAgeSeconds?: pulumi.Input<number | string>;
   /** Default: keep all backups. */
@@ -118,7 +124,7 @@ export interface BackupArgs {
 }
 
 /** Labels that must all match, as in a pod's `nodeSelector`. */
-type Labels = Record<string, pulumi.Input<string>>;
+export type Labels = Record<string, pulumi.Input<string>>;
 
 /** A Kubernetes label selector. */
 export interface LabelSelectorArgs {
@@ -134,7 +140,7 @@ export interface LabelSelectorArgs {
 
 /**
  * A custom health check. Set `apiVersion`, `kind` and `expr`, or `prometheus`, or `command`. A check that cannot be
- * evaluated fails.
+ * evaluated fails. Each must pass twice, 10 seconds apart.
  */
 export interface HealthCheckArgs {
   /** For example `ceph.rook.io/v1`. */
@@ -147,11 +153,15 @@ export interface HealthCheckArgs {
   namespace?: pulumi.Input<string>;
   /** `"tier=critical"`, a map of labels, or an object with `matchLabels` and `matchExpressions`. */
   labelSelector?: pulumi.Input<string | Labels | LabelSelectorArgs>;
-  /** A CEL expression over `object`, `spec`, `status` and `metadata`. It must be true for every object. */
+  /**
+   * A CEL expression over `object`, `spec`, `status` and `metadata`. It must be true for every object. If there is no
+   * object, the check fails if it has a `name`, `namespace` or `labelSelector`, and passes otherwise.
+   */
   expr?: pulumi.Input<string>;
   /**
    * A Prometheus query and its expected result: `"empty"`, `{ below: 5 }` or `{ above: 0 }`. `headers` are sent with
-   * each request.
+   * each request. A partial response fails. With `"empty"` or a query on `ALERTS`, the check waits until Prometheus has
+   * been up for 3 minutes, and counts pending alerts as firing for 18. Such a wait adds 23 minutes to `timeout`.
    */
   prometheus?: pulumi.Input<{
     url: pulumi.Input<string>;
@@ -173,7 +183,13 @@ export interface HealthCheckArgs {
 
 /** Either `command` or `webhook`. */
 export interface HookArgs {
-  /** A command and its arguments, run without a shell. */
+  /**
+   * A command and its arguments, run without a shell. It inherits only `PATH`, `HOME`, `TMPDIR`, `LANG`, `LC_ALL`,
+   * `SSL_CERT_*`, `XDG_*` and the proxy variables. It gets `KUBECONFIG` and `TALOSCONFIG` for the cluster and, where they
+   * apply, `UPGRADE_MOMENT`, `UPGRADE_NODE`, `UPGRADE_ADDRESS`, `UPGRADE_ROLE`, `UPGRADE_FROM`, `UPGRADE_TO`,
+   * `UPGRADE_OUTCOME`, `UPGRADE_REASON` and `UPGRADE_NEXT`. Its background processes end with it. A failed `afterNode`
+   * or `afterRun` command is retried three times, 20 seconds apart.
+   */
   command?: pulumi.Input<pulumi.Input<string>[]>;
   /** Timeout for the command. Default `"5m"`. */
   timeout?: pulumi.Input<string>;
@@ -207,7 +223,7 @@ export interface SilencesArgs {
 export interface WorkersArgs {
   /**
    * Maximum number of workers to upgrade at once: a positive number, or a percentage of all workers such as `"25%"`
-   * (rounded down, at least 1). Default 1.
+   * (rounded down, at least 1). One worker always stays available. Default 1.
    */
   parallel?: pulumi.Input<number | string>;
   /**
@@ -216,7 +232,7 @@ export interface WorkersArgs {
    */
   groups?: pulumi.Input<pulumi.Input<string>[]>;
   /**
-   * Node soak: how long to monitor the cluster after the first worker of a group, and after each group, before continuing. In a
+   * How long to monitor the cluster after the first worker of a group, and after each group, before continuing. In a
    * cluster without workers, it applies to the first control-plane node. In seconds. Default 0.
    */
   soakSeconds?: pulumi.Input<number | string>;
@@ -225,14 +241,15 @@ export interface WorkersArgs {
 /** How nodes are drained. PodDisruptionBudgets are respected unless `allow` contains `force-drain`. */
 export interface DrainArgs {
   /**
-   * Timeout for draining one node, in seconds. It is extended to at most twelve times this value while the remaining
-   * pods are only waiting for an operator, a starting replica or their grace period. Default 300.
+   * Timeout for draining one node, in seconds. It starts again while the remaining pods only wait for an operator, a
+   * starting replica or their grace period, up to twelve times or for `waitSeconds`, whichever is longer. With
+   * `force-drain`, pods are deleted at this timeout, or after 20 seconds if their PDB cannot open. Default 300.
    */
   timeoutSeconds?: pulumi.Input<number | string>;
   /**
-   * Maximum wait before a node is cordoned, in seconds: for storage to rebuild, a PodDisruptionBudget to allow
-   * disruptions again, or a pod that may not be evicted to complete. After the cordon, for other running work, once per owner. After a node's upgrade, also for custom resources to be healthy again and
-   * for pods that run but are not ready. Default 3600.
+   * The limit of each long wait, in seconds. Before a node is cordoned, the run waits for storage to rebuild and for
+   * PodDisruptionBudgets to allow disruptions. Before it evicts pods, it waits for running work, once per owner. After
+   * a node's upgrade, it waits for custom resources, and for pods that run but are not ready. Default 3600.
    */
   waitSeconds?: pulumi.Input<number | string>;
   /**
@@ -307,7 +324,11 @@ export interface AfterArgs {
    * project. Their state is read with `pulumi stack export`, which needs none of their secrets.
    */
   stacks: pulumi.Input<pulumi.Input<string>[]>;
-  /** Stack soak: how long they must have run the new versions, such as `"1w"`, `"1d12h"` or `"0s"`. At most 365 days. Default `"7d"`. */
+  /**
+   * How long they must have run the new versions in good health, such as `"1w"`, `"1d12h"` or `"0s"`. Outages of up to
+   * 90 minutes each, and of 5% of this time in total, are tolerated. So with hourly jobs, one failed job restarts a soak
+   * of less than 20 hours. At most 365 days. Default `"7d"`.
+   */
   soak?: pulumi.Input<string>;
   /** Let a newer version that has soaked vouch for one that they never ran. Default false. */
   allowNewer?: pulumi.Input<boolean>;
@@ -492,10 +513,10 @@ export interface TalosClusterVersionArgs {
    */
   after?: pulumi.Input<string | pulumi.Input<string>[] | AfterArgs>;
   /**
-   * Descriptions of your own operators and storage systems, in the format of [Add-ons](add-ons.md#describe-your-own). One
-   * with the name of a bundled add-on replaces it. Default: none.
+   * Descriptions of your own operators and storage systems, as in [Describe your own](add-ons.md#describe-your-own). One
+   * with the name of a bundled add-on replaces it. Write `satisfies AddOn` to have the compiler check one. Default: none.
    */
-  addOns?: pulumi.Input<pulumi.Input<object>[]>;
+  addOns?: pulumi.Input<pulumi.Input<AddOn | object>[]>;
   /** Checks that must pass before the first change and before each node. Stored as a secret. Default: none. */
   healthChecks?: pulumi.Input<pulumi.Input<HealthCheckArgs>[]>;
   /** Commands and webhooks to run during an upgrade. Stored as a secret. Default: none. */
@@ -525,7 +546,7 @@ export interface TalosClusterVersionArgs {
 }
 
 /**
- * A Talos cluster at the requested versions. `pulumi preview` shows the pending changes of the live cluster in the
+ * A Talos cluster at the requested versions. `pulumi preview --diff` shows the pending changes of the live cluster in the
  * `plan` property. `pulumi up` takes an etcd backup, upgrades and verifies the cluster, and stores the observed
  * state. Creating the resource adopts a running cluster. Deleting it does not change the cluster.
  */
@@ -552,9 +573,9 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
   declare public readonly fallbacks: pulumi.Output<FallbackState[]>;
   /** Step-by-step report of the last upgrade; undefined before the first. View it with `npx --no-install pulumi-talos-upgrade report`. */
   declare public readonly report: pulumi.Output<UpgradeReport | undefined>;
-  /** Since when the cluster has run its versions, its outages and rejected versions, and how its last run ended; undefined in state of earlier releases. */
+  /** Since when the cluster has run its versions, its outages and rejected versions, and how its last run ended. */
   declare public readonly versionHistory: pulumi.Output<VersionHistory | undefined>;
-  /** Why `after` or a pause made the last `pulumi up` wait; undefined if it did not. */
+  /** Why `after`, a pause or a maintenance window made the last `pulumi up` wait; undefined if it did not. */
   declare public readonly gate: pulumi.Output<Gate | undefined>;
   /** UID of the kube-system namespace, which identifies the cluster. */
   declare public readonly clusterUid: pulumi.Output<string>;
@@ -604,8 +625,15 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
       "talos",
       "Talos",
     );
+    if (pulumi.runtime.isDryRun()) this.nodes = this.nodes.apply(unknownIfArgument);
     warnOfIgnoredSettings(name, args);
   }
+}
+
+/** In the preview of a change, Pulumi gives an output the value of the input of the same name: here, node names. */
+function unknownIfArgument(nodes: unknown): NodeState[] {
+  const isOutput = Array.isArray(nodes) && nodes.every((node) => typeof node === "object");
+  return (isOutput ? nodes : pulumi.unknown) as NodeState[];
 }
 
 function readOrganization(): string | undefined {

@@ -1,5 +1,7 @@
 import { stringify } from "yaml";
-import { countedResources, defaultLease, journalKey } from "../../provider";
+import { defaultLease } from "../../provider/inputs/defaults";
+import { journalKey } from "../../provider/ports/leases";
+import { countedResources } from "../../provider/ports/object-counts";
 import { type ScheduleSettings, workingDirectory } from "./schedule-settings";
 
 export type ScheduleObjects = ReturnType<typeof scheduleObjects>;

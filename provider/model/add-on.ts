@@ -8,6 +8,7 @@ export interface PodMatcher {
   readonly ownerKind?: string;
 }
 
+/** Has the fields of `PodMatcher`, and these, which describe the pods that it selects. */
 export interface PodRule extends PodMatcher {
   /** It keeps running although its `restartPolicy` is not `Always`. Requires `ownerKind`. */
   readonly longLived?: boolean;
@@ -39,7 +40,7 @@ export interface PrimaryRule {
  * - `on-cordon`: once the pod's node is cordoned or its eviction is requested.
  * - `on-drain`: once the application has recovered. After the first eviction, it releases all pods of that node.
  * - `after-recovery`: once the application has recovered, and then only as many pods as the PDB allows.
- * - `if-configured`: like `on-cordon`, but only with a setting or a component that we cannot see.
+ * - `if-configured`: like `on-cordon`, but only with a setting or a component that the run cannot see.
  */
 export type PdbRelease = "on-cordon" | "on-drain" | "after-recovery" | "if-configured";
 
@@ -51,6 +52,7 @@ export interface PdbRule {
   readonly namespace?: string;
   /** The kind of the controller of the PDB or of one of its pods. */
   readonly ownerKind?: string;
+  /** When the operator lets the pods go. `on-drain` releases all pods of a node after the first eviction. */
   readonly release: PdbRelease;
 }
 
@@ -107,7 +109,7 @@ export interface AddOnReleases {
   readonly kubernetes: Readonly<Record<string, string>>;
 }
 
-/** What is known of an operator or a storage system. See docs/add-ons.md. */
+/** What is known of an operator or a storage system. Without `pods`, its resources concern every node. */
 export interface AddOn {
   readonly name: string;
   /** Where the facts come from. */

@@ -14,7 +14,7 @@ export interface NodeState {
   kubeletVersion: Version;
   /** Image-factory schematic id; empty when the node runs no factory image or could not be read. */
   schematic: string;
-  /** Names of its system extensions, sorted; absent in state that an older version wrote. */
+  /** Names of its system extensions, sorted. @remarks Absent in state that an older version wrote. */
   extensions?: string[];
 }
 
@@ -38,7 +38,7 @@ export interface BackupState {
   sha256: string;
   /** 0 if it could not be read. */
   etcdRevision: number;
-  /** The verification level; absent if it was not verified, and in state that an older version wrote. */
+  /** The verification level; absent if it was not verified. @remarks Also absent in state that an older version wrote. */
   proof?: VerificationLevel;
   /** Number of keys; absent if they were not counted. */
   keys?: number;
@@ -70,9 +70,9 @@ export interface LastUpgrade {
   finished: string;
   /** The backup of the last run. After a resumed upgrade, the one from before the upgrade is in `backups`. */
   backup: BackupState | null;
-  /** The backups of all runs of the upgrade, oldest first; absent in state of 0.2.0 and earlier. */
+  /** The backups of all runs of the upgrade, oldest first. @remarks Absent in state of 0.2.0 and earlier. */
   backups?: UpgradeBackup[];
-  /** Absent in state that an older version wrote. */
+  /** @remarks Absent in state that an older version wrote. */
   durations?: StepDurations;
 }
 
@@ -86,7 +86,7 @@ export interface FallbackState {
   bootId: string;
   /** The previous Talos version; absent if unknown. */
   from?: Version;
-  /** Extensions that it must have with the image; absent if any may be removed, and in annotations of older releases. */
+  /** Extensions that it must have with the image; absent if any may be removed. @remarks Also absent in annotations of older releases. */
   extensions?: readonly string[];
 }
 
@@ -104,21 +104,21 @@ export interface UpgradeReport {
   /** The cluster's name, and the UID of its namespace `kube-system`. */
   cluster: string;
   clusterUid: string;
-  /** The Pulumi project; absent in reports of 0.2.0. */
+  /** The Pulumi project. @remarks Absent in reports of 0.2.0. */
   project?: string;
   runs: ReportedRun[];
   /** The requested versions; null if one was not requested. */
   to: { talosVersion: Version | null; kubernetesVersion: Version | null };
   nodes: ReportedNode[];
   tracks: Track[];
-  /** Absent in reports of earlier releases. */
+  /** @remarks Absent in reports of earlier releases. */
   evictions?: Evictions;
   switchovers?: Switchovers;
   /** The results of the last verification of the whole cluster. */
   checks: ReportedCheck[];
   /** The newest backup. */
   backup: BackupState | null;
-  /** The backups of all runs, oldest first; absent in reports of 0.2.0. */
+  /** The backups of all runs, oldest first. @remarks Absent in reports of 0.2.0. */
   backups?: UpgradeBackup[];
   warnings: string[];
 }
@@ -132,7 +132,7 @@ export interface ReportedRun {
   by: string;
   /** Why it ended early; absent if it finished. One line, without advice, once a later run has resumed the upgrade. */
   problem?: string;
-  /** The error code of `problem`; absent in reports of earlier releases. */
+  /** The error code of `problem`. @remarks Absent in reports of earlier releases. */
   code?: string;
 }
 
@@ -176,11 +176,11 @@ export interface LiveState {
   plan: string[];
   lastUpgrade: LastUpgrade | null;
   talosctl: TalosctlState | null;
-  /** Nodes that did not come back with their new image and are not retried; absent in state of older releases. */
+  /** Nodes that did not come back with their new image and are not retried. @remarks Absent in state of older releases. */
   fallbacks?: FallbackState[];
-  /** The report of the last upgrade; absent before the first, and in state of older releases. */
+  /** The report of the last upgrade; absent before the first. @remarks Also absent in state of older releases. */
   report?: UpgradeReport;
-  /** What later stacks evaluate `after` on; absent in state of older releases. */
+  /** What later stacks evaluate `after` on. @remarks Absent in state of older releases. */
   versionHistory?: VersionHistory;
   /** Why the last `pulumi up` left the plan pending; absent if it did not wait. */
   gate?: Gate;

@@ -30,6 +30,22 @@ describe("TalosClusterVersion", () => {
     assert.equal(inputs["__urn"], urn);
   });
 
+  for (const [title, nodes, isKnown] of [
+    ["a list of names", ["worker-1"], false],
+    ["one name", "worker-1", false],
+    ["the stored nodes", [{ name: "worker-1" }], true],
+  ] as const)
+    it(`has ${isKnown ? "a known" : "an unknown"} output nodes in a preview that returns ${title}`, async () => {
+      recordResources(undefined, { nodes }, { isPreview: true });
+      try {
+        const cluster = new TalosClusterVersion("cluster", { nodes: ["worker-1"] });
+        const output = cluster.nodes as unknown as { isKnown: Promise<boolean> };
+        assert.equal(await output.isKnown, isKnown);
+      } finally {
+        recordResources();
+      }
+    });
+
   it("builds a secret talosconfig from the clientConfiguration of @pulumiverse/talos", async () => {
     const clientConfiguration = {
       caCertificate: "Y2E=",

@@ -16,18 +16,24 @@ export interface ReferredStack {
 export function recordResources(
   stack: ReferredStack = { outputs: {}, secretOutputNames: [] },
   live: Record<string, unknown> = {},
+  { isPreview = false } = {},
 ): Registered[] {
   const registered: Registered[] = [];
-  void pulumi.runtime.setMocks({
-    newResource: ({ type, name, inputs }) => {
-      registered.push({ type, name, inputs: inputs as Record<string, unknown> });
-      if (type === "pulumi:pulumi:StackReference") {
-        return { id: name, state: { ...(inputs as object), ...stack } };
-      }
-      return { id: name, state: { ...(inputs as object), ...live } };
+  void pulumi.runtime.setMocks(
+    {
+      newResource: ({ type, name, inputs }) => {
+        registered.push({ type, name, inputs: inputs as Record<string, unknown> });
+        if (type === "pulumi:pulumi:StackReference") {
+          return { id: name, state: { ...(inputs as object), ...stack } };
+        }
+        return { id: name, state: { ...(inputs as object), ...live } };
+      },
+      call: ({ inputs }) => inputs as Record<string, unknown>,
     },
-    call: ({ inputs }) => inputs as Record<string, unknown>,
-  });
+    undefined,
+    undefined,
+    isPreview,
+  );
   return registered;
 }
 
