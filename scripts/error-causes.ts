@@ -95,16 +95,16 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "A command or flag is unknown, missing or has an invalid value. The message lists each.",
   ],
   CONTROL_PLANE_DOWNTIME: [
-    "etcd has one or two voting members, so it has no quorum while one reboots. See [Single-node clusters](single-node.md).",
+    "etcd has one or two voting members, so it has no quorum while one reboots. See [Single-node clusters](add-ons.md#single-node-clusters).",
   ],
   COMPONENT_NOT_READY: [
-    "The new version rejects a flag, feature gate or configuration file of the component. See [When a run stops](operations.md#a-control-plane-component-does-not-start).",
+    "The new version rejects a flag, feature gate or configuration file of the component. See [When a run stops](operations.md#a-kubernetes-upgrade-is-stuck).",
   ],
   CORDON_NOT_RESTORED: ["The Kubernetes API was unreachable, or rejected the change to the Node."],
   DISK_FULL: ["The etcd snapshot does not fit into the backup directory."],
   DRAIN_BLOCKED: [
     [
-      "The PDB's other replicas did not become ready in time. See [Drains](drains.md).",
+      "The PDB's other replicas did not become ready in time. See [Drains](add-ons.md).",
       {
         remedy:
           "Make them ready (see: kubectl get pods --namespace <namespace> -o wide). If they only start slowly, raise the timeout that the message names.",
@@ -199,7 +199,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   KUBERNETES_DOWNGRADE: [
     [
-      "`kubernetesVersion` is older than the version that the cluster runs. See [Roll back](rollback.md#downgrade).",
+      "`kubernetesVersion` is older than the version that the cluster runs. See [Roll back](operations.md#downgrade).",
       { running },
     ],
   ],
@@ -235,11 +235,11 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   NODE_HAS_LESS: [
     [
-      "A pod that was ready before the node's upgrade, or a resource such as a GPU, did not [recover](configuration.md#workload-recovery) within `timeouts.recoverySeconds`. If the new version is the cause, [roll the node back](overrides.md#roll-back-one-node).",
+      "A pod that was ready before the node's upgrade, or a resource such as a GPU, did not [recover](add-ons.md#what-the-run-waits-for) within `timeouts.recoverySeconds`. If the new version is the cause, [roll the node back](configuration.md#nodes-that-differ).",
       { ignoreResources: "with varyingResources" },
     ],
     [
-      "A pod runs but is not ready, or a [custom resource](configuration.md#custom-resources) is less healthy than before, after `drain.waitSeconds`.",
+      "A pod runs but is not ready, or a [custom resource](add-ons.md#what-the-run-waits-for) is less healthy than before, after `drain.waitSeconds`.",
       { recovering: "yes", longer: "with drain.waitSeconds", ignoreHealth: "with its annotation" },
     ],
     ["The pods can run only on a node that was already cordoned.", { cordoned: "<node>" }],
@@ -280,11 +280,11 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     ["The maintenance window is closed.", { cause: "window-closed" }],
   ],
   SCHEMATIC_NOT_POSTED: [
-    "The factory is unreachable from this machine, or rejected the schematic. See [Air-gapped clusters](air-gapped.md).",
+    "The factory is unreachable from this machine, or rejected the schematic. See [Air-gapped clusters](planning.md#air-gapped-clusters).",
   ],
   SOAK_FAILED: [
     [
-      "A pod or resource that was ready when the [node soak](glossary.md#soak) began was not ready at its end. If the new version is the cause, [roll back](rollback.md).",
+      "A pod or resource that was ready when the [node soak](configuration.md#workers) began was not ready at its end. If the new version is the cause, [roll back](operations.md#roll-back).",
       { ignorePods: "with brokenPods" },
     ],
   ],
@@ -301,7 +301,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   STEP_WITHOUT_EFFECT: ["The plan is the same after a step as before it."],
   STILL_PENDING: ["The cluster differs from the request although every step has run."],
   STORAGE_NOT_READY: [
-    "The node still had the last healthy replica of a Longhorn or Ceph volume after `drain.waitSeconds`. See [Storage](storage.md).",
+    "The node still had the last healthy replica of a Longhorn or Ceph volume after `drain.waitSeconds`. See [Storage](add-ons.md#storage).",
   ],
   SUPPORT_MATRIX_UNUSABLE: ["The file cannot be read, or an entry is invalid."],
   TALOSCONFIG_UNUSABLE: [
@@ -323,7 +323,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   TALOS_DOWNGRADE: [
     [
-      "`talosVersion` is older than the version that a node runs. See [Roll back](rollback.md#downgrade).",
+      "`talosVersion` is older than the version that a node runs. See [Roll back](operations.md#downgrade).",
       {
         running,
         advice: 'If the message offers the downgrade and you want it, add "downgrade" to allow',

@@ -2,6 +2,16 @@ import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { format } from "prettier";
+import { allCommands } from "../cli/all-commands";
+import type { Command, Flag } from "../cli/command-line/command";
+import {
+  defaultExitCodes,
+  flagUsage,
+  invocation,
+  listedFlags,
+  usage,
+} from "../cli/command-line/parse-command-line";
+import { argumentGroups } from "./argument-groups";
 import { drawTerminal } from "./demo/draw-terminal";
 import { errorCauses } from "./error-causes";
 import { catalogue, type ErrorCode } from "../provider/errors/catalogue";
@@ -26,9 +36,10 @@ async function writeDocs(root: string): Promise<void> {
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const pages = {
     "docs/arguments.md": argumentsPage(),
+    "docs/backups.md": backupsPage(),
+    "docs/command-line.md": commandLinePage(),
     "docs/findings.md": findingsPage(),
     "docs/reference.md": referencePage(),
-    "contributing/safety.md": safetyPage(),
   };
   const formatted = Object.entries(pages).map(
     async ([path, text]) =>
@@ -42,13 +53,56 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   ]);
 }
 
-/** The progress of an upgrade on a terminal, from test/integration/recording. */
+/** A screen of the real `pulumi up` on the sandbox, copied from a terminal of 120 columns. */
 function upgradePicture(): string {
-  const [, frame = ""] = /## On the way\n\n([^]*?)\n\n## /.exec(readText(recording)) ?? [];
-  return drawTerminal(["$ pulumi up", ...frame.split("\n")], 100);
+  return drawTerminal(readText("scripts/demo/upgrade-screen.txt").trimEnd().split("\n"), 120);
 }
 
-const recording = "test/integration/recording/first-hour.txt";
+/** Only the commands are generated, from the definitions that `--help` prints. */
+function commandLinePage(): string {
+  const [plan] = allCommands.filter(({ name }) => name === "plan");
+  const common = listedFlags(plan?.flags ?? {}).filter(([name]) => commonFlags.includes(name));
+  const isCommon = ([name, flag]: NamedFlag): boolean =>
+    common.some(([other, { description }]) => other === name && description === flag.description);
+  const text = [
+    table(
+      ["Command", "What it does"],
+      allCommands.map(({ name, summary }) => [`[\`${name}\`](#${name})`, summary]),
+    ),
+    "## Common flags",
+    listFlags(common),
+    ...allCommands.map((command) => describeCommand(command, isCommon)),
+  ];
+  return withSection(readText("docs/command-line.md"), "commands", text.join("\n\n"));
+}
+
+type NamedFlag = readonly [name: string, flag: Flag];
+
+const commonFlags = ["stack", "stack-file", "talosconfig", "context", "kubeconfig", "json"];
+
+function describeCommand(command: Command, isCommon: (flag: NamedFlag) => boolean): string {
+  const { name, summary, positional, examples, exitCodes = defaultExitCodes } = command;
+  const flags = listedFlags(command.flags);
+  const common = flags.filter(isCommon).map(([flag]) => `\`--${flag}\``);
+  const lines = examples.map(([line, description]) => `# ${description}\n${invocation} ${line}`);
+  return [
+    `## ${name}`,
+    `\`${usage(command)}\`: ${summary}.`,
+    ["```sh", ...lines, "```"].join("\n"),
+    positional ? `- \`${positional.name}\`: ${escapeMarkdown(positional.description)}` : "",
+    listFlags(flags.filter((flag) => !isCommon(flag))),
+    common.length === 0 ? "" : `Common flags: ${common.join(", ")}.`,
+    `Exit codes: ${exitCodes}`,
+  ].join("\n\n");
+}
+
+function listFlags(flags: readonly NamedFlag[]): string {
+  return bulleted(
+    flags.map(
+      ([name, flag]) => `\`${flagUsage(name, flag)}\`: ${escapeMarkdown(flag.description)}`,
+    ),
+  );
+}
 
 /** Only the table of advisories is generated. */
 function findingsPage(): string {
@@ -65,7 +119,7 @@ function findingsPage(): string {
 }
 
 /** Only the table of verification levels is generated. */
-function safetyPage(): string {
+function backupsPage(): string {
   const detected = JSON.parse(readText("test/simulation/noticed-defects.json")) as Readonly<
     Record<string, readonly VerificationLevel[]>
   >;
@@ -74,11 +128,7 @@ function safetyPage(): string {
     defect,
     ...verificationLevels.map((level) => (levels.includes(level) ? "yes" : "no")),
   ]);
-  return withSection(
-    readText("contributing/safety.md"),
-    "verification levels",
-    table(header, rows),
-  );
+  return withSection(readText("docs/backups.md"), "verification levels", table(header, rows));
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
@@ -111,8 +161,9 @@ function readText(path: string): string {
 const declared = {
   resource: "provider/resource.ts",
   state: "provider/model/state.ts",
+  gate: "provider/model/gate.ts",
+  addOn: "provider/model/add-on.ts",
   upgrade: "components/cluster-upgrade.ts",
-  clusterStack: "components/cluster-upgrade.ts",
   schedule: "components/backup-schedule/schedule-settings.ts",
 } as const;
 
@@ -122,15 +173,16 @@ type Source = keyof typeof declared;
 const choices: Readonly<Record<string, string>> = {
   DrainPolicy: "provider/model/request.ts",
   FallbackKind: "provider/model/fallback.ts",
-  ProofLevel: "provider/backup/settings.ts",
+  PdbRelease: "provider/model/add-on.ts",
   RebootMode: "provider/model/request.ts",
   Role: "provider/model/node.ts",
   UpgradeType: "provider/model/request.ts",
+  VerificationLevel: "provider/backup/settings.ts",
 };
 
 const settings = `## Stack settings
 
-\`new TalosClusterVersion("cluster", stackSettings())\` passes each stack setting as the argument of the same name. Secrets stay secret. An unknown setting is an error.
+\`new ClusterUpgrade("cluster", stackSettings())\` passes each stack setting as the argument of the same name. Secrets stay secret. An unknown setting is an error.
 
 | If | Use |
 | --- | --- |
@@ -150,9 +202,7 @@ const settings = `## Stack settings
 
 If your program reads settings one by one, a preview warns about those that it does not read.
 
-A safety setting that the program does not read, for example under another project's prefix, stops an upgrade with \`SETTING_NOT_READ\`. These are ${safetyArguments.map((name) => `\`${name}\``).join(", ")}. So does any argument that is outside \`config:\` in a stack file or in \`Pulumi.yaml\`, or that is set both with and without the project's prefix. A rollback still runs. If a safety setting is meant for something else, list its full key: \`stackSettings({ own: ["app:nodes"] })\`.
-
-The commands that messages suggest name the stack with \`--stack\`. They keep the entries of \`allow\`, and first copy an object that the stack inherits from \`Pulumi.yaml\`.`;
+A safety setting that the program does not read, for example under another project's prefix, stops an upgrade with \`SETTING_NOT_READ\`. These are ${safetyArguments.map((name) => `\`${name}\``).join(", ")}. So does any argument that is outside \`config:\` in a stack file or in \`Pulumi.yaml\`, or that is set both with and without the project's prefix. A rollback still runs. If a safety setting is meant for something else, list its full key: \`stackSettings({ own: ["app:nodes"] })\`.`;
 
 /** The page docs/arguments.md: all arguments and outputs, from their doc comments. */
 function argumentsPage(): string {
@@ -160,8 +210,15 @@ function argumentsPage(): string {
     "# Arguments and outputs",
     "Generated from the code by `npm run docs`; `npm test` checks that it is current.",
     settings,
+    "## Arguments",
+    "These are the arguments of `ClusterUpgrade`, from `pulumi-talos-upgrade/components`. You need the two versions and a talosconfig; the rest is optional.",
+    ...groupedArguments(),
+    "## Outputs",
+    listMembers("upgrade", "ClusterUpgrade"),
+    "`pulumi up --plan` rejects an export that differs from the saved plan. `lastUpgrade` is safe to export, because it is unknown in the preview of an upgrade. The template's `index.js` shows how to export the others.",
     "## TalosClusterVersion",
-    section("resource", "TalosClusterVersionArgs"),
+    "The resource inside `ClusterUpgrade`, from `pulumi-talos-upgrade`. Pulumi shows it as `Talos`. It has the same arguments except `clusterStack` and `clusterStackOutputs`, and the same outputs except `cluster`. Its `gate` is undefined while the gate is open.",
+    "## Types of arguments",
     ...[
       "ClientConfigurationArgs",
       "BackupArgs",
@@ -173,8 +230,10 @@ function argumentsPage(): string {
     ...["DrainArgs", "TimeoutsArgs", "MaintenanceWindowArgs", "LeaseArgs"].map(group("resource")),
     ...["AfterArgs", "NodeOverrideArgs", "LabelSelectorArgs"].map(group("resource")),
     ...["HealthCheckArgs", "HooksArgs", "HookArgs", "SilencesArgs"].map(group("resource")),
-    "### Outputs",
-    listMembers("resource", "TalosClusterVersion"),
+    group("upgrade")("ClusterStackOutputs"),
+    ...["AddOn", "PodMatcher", "PodRule", "ResourceRule", "PrimaryRule"].map(group("addOn")),
+    ...["PdbRule", "Unchecked", "Advice", "AddOnReleases"].map(group("addOn")),
+    "## Types of outputs",
     ...[
       "NodeState",
       "LastUpgrade",
@@ -184,15 +243,29 @@ function argumentsPage(): string {
       "TalosctlState",
     ].map(group("state")),
     group("state")("UpgradeReport"),
-    "## ClusterUpgrade",
-    "From `pulumi-talos-upgrade/components`. It takes all arguments of TalosClusterVersion, and these:",
-    listMembers("upgrade", "ClusterUpgradeArgs"),
-    group("clusterStack")("ClusterStackOutputs"),
+    ...["Gate", "AwaitedStack", "Pause", "VersionHistory", "Outage"].map(group("gate")),
     "## EtcdBackupSchedule",
     "From `pulumi-talos-upgrade/components`.",
     section("schedule", "EtcdBackupScheduleArgs"),
     group("schedule")("ScheduledStore"),
   ].join("\n\n");
+}
+
+/** Arguments that no group lists are the rare ones, and come last. */
+function groupedArguments(): readonly string[] {
+  const members = [
+    ...read("resource", "TalosClusterVersionArgs").members,
+    ...read("upgrade", "ClusterUpgradeArgs").members,
+  ];
+  const listed = Object.values(argumentGroups).flat();
+  const rest = members.map(({ name }) => name).filter((name) => !listed.includes(name));
+  return Object.entries({ ...argumentGroups, Advanced: rest }).flatMap(([title, names]) => [
+    `### ${title}`,
+    names
+      .flatMap((name) => members.filter((member) => member.name === name))
+      .map(describeMember)
+      .join("\n"),
+  ]);
 }
 
 function group(source: Source): (name: string) => string {
@@ -279,7 +352,7 @@ function describeError(code: ErrorCode): string {
 
 function describeHazard(name: Hazard): string {
   const { means, needs } = hazardMeanings[name];
-  return `\`${name}\`: ${means}. It needs ${needs}.`;
+  return `\`${name}\`: ${means}. Allow it only if you have ${needs}.`;
 }
 
 function titled({ name, title }: { readonly name: string; readonly title: string }): string {

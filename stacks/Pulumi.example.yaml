@@ -147,7 +147,7 @@ config:
   #   - worker-1
   # pulumi-talos-upgrade:nodeSelector: pool=batch # or by label
 
-  # Nodes that differ from the rest; see docs/overrides.md.
+  # Nodes that differ from the rest; see docs/configuration.md.
   # pulumi-talos-upgrade:overrides:
   #   - nodes: [storage-1]
   #     talosVersion: "1.13.14"

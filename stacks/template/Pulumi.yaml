@@ -14,7 +14,6 @@ config:
   #       - { kind: s3, bucket: talos-backups, region: eu-central-1 }
   #     encryption:
   #       recipients: [age1…] # printed by age-keygen -o key.txt; keep that file safe
-  #     maxAgeSeconds: 3600 # a retry reuses the backup
 
   # Otherwise the preview of an unreachable cluster succeeds.
   onUnreachable: fail
@@ -36,18 +35,7 @@ template:
         npx --no-install pulumi-talos-upgrade versions --write patch
         pulumi up
 
-    To upgrade from CI instead:
-
-    1. Store the talosconfig in the stack, encrypted. If the stack has a
-       passphrase, export it as PULUMI_CONFIG_PASSPHRASE first.
-           npx --no-install pulumi-talos-upgrade init --secret
-    2. In Pulumi.yaml, uncomment `backup` and name your bucket and age key.
-    3. Commit everything, including vendor/, and push it to the branch main.
-    4. Give CI a self-hosted runner, a Pulumi backend that it shares with you,
-       and the secrets for that backend and the bucket. They are listed in
-       node_modules/pulumi-talos-upgrade/docs/ci.md
-    5. Run `npx --no-install pulumi-talos-upgrade versions --write patch` on a branch.
-       The pull request shows the plan, and merging it upgrades the cluster.
+    To upgrade from CI instead, see node_modules/pulumi-talos-upgrade/docs/ci.md
   # Pulumi asks in alphabetical order, and has no defaults that depend on an answer. So scripts/update-package.mjs
   # takes the context and the versions from the cluster.
   config:

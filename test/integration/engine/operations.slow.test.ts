@@ -42,13 +42,9 @@ const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 /** Documented commands that are not run here: where they are tested, or what they mean. */
 const elsewhere: Readonly<Record<string, string>> = {
   "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
-  "kubectl cordon": "test/simulation/node-objects.ts",
+  "talosctl rollback -n <address>": "test/simulation/cases/overrides.test.ts",
   "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
   "pulumi stack output": "test/integration/engine/support/engine.ts",
-  "kubectl annotate elasticsearch logs --namespace search talos-upgrade.pulumi.com/ignore-health=true":
-    "test/unit/provider/run/node/workload-health.test.ts",
-  // A notation for selectors, not a command.
-  "kubectl -l": "provider/model/kubernetes-objects.ts",
 };
 
 const pages = ["docs/operations.md", "docs/configuration.md"];
@@ -183,7 +179,6 @@ describe(`engine: the commands in ${pages.join(" and ")}`, () => {
     succeed(await pulumi("pulumi up"));
     assert.deepEqual(talosOn(fixture), ["1.13.0", "1.13.0", "1.13.0"]);
     await assertNothingLeft(fixture);
-    succeed(await pulumi("pulumi refresh"));
     succeed(await pulumi("pulumi refresh --yes --clear-pending-creates"));
     const { output } = succeed(await pulumi("pulumi destroy"));
     assert.match(output, /The cluster is not changed/);

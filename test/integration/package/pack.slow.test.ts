@@ -58,7 +58,7 @@ describe("the package as npm packs it", function () {
       assert.ok(paths.includes(wanted), wanted);
     }
     const unexpected = paths.filter((path) =>
-      /^(?:dist\/)?(?:test|scripts|scratch|simulator\/(?:processes|talos-api|control))\/|\.map$/.test(
+      /^(?:dist\/)?(?:test|scripts|scratch|contributing|simulator\/(?:processes|talos-api|control))\/|\.map$/.test(
         path,
       ),
     );
@@ -156,7 +156,7 @@ describe("the package as npm packs it", function () {
   it("has a program in its README that compiles, and exports only what a saved plan leaves open", async () => {
     const readme = readFileSync(join(installed, "README.md"), "utf8");
     const [, program = ""] = /```typescript\n(.*?)```/s.exec(readme) ?? [];
-    assert.match(program, /new TalosClusterVersion/);
+    assert.match(program, /new ClusterUpgrade/);
     // `pulumi up --plan` rejects exports that differ from the plan, so the program may export only this output,
     // which is unknown before an upgrade.
     assert.deepEqual(program.match(/\bexport .*/g), [

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { allCommands as commands } from "../../../cli/all-commands";
-import { parseCommandLine } from "../../../cli/command-line/parse-command-line";
+import { listedFlags, parseCommandLine } from "../../../cli/command-line/parse-command-line";
 import { maxManifestLength } from "../../../provider/backup/manifest";
 import { maxFileLength } from "../../../provider/model/parse-yaml";
 import { describeLimit, fileLimits } from "../../../provider/ports/file-limits";
@@ -40,15 +40,15 @@ describe("the command-line reference", () => {
   });
 
   it("lists exactly the commands that have --json", () => {
-    const row = /^\| `--json` .*one line of JSON.*/m.exec(page)?.[0] ?? "";
+    const [, table = ""] = /^## JSON output\n([^]*?)^## /m.exec(page) ?? [];
     for (const { name, flags } of commands)
-      assert.equal(row.includes(`\`${name}\``), "json" in flags, name);
+      assert.equal(table.includes(`\n| \`${name}\` `), "json" in flags, name);
   });
 
   it("names every command and every flag", () => {
     for (const { name, flags } of commands) {
       assert.ok(page.includes(`## ${name}\n`), name);
-      for (const flag of Object.keys(flags)) assert.ok(page.includes(`\`--${flag}`), flag);
+      for (const [flag] of listedFlags(flags)) assert.ok(page.includes(`--${flag}`), flag);
     }
   });
 });
@@ -61,6 +61,20 @@ describe("the help of each command", () => {
       for (const line of help.text.split("\n")) assert.ok(line.length <= 80, line);
     }
   });
+
+  for (const [short, long] of [
+    ["-h", "--help"],
+    ["help", "--help"],
+    ["plan -h", "plan --help"],
+    ["help plan", "plan --help"],
+    ["status -s prod", "status --stack prod"],
+    ["status -s=prod", "status --stack prod"],
+    ["-s prod status", "status --stack prod"],
+  ] as const)
+    it(`treats ${short} as ${long}`, () => {
+      const parse = (line: string) => parseCommandLine(line.split(" "), program);
+      assert.deepEqual(parse(short), parse(long));
+    });
 
   it("contains only valid examples", () => {
     for (const { name, examples } of commands) {

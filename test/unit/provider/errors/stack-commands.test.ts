@@ -85,8 +85,9 @@ describe("withStack", () => {
       (code) => withStack(adviceOf(code as ErrorCode, {}), stack).match(command) ?? [],
     );
     assert.ok(printed.length > 50);
+    // Help needs no stack, and a location takes its place.
     assert.deepEqual(
-      printed.filter((each) => !each.includes("--stack prod")),
+      printed.filter((each) => !/--stack prod|upgrade --help|list-backups </.test(each)),
       [],
     );
   });

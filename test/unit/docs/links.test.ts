@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { projectRoot } from "../../../scripts/project-root";
+
+const read = (path: string): string => readFileSync(join(projectRoot(), path), "utf8");
+
+const pagesIn = (directory: string): readonly string[] =>
+  readdirSync(join(projectRoot(), directory)).flatMap((file) =>
+    file.endsWith(".md") ? join(directory, file) : [],
+  );
+
+/** What a release has printed in a message, or put into a user's project. These must keep working. */
+const released = [
+  "add-ons.md#describe-your-own",
+  "backups.md#on-a-schedule",
+  "ci.md",
+  "command-line.md#file-size-limits",
+  "configuration.md",
+  "health-checks.md",
+  "machine-configuration.md",
+  "many-clusters.md",
+  "operations.md",
+  "overrides.md",
+  "planning.md#the-cluster-profile",
+  "reference.md#hazards",
+  "releases.md",
+];
+
+/** As GitHub derives them from the headings. */
+function readAnchors(page: string): readonly string[] {
+  const prose = read(page).replace(/^ *```[^]*?^ *```/gm, "");
+  return [...prose.matchAll(/^#+ (.*)$/gm)].map(([, title = ""]) =>
+    title
+      .toLowerCase()
+      .replace(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+function isBroken(link: string, page: string): boolean {
+  const [file = "", anchor] = link.split("#");
+  const target = file === "" ? page : join(dirname(page), file);
+  if (!existsSync(join(projectRoot(), target))) return true;
+  return anchor !== undefined && !readAnchors(target).includes(anchor);
+}
+
+describe("the links in the documentation", () => {
+  for (const page of [".", "docs", "contributing", "scripts", "simulator"].flatMap(pagesIn))
+    it(`lead to a file and a heading: ${page}`, () => {
+      const links = [...read(page).matchAll(/\]\((?!https?:)([^\s)]+)\)/g)].map(
+        ([, link = ""]) => link,
+      );
+      assert.deepEqual(
+        links.filter((link) => isBroken(link, page)),
+        [],
+      );
+    });
+
+  it("include every link that a release has printed", () => {
+    assert.deepEqual(
+      released.filter((link) => isBroken(link, "docs/upgrade.md")),
+      [],
+    );
+  });
+});
