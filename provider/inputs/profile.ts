@@ -1,6 +1,7 @@
-import { type Document, isAlias, isMap, isScalar, type Scalar } from "yaml";
+import { type Document, isAlias, isMap, isScalar, isSeq, type Scalar } from "yaml";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { ErrorValues } from "../errors/error-entry";
+import { isSchematicId } from "../model/images";
 import { invisibleInYaml } from "../model/invisible-characters";
 import { fromYaml, maxFileLength, unreadableYaml, yamlDocuments } from "../model/parse-yaml";
 import type { ProfileVersions } from "../model/plan";
@@ -58,10 +59,33 @@ export function hasVersionPlaceholders(text: string, path: string): boolean {
   });
 }
 
-/** The image-factory schematic that a profile names; undefined where it names none. Throws PROFILE_UNUSABLE. */
+/**
+ * The image-factory schematic that a profile names. Undefined unless it is an ID: topf also accepts `@<file>`
+ * (postfinance/topf 2a60138 docs/configuration.md). Throws PROFILE_UNUSABLE.
+ */
 export function readProfileSchematic(text: string, path: string): string | undefined {
   const id = find(parse(text, path), "schematicId")?.value;
-  return typeof id === "string" ? id : undefined;
+  return typeof id === "string" && isSchematicId(id) ? id : undefined;
+}
+
+const nodeKeys = ["host", "ip", "talosVersion", "schematicId", "ipAddress"] as const;
+
+/** An entry of `nodes`. `ipAddress` is talhelper's key. The others are topf's, where they override the top-level ones. */
+export type ProfileNode = Readonly<Partial<Record<(typeof nodeKeys)[number], string>>>;
+
+/** Throws PROFILE_UNUSABLE. */
+export function readProfileNodes(text: string, path: string): readonly ProfileNode[] {
+  return parse(text, path).documents.flatMap((document) => {
+    const nodes: unknown = document.get("nodes");
+    return (isSeq(nodes) ? nodes.items : []).map((node) =>
+      Object.fromEntries(
+        nodeKeys.flatMap((key) => {
+          const found = valueAt(document, [key], node) ?? valueAt(document, ["<<", key], node);
+          return typeof found?.value === "string" && found.value ? [[key, found.value]] : [];
+        }),
+      ),
+    );
+  });
 }
 
 /**
@@ -137,8 +161,12 @@ function find({ documents }: Profile, name: keyof typeof keyPaths): Scalar | und
   return undefined;
 }
 
-function valueAt(document: Document, keyPath: readonly Key[]): Scalar | undefined {
-  let node: unknown = document.contents;
+function valueAt(
+  document: Document,
+  keyPath: readonly Key[],
+  start: unknown = document.contents,
+): Scalar | undefined {
+  let node = start;
   for (const key of keyPath) {
     if (!isMap(node)) return undefined;
     const pair = node.items.find(

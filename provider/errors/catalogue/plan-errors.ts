@@ -39,6 +39,8 @@ export const inputsErrors = {
           return `Correct the YAML in ${path}, then run pulumi preview.`;
         case "variable":
           return "Set profile to the file that defines both versions, such as talhelper's talenv.yaml: pulumi config set profile <path>";
+        case "node-schematic":
+          return "Give those nodes their schematic in overrides, or let every node keep its own: pulumi config rm profileSchematic";
         case "schematic":
           return "Set the schematic in the stack instead: pulumi config rm profileSchematic && pulumi config set schematicId <id>";
         default:

@@ -10,6 +10,7 @@ import { isContent } from "../../inputs/fields";
 import {
   hasVersionPlaceholders,
   readProfile,
+  readProfileNodes,
   readProfileSchematic,
   updateProfile,
 } from "../../inputs/profile";
@@ -60,8 +61,14 @@ export async function applyProfile(
   if (takesSchematic && !isNamed && schematicId === undefined)
     throw unusable({
       path,
-      problem: "it names no schematic in talos.factory.schematic_id or schematicId",
+      problem: "it names no schematic ID in talos.factory.schematic_id or schematicId",
       cause: "schematic",
+    });
+  if (schematicId && given["overrides"] === undefined && hasNodeSchematics(text, path))
+    throw unusable({
+      path,
+      problem: "some of its nodes have their own schematicId, which profileSchematic would replace",
+      cause: "node-schematic",
     });
   const versions = missing.length === 0 ? undefined : await readProfileVersions(path, files);
   return {
@@ -69,6 +76,11 @@ export async function applyProfile(
     ...Object.fromEntries(missing.map((name) => [name, versions?.[name]])),
     ...(schematicId !== undefined && { schematicId }),
   };
+}
+
+function hasNodeSchematics(text: string, path: string): boolean {
+  const common = readProfileSchematic(text, path);
+  return readProfileNodes(text, path).some(({ schematicId = common }) => schematicId !== common);
 }
 
 /**
@@ -80,8 +92,10 @@ export async function checkProfileSchematic(
   nodes: readonly (NodeIdentity & Pick<Node, "schematic">)[],
   files: Pick<Files, "readText">,
 ): Promise<readonly Finding[]> {
-  const named = path && readProfileSchematic(await profileText(path, files), path);
-  if (!named) return [];
+  if (path === undefined) return [];
+  const text = await profileText(path, files);
+  const named = readProfileSchematic(text, path);
+  if (named === undefined || hasNodeSchematics(text, path)) return [];
   const found = {
     code: "profile-schematic-ignored",
     severity: "warning",
@@ -170,7 +184,8 @@ export async function resolveFile(path: string): Promise<ResolvedFile> {
   });
 }
 
-async function profileText(path: string, files: Pick<Files, "readText">): Promise<string> {
+/** Throws PROFILE_UNUSABLE. */
+export async function profileText(path: string, files: Pick<Files, "readText">): Promise<string> {
   const text = await readIfPresent(path, files);
   if (text === undefined) throw unusable({ path, problem: "there is no such file", cause: "file" });
   return text;

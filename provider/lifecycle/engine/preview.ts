@@ -8,6 +8,7 @@ import { type Candidate, talosVersionIn } from "../../observe/find-candidates";
 import type { Clock, KubernetesNodeFacts } from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
 import { checkProfileSchematic } from "../connect/profile-file";
+import { generatorFindings } from "./profile-generators";
 import { readState, type UpgradeState } from "../../state/read-state";
 import { finishable, withoutGatedHops } from "../../gate/held-plan";
 import type { Unresolved } from "../../model/unresolved";
@@ -93,6 +94,7 @@ async function previewOn(
     ...outageFindings(planned, snapshot),
     ...failureFindings(unresolved, repair, rollback),
     ...(await checkProfileSchematic(request, snapshot.nodes, files)),
+    ...(await generatorFindings({ request, nodes: snapshot.nodes, plan }, files)),
   ];
   const pending = { request, snapshot, plan, unresolved };
   const gate = await readGate(pending, dependencies);

@@ -132,6 +132,41 @@ describe("the profile file", () => {
     await assert.rejects(applyProfile(args, systemFiles), /names no schematic/);
   });
 
+  describe("of topf", () => {
+    const [common, own] = ["cd".repeat(32), "ab".repeat(32)];
+    const nodes = [
+      { name: "w-1", address: "", labels: {}, schematic: { id: own, factory: undefined } },
+    ];
+    const write = (content: string) => {
+      writeFileSync(profile, `talosVersion: v1.12.0\nkubernetesVersion: v1.34.1\n${content}`);
+    };
+    const files = {
+      "a node with its own schematic": `schematicId: ${common}\nnodes: [{ host: w-1, schematicId: ${own} }]`,
+      "a node that merges its schematic in": `schematicId: ${common}\ndata: &gpu { schematicId: "@gpu.yaml" }\nnodes: [{ host: w-1, <<: *gpu }]`,
+      "a schematic file": 'schematicId: "@schematic.yaml"',
+    };
+
+    for (const [title, content] of Object.entries(files))
+      it(`gives no schematic to all nodes, and no warning, with ${title}`, async () => {
+        write(content);
+        const request = buildRequest({
+          profile,
+          schematicId: undefined,
+          installerImage: undefined,
+        });
+        assert.deepEqual(await checkProfileSchematic(request, nodes, systemFiles), []);
+        const args = { profile, profileSchematic: true };
+        await assert.rejects(applyProfile(args, systemFiles), /PROFILE_UNUSABLE/);
+      });
+
+    it("provides the common schematic if the stack has overrides for the other nodes", async () => {
+      write(files["a node with its own schematic"]);
+      const overrides = [{ nodes: ["w-1"], schematicId: own }];
+      const args = await applyProfile({ profile, profileSchematic: true, overrides }, systemFiles);
+      assert.equal(args["schematicId"], common);
+    });
+  });
+
   it("is written through a symbolic link, keeping its mode and other content", async () => {
     const link = join(directory, "link.yaml");
     symlinkSync(profile, link);
