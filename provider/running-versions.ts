@@ -1,6 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { programError } from "./errors/program-error";
 import { expandHome } from "./model/home-directory";
+import type { StoredConfiguration } from "./plan/running-versions";
 import { type TalosClusterVersionArgs, talosconfigOf } from "./resource";
 import { noteRunningVersions } from "./settings/configuration-owner";
 
@@ -11,6 +12,11 @@ export interface RunningVersionsArgs extends Pick<
 > {
   /** Addresses of the machines whose configurations the program applies. */
   nodes: pulumi.Input<readonly pulumi.Input<string>[]>;
+  /**
+   * By address, the complete machine configuration that the node's `patches` will be merged into, with any versions. Each image
+   * then goes into the document where that configuration has it. Default: where the node has it now.
+   */
+  configurations?: pulumi.Input<Record<string, pulumi.Input<string>>>;
   /** The versions of a new cluster. They are ignored once a control-plane node has its configuration. */
   initial: { talosVersion: pulumi.Input<string>; kubernetesVersion: pulumi.Input<string> };
   /** How long `pulumi up` waits for a machine that does not respond, such as one that is still booting. Default: 300. */
@@ -25,7 +31,7 @@ export interface RunningVersions {
   talosVersion: string;
   /** The lowest version of an API server, without `v`. For generating configurations. */
   kubernetesVersion: string;
-  /** By address. `installerImage` and `patches` are empty for a machine in maintenance mode. */
+  /** By address. For a machine in maintenance mode, `installerImage` is empty, and so is `patches` unless `configurations` has the machine. */
   nodes: Record<string, { installerImage: string; patches: string[] }>;
 }
 
@@ -54,8 +60,9 @@ async function read(args: Resolved, waitMs: number): Promise<RunningVersions> {
   const isPreview = pulumi.runtime.isDryRun();
   // Loaded on demand: most programs never call this.
   const { readRunningVersions } = await import("./lifecycle/connect/read-running-versions.js");
+  const stored = await parseConfigurations(args);
   try {
-    const query = { talosconfig, context, addresses, waitMs: isPreview ? 0 : waitMs };
+    const query = { talosconfig, context, addresses, stored, waitMs: isPreview ? 0 : waitMs };
     const { talosVersion, kubernetesVersion, nodes } = await readRunningVersions(query);
     return {
       isNew: talosVersion === undefined,
@@ -77,6 +84,21 @@ async function read(args: Resolved, waitMs: number): Promise<RunningVersions> {
     // Not in the SDK's declarations (pulumi v3.259.0 sdk/nodejs/output.ts).
     return (pulumi as unknown as { readonly unknown: RunningVersions }).unknown;
   }
+}
+
+async function parseConfigurations({
+  configurations = {},
+}: Resolved): Promise<ReadonlyMap<string, StoredConfiguration>> {
+  const { readStoredConfiguration } = await import("./observe/configuration-reader.js");
+  return new Map(
+    Object.entries(configurations).map(([address, text]) => {
+      const stored = readStoredConfiguration(text);
+      if (stored !== undefined) return [address, stored];
+      throw programError(
+        `runningVersions: configurations["${address}"] must be a complete machine configuration, as YAML with machine.type.`,
+      );
+    }),
+  );
 }
 
 function credentialOf({ talosconfig: content, talosconfigPath: path }: Resolved) {

@@ -9,7 +9,7 @@ import type {
 } from "../model/node";
 import { componentLocations } from "../model/configuration-patch";
 import { memoize } from "../model/memoize";
-import type { TalosApi } from "../ports";
+import { PortError, type TalosApi } from "../ports";
 import { type Fields, isFields } from "../model/fields";
 import { documentReader, type ReadDocuments } from "./read-documents";
 
@@ -47,6 +47,19 @@ function documentReaderOf(connection: object): ReadDocuments {
   const reader = documentReaders.get(connection) ?? documentReader();
   documentReaders.set(connection, reader);
   return reader;
+}
+
+/** For a configuration that is not read from a node. Undefined if the text is not a complete machine configuration. */
+export function readStoredConfiguration(
+  text: string,
+): (ConfigurationReading & { readonly role: Role }) | undefined {
+  try {
+    const { role, ...reading } = newReader(documentReader())(text);
+    return role && { role, ...reading };
+  } catch (error) {
+    if (error instanceof PortError) return undefined;
+    throw error;
+  }
 }
 
 function newReader(readDocuments: ReadDocuments): ReadConfiguration {

@@ -17,11 +17,27 @@ export interface NodeVersions {
   readonly patch: string;
 }
 
-export function nodeVersions(node: ConfiguredNode): NodeVersions {
-  const installerImage = runningInstaller(node) ?? "";
+/** The configuration that a patch will be merged into. */
+export type StoredConfiguration = Pick<Node, "role" | "install" | "configuration">;
+
+/**
+ * Talos rejects a component that is in two documents, so each image goes where `stored` has that component. An image that
+ * the node has not configured gets the cluster's version. `node` is undefined for a machine in maintenance mode.
+ */
+export function nodeVersions(
+  node: ConfiguredNode | undefined,
+  stored: StoredConfiguration,
+  clusterVersion: Version | undefined,
+): NodeVersions {
+  const installerImage = (node && runningInstaller(node)) ?? "";
+  const images = new Map(node && effectiveImages(node));
+  for (const [component, image] of effectiveImages(stored))
+    if (!images.has(component) && clusterVersion !== undefined)
+      images.set(component, withVersion(image, clusterVersion));
   const patches = [
-    ...effectiveImages(node).map(([component, image]) => imagePatch(node, component, image)),
-    node.install.image && installerImage ? installerPatch(node, installerImage) : undefined,
+    ...[...images].map(([component, image]) => imagePatch(stored, component, image)),
+    // A configuration without an installer, as in a container, gets none.
+    stored.install.image && installerImage ? installerPatch(stored, installerImage) : undefined,
   ].filter((patch) => patch !== undefined);
   const main = patches.filter((patch) => !("kind" in patch));
   const documents = [
@@ -29,6 +45,12 @@ export function nodeVersions(node: ConfiguredNode): NodeVersions {
     ...patches.filter((patch) => "kind" in patch),
   ];
   return { installerImage, patch: documents.map((each) => JSON.stringify(each)).join("\n---\n") };
+}
+
+/** Keeps a variant such as `-fat`. A digest belongs to one version, and would override the tag. */
+function withVersion(image: string, version: Version): string {
+  const changed = image.replace(/:v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?/, `:v${version}`);
+  return changed === image ? image : changed.replace(/@.*/, "");
 }
 
 function mergeSections(patches: readonly Fields[]): Fields {

@@ -14,3 +14,7 @@ config:
   # Your own patches, for all machines.
   talos-provisioning:patches:
     - machine: { install: { disk: /dev/sda } }
+    # With versionContract v1.14, instead:
+    # - apiVersion: v1alpha1
+    #   kind: UnattendedInstallConfig
+    #   provisioning: { diskSelector: { match: disk.dev_path == "/dev/sda" } }

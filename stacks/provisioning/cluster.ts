@@ -27,39 +27,53 @@ export const endpoints = config.getObject<string[]>("endpoints") ?? controlPlane
 const secrets = new talos.machine.Secrets("secrets");
 export const { clientConfiguration } = secrets;
 
+const contract = config.require("versionContract");
+
+function installerPatch(talosVersion: string): string {
+  const image = `${config.require("installer")}:v${talosVersion}`;
+  // A patch of this document replaces its disk selector, so your own patches, which follow it, must set one.
+  return JSON.stringify(
+    Number(contract.split(".")[1]) >= 14
+      ? { apiVersion: "v1alpha1", kind: "UnattendedInstallConfig", installer: { image } }
+      : { machine: { install: { image } } },
+  );
+}
+
+function generate({ role }: Machine, wanted: pulumi.Input<typeof versions>): pulumi.Output<string> {
+  const { talosVersion, kubernetesVersion } = pulumi.output(wanted);
+  return talos.machine.getConfigurationOutput({
+    clusterName,
+    clusterEndpoint: config.require("clusterEndpoint"),
+    machineType: role,
+    machineSecrets: secrets.machineSecrets,
+    talosVersion: contract,
+    kubernetesVersion,
+    configPatches: [talosVersion.apply(installerPatch), ...ownPatches],
+  }).machineConfiguration;
+}
+
 // The configurations get the versions that the nodes run now. The stack's own versions reach only a new cluster.
 export const running = runningVersions({
   clientConfiguration,
   endpoints,
   nodes: machines.map(({ address }) => address),
+  // These show which document holds each image.
+  configurations: Object.fromEntries(
+    machines.map((machine) => [machine.address, generate(machine, versions)]),
+  ),
   initial: versions,
 });
 
-const newInstaller = running.talosVersion.apply((version) =>
-  JSON.stringify({ machine: { install: { image: `${config.require("installer")}:v${version}` } } }),
+const applied = machines.map(
+  (machine) =>
+    new talos.machine.ConfigurationApply(machine.name, {
+      clientConfiguration,
+      node: machine.address,
+      machineConfigurationInput: generate(machine, running),
+      // They matter while nodes run different versions, as after a stopped upgrade.
+      configPatches: running.nodes[machine.address].patches,
+    }),
 );
-
-const applied = machines.map(({ name, address, role }) => {
-  const generated = talos.machine.getConfigurationOutput({
-    clusterName,
-    clusterEndpoint: config.require("clusterEndpoint"),
-    machineType: role,
-    machineSecrets: secrets.machineSecrets,
-    talosVersion: config.require("versionContract"),
-    kubernetesVersion: running.kubernetesVersion,
-  });
-  return new talos.machine.ConfigurationApply(name, {
-    clientConfiguration,
-    node: address,
-    machineConfigurationInput: generated.machineConfiguration,
-    // The node's own patch comes last. It matters while nodes run different versions, as after a stopped upgrade.
-    configPatches: running.apply(({ nodes }) => [
-      newInstaller,
-      ...ownPatches,
-      ...nodes[address].patches,
-    ]),
-  });
-});
 
 export const bootstrap = new talos.machine.Bootstrap(
   "bootstrap",

@@ -11,6 +11,7 @@ import {
   type ConfiguredNode,
   nodeVersions,
   type NodeVersions,
+  type StoredConfiguration,
   versionsForNewNodes,
 } from "../../plan/running-versions";
 import { type DiscoveredMember, PortError, type TalosApi } from "../../ports";
@@ -19,12 +20,14 @@ import { readTalosconfig } from "./read-access";
 
 interface Query extends Pick<Request, "talosconfig" | "context"> {
   readonly addresses: readonly string[];
+  /** By address, the configurations that the patches are for. Default: the one that each node has now. */
+  readonly stored: ReadonlyMap<string, StoredConfiguration>;
   /** How long to retry while a machine does not respond. */
   readonly waitMs: number;
 }
 
 export interface RunningCluster extends ReturnType<typeof versionsForNewNodes> {
-  /** By address. A machine in maintenance mode has no entry. */
+  /** By address. A machine in maintenance mode has an entry only if its configuration was given. */
   readonly nodes: Readonly<Record<string, NodeVersions>>;
 }
 
@@ -48,7 +51,7 @@ export async function readRunningVersions(query: Query): Promise<RunningCluster>
       talosApi({ ...access, endpoints: [endpoint] }, options),
     );
     try {
-      return await readThrough(endpoints, query.addresses);
+      return await readThrough(endpoints, query);
     } catch (error) {
       if (!(error instanceof PortError)) throw error;
       if (error.kind !== "unreachable" || clock.now() >= until) {
@@ -63,9 +66,9 @@ export async function readRunningVersions(query: Query): Promise<RunningCluster>
 }
 
 /** Takes one client per endpoint. Throws PortError. */
-export async function readThrough(
+async function readThrough(
   endpoints: readonly TalosApi[],
-  addresses: readonly string[],
+  { addresses, stored }: Query,
 ): Promise<RunningCluster> {
   const found = addresses.length === 0 ? undefined : await findConfigured(endpoints);
   if (found === undefined) return { ...versionsForNewNodes([]), nodes: {} };
@@ -84,11 +87,15 @@ export async function readThrough(
     const message = "the cluster exists, but none of its configured nodes is listed or discovered";
     throw new PortError({ kind: "not-found", message });
   }
-  const listed = nodes.filter(({ address }) => addresses.includes(address));
-  return {
-    ...versionsForNewNodes(nodes),
-    nodes: Object.fromEntries(listed.map((node) => [node.address, nodeVersions(node)])),
-  };
+  const versions = versionsForNewNodes(nodes);
+  const entries = addresses.flatMap((address, index) => {
+    const node = read[index];
+    const target = stored.get(address) ?? node;
+    return target
+      ? [[address, nodeVersions(node, target, versions.kubernetesVersion)] as const]
+      : [];
+  });
+  return { ...versions, nodes: Object.fromEntries(entries) };
 }
 
 /** The first endpoint that belongs to the cluster; undefined only if every one is in maintenance mode. */

@@ -1,4 +1,5 @@
-import { readFileSync } from "node:fs";
+import * as childProcess from "node:child_process";
+import * as fs from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
 import { parse } from "yaml";
 
@@ -14,7 +15,9 @@ export interface StandInSettings {
 }
 
 function settings(): StandInSettings {
-  return JSON.parse(readFileSync(process.env["TALOS_STAND_IN"] ?? "", "utf8")) as StandInSettings;
+  return JSON.parse(
+    fs.readFileSync(process.env["TALOS_STAND_IN"] ?? "", "utf8"),
+  ) as StandInSettings;
 }
 
 type Inputs<Values> = { readonly [Name in keyof Values]: pulumi.Input<Values[Name]> };
@@ -31,7 +34,7 @@ class Secrets extends pulumi.ComponentResource {
 
   constructor(name: string) {
     super("stand-in:machine:Secrets", name);
-    const { contexts } = parse(readFileSync(settings().talosconfigPath, "utf8")) as {
+    const { contexts } = parse(fs.readFileSync(settings().talosconfigPath, "utf8")) as {
       contexts: Record<string, Record<"ca" | "crt" | "key", string>>;
     };
     const { ca = "", crt = "", key = "" } = Object.values(contexts)[0] ?? {};
@@ -50,17 +53,25 @@ type GeneratorArgs = Inputs<
   > & {
     machineSecrets: { cluster: { id: string } };
   }
->;
+> & { readonly configPatches: Texts };
 
 function getConfigurationOutput(
   args: GeneratorArgs,
 ): pulumi.Output<{ machineConfiguration: string }> {
-  return pulumi.output(args).apply(({ machineType, kubernetesVersion }) => ({
-    machineConfiguration: (settings().configurations[machineType] ?? "").replace(
-      /(\/kube(?:let|-[a-z-]+)):v[\d.]+/g,
-      `$1:v${kubernetesVersion}`,
-    ),
-  }));
+  return pulumi.output(args).apply(({ machineType, kubernetesVersion, configPatches }) => {
+    const { talosctl, talosconfigPath, configurations } = settings();
+    const file = `${talosconfigPath}-generated.yaml`;
+    const images = /(\/kube(?:let|-[a-z-]+)):v[\d.]+/g;
+    fs.writeFileSync(
+      file,
+      (configurations[machineType] ?? "").replace(images, `$1:v${kubernetesVersion}`),
+    );
+    const patches = configPatches.flatMap((patch) => ["--patch", patch]);
+    const command = ["machineconfig", "patch", file, ...patches];
+    return {
+      machineConfiguration: childProcess.execFileSync(talosctl, command, { encoding: "utf8" }),
+    };
+  });
 }
 
 interface Applied extends Omit<StandInSettings, "configurations"> {
