@@ -28,7 +28,11 @@ export const patchCommand: Command = {
       value: "file",
       description: "the configuration file to be patched, or - for stdin; default: the node's own",
     },
-    wait: { kind: "text", value: "seconds", description: "how long to wait for a node that does not respond" },
+    wait: {
+      kind: "text",
+      value: "seconds",
+      description: "how long to wait for a node that does not respond",
+    },
     json: { kind: "switch", description: "also print the installer and the cluster's versions" },
     terraform: {
       kind: "switch",
