@@ -186,6 +186,8 @@ export interface UpgradeCommand {
   readonly endpoints: readonly string[];
 }
 
+type RebootCommand = Pick<UpgradeCommand, "node" | "rebootMode" | "endpoints">;
+
 export interface UpgradeKubernetesCommand {
   /** A control-plane node. */
   readonly node: string;
@@ -210,6 +212,8 @@ export interface Talosctl {
   /** Writes the file itself, mode 0600. */
   etcdSnapshot(node: string, path: string, options: CommandOptions): Promise<CommandResult>;
   upgrade(command: UpgradeCommand, options: CommandOptions): Promise<CommandResult>;
+  /** Exits once the node has accepted the request. */
+  reboot(command: RebootCommand, options: CommandOptions): Promise<CommandResult>;
   upgradeKubernetes(
     command: UpgradeKubernetesCommand,
     options: CommandOptions,

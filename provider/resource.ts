@@ -474,12 +474,24 @@ export interface TalosClusterVersionArgs {
   /** How workers are upgraded. */
   workers?: pulumi.Input<WorkersArgs>;
   /**
-   * How nodes reboot after the installation. `default` uses kexec where available. `powercycle` goes through the
+   * How nodes reboot. `default` uses kexec where available. `powercycle` goes through the
    * firmware, which is slower but reveals problems that kexec hides.
    */
   rebootMode?: pulumi.Input<RebootMode>;
   /** Reboot mode for the canary node: the first node of each role to boot a new version, which is upgraded alone. Default: `rebootMode`. */
   canaryRebootMode?: pulumi.Input<RebootMode>;
+  /**
+   * Any text, such as a date. Each new value reboots every selected node once, with all checks of an upgrade. A node that
+   * has rebooted or joined since the value was first seen is skipped. The value with which the resource is created requests
+   * nothing. Removing it cancels the remaining reboots.
+   */
+  rebootRequest?: pulumi.Input<string>;
+  /**
+   * Reboot each selected node that has a staged machine configuration (`talosctl apply-config --mode=staged`), before any
+   * Kubernetes upgrade discards it. Needs Talos 1.10. A run first waits 60 seconds, after which `--mode=try` has ended
+   * unless it was given a longer timeout. Default: false.
+   */
+  rebootIfStaged?: pulumi.Input<boolean>;
   /** How nodes are drained. */
   drain?: pulumi.Input<DrainArgs>;
   /**

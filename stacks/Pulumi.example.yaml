@@ -51,6 +51,10 @@ config:
   # pulumi-talos-upgrade:rebootMode: default
   # pulumi-talos-upgrade:canaryRebootMode: powercycle
 
+  # Reboot every node once for each new value, and each node that has a staged machine configuration.
+  # pulumi-talos-upgrade:rebootRequest: new-kernel-modules
+  # pulumi-talos-upgrade:rebootIfStaged: true
+
   # How nodes are drained. PodDisruptionBudgets are respected unless allow contains force-drain.
   # pulumi-talos-upgrade:drain:
   #   timeoutSeconds: 300

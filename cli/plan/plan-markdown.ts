@@ -248,6 +248,7 @@ function duration(ms: number): Markdown {
 }
 
 function describeMove({ kind, from, to }: Pick<Hop, "kind" | "from" | "to">): Markdown {
+  if (kind === "reboot") return gfm`Rolling reboot`;
   return from === to
     ? gfm`${components[kind]} ${plain(to)} with a new image`
     : gfm`${components[kind]} ${plain(from)} → ${plain(to)}`;
@@ -269,6 +270,7 @@ function hopTable(hops: readonly Hop[], pace: Pace): Markdown {
 /** The notes of a Talos patch do not repeat the breaking changes of its minor. */
 function notesOf({ kind, from, to }: Hop): Markdown {
   const minor = minorOf(to);
+  if (kind === "reboot") return gfm`none`;
   if (kind === "kubernetes") return link(plain(minor), kubernetesNotes(minor));
   const versions = new Set([...(minorOf(from) === minor ? [] : [`${minor}.0`]), to]);
   return joined([...versions].map((version) => link(plain(version), talosNotes(version))));

@@ -24,6 +24,7 @@ import {
   type StackArguments,
   useOf,
 } from "./stack-file";
+import { readStoredReboot } from "./stored-reboot";
 
 export type ReadRequest =
   | {
@@ -90,7 +91,11 @@ export async function readRequestFrom(
   if (parsed.kind !== "request" || validationErrors.length > 0)
     return { kind: "invalid", validationErrors };
   await noteDefaultTalosconfig(fallback, options);
-  return { ...parsed, given: raw };
+  const { rebootRequest: value } = parsed.request;
+  if (value === undefined) return { ...parsed, given: raw };
+  const name = given.texts.has("stack-file") ? undefined : source?.name;
+  const storedReboot = await readStoredReboot({ stack: name, value }, options);
+  return { ...parsed, request: { ...parsed.request, storedReboot }, given: raw };
 }
 
 /** False for a program that gets its talosconfig from somewhere other than the stack's settings. */

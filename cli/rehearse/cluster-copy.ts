@@ -22,6 +22,7 @@ import { nodesThatRookWouldSkip } from "../../provider/storage/rook-taints";
 import { describeGaps } from "./copy/not-simulated";
 import type { ClusterCopy, CopiedNode } from "./copy/schema";
 import { selectionArguments } from "./copy/copy-selection";
+import { currentRebootRequest, isRebootDue } from "../../provider/model/reboot-request";
 
 export type { ClusterCopy };
 
@@ -49,6 +50,7 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
   const untainted = await nodesThatRookWouldSkip(cluster.kubernetes, snapshot.nodes).catch(
     unlessForbidden,
   );
+  const reboot = currentRebootRequest(request, snapshot.nodes);
   return {
     version: 2,
     cluster: cluster.name,
@@ -56,6 +58,8 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
     nodes: snapshot.nodes.map((node) => ({
       ...copyNode(node, request),
       isTainted: tainted.has(node.name),
+      ...(isRebootDue(reboot, node) && { isRebootRequested: true }),
+      ...(node.staged && request.rebootIfStaged && { hasStagedConfiguration: true }),
       ...((untainted?.has(node.name) ?? true) && { staysUntainted: true }),
       ...(node.name === leader && { leadsEtcd: true }),
     })),

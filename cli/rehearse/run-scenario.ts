@@ -29,6 +29,7 @@ import { roleLabel } from "./copy/install-primaries";
 import { leftLabels, untrackedLabel } from "./copy/install-workloads";
 import { highestVersion } from "../../provider/model/version";
 import { requestedVersions } from "./copy/copy-request";
+import { newRebootRequest } from "../../provider/model/reboot-request";
 
 /** The seed and injected faults of one simulation run. */
 export interface Scenario {
@@ -130,11 +131,23 @@ interface Simulation {
   readonly plan: () => Promise<ReturnType<typeof makePlan>>;
 }
 
+/** A request for those simulated nodes whose originals are still to reboot. */
+function simulatedReboot({ nodes }: ClusterCopy, sim: SimulatedCluster): Partial<Request> {
+  const due = nodes.flatMap(({ name, isRebootRequested }) =>
+    isRebootRequested === true ? (sim.nodes.get(name) ?? []) : [],
+  );
+  const rebootRequest = "rehearsal";
+  return due.length === 0
+    ? {}
+    : { rebootRequest, storedReboot: newRebootRequest(rebootRequest, due) };
+}
+
 function setUpSimulation(copy: ClusterCopy, seed: number): Simulation {
   const clock = virtualClock();
-  const request = simulatedRequest(copy);
+  const settings = simulatedRequest(copy);
   const { matrix, releases } = restoreReleases(copy);
-  const sim = buildSimulated(copy, { request, releases, seed, clock });
+  const sim = buildSimulated(copy, { request: settings, releases, seed, clock });
+  const request = { ...settings, ...simulatedReboot(copy, sim) };
   const simulated = inProcessPorts(sim, {
     talosctlVersion: highestVersion(requestedVersions(copy)) ?? sim.options.talosVersion,
   });

@@ -29,8 +29,13 @@ function rebootedNodes({ nodes, plan }: ClusterCopy): readonly CopiedNode[] {
     .toSorted((left, right) => rank(left) - rank(right));
 }
 
-/** The only node of a cluster is not drained. */
-function applies(kind: FailureKind, { nodes }: ClusterCopy): boolean {
+/** The only node of a cluster is not drained, and a reboot installs nothing. */
+function applies(kind: FailureKind, copy: ClusterCopy): boolean {
+  const { nodes, plan } = copy;
+  if (kind === "boot-fallback" || kind === "pull-fails") {
+    const isReboot = nodes.some((node) => node.isRebootRequested ?? node.hasStagedConfiguration);
+    return !isReboot || plan.some((line) => !/^Kubernetes: |: (\S+) → \1$/.test(line));
+  }
   return kind !== "eviction-refused" || nodes.length > 1;
 }
 

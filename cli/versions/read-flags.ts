@@ -60,7 +60,8 @@ async function readLive(given: ParsedArguments, terminal: Terminal): Promise<Que
   ];
   if (read.kind === "invalid" || validationErrors.length > 0)
     return { kind: "invalid", validationErrors };
-  const { request } = read;
+  // Pending reboots are the same for every version, and would make the running one look pending.
+  const { rebootRequest: _request, rebootIfStaged: _staged, ...request } = read.request;
   const isFile = given.texts.has("stack-file");
   const { directory } = terminal;
   const target = source && { source, isFile, profile: request.profile, directory };

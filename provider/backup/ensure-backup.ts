@@ -163,7 +163,7 @@ function expectedIn(
   }: Pick<BackupSubject, "nodes" | "unread"> & Pick<ExpectedContent, "encryption">,
 ): ExpectedContent {
   const saved = isRemote && encryption === undefined ? [] : [...nodes, ...unread];
-  const configured = saved.filter(({ role }) => role !== "worker");
+  const configured = saved.filter((node) => node.role !== "worker" || "staged" in node);
   return { nodes: configured.map(({ name }) => name), encryption };
 }
 

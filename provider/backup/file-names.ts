@@ -51,6 +51,10 @@ export const manifestSuffix = ".manifest.json";
 /** The extension that the age tool uses. */
 export const encryptedSuffix = ".age";
 
+export function configurationName(base: string, node: string): string {
+  return `${base}.${safeName(node)}.machine-configuration.yaml`;
+}
+
 /** A snapshot that is being taken or verified. */
 export function unverifiedPath(base: string): string {
   return `${base}.unproven`;

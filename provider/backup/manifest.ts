@@ -39,7 +39,7 @@ export interface BackupManifest {
     /** Before it was encrypted. */
     readonly plain: { readonly size: number; readonly sha256: string };
   };
-  /** Of the control-plane nodes. Some may be missing. */
+  /** Of the control-plane nodes, and of workers with a staged one. Some may be missing. */
   readonly machineConfigurations: readonly (BackupFile & { readonly node: string })[];
 }
 

@@ -12,7 +12,7 @@ import type { BackupManifest } from "./manifest";
 export interface BackupSubject {
   /** UID of the namespace `kube-system`. */
   readonly clusterUid: string;
-  readonly nodes: readonly Pick<Node, "name" | "address" | "role" | "talosVersion">[];
+  readonly nodes: readonly Pick<Node, "name" | "address" | "role" | "talosVersion" | "staged">[];
   /** Nodes that could not be read. The backup lacks their machine configurations. */
   readonly unread: readonly Pick<UnreadableNode, "name" | "role" | "reason">[];
   /** As each member sees it. */

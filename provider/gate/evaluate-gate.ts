@@ -102,7 +102,9 @@ function findObstacles(
   if (clusters.some(({ outputs }) => fieldsOf(outputs["gate"])["pause"] !== undefined))
     return [untimed("waiting", "its upgrades are paused until someone runs resume there")];
   const updates = read?.kind === "updates" ? read.updates : [];
-  const passed = hops.map(({ kind, to }) => ({ component: kind, version: to }));
+  const passed = hops.flatMap(({ kind, to }) =>
+    kind === "reboot" ? [] : { component: kind, version: to },
+  );
   return [...listVersions(target), ...passed].flatMap((wanted) =>
     clustersUpgrading(clusters, wanted.component).flatMap((cluster) => {
       const evidence = { stack, cluster, updates, soakMs: after.soakMs, now };

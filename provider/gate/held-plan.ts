@@ -12,6 +12,7 @@ interface Progress {
 
 /** Whether the hop installs a newer version, and has not begun. Between hops a cluster can wait. */
 export function needsGate({ kind, to, changes }: Hop, { snapshot, begun }: Progress): boolean {
+  if (kind === "reboot") return false;
   const limit = begun[kind];
   const hasBegun =
     limit !== undefined && !isOlder(limit, to) && runningVersions(snapshot, kind).includes(to);
@@ -23,7 +24,7 @@ export function finishable(begun: TargetVersions, gate: Gate | undefined): Targe
   return gate?.haltsHop ? { kubernetes: begun.kubernetes } : begun;
 }
 
-/** What may run at a closed gate: clean-up, and the rollbacks and begun hops before the first hop that needs the gate. */
+/** What may run at a closed gate: clean-up, reboots, and the rollbacks and begun hops before the first hop that needs the gate. */
 export function withoutGatedHops(plan: Plan, progress: Progress): Plan {
   const index = plan.hops.findIndex((hop) => needsGate(hop, progress));
   const gated = plan.hops[index];
@@ -39,5 +40,8 @@ export function withoutGatedHops(plan: Plan, progress: Progress): Plan {
   for (const change of rollbacks) held.delete(change);
   // The profile must not name versions that the cluster does not run.
   const changes = plan.changes.filter((each) => !held.has(each) && each.kind !== "update-profile");
-  return { ...plan, hops, changes, waiting };
+  const booting = new Set(changes.flatMap((each) => ("image" in each ? each.node : [])));
+  const reboots = plan.ungated?.changes.filter((each) => "node" in each && !booting.has(each.node));
+  if (plan.ungated && reboots?.length) hops.push({ ...plan.ungated, changes: reboots });
+  return { ...plan, hops, changes: [...changes, ...(reboots ?? [])], waiting };
 }

@@ -39,6 +39,8 @@ export const argumentTraits: Readonly<Record<keyof Arguments, Traits>> = {
   workers: { value: "plain", isSafety: true, isRehearsed: true },
   rebootMode: { value: "public", isRehearsed: true },
   canaryRebootMode: { value: "public", isRehearsed: true },
+  rebootRequest: { value: "plain" },
+  rebootIfStaged: { value: "public", isRehearsed: true },
   drain: { value: "plain", isSafety: true },
   brokenPods: { value: "plain" },
   varyingResources: { value: "plain" },

@@ -150,6 +150,8 @@ export const argumentsSchema = z.strictObject({
     .optional(),
   rebootMode: rebootMode.optional(),
   canaryRebootMode: rebootMode.optional(),
+  rebootRequest: text.optional(),
+  rebootIfStaged: flag.optional(),
   drain: z
     .strictObject(
       {

@@ -46,6 +46,8 @@ export function buildRequest(data: Arguments): Omit<Request, Located> {
     workerGroups: data.workers?.groups ?? [],
     rebootMode: data.rebootMode ?? "default",
     canaryRebootMode: data.canaryRebootMode ?? data.rebootMode ?? "default",
+    ...(data.rebootRequest && { rebootRequest: data.rebootRequest }),
+    ...(data.rebootIfStaged && { rebootIfStaged: true }),
     drain: {
       timeoutMs: data.drain?.timeoutSeconds ?? defaultDrain.timeoutMs,
       waitMs: data.drain?.waitSeconds ?? defaultDrain.waitMs,

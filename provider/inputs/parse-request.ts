@@ -15,6 +15,7 @@ import { type ValidationError, withInvisibleCharacter } from "./validation-error
 import { containsUnknown, type Known, knownPart, mayBeUnknown } from "./unknown-values";
 import { versionErrors } from "./requested-versions";
 import { overrideErrors } from "./override-errors";
+import { parseRebootRequest } from "../model/reboot-request";
 
 type ParsedInputs =
   | { readonly kind: "request"; readonly request: Request }
@@ -61,6 +62,7 @@ export function parseRequest(
   if (!parsed.success || Object.keys(given).some(isUnknown)) return { kind: "unknown" };
   const { data } = parsed;
   const { __unreadSettings: unread, __misplacedSettings: misplaced } = raw;
+  const storedReboot = parseRebootRequest(raw["__reboot"]);
   const request: Request = {
     ...buildRequest(data),
     ...(data.after && { after: afterOf(data.after) }),
@@ -69,6 +71,7 @@ export function parseRequest(
     backupStorage: backupStorageOf(data.backup, context),
     ...(Array.isArray(unread) && { unreadSettings: unread.map(String) }),
     ...(Array.isArray(misplaced) && { misplacedSettings: misplaced.map(String) }),
+    ...(storedReboot && { storedReboot }),
     urn: textIn(raw["__urn"]),
   };
   return { kind: "request", request };

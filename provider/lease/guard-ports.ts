@@ -150,6 +150,11 @@ function guardTalosctl(ports: Ports, heldLease: HeldLease): Talosctl {
         heldLease.unconfirmed.add(`the boot of ${command.node}`);
         return talosctl.upgrade(command, options);
       }),
+    reboot: (command, options) =>
+      guarded(`the reboot of ${command.node}`, () => {
+        heldLease.unconfirmed.add(`the boot of ${command.node}`);
+        return talosctl.reboot(command, options);
+      }),
     upgradeKubernetes: (command, options) =>
       guarded(`Kubernetes to ${command.to}`, () => talosctl.upgradeKubernetes(command, options)),
     forfeitLeadership: (node, options) =>

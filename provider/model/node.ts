@@ -1,5 +1,6 @@
 import type { Fallback, UpgradeAttempt } from "./fallback";
 import type { Version } from "./version";
+import { listed } from "./text";
 
 /** A machine's role, spelled as in the Talos machine configuration. */
 export type Role = "controlplane" | "worker";
@@ -92,6 +93,23 @@ export interface ConfigurationFacts {
   readonly shape: string;
 }
 
+/** A machine configuration that differs from the active one, and that the next boot activates. Contains no secrets. */
+export interface StagedConfiguration extends Pick<ConfigurationFacts, "images"> {
+  /** What differs: paths in the main document, such as `cluster.etcd.image`, and the kinds of other documents. */
+  readonly fields: readonly string[];
+}
+
+/**
+ * One value of `rebootRequest`, and the boots that it ends. A node is due for as long as it is in one of them. So the
+ * request is never updated, and it holds across kills, new and re-registered Nodes, and reboots for other reasons.
+ */
+export interface RebootRequest {
+  /** A digest of the value. */
+  readonly id: string;
+  /** Digests of the boot IDs of all nodes when the value was first seen. */
+  readonly boots: readonly string[];
+}
+
 /** A Talos service that a booting node is waiting for. */
 export interface PendingService {
   /** Extension services have the prefix `ext-`. */
@@ -141,6 +159,9 @@ export interface Node {
   readonly extensions: readonly Extension[];
   readonly install: InstallConfiguration;
   readonly configuration?: ConfigurationFacts;
+  /** Of the whole active configuration, whose keys make it impossible to guess. Only read for `rebootIfStaged`. */
+  readonly configurationDigest?: string;
+  readonly staged?: StagedConfiguration;
   /** Present if a staged machine configuration sets another etcd image than the active one, or no longer sets one. */
   readonly stagedEtcd?: { readonly image: string | undefined };
   readonly kubeletVersion: Version;
@@ -165,6 +186,8 @@ export interface Node {
   readonly fallback: Fallback | undefined;
   /** An upgrade that was started and neither verified nor abandoned; absent if there is none. */
   readonly attempt?: UpgradeAttempt;
+  /** By annotation; absent if there are none. */
+  readonly rebootRequests?: Readonly<Record<string, RebootRequest>>;
 }
 
 /** A node that should be there but could not be read; plans refuse to start with one. */
@@ -214,6 +237,11 @@ export interface UnmanagedNode {
   };
   /** It is Ready and schedulable. */
   readonly takesPods: boolean;
+}
+
+/** Short enough for a message and for the run record. */
+export function describeFields({ fields }: StagedConfiguration): string {
+  return listed(fields, 10).slice(0, 1_024);
 }
 
 /** Whether a control-plane node's machine configuration disables the component. Talos ignores the setting on workers. */

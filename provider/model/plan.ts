@@ -11,7 +11,10 @@ export interface UpgradeKubernetes {
   readonly prune: boolean;
 }
 
-/** One node gets a new Talos image and boots it. */
+/** `requested`: by `rebootRequest`. `staged`: by `rebootIfStaged`. */
+export type RebootCause = "requested" | "staged";
+
+/** One node gets a new Talos image and boots it, or only reboots. */
 export interface UpgradeNode {
   readonly kind: "upgrade-control-plane-node" | "upgrade-worker";
   /** Node name. */
@@ -19,8 +22,10 @@ export interface UpgradeNode {
   readonly address: string;
   readonly from: Version;
   readonly to: Version;
-  /** Installer image reference, schematic kept. */
+  /** Installer image reference, schematic kept. Empty if the node only reboots. */
   readonly image: string;
+  /** Why the node must reboot even without a new image; absent if it need not. */
+  readonly causes?: readonly RebootCause[];
   /** Needs talosctl's `--legacy`: GRUB with extra kernel arguments (talos#13967). */
   readonly legacy: boolean;
   /** The indexes of the overrides that match the node; absent if none does. */
@@ -41,11 +46,18 @@ export interface UpgradeNode {
 export interface EtcdChange {
   readonly from: Version;
   readonly to: Version;
+  /** The oldest version of any member. Present for a reboot, which the path search has not checked. */
+  readonly oldest?: Version;
+}
+
+/** Whether the change reboots a node without installing anything. */
+export function isRebootOnly(change: object): boolean {
+  return "causes" in change && "image" in change && change.image === "";
 }
 
 /** Whether Talos checks etcd and drains the node itself: up to 1.12, and with `--legacy`. */
-export function takesLegacyPath({ legacy, from }: Pick<UpgradeNode, "legacy" | "from">): boolean {
-  return legacy || !isAtLeastMinor(from, 13);
+export function takesLegacyPath(change: Pick<UpgradeNode, "legacy" | "from">): boolean {
+  return !isRebootOnly(change) && (change.legacy || !isAtLeastMinor(change.from, 13));
 }
 
 /** Restores the schedulability of a node that an earlier run left cordoned. */
@@ -110,10 +122,10 @@ export type PendingChange =
 
 /**
  * An upgrade of Kubernetes to one version, or of Talos to one version and image on every node that needs it. The
- * cluster stays within the support matrix throughout.
+ * cluster stays within the support matrix throughout. A `reboot` changes no version, and names the lowest Talos.
  */
 export interface Hop {
-  readonly kind: "kubernetes" | "talos";
+  readonly kind: "kubernetes" | "talos" | "reboot";
   /** The lowest running version of the component before the hop. */
   readonly from: Version;
   readonly to: Version;
@@ -122,6 +134,12 @@ export interface Hop {
   readonly hazards: readonly Hazard[];
   /** One change of Kubernetes, or the nodes: control-plane nodes first, each kind sorted by name. */
   readonly changes: readonly (UpgradeKubernetes | UpgradeNode)[];
+}
+
+/** `Talos 1.12.0 → 1.13.0`, or `rolling reboot`. */
+export function describeMove({ kind, from, to }: Pick<Hop, "kind" | "from" | "to">): string {
+  if (kind === "reboot") return "rolling reboot";
+  return `${kind === "talos" ? "Talos" : "Kubernetes"} ${from === to ? to : `${from} → ${to}`}`;
 }
 
 /** A pair of versions that could be requested instead. */
@@ -152,6 +170,8 @@ export interface Plan {
   readonly hops: readonly Hop[];
   /** The hops that a closed gate has removed from `hops` and `changes`. */
   readonly waiting?: readonly Hop[];
+  /** The due reboots as one hop, for when a closed gate holds back the hops that include them. */
+  readonly ungated?: Hop;
   readonly hazards: readonly Hazard[];
   /** Plain sentences for the preview: sorted by order of execution, no times, no secrets. */
   readonly lines: readonly string[];

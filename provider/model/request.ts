@@ -3,6 +3,7 @@ import type { After } from "./gate";
 import type { BackupStorage, VerificationLevel } from "../backup/settings";
 import type { LabelSelector } from "./kubernetes-objects";
 import type { Version } from "./version";
+import type { RebootRequest } from "./node";
 
 /** What to upgrade: Kubernetes, Talos or both. */
 export type UpgradeType = "k8s" | "os" | "both";
@@ -136,6 +137,11 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly rebootMode: RebootMode;
   /** For the first node to boot a new version. Default: `rebootMode`. */
   readonly canaryRebootMode: RebootMode;
+  /** Each new value requests one reboot of every selected node. */
+  readonly rebootRequest?: string | undefined;
+  /** The request in Pulumi's state, which may be that of an earlier value. */
+  readonly storedReboot?: RebootRequest | undefined;
+  readonly rebootIfStaged?: true;
   readonly drain: DrainRequest;
   /** Pods that are not drained, but go down with their node; undefined for none. */
   readonly unevictedPods: LabelSelector | undefined;

@@ -1,12 +1,13 @@
-import type { Component, Pause, TargetVersions } from "./gate";
+import type { Pause, TargetVersions } from "./gate";
 import type { Version } from "./version";
+import type { Hop } from "./plan";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
 
 /** The last hop in which a run changed the cluster. It stays in the run record until a run succeeds. */
 export interface BegunHop {
-  readonly kind: Component;
+  readonly kind: Hop["kind"];
   readonly to: Version;
   /** False for a rollback, and for a change of the image alone. */
   readonly isUpgrade: boolean;
@@ -36,12 +37,16 @@ export interface ChangedNode {
   readonly node: string;
   readonly isControlPlane: boolean;
   readonly from: Version;
-  /** The image that the hop installs. */
+  /** The image that the hop installs; empty for a reboot. */
   readonly image: string;
+  /** Present if the boot activates a staged machine configuration. `previous` locates the backup of the one before. */
+  readonly staged?: { readonly fields: string; readonly previous?: string | undefined } | undefined;
   /** Absent unless the hop changes the schematic. */
   readonly schematic?: string | undefined;
   /** The extensions of `schematic`. */
   readonly extensions?: readonly string[] | undefined;
+  /** The `configurationDigest` before the boot. */
+  readonly configuration?: string | undefined;
   /** A run failed because of it, so retries repeat the advice to roll it back. */
   readonly hasFailed?: true | undefined;
 }

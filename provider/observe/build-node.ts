@@ -16,6 +16,7 @@ import type { ExtensionFacts, KubernetesNodeFacts, PodFacts } from "../ports";
 import type { Candidate } from "./find-candidates";
 import type { NodeIdentity, TalosNodeFacts } from "./read-node";
 import { readUpgradeAnnotations } from "../state/fallbacks";
+import { readRebootAnnotations } from "../model/reboot-request";
 
 /** What Talos and Kubernetes report about one node. */
 interface NodeSources {
@@ -55,6 +56,8 @@ export function buildNode(sources: NodeSources): Node {
     extensions: readExtensions(facts.extensions),
     install: facts.install,
     configuration,
+    ...(facts.configurationDigest && { configurationDigest: facts.configurationDigest }),
+    ...(facts.staged && { staged: facts.staged }),
     ...(facts.stagedEtcd && { stagedEtcd: facts.stagedEtcd }),
     kubeletVersion: kubernetes.kubeletVersion,
     components: controlPlaneComponents(systemPods, name).filter(
@@ -68,6 +71,7 @@ export function buildNode(sources: NodeSources): Node {
     ...(autoscalerAnnotation in annotations && { isProtectedFromAutoscalers: true as const }),
     labels: kubernetes.labels,
     lock: annotations[lockAnnotation],
+    ...readRebootAnnotations(annotations),
   };
   return { ...node, ...readUpgradeAnnotations(annotations, node) };
 }

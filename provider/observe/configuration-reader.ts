@@ -4,6 +4,7 @@ import type {
   ConfigurationFacts,
   ConfiguredComponent,
   InstallConfiguration,
+  Node,
   OptionalComponent,
   Role,
 } from "../model/node";
@@ -12,6 +13,7 @@ import { memoize } from "../model/memoize";
 import { PortError, type TalosApi } from "../ports";
 import { type Fields, isFields } from "../model/fields";
 import { documentReader, type ReadDocuments } from "./read-documents";
+import { differingFields } from "./staged-configuration";
 
 /** The facts extracted from a node's machine configuration. */
 export interface ConfigurationReading {
@@ -249,6 +251,24 @@ function objectIn(parent: Fields | undefined, key: string): Fields | undefined {
 function textIn(parent: Fields | undefined, key: string): string | undefined {
   const value = parent?.[key];
   return typeof value === "string" && value !== "" ? value : undefined;
+}
+
+/**
+ * Talos has a persistent configuration since 1.10, once one was applied after the boot. It differs from the active one
+ * if it was staged, or for the duration of `--mode=try` (v1.10.0 to v1.14.0-rc.1 …/v1alpha1_server.go,
+ * ApplyConfiguration; …/controllers/config/acquire.go).
+ */
+export function readStaged(
+  connection: Connection,
+  { active, persistent = active }: { active: string; persistent: string | undefined },
+): Pick<Node, "staged" | "stagedEtcd"> {
+  if (persistent === active) return {};
+  const [readDocuments, read] = [documentReaderOf(connection), configurationReader(connection)];
+  const fields = differingFields(readDocuments(active), readDocuments(persistent));
+  if (fields.length === 0) return {};
+  const { images, etcdImage: image } = read(persistent).configuration;
+  const hasOtherEtcd = image !== read(active).configuration.etcdImage;
+  return { staged: { fields, images }, ...(hasOtherEtcd && { stagedEtcd: { image } }) };
 }
 
 type Connection = Pick<TalosApi, "machineConfiguration">;

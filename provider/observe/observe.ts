@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
 import type { Node, UnmanagedNode, UnreadableNode } from "../model/node";
 import type { Request } from "../model/request";
@@ -12,11 +13,10 @@ import {
   readIdentity,
   readTalosNodeFacts,
   type TalosNodeFacts,
-  withStagedEtcd,
 } from "./read-node";
 import { findLastRestart } from "./last-restart";
 import { buildNode, splitKubeProxy } from "./build-node";
-import { configurationReader, cacheConfiguration } from "./configuration-reader";
+import { configurationReader, cacheConfiguration, readStaged } from "./configuration-reader";
 import {
   type Candidate,
   findCandidates,
@@ -61,12 +61,12 @@ type Reading =
  * either with its state or with the reason why it is unreadable. Throws CLUSTER_UNREACHABLE or NODE_UNKNOWN, and
  * CLUSTER_EMPTY or its cause if no node is readable.
  *
- * Makes four calls for the cluster, five per node, three per etcd member, one for etcd alarms, one per booting node, and
+ * Makes four calls for the cluster, six per node, three per etcd member, one for etcd alarms, one per booting node, and
  * three per node that its Node object does not identify reliably. The ports limit how many are in flight.
  */
 export async function observe(
   ports: ObservePorts,
-  request: Pick<Request, "nodes" | "nodeSelector">,
+  request: Pick<Request, "nodes" | "nodeSelector" | "rebootIfStaged">,
   { onCandidates, reads = startClusterReads(ports) }: ObserveOptions = {},
 ): Promise<ClusterSnapshot> {
   const { candidates, kubernetesNodes, unmanagedNodes, gone } = await findNodes(
@@ -79,7 +79,7 @@ export async function observe(
   const [systemPods, clusterUid, results, views] = await Promise.all([
     reads.systemPods,
     reads.clusterUid,
-    Promise.all(candidates.map((candidate) => limit(() => read(ports, candidate)))),
+    Promise.all(candidates.map((candidate) => limit(() => read(ports, candidate, request)))),
     readEtcdViews(ports, controlPlaneAddresses(candidates)),
   ]);
   const registered = new Set(kubernetesNodes.map(({ name }) => name));
@@ -146,19 +146,30 @@ async function findNodes(
   return { candidates, kubernetesNodes, unmanagedNodes, gone };
 }
 
-async function read({ talos }: ObservePorts, candidate: Candidate): Promise<Reading> {
+async function read(
+  { talos }: ObservePorts,
+  candidate: Candidate,
+  { rebootIfStaged }: Pick<Request, "rebootIfStaged">,
+): Promise<Reading> {
   if (candidate.problem !== undefined) return unreadable(candidate, candidate.problem);
   try {
     const { address } = candidate;
     const readConfiguration = configurationReader(talos);
-    const [active, persistent] = await Promise.all([
+    let active = "";
+    const [running, persistent] = await Promise.all([
       readTalosNodeFacts(talos, address, (text) => {
-        cacheConfiguration(talos, address, text);
+        cacheConfiguration(talos, address, (active = text));
         return readConfiguration(text);
       }),
-      candidate.role === "controlplane" ? talos.persistentConfiguration(address) : undefined,
+      talos.persistentConfiguration(address),
     ]);
-    const facts = withStagedEtcd(active, persistent ? readConfiguration(persistent) : undefined);
+    const facts = {
+      ...running,
+      ...readStaged(talos, { active, persistent }),
+      ...(rebootIfStaged && {
+        configurationDigest: createHash("sha256").update(active).digest("hex"),
+      }),
+    };
     const identity = await readIdentity(talos, candidate, facts);
     return { kind: "read", candidate, facts, identity };
   } catch (error) {

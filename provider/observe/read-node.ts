@@ -69,12 +69,12 @@ function isNodeCurrent(
 }
 
 /** What Talos reports about one node. */
-export interface TalosNodeFacts extends ConfigurationReading {
+export interface TalosNodeFacts
+  extends ConfigurationReading, Pick<Node, "configurationDigest" | "staged" | "stagedEtcd"> {
   readonly version: TalosVersionFacts;
   readonly status: MachineStatusFacts;
   readonly extensions: readonly ExtensionFacts[];
   readonly security: SecurityFacts;
-  readonly stagedEtcd?: Node["stagedEtcd"];
   /** Present only in stage `booting`. */
   readonly pendingServices?: readonly PendingService[];
 }
@@ -100,13 +100,4 @@ export async function readTalosNodeFacts(
   const facts = { version, status, extensions, ...reading, security };
   if (status.stage !== "booting") return facts;
   return { ...facts, pendingServices: await readPendingServices(talos, address) };
-}
-
-/** Adds the etcd image of the configuration on disk, if it differs from the active one. */
-export function withStagedEtcd(
-  facts: TalosNodeFacts,
-  persistent: ConfigurationReading | undefined,
-): TalosNodeFacts {
-  const image = (persistent ?? facts).configuration.etcdImage;
-  return image === facts.configuration.etcdImage ? facts : { ...facts, stagedEtcd: { image } };
 }

@@ -57,7 +57,7 @@ export function lockRefusals(
 }
 
 /**
- * Talos in a container has no install disk and rejects every upgrade (Talos v1.9 to v1.14
+ * Talos in a container has no install disk and rejects every upgrade and reboot (Talos v1.9 to v1.14
  * internal/app/machined/internal/server/v1alpha1/v1alpha1_server.go).
  */
 export function containerRefusals(
@@ -65,7 +65,7 @@ export function containerRefusals(
   request: Request,
   hops: readonly Pick<Hop, "kind">[],
 ): readonly Refusal[] {
-  if (!hops.some(({ kind }) => kind === "talos")) return [];
+  if (hops.every(({ kind }) => kind === "kubernetes")) return [];
   const nodes = requestedNodes(snapshot, request).filter(
     ({ platform }) => platform === "container",
   );

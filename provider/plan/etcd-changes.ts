@@ -1,4 +1,4 @@
-import type { Hop } from "../model/plan";
+import { type Hop, isRebootOnly } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { ClusterSnapshot } from "../model/snapshot";
 import {
@@ -10,6 +10,7 @@ import {
   type PlannedMember,
 } from "../releases/etcd-versions";
 import { talosMinorOf } from "../releases/matrix";
+import { lowestVersion } from "../model/version";
 
 /** Sets `etcd` on the node upgrades that move a member to another minor. */
 export function withEtcdChanges(
@@ -33,9 +34,11 @@ export function withEtcdChanges(
     const entry = before && talosMinorOf(matrix, change.to);
     if (before === undefined || entry === undefined) return change;
     const after = memberAfterBoot(before, { version: change.to, entry });
+    const oldest = lowestVersion([...members.values()].map(({ version }) => version));
     members.set(change.node, after);
     const etcd = etcdChange(before, after);
-    return etcd === undefined ? change : { ...change, etcd };
+    if (etcd === undefined) return change;
+    return { ...change, etcd: oldest && isRebootOnly(change) ? { ...etcd, oldest } : etcd };
   };
   return hops.map((hop) => ({ ...hop, changes: hop.changes.map(apply) }));
 }

@@ -30,9 +30,12 @@ function isNodeUpgrade(change: Hop["changes"][number]): change is UpgradeNode {
   return change.kind !== "upgrade-kubernetes";
 }
 
-/** An unknown image blocks any upgrade of that node. A known one is blocked on all nodes, so that it cannot spread. */
+/**
+ * An unknown image blocks any upgrade of that node. A known one is blocked on all nodes, so that it cannot spread. A
+ * reboot is blocked too, since it would clear the fallback.
+ */
 function repeats({ node, image }: UpgradeNode, fallback: Fallback): boolean {
-  if (fallback.image === "") return fallback.node === node;
+  if (fallback.image === "" || image === "") return fallback.node === node;
   return fallback.image === image || fallback.image === maskImage(image);
 }
 

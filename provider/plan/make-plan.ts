@@ -40,7 +40,9 @@ import { conflictRefusals, misspeltPinRefusals } from "./overrides";
 import { pathRequest } from "./requested";
 import { desiredSystem, selects } from "../model/desired-system";
 import { findPath } from "./path/find-path";
-import { planHops } from "./plan-hops";
+import { planHops, planUngated } from "./plan-hops";
+import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-refusals";
+import type { ChangedNode } from "../model/unresolved";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -54,6 +56,8 @@ export interface PlanContext {
   readonly fallbacks?: readonly UnresolvedFallback[];
   /** The nodes that a rollback takes first. */
   readonly suspects?: readonly string[];
+  /** The nodes that an unfinished run changed in its last hop. */
+  readonly changed?: readonly ChangedNode[] | undefined;
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksPending?: boolean;
 }
@@ -78,15 +82,20 @@ export function makePlan(
   });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
+  const ungated = planUngated({ ...planInput, matrix });
+  const boots = [...(ungated?.changes ?? []), ...changes];
   const permanent = [
     ...unreadableRefusals(snapshot),
     ...conflictRefusals(snapshot, request),
     ...misspeltPinRefusals(snapshot, request, hops),
-    ...containerRefusals(snapshot, request, path.hops),
+    ...containerRefusals(snapshot, request, [...path.hops, ...hops]),
     ...unmanagedNodeRefusals(snapshot, hops),
     ...(path.kind === "refused" ? path.refusals.filter(isNotOf(hazards)) : []),
     ...imageRefusals,
     ...etcdRefusals(snapshot, changes),
+    ...rebootEtcdRefusals(hops),
+    ...stagedRefusals(snapshot, boots),
+    ...revertedRefusals(snapshot, boots, context.changed ?? []),
     ...lockRefusals(snapshot, hops),
     ...unreadSettingRefusals(request, hops),
   ];
@@ -97,6 +106,7 @@ export function makePlan(
   const plan: Plan = {
     changes,
     hops,
+    ...(ungated && { ungated }),
     hazards,
     lines: describePlan({ changes, hops }, { ...planInput, ...context, fallbacks }),
   };

@@ -19,6 +19,8 @@ import {
 import type { PathHop } from "./path/search-space";
 import { desiredSystem } from "../model/desired-system";
 import { needsLegacyPath, requestedNodes, waitsForImage, inGroups } from "./requested";
+import { withEtcdHazards } from "./reboot-refusals";
+import { withReboots } from "./reboots";
 
 interface PlannedHops {
   readonly hops: readonly Hop[];
@@ -49,10 +51,22 @@ export function planHops(path: readonly PathHop[], context: PlanInput): PlannedH
         : addTalosHop(state, hop, context),
     start,
   );
+  const { snapshot, matrix = builtInMatrix } = context;
   return {
-    hops: withEtcdChanges(hops, context.snapshot, context.matrix ?? builtInMatrix),
+    hops: withEtcdChanges(withReboots(hops, context), snapshot, matrix).map((hop) =>
+      withEtcdHazards(hop, snapshot, matrix),
+    ),
     refusals: deduplicate([...refusals.values()]),
   };
+}
+
+/** The due reboots, for when no upgrade may start. One that needs more checks than a plain reboot waits with the upgrade. */
+export function planUngated(context: PlanInput): Hop | undefined {
+  const [hop] = planHops([], context).hops;
+  const fallen = context.snapshot.nodes.filter(({ fallback }) => fallback).map(({ name }) => name);
+  const isPlain = (change: Hop["changes"][number]): boolean =>
+    "node" in change && change.etcd === undefined && !fallen.includes(change.node);
+  return hop && { ...hop, changes: hop.changes.filter(isPlain) };
 }
 
 function addKubernetesHop(state: PlanState, path: PathHop, context: PlanInput): PlanState {

@@ -4,6 +4,7 @@ import type { ErrorEntry, ErrorValues } from "../errors/error-entry";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Hazard, hazards } from "../model/request";
 import type { Hop, Refusal } from "../model/plan";
+import { describeMove } from "../model/plan";
 
 export interface RefusalParts {
   readonly code: ErrorCode;
@@ -142,7 +143,7 @@ export function hazardRefusals(
     const { means, needs } = hazardMeanings[hazard];
     const where = hops
       .filter(({ hazards }) => hazards.includes(hazard))
-      .map(({ kind, from, to }) => `${kind === "talos" ? "Talos" : "Kubernetes"} ${from} → ${to}`)
+      .map(describeMove)
       .join(", ");
     return refuse({
       code: "HAZARD_NOT_ALLOWED",

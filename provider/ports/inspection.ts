@@ -34,8 +34,6 @@ export interface AccessFacts {
 /** Reads of the Talos API that only preflight checks need. */
 export interface TalosInspection {
   volumes(node: string): Promise<readonly VolumeFacts[]>;
-  /** Whether a different machine configuration is staged for the next reboot. Talos before 1.10 does not report this. */
-  isConfigurationStaged(node: string): Promise<boolean>;
   /** Queried from any control-plane node. */
   manifests(): Promise<readonly ManifestFacts[]>;
   /** From the talosconfig, without a call. */

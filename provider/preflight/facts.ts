@@ -73,6 +73,7 @@ export interface RejectedConfiguration {
   readonly nodes: readonly string[];
   /** The validation error, with all values redacted. */
   readonly reason: string;
+  readonly isStaged?: true;
 }
 
 /** A Plan of system-upgrade-controller that upgrades Talos or Kubernetes. */
@@ -121,8 +122,6 @@ export interface Facts {
   readonly upgraders?: Upgraders;
   /** Partitions by node name. */
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
-  /** Names of the nodes with a staged machine configuration, which a reboot activates. */
-  readonly staged: readonly string[];
   readonly manifests: readonly ManifestPair[] | undefined;
   readonly staleObjects: readonly StaleObject[] | undefined;
   /** Kubernetes API calls that the run needs but RBAC denies. */
@@ -232,7 +231,8 @@ export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): reado
 
 /** The read-only APIs that preflight checks use. */
 export interface PreflightPorts {
-  readonly talos: Pick<TalosApi, "machineConfiguration"> & TalosInspection;
+  readonly talos: Pick<TalosApi, "machineConfiguration" | "persistentConfiguration"> &
+    TalosInspection;
   readonly kubernetes: Pick<KubernetesApi, "pdbs" | "objects"> & KubernetesInspection;
   readonly clock: Pick<Clock, "now">;
 }

@@ -35,7 +35,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       ? undefined
       : attempt({ what: "the feature gates", read: () => ports.kubernetes.featureStages() });
   // Per-node calls are queued last, because the calls before them take the longest.
-  const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, staged, access] =
+  const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, access] =
     await Promise.all([
       readRejected(input, attempt),
       readManifests(input, attempt),
@@ -43,7 +43,6 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       readDenied(input, attempt),
       probeTalosctlAccess(input),
       readVolumes(input, attempt),
-      readStaged(input, attempt),
       attempt({ what: "the talosconfig's certificate", read: () => ports.talos.access() }),
     ]);
   const rebooted = new Set(rebootedNodes(input).map(({ name }) => name));
@@ -67,7 +66,6 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     access,
     ...cluster,
     volumes,
-    staged,
     ...manifests,
     denied,
     unreachedByTalosctl,
@@ -174,18 +172,6 @@ async function readVolumes(
     }),
   );
   return new Map(read);
-}
-
-async function readStaged(input: PreflightInput, attempt: Attempts): Promise<readonly string[]> {
-  const { talos } = input.ports;
-  const read = await Promise.all(
-    rebootedNodes(input).map(async ({ name, address }) => {
-      const what = "the staged machine configuration";
-      const readIsStaged = () => talos.isConfigurationStaged(address);
-      return (await attempt({ what, node: name, read: readIsStaged })) === true ? [name] : [];
-    }),
-  );
-  return read.flat();
 }
 
 /** The Kubernetes API calls to check permissions for. Reads that have already succeeded are not listed. */

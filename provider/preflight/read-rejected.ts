@@ -8,24 +8,33 @@ import { groupBy } from "../model/text";
 import { requestLimiter } from "../ports/requests";
 import type { Node } from "../model/node";
 import type { ValidationMode } from "../ports";
+import { fateOfStaged } from "../plan/reboot-refusals";
 
 /** The maximum number of concurrent talosctl processes. */
 const maxConcurrentValidations = 4;
 
 /**
  * Validates one machine configuration per shape, so that a large cluster needs only a few processes. If shapes were not
- * observed, nodes are grouped by role and version.
+ * observed, nodes are grouped by role and version. Each staged configuration that a boot would activate is validated
+ * instead of the active one.
  */
 export async function readRejected(
-  { snapshot, ports, validate }: PreflightInput,
+  { snapshot, plan, ports, validate }: PreflightInput,
   attempt: Attempts,
 ): Promise<readonly RejectedConfiguration[]> {
   if (validate === undefined) return [];
   const sorted = snapshot.nodes.toSorted((left, right) => (left.name < right.name ? -1 : 1));
-  const groups = [...groupBy(sorted, groupKey).values()];
+  const changes = [...(plan.ungated?.changes ?? []), ...plan.changes];
+  const isStaged = ({ name, staged }: Node): boolean =>
+    staged !== undefined && fateOfStaged(name, changes) === "activated";
+  const groups = [
+    ...groupBy(sorted, (node) => (isStaged(node) ? node.name : groupKey(node))).values(),
+  ];
   const limit = requestLimiter(maxConcurrentValidations);
   const results = await Promise.all(
-    groups.map((nodes) => limit(() => validateGroup(nodes, { ports, validate, attempt }))),
+    groups.map((nodes) =>
+      limit(() => validateGroup(nodes, { ports, validate, attempt, isStaged })),
+    ),
   );
   return results.flat();
 }
@@ -33,11 +42,12 @@ export async function readRejected(
 interface ValidationContext extends Pick<PreflightInput, "ports"> {
   readonly validate: ValidateConfiguration;
   readonly attempt: Attempts;
+  readonly isStaged: (node: Node) => boolean;
 }
 
 async function validateGroup(
   nodes: readonly Node[],
-  { ports, validate, attempt }: ValidationContext,
+  { ports: { talos }, validate, attempt, isStaged }: ValidationContext,
 ): Promise<RejectedConfiguration[]> {
   const [first] = nodes;
   if (first === undefined) return [];
@@ -45,10 +55,14 @@ async function validateGroup(
   const reason = await attempt({
     what: "the machine configuration",
     node: name,
-    read: async () => validate(await ports.talos.machineConfiguration(address), modeOf(first)),
+    read: async () => {
+      const staged = isStaged(first) ? await talos.persistentConfiguration(address) : undefined;
+      return validate(staged ?? (await talos.machineConfiguration(address)), modeOf(first));
+    },
   });
   if (reason === undefined) return [];
-  return [{ nodes: nodes.map((node) => node.name), reason: redactValues(reason) }];
+  const rejected = { nodes: nodes.map((node) => node.name), reason: redactValues(reason) };
+  return [isStaged(first) ? { ...rejected, isStaged: true } : rejected];
 }
 
 function groupKey(node: Node): string {

@@ -5,6 +5,7 @@ import { listed } from "../model/text";
 import { highestVersion, lowestVersion, minorOf } from "../model/version";
 import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
+import { isRebootOnly } from "../model/plan";
 
 export interface AdvisoryNode extends ConditionSubject {
   readonly name: string;
@@ -83,7 +84,11 @@ function moveOf(
   change: Hop["changes"][number],
 ): Move | undefined {
   if (change.kind === "upgrade-kubernetes") return component === "kubernetes" ? change : undefined;
-  return component === "etcd" ? change.etcd : component === "talos" ? change : undefined;
+  return component === "etcd"
+    ? change.etcd
+    : component === "talos" && !isRebootOnly(change)
+      ? change
+      : undefined;
 }
 
 function withMinors(advisory: Advisory, moves: readonly Move[]): Advisory {

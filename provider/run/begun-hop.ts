@@ -1,7 +1,7 @@
-import { storableImage } from "../errors/redact";
+import { storableImage, withoutSecretValues } from "../errors/redact";
 import { targetOf } from "../model/target-versions";
 import { schematicIn } from "../model/images";
-import type { UpgradeKubernetes, UpgradeNode } from "../model/plan";
+import { type Hop, isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
 import { type BegunHop, type ChangedNode, nothingUnresolved } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { pendingHop } from "./progress";
@@ -19,6 +19,8 @@ import { nameOfCheck, runHealthChecks } from "../health-checks/run-health-checks
 import type { UpgradeError } from "../errors/upgrade-error";
 import { isStop } from "./stopping";
 import { failedNodes } from "./rollback-advice";
+import { configurationLocation } from "../backup/previous-configurations";
+import { describeFields } from "../model/node";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -29,7 +31,9 @@ const tolerance = perRun((): { failing?: readonly HealthCheck[] } => ({}));
 export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeNode): void {
   const { progress, planned } = run;
   const kind = "node" in change ? "talos" : "kubernetes";
-  const hop = { kind, to: change.to } as const;
+  const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
+    ? { kind: "reboot", to: run.hop?.to ?? change.to }
+    : { kind, to: change.to };
   const same = ifSameHop(progress.hop, hop);
   // The run has got past the earlier failure.
   const others = same?.nodes
@@ -55,16 +59,34 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   });
 }
 
-function changedNode({ snapshot }: RunState, change: UpgradeNode): ChangedNode {
+function changedNode(
+  { snapshot, progress: { backup } }: RunState,
+  change: UpgradeNode,
+): ChangedNode {
   const { node, kind, from } = change;
   const image = storableImage(change.image);
-  const { schematic, extensions = [] } = snapshot.nodes.find(({ name }) => name === node) ?? {};
+  const observed = snapshot.nodes.find(({ name }) => name === node);
+  const { schematic, extensions = [], staged, configurationDigest } = observed ?? {};
   const previous = schematic !== undefined &&
+    !isRebootOnly(change) &&
     schematic.id !== schematicIn(change.image) && {
       schematic: schematic.id,
       extensions: extensions.map(({ name }) => name),
     };
-  return { node, isControlPlane: kind === "upgrade-control-plane-node", from, image, ...previous };
+  return {
+    node,
+    isControlPlane: kind === "upgrade-control-plane-node",
+    from,
+    image,
+    ...previous,
+    ...(staged && {
+      configuration: configurationDigest,
+      staged: {
+        fields: describeFields(staged),
+        previous: withoutSecretValues(backup && configurationLocation(backup, node)),
+      },
+    }),
+  };
 }
 
 /** Records the soak period that the next node must wait for, or that there is none. */

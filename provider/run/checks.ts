@@ -28,6 +28,7 @@ import { requireConditions } from "./conditions/require-conditions";
 import { perRun, type RunState } from "./run-state";
 import { stopError } from "./stopping";
 import { isRollback } from "../state/repair";
+import { isRebootOnly } from "../model/plan";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -193,7 +194,9 @@ export function oneAtATime<T>(call: () => Promise<T>): () => Promise<T> {
 export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot): Expectation {
   const upgraded = [...run.progress.upgraded];
   const earlier = nodesByName(run.before);
-  const schematics = upgraded.map(([node, { image }]) => [node, schematicIn(image)] as const);
+  const schematics = upgraded
+    .filter(([, { image }]) => image !== "")
+    .map(([node, { image }]) => [node, schematicIn(image)] as const);
   return {
     before: withoutRemovedWorkers(run.before, now),
     talosVersions: new Map(upgraded.map(([node, { to }]) => [node, to])),
@@ -201,8 +204,9 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
     previousBootIds: new Map(upgraded.map(([node, each]) => [node, each.previousBootId])),
     extensionsMayGo: run.request.allow.includes("generic-image"),
     // A replacement also applies to every later version, so the last upgrade lists them all.
-    replacedExtensions: run.progress.begun.findLast((change) => "image" in change)
-      ?.replacedExtensions,
+    replacedExtensions: run.progress.begun
+      .filter((change) => "image" in change)
+      .findLast((change) => !isRebootOnly(change))?.replacedExtensions,
     kubernetesVersion: run.progress.kubernetesVersion ?? requestedIfReached(run),
     inFlight: withNewNodes(run.progress.inFlight, run.snapshot, now),
   };

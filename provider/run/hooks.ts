@@ -162,7 +162,9 @@ function escapeForChat(text: string): string {
 const sentences: Readonly<Record<HookMoment, (facts: HookFacts) => string>> = {
   beforeRun: ({ from, to }) => `upgrade started: ${from ?? ""} → ${to ?? ""}`,
   beforeNode: ({ node, from, to }) =>
-    `${node ?? ""} is being upgraded: Talos ${from ?? ""} → ${to ?? ""}`,
+    from === to
+      ? `${node ?? ""} is being rebooted into Talos ${to ?? ""}`
+      : `${node ?? ""} is being upgraded: Talos ${from ?? ""} → ${to ?? ""}`,
   afterNode: ({ node, outcome = "" }) => `${node ?? ""}: ${describeOutcome(outcome)}`,
   afterRun: ({ from = "", to = "", outcome = "", reason, next = "" }) =>
     reason === undefined

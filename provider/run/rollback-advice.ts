@@ -1,5 +1,5 @@
 import type { ErrorCode } from "../errors/catalogue";
-import { allowCommand, configSetCommand, overrideName } from "../errors/config-command";
+import { allowCommand, configSetCommand, overrideName, shellQuote } from "../errors/config-command";
 import type { ErrorValues } from "../errors/error-entry";
 import { desiredSystem } from "../model/desired-system";
 import { extensionsWithout } from "../model/images";
@@ -9,6 +9,8 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
 import { etcdMinorWith } from "../releases/etcd-versions";
 import { builtInMatrix } from "../releases/matrix";
+import { isEncrypted } from "../backup/file-names";
+import { listed } from "../model/text";
 
 /** The errors that a node's new system can cause. */
 const nodeErrors: readonly string[] = [
@@ -62,6 +64,42 @@ export function rollbackAdvice(run: Run, error: Failure): string | undefined {
   if (!nodeErrors.includes(code) && !earlyErrors.includes(code)) return undefined;
   const named = failedNodes(error);
   const failed = named.length > 0 ? named : unhealthyNodes(run, code);
+  const advice = [configurationAdvice(failed, run), systemAdvice(failed, run, code)];
+  return (
+    advice.filter((each) => each !== undefined).join("\nIf that is not the cause: ") || undefined
+  );
+}
+
+/** A rollback of Talos would keep the configuration that the boot has activated. */
+function configurationAdvice(failed: readonly string[], run: Run): string | undefined {
+  const { snapshot, before = snapshot, hop } = run;
+  const nodes = hop?.nodes.filter(({ node, staged }) => staged && failed.includes(node)) ?? [];
+  if (nodes.length === 0) return undefined;
+  const known = [...snapshot.nodes, ...snapshot.unreadable, ...before.nodes];
+  const waiting = snapshot.nodes.filter(({ staged }) => staged).map(({ name }) => name);
+  return [
+    ...nodes.map(
+      ({ node, staged }) =>
+        `The reboot of ${node} activated a staged machine configuration, which changes ${staged?.fields ?? ""}.`,
+    ),
+    ...(waiting.length === 0
+      ? []
+      : [
+          `One is still staged on ${listed(waiting)}. Replace it there first, because any reboot activates it.`,
+        ]),
+    ...nodes.map(({ node, staged }) => {
+      const address = known.find(({ name }) => name === node)?.address ?? node;
+      const { previous = "" } = staged ?? {};
+      const isReadable = previous !== "" && !isEncrypted(previous);
+      const file = isReadable ? shellQuote(previous) : `${node}.yaml`;
+      const source = previous === "" ? "write it to" : `decrypt ${previous} with age into`;
+      return `To apply the previous configuration of ${node} again, ${isReadable ? "" : `${source} ${file}, and `}run: talosctl apply-config -n ${address} --mode=staged --file ${file} && talosctl reboot -n ${address}`;
+    }),
+  ].join("\n");
+}
+
+function systemAdvice(failed: readonly string[], run: Run, code: string): string | undefined {
+  if (run.hop?.kind === "reboot") return undefined;
   const rollbacks = withoutConflicts(failed.flatMap((name) => rollbackOf(name, run) ?? []));
   if (rollbacks.length === 0) return undefined;
   const names = rollbacks.map(({ node }) => node.node);
@@ -99,9 +137,17 @@ function unhealthyNodes(
   const unhealthy = nodes.filter(({ fallback, kubernetesReady }) => fallback ?? !kubernetesReady);
   const names = new Set([...unhealthy, ...unreadable].map(({ name }) => name));
   const changed = hop?.nodes ?? [];
+  // A configuration can break a service of Talos, such as etcd, while the kubelet stays Ready.
+  for (const { name, machineReady, stage } of nodes)
+    if (
+      (!machineReady || stage !== "running") &&
+      changed.some(({ node, staged }) => staged && node === name)
+    )
+      names.add(name);
   const known = changed.filter(({ node, hasFailed = names.has(node) }) => hasFailed);
   const isOfCheck = code === "HEALTH_CHECK_CLOSED" || Boolean(hop?.failure?.checks?.length);
-  const isAny = known.length === 0 && isOfCheck && hop?.isUpgrade === true;
+  const isAny =
+    known.length === 0 && isOfCheck && (hop?.isUpgrade === true || hop?.kind === "reboot");
   return (isAny ? changed : known).map(({ node }) => node);
 }
 

@@ -75,7 +75,7 @@ interface Confirmation {
   readonly isComplete: boolean;
 }
 
-/** A node that has booted a new image in this run. */
+/** A node that has booted a new image in this run, or has only rebooted, with an empty `image`. */
 interface UpgradedNode extends Pick<UpgradeNode, "to" | "image"> {
   readonly previousBootId: string;
 }

@@ -1,7 +1,9 @@
 import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import {
+  describeMove,
   hasClusterChanges,
   type Hop,
+  isRebootOnly,
   type UpgradeKubernetes,
   type UpgradeNode,
 } from "../model/plan";
@@ -98,7 +100,8 @@ function firstHop({ planned }: RunState): Hop | undefined {
 async function runHop(run: RunState, hop: Hop, completed: number): Promise<void> {
   requireAllowed(run.planned);
   const { plan } = run.planned;
-  throwIfStopped(run, `before the hop to ${nameOf(hop)} ${hop.to}`);
+  const name = describeMove({ ...hop, from: hop.to });
+  throwIfStopped(run, `before the ${hop.kind === "reboot" ? name : `hop to ${name}`}`);
   run.hop = hop;
   reportHop(run, hop, completed);
   const isRepair = isRepairing(run);
@@ -111,13 +114,8 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
 function reportHop({ planned, ports }: RunState, hop: Hop, completed: number): void {
   const all = completed + planned.plan.hops.length;
   if (all === 1) return;
-  const move = hop.from === hop.to ? hop.to : `${hop.from} → ${hop.to}`;
   const position = `Hop ${completed + 1} of ${all}`;
-  ports.reporter.info(`${position}: ${nameOf(hop)} ${move} (${hop.reason}).`, "progress");
-}
-
-function nameOf({ kind }: Hop): string {
-  return kind === "kubernetes" ? "Kubernetes" : "Talos";
+  ports.reporter.info(`${position}: ${describeMove(hop)} (${hop.reason}).`, "progress");
 }
 
 async function runStep(run: RunState, step: Step): Promise<void> {
@@ -125,8 +123,10 @@ async function runStep(run: RunState, step: Step): Promise<void> {
   requireAllowed(run.planned);
   const { reporter } = run.ports;
   if (step.isDue(run)) {
-    reporter.info(`${step.title}.`, "progress");
-    reporter.phaseStarted?.({ of: "cluster", name: "", does: step.title });
+    const isReboot = run.hop?.kind === "reboot";
+    const title = isReboot ? step.title.replace(/^Upgrade /, "Reboot ") : step.title;
+    reporter.info(`${title}.`, "progress");
+    reporter.phaseStarted?.({ of: "cluster", name: "", does: title });
   }
   while (step.isDue(run)) {
     const { plan } = run.planned;
@@ -214,6 +214,7 @@ function describeUnseen({ progress, planned }: RunState): readonly string[] {
 }
 
 function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {
+  if ("node" in change && isRebootOnly(change)) return `the reboot of ${change.node} was started`;
   const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
   return `the upgrade of ${what} ${change.to} was started`;
 }

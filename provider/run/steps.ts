@@ -21,6 +21,7 @@ import {
 } from "./steps/finish";
 import { upgradeKubernetes } from "./steps/upgrade-kubernetes";
 import type { Hop } from "../model/plan";
+import { prepareReboots } from "./steps/prepare-reboots";
 
 /** The steps of an upgrade, in order. */
 export const steps = {
@@ -32,6 +33,7 @@ export const steps = {
     pullUncheckedImages,
     recordVersions,
     backUpEtcd,
+    prepareReboots,
     beginHooks,
     restoreCordons,
     removeLeftoverTaints,
@@ -39,7 +41,7 @@ export const steps = {
     awaitRecovery,
     clearFallbacks,
   ],
-  /** For each hop of the plan. A hop upgrades either Kubernetes or Talos. */
+  /** For each hop of the plan. A hop upgrades Kubernetes or Talos, or only reboots nodes. */
   eachHop: [
     upgradeKubernetes,
     verifyKubernetes,

@@ -32,7 +32,11 @@ const changedNode = z.object({
   node: word,
   isControlPlane: flag,
   from: version,
-  image: z.string().min(1),
+  image: z.string(),
+  staged: orAbsent(
+    z.object({ fields: z.string().max(1_024), previous: orAbsent(z.string().max(4_096)) }),
+  ),
+  configuration: orAbsent(word),
   schematic: orAbsent(word),
   extensions: orAbsent(validItems(z.string())),
   hasFailed: orAbsent(z.literal(true)),
@@ -40,7 +44,7 @@ const changedNode = z.object({
 
 /** `failure` is null if there was none, and absent in the records of earlier releases. */
 export const hopSchema = z.object({
-  kind: z.enum(components),
+  kind: z.enum([...components, "reboot"]),
   to: version,
   isUpgrade: flag,
   goal: targetSchema.catch({}),

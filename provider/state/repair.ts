@@ -30,12 +30,12 @@ export interface Repair {
  */
 export function findRepair(facts: RepairFacts): Repair | undefined {
   const [next, ...later] = facts.hops;
-  if (next === undefined) return undefined;
+  if (next === undefined || next.kind === "reboot") return undefined;
   const continued = ifSameHop(facts.last, next);
   const begun = continued?.isRepair === true ? continued : undefined;
   const replaces = replacedVersion(facts, next);
   // A new request often raises both versions, and the planner may put the other component first.
-  const other = later.find(({ kind }) => kind !== next.kind);
+  const other = later.find(({ kind }) => kind !== next.kind && kind !== "reboot");
   const precedes = other && replacedVersion(facts, other);
   if (isRollback(next)) return { kind: "rollback", replaces, precedes, checks: begun?.tolerated };
   const spreadsFault = next.to === suspectVersion(facts, next) && begun === undefined;
@@ -75,13 +75,15 @@ function suspectVersion(
   { unresolved: { hop, begun } }: RepairFacts,
   { kind }: Hop,
 ): Version | undefined {
-  if (hop === undefined) return undefined;
+  if (hop === undefined || kind === "reboot") return undefined;
   if (hop.kind !== kind) return hop.precedes ?? begun[kind];
   return hop.isUpgrade ? hop.to : (begun[kind] ?? hop.to);
 }
 
 function replacedVersion(facts: RepairFacts, hop: Hop): Version | undefined {
   const { last } = facts;
+  // No new version fixes what a reboot broke, and an upgrade would spread a staged configuration.
+  if (hop.kind === "reboot" || last?.kind === "reboot") return undefined;
   const replaces = ifSameHop(last, hop)?.replaces;
   if (replaces !== undefined)
     return hop.kind === "kubernetes" || hop.changes.some(({ from }) => from === replaces)

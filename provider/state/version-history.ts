@@ -147,7 +147,7 @@ function withIntermediates(history: VersionHistory, seen: Observation): VersionH
     return goal !== undefined && isOlder(version, goal) && minorOf(version) !== minorOf(goal);
   });
   const planned = hops.flatMap(({ kind, from, to }) =>
-    isOlder(from, to) ? { component: kind, version: to } : [],
+    kind !== "reboot" && isOlder(from, to) ? { component: kind, version: to } : [],
   );
   const byMinor = [...(history.intermediate ?? []), ...taken, ...planned]
     .filter(({ component, version }) => {
@@ -223,7 +223,14 @@ function listRollbacks(history: VersionHistory, seen: Observation) {
     });
   });
   const planned = hops.flatMap(({ kind: component, changes }) =>
-    changes.map(({ from, to }) => ({ component, from, to, reason: "a rollback was requested" })),
+    component === "reboot"
+      ? []
+      : changes.map(({ from, to }) => ({
+          component,
+          from,
+          to,
+          reason: "a rollback was requested",
+        })),
   );
   return [...done, ...planned].flatMap(({ component, from, to, reason }) =>
     [from, ...history[component].map(({ version }) => version)]

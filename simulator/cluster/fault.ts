@@ -103,6 +103,7 @@ export type TalosctlCommand =
   | "etcd-snapshot"
   | "upgrade"
   | "upgrade-k8s"
+  | "reboot"
   | "image-pull"
   | "validate"
   | "forfeit-leadership";

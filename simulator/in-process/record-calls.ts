@@ -48,6 +48,10 @@ export function withCallLogging<Ports extends ActingPorts>(
         record(`upgrades ${command.node}`);
         return talosctl.upgrade(command, options);
       },
+      reboot: (command, options) => {
+        record(`reboots ${command.node}`);
+        return talosctl.reboot(command, options);
+      },
       upgradeKubernetes: (command, options) => {
         record(`upgrades Kubernetes to ${command.to}`);
         return talosctl.upgradeKubernetes(command, options);

@@ -280,15 +280,6 @@ export function talosInspectionPort(
         })),
       );
     },
-    isConfigurationStaged: async (node) => {
-      await lifetime.wait(latencyMs);
-      return withPortErrors(() => {
-        const found = reachNode(sim, node);
-        requireAdministrator(sim);
-        const { machineConfig } = found;
-        return (persistentConfiguration(sim, found) ?? machineConfig) !== machineConfig;
-      });
-    },
     manifests: async () => {
       await lifetime.wait(latencyMs);
       return withPortErrors(() =>

@@ -26,6 +26,7 @@ import {
 import { health } from "./talosctl/health";
 import { upgrade } from "./talosctl/upgrade";
 import { upgradeKubernetes } from "./talosctl/upgrade-kubernetes";
+import { reboot } from "../cluster/operations/power";
 
 /** How talosctl can misbehave after its operation succeeded. */
 export type TalosctlFault =
@@ -81,6 +82,11 @@ export function talosctlPort(context: TalosctlContext): Talosctl {
         upgrade(command, { ...task, clientVersion, limitMs }),
       );
     },
+    reboot: ({ node, rebootMode }, options) =>
+      run("reboot", options, async (command) => {
+        await command.wait(callMs);
+        reboot(command.sim, nodeAt(command.sim, node), rebootMode);
+      }),
     upgradeKubernetes: (task, options) =>
       run("upgrade-k8s", options, (command) =>
         upgradeKubernetes(command, { ...task, clientVersion }),

@@ -90,6 +90,12 @@ export const disruptiveActions: ReadonlySet<string> = new Set(["upgrade", "reboo
 /** Client actions that install another system on a node. */
 export const upgradeActions: ReadonlySet<string> = new Set(["upgrade", "lifecycle-upgrade"]);
 
+/** A reboot into the system that is running, unlike the one that follows an installation. */
+export function isPlainReboot({ nodes }: SimulatedCluster, { action, node }: LogEntry): boolean {
+  const machine = nodes.get(node ?? "");
+  return action === "reboot" && machine !== undefined && machine.bootTarget === machine.running;
+}
+
 /** Tracks which nodes the client under test has disrupted since they were last ready. */
 export interface DisruptionTracker {
   readonly observe: (change: SimulatedChange) => void;

@@ -7,6 +7,7 @@ import {
   graceBefore,
   type Invariant,
   isLocked,
+  isPlainReboot,
   ourMutationOf,
   ourEntryOf,
   upgradeActions,
@@ -97,7 +98,7 @@ export const clusterHealthyBeforeNextNode: Invariant = {
 };
 
 /**
- * No node is upgraded while a control-plane node is not ready, an etcd member has not started, or a worker is not
+ * No node is upgraded or rebooted while a control-plane node is not ready, an etcd member has not started, or a worker is not
  * ready for a reason other than this upgrade. `workers-down-limit` covers the workers being upgraded. Changes by other
  * actors count after the grace period.
  */
@@ -116,7 +117,7 @@ export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
         const entry = entryOf(change);
         if (entry?.node === undefined) return;
         if (entry.action === "ready") touched.delete(entry.node);
-        if (!upgradeActions.has(entry.action)) return;
+        if (!upgradeActions.has(entry.action) && !isPlainReboot(sim, entry)) return;
         if (entry.by !== undefined) {
           touched.delete(entry.node);
           return;

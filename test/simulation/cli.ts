@@ -110,6 +110,7 @@ const scenarioKeys: Readonly<Record<keyof Scenario, true>> = {
   refreshes: true,
   checksAndStorage: true,
   addOns: true,
+  staged: true,
   destroys: true,
 };
 

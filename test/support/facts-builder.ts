@@ -30,7 +30,6 @@ export function buildFacts(
     deprecatedCalls: cluster.deprecatedCalls,
     customResources: cluster.customResources,
     volumes: new Map(snapshot.nodes.map(({ name }) => [name, cluster.volumes])),
-    staged: [],
     manifests: cluster.manifests.map((manifest) => ({ manifest, live: manifest.object })),
     staleObjects: [],
     denied: [],

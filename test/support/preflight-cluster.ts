@@ -197,7 +197,7 @@ export function portsOf(cluster: PreflightCluster): PreflightPorts {
     talos: {
       machineConfiguration: () => Promise.resolve("machine: {}\n"),
       volumes: () => Promise.resolve(cluster.volumes),
-      isConfigurationStaged: () => Promise.resolve(false),
+      persistentConfiguration: () => Promise.resolve(undefined),
       manifests: () => Promise.resolve(cluster.manifests),
       access: () => cluster.access,
     },

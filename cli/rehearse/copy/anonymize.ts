@@ -136,6 +136,9 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
   soakMs: ({ soakMs }) => ({ workers: { soakSeconds: seconds(soakMs) } }),
   rebootMode: ({ rebootMode }) => ({ rebootMode }),
   canaryRebootMode: ({ canaryRebootMode }) => ({ canaryRebootMode }),
+  rebootIfStaged: ({ rebootIfStaged }) => ({ rebootIfStaged }),
+  rebootRequest: "dropped",
+  storedReboot: "dropped",
   drain: ({ drain }) => ({
     drain: {
       timeoutSeconds: seconds(drain.timeoutMs),
@@ -240,6 +243,8 @@ function anonymousNode(node: CopiedNode, { workerGroups }: Request, names: Names
     isTainted: node.isTainted,
     staysUntainted: node.staysUntainted,
     isLocked: node.isLocked,
+    isRebootRequested: node.isRebootRequested,
+    hasStagedConfiguration: node.hasStagedConfiguration,
     leadsEtcd: node.leadsEtcd,
   };
 }

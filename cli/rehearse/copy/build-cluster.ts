@@ -17,6 +17,7 @@ import { installPdbs } from "./install-pdbs";
 import { installPrimaries } from "./install-primaries";
 import { installWorkloads, isCoreDns, taintKeys } from "./install-workloads";
 import type { ClusterCopy, CopiedNode } from "./schema";
+import { stageConfiguration } from "../../../simulator/cluster/machine-configuration/stage";
 
 export const publicFactory = "factory.talos.dev";
 
@@ -57,6 +58,9 @@ export function buildSimulated(
   if (copy.version > 1 && !copy.workloads.some(isCoreDns)) disableComponent(sim, "coredns");
   changeAndConverge(sim, () => {
     for (const node of copy.nodes) patchNode(sim, node);
+    for (const { name, hasStagedConfiguration } of copy.nodes)
+      if (hasStagedConfiguration === true)
+        stageConfiguration(sim, name, ["machine", "env", "REHEARSAL"], "1");
     installWorkloads(sim, copy.workloads);
     installPdbs(sim, copy);
     installPrimaries(sim, copy.workloads);

@@ -54,6 +54,9 @@ const node = z.object({
   /** A run does not taint it while it waits, because of its Rook OSDs. */
   staysUntainted: flag,
   isLocked: flag,
+  /** `rebootRequest` is still to reboot it. */
+  isRebootRequested: flag,
+  hasStagedConfiguration: flag,
   /** Of the control-plane nodes it is upgraded last. */
   leadsEtcd: flag,
 });

@@ -25,6 +25,7 @@ export interface PlannedImage extends Pick<UpgradeNode, "replacedExtensions"> {
 export function plannedImages({ plan, request, snapshot }: ReleaseQuery): PlannedImage[] {
   const nodesByName = new Map(snapshot.nodes.map((node) => [node.name, node]));
   const moves = plan.hops
+    .filter(({ kind }) => kind === "talos")
     .flatMap(({ changes }) => changes)
     .filter((change) => change.kind !== "upgrade-kubernetes");
   const images = [...new Set(moves.map(({ image }) => image))];

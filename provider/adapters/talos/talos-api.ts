@@ -214,17 +214,12 @@ export function talosInspection(
   options: TalosApiOptions,
 ): OpenTalosInspection {
   const { client, close } = options.client ?? lazyTalosClient(access, options);
-  const { list, text, texts } = resourcesOf(client);
+  const { list, texts } = resourcesOf(client);
   return {
     volumes: async (node) =>
       (await list({ node }, resourceKinds.discoveredVolumes))
         .map(({ spec }) => volumeFacts(spec))
         .filter(({ label }) => label !== ""),
-    isConfigurationStaged: async (node) => {
-      const textOf = (id: string) => text({ node }, resourceKinds.machineConfigs, id);
-      const persistent = await unlessPortError(textOf("persistent"), "not-found");
-      return persistent !== undefined && persistent !== (await textOf("v1alpha1"));
-    },
     // Only endpoints are queried, and those are control-plane nodes.
     manifests: async () => {
       const kind = resourceKinds.manifests;

@@ -45,6 +45,11 @@ export function upgradeArguments(task: UpgradeTask): string[] {
   ];
 }
 
+/** Unlike `upgrade`, it drains only on request (v1.9.5 to v1.14.0-rc.1 cmd/talosctl/cmd/talos/reboot.go). */
+export function rebootArguments(target: CommandTarget, mode: RebootMode): string[] {
+  return ["reboot", ...connectionFlags(target), "--wait=false", "--mode", mode];
+}
+
 interface UpgradeKubernetesTask extends Pick<
   UpgradeKubernetesCommand,
   "from" | "endpoint" | "images"

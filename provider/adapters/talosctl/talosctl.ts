@@ -12,6 +12,7 @@ import {
   forfeitLeadershipArguments,
   healthArguments,
   imagePullArguments,
+  rebootArguments,
   upgradeArguments,
   upgradeKubernetesArguments,
   validateArguments,
@@ -79,6 +80,8 @@ export function talosctl(options: TalosctlOptions): Talosctl {
         // cmd/talosctl/cmd/talos/upgrade.go). Killing it is safe, because the node's state is observed afterwards.
         { ...command, graceMs: 0 },
       ),
+    reboot: ({ node, rebootMode, endpoints }, command) =>
+      run(rebootArguments(target(node, endpoints), rebootMode), { ...command, graceMs: 0 }),
     upgradeKubernetes: async ({ node, ...task }, command) =>
       run(
         upgradeKubernetesArguments({

@@ -11,7 +11,7 @@ import {
   createEncrypt,
 } from "../encryption/encrypt";
 import { storeBackup, requireStores } from "../archive/store-backup";
-import { backupName, safeName, unverifiedPath, workName } from "../file-names";
+import { backupName, configurationName, unverifiedPath, workName } from "../file-names";
 import type { BackupFiles, BackupManifest, LocalFile } from "../manifest";
 import { type BackupSubject, factsOfCluster } from "../subject";
 import { once, digestOfBytes } from "../content";
@@ -152,7 +152,8 @@ interface ConfigurationTarget {
 
 /**
  * Saves the machine configuration of every control-plane node, because new machines cannot use a snapshot without its
- * secrets (Talos documentation, "Disaster Recovery"). Warns about missing ones. With encryption, no plaintext is
+ * secrets (Talos documentation, "Disaster Recovery"), and each one that a staged one will replace.
+ * Warns about missing ones. With encryption, no plaintext is
  * written.
  */
 async function saveMachineConfigurations(
@@ -165,11 +166,11 @@ async function saveMachineConfigurations(
   }
   const saved: BackupConfiguration[] = [];
   // Sequential, because each passphrase encryption needs 256 MiB of memory.
-  for (const { name: node, address, role } of nodes) {
-    if (role !== "controlplane") continue;
+  for (const { name: node, address, role, staged } of nodes) {
+    if (role !== "controlplane" && staged === undefined) continue;
     const text = await configurationOf(ports, { node, address });
     if (text === undefined) continue;
-    const name = `${base}.${safeName(node)}.machine-configuration.yaml`;
+    const name = configurationName(base, node);
     const target = { name, path: join(directory, name) };
     saved.push({ node, ...(await save(ports, target, { text, encrypt })) });
   }

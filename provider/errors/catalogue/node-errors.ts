@@ -3,8 +3,10 @@ import type { ErrorEntry, ErrorValues } from "../error-entry";
 const again = "run pulumi up again: it skips what is done.";
 
 // A node that fell back is not upgraded again automatically: it has only one working boot slot left.
-const retryAdvice = ({ node = "<node>" }: ErrorValues): string =>
-  `It is not upgraded again until you request another image, or add "retry-fallback:${node}" to allow.`;
+const retryAdvice = ({ node = "<node>", image }: ErrorValues): string =>
+  image === ""
+    ? `Then ${again}`
+    : `It is not upgraded again until you request another image, or add "retry-fallback:${node}" to allow.`;
 
 export const rebootErrors = {
   LEADER_NOT_HANDED_OFF: {
@@ -17,7 +19,7 @@ export const rebootErrors = {
   NODE_NOT_UPGRADED: {
     title: "A node did not upgrade.",
     why: ({ node = "the node", to = "", image = "the image", outcome = "" }) =>
-      `${node} has not rebooted into Talos ${to} (${image}); ${outcome}.`,
+      `${node} has not rebooted${image && ` into Talos ${to} (${image})`}; ${outcome}.`,
     next: ({ node = "the node" }) =>
       `Check with: talosctl dmesg -n ${node}. Fix the cause, then ${again}`,
   },

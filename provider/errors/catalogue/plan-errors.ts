@@ -264,6 +264,27 @@ export const planErrors = {
         ? `${third} is a third control-plane node that has not joined etcd. Check with: talosctl service etcd -n ${address}. Repair it, then run pulumi preview.`
         : "Add a third control-plane node, or remove one, then run pulumi preview. Or upgrade these nodes yourself, one at a time, with talosctl upgrade --force: the Kubernetes API is down during each reboot.",
   },
+  ETCD_MINOR_NOT_NEXT: {
+    title: "A reboot would downgrade etcd, or skip one of its minor versions.",
+    why: ({ node = unknownNode, from = "", to = "", oldest = "" }) =>
+      `The machine configuration of ${node} takes etcd from ${from} to ${to}, and the oldest member runs ${oldest}. etcd upgrades one minor at a time.`,
+    next: () =>
+      "Stage a machine configuration whose etcd image has the running minor or the next one, then run pulumi preview.",
+  },
+  STAGED_CHANGE_REVERTED: {
+    title: "A configuration change that was undone on one node is still staged on others.",
+    why: ({ node = unknownNode, fields = "the same fields", others = "other nodes" }) =>
+      `${node} is back on its previous machine configuration, and the one staged on ${others} also changes ${fields}.`,
+    next: ({ node = unknownNode }) =>
+      `Stage a corrected configuration on all of them, including ${node}. To abandon the change, stage the active one again on the others.`,
+  },
+  STAGED_KUBERNETES_VERSION: {
+    title: "A staged machine configuration changes a Kubernetes version.",
+    why: ({ node = unknownNode, moves = "an image" }) =>
+      `The reboot of ${node} would activate it: ${moves}.`,
+    next: () =>
+      "Stage it again with the running versions, which npx --no-install pulumi-talos-upgrade patch prints. To upgrade Kubernetes, set kubernetesVersion.",
+  },
   ETCD_NOT_WHOLE: {
     title: "etcd cannot tolerate the loss of a control-plane node.",
     why: ({ problems = "a member is not healthy", voters = 0, quorum = 0 }) =>

@@ -193,6 +193,7 @@ export function freshTalosctl({ text, read, open }: FreshTalosctl): Talosctl {
     upgrade: (...given) => run(given[0].node, (client) => client.upgrade(...given)),
     upgradeKubernetes: (...given) =>
       run(given[0].node, (client) => client.upgradeKubernetes(...given)),
+    reboot: (...given) => run(given[0].node, (client) => client.reboot(...given)),
     forfeitLeadership: (...given) => run(given[0], (client) => client.forfeitLeadership(...given)),
     pullImage: (...given) => run(given[0], (client) => client.pullImage(...given)),
     validateConfiguration: (...given) =>

@@ -67,6 +67,7 @@ import { inOrganization } from "./read-gate";
 import { upgrade, type UpgradeCall } from "./upgrade";
 import { withNodesAtStart } from "../../model/desired-system";
 import { ifSameCluster, deriveState } from "../../state/read-state";
+import { currentRebootRequest, newRebootRequest } from "../../model/reboot-request";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {
@@ -188,12 +189,22 @@ async function check(
   }
   const { misplaced } = await readCurrentStack(news["__urn"], context.dependencies);
   if (misplaced.length > 0) given = { ...given, __misplacedSettings: misplaced };
-  const outcome = await checkInputs(given, textIn(olds["clusterUid"]), context);
+  const storedUid = textIn(olds["clusterUid"]);
+  const reboot = storedUid === undefined ? fulfilledReboot(given, context) : olds["__reboot"];
+  if (reboot !== undefined) given = { ...given, __reboot: reboot };
+  const outcome = await checkInputs(given, storedUid, context);
   if (outcome.kind === "failures") return { inputs: news, failures: outcome.failures };
   // Pulumi stores new inputs even without an update, so later stacks learn of restarts while the preview stays empty.
   const restarts = timesIn([...timesIn(olds["__restarts"]), outcome.lastRestart]);
   const computed = { ...outcome.computed, ...(restarts.length > 0 && { __restarts: restarts }) };
   return { inputs: toWire({ ...given, ...computed }) as Properties, failures: [] };
+}
+
+/** The value of `rebootRequest` with which the resource is created requests nothing. */
+function fulfilledReboot(given: Properties, { dependencies }: LifecycleContext): unknown {
+  const parsed = parseRequest(given, dependencies.inputContext());
+  const value = parsed.kind === "request" ? parsed.request.rebootRequest : undefined;
+  return value && newRebootRequest(value, []);
 }
 
 async function checkInputs(
@@ -288,7 +299,9 @@ function checkPreview(
   }
   const lines = planned.plan.lines.map((line) => engineText(line, { multiline: false }));
   const { clusterUid, lastRestart } = snapshot;
-  return { kind: "computed", computed: { plan: lines, clusterUid }, lastRestart };
+  const reboot = currentRebootRequest(request, snapshot.nodes);
+  const computed = { plan: lines, clusterUid, ...(reboot && { __reboot: reboot }) };
+  return { kind: "computed", computed, lastRestart };
 }
 
 interface DiffResult {

@@ -24,6 +24,7 @@ import {
 } from "./stored-configurations";
 import { deriveState } from "../../state/read-state";
 import { planUpgrade } from "./plan-upgrade";
+import { reusableAgeMs } from "../../backup/previous-configurations";
 
 /**
  * Logs the plan's summary, since most terminals truncate the diff. It is a warning if creating the resource would
@@ -137,7 +138,7 @@ export async function logBackup(
     talosAuthority,
     directory,
     proof,
-    storage,
+    storage: { ...storage, maxAgeMs: reusableAgeMs(storage, snapshot) },
   });
   if (recent === undefined) {
     const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");

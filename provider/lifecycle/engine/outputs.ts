@@ -19,6 +19,7 @@ import { isDeeperThan } from "../../model/parse-yaml";
 import type { Request } from "../../model/request";
 import { readFallback, type FallbackChanges, fallbacksToStore } from "../../state/fallbacks";
 import { desiredSystem, selects } from "../../model/desired-system";
+import type { RebootRequest } from "../../model/node";
 
 interface ObservedCluster {
   readonly snapshot: ClusterSnapshot;
@@ -333,6 +334,8 @@ export interface ComputedInputs {
   readonly plan: readonly string[] | typeof unknownValue;
   /** The cluster's identity. It is an input because `check` does not receive the state. */
   readonly clusterUid: string | undefined;
+  /** What `rebootRequest` stands for. Only a `check` that has seen the cluster replaces it. */
+  readonly __reboot?: RebootRequest;
 }
 
 /** The user's inputs and the engine's internal properties. */
@@ -356,7 +359,7 @@ export function inputsOf(outputs: Properties): Properties {
   const names = (argumentNames[""] ?? []).filter((name) => !isShadowed(name));
   const requested = outputs["requested"];
   return {
-    ...pick(outputs, [...names, "__urn"]),
+    ...pick(outputs, [...names, "__urn", "__reboot"]),
     ...(typeof requested === "object" ? requested : {}),
   };
 }

@@ -31,6 +31,7 @@ export async function planUpgrade(
     durations: await readDurations({ directory, clusterUid: snapshot.clusterUid }, files),
     fallbacks: state.fallbacks,
     suspects: suspectNodes(state.unresolved.hop),
+    changed: state.unresolved.hop?.nodes,
     areHooksPending: state.unresolved.areHooksPending,
   });
   const isSettled = !state.unresolved.isUnverified && state.fallbacks.length === 0;

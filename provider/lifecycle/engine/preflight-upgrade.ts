@@ -124,6 +124,7 @@ async function checkCluster(
       talos: {
         ...inspection.talos,
         machineConfiguration: (node) => cachedConfiguration(talos, node),
+        persistentConfiguration: (node) => talos.persistentConfiguration(node),
       },
       kubernetes: {
         ...inspection.kubernetes,

@@ -24,6 +24,7 @@ import { planUpgrade } from "./plan-upgrade";
 import { findRepair, type Repair } from "../../state/repair";
 import { describeFailure } from "../../state/describe-run";
 import { rollbackAdvice } from "../../run/rollback-advice";
+import { stagingFindings } from "../../plan/reboots";
 
 /** The live cluster, its pending changes, and the findings of the preflight checks. */
 export interface Preview {
@@ -91,6 +92,7 @@ async function previewOn(
   const ofRequest = [
     ...overrideFindings(snapshot, request, matrix),
     ...holdFindings(snapshot, request),
+    ...stagingFindings(snapshot, request),
     ...outageFindings(planned, snapshot),
     ...failureFindings(unresolved, repair, rollback),
     ...(await checkProfileSchematic(request, snapshot.nodes, files)),

@@ -1,4 +1,10 @@
-import type { Hop, UpgradeNode } from "../../model/plan";
+import {
+  describeMove,
+  type Hop,
+  isRebootOnly,
+  type RebootCause,
+  type UpgradeNode,
+} from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
 import { hazardMeanings } from "../refusal";
@@ -48,10 +54,8 @@ export function describeHop(
 /** `hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 accepts Kubernetes only up to 1.32), ~10 min` */
 function fitHeading({ hop, number, of }: HopPosition, scope: string, pace: Pace): FittedClauses {
   const position = of === 1 ? "" : `hop ${String(number)} of ${String(of)}: `;
-  const name = hop.kind === "talos" ? "Talos" : "Kubernetes";
-  const move = hop.from === hop.to ? hop.to : `${hop.from} → ${hop.to}`;
   const time = approximately(hopDuration(hop, pace));
-  return fitClauses(`${position}${name} ${move}${scope}`, clausesOf(hop.reason), `, ${time}`);
+  return fitClauses(`${position}${describeMove(hop)}${scope}`, clausesOf(hop.reason), `, ${time}`);
 }
 
 /** Keeps a known issue and its workaround in one clause. */
@@ -111,9 +115,19 @@ function describeGroup(group: readonly UpgradeNode[], pace: Pace): readonly stri
   return [fitLine(`${scope}: ${move(first)}, ${order}, ${time}`)];
 }
 
-function move({ from, to, legacy, lostExtensions, overrides = [] }: UpgradeNode): string {
+const causeNames: Readonly<Record<RebootCause, string>> = {
+  requested: "rebootRequest",
+  staged: "its staged configuration",
+};
+
+function move(change: UpgradeNode): string {
+  const { from, to, legacy, lostExtensions, overrides = [], causes } = change;
+  const reboot = causes
+    ? `reboot for ${causes.map((each) => causeNames[each]).join(" and ")}`
+    : "reboot";
+  if (isRebootOnly(change)) return reboot;
   const what = from === to ? describeReinstall(to, lostExtensions) : `Talos ${from} → ${to}`;
-  return [what, ...overrides.map(overrideName), ...(legacy ? ["legacy path"] : []), "reboot"].join(
+  return [what, ...overrides.map(overrideName), ...(legacy ? ["legacy path"] : []), reboot].join(
     ", ",
   );
 }

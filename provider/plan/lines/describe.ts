@@ -1,5 +1,11 @@
 import type { Fallback } from "../../model/fallback";
-import type { Hop, PendingChange, Plan, RestoreCordon } from "../../model/plan";
+import {
+  describeMove,
+  type Hop,
+  type PendingChange,
+  type Plan,
+  type RestoreCordon,
+} from "../../model/plan";
 import type { StepDurations } from "../../model/state";
 import type { PlanInput } from "../plan-hops";
 import { describeHop, type Detail, type HopPosition } from "./describe-hop";
@@ -89,8 +95,9 @@ function leaderLines(hops: readonly HopPosition[]): readonly string[] {
   const hasSeveral = hops.some(
     ({ hop }) => hop.changes.filter(({ kind }) => kind === "upgrade-control-plane-node").length > 1,
   );
+  const verb = hops.every(({ hop }) => hop.kind === "reboot") ? "reboot" : "upgrade";
   return hasSeveral
-    ? ["upgrade control-plane nodes one at a time, database primaries and the etcd leader last"]
+    ? [`${verb} control-plane nodes one at a time, database primaries and the etcd leader last`]
     : [];
 }
 
@@ -174,7 +181,7 @@ export function describeSummary(hops: readonly Hop[], pace: Pace): string {
     ...rebootsOf(hops),
     approximately(duration),
   ];
-  const moves = (["kubernetes", "talos"] as const).flatMap((kind) => moveOf(hops, kind));
+  const moves = (["kubernetes", "talos", "reboot"] as const).flatMap((kind) => moveOf(hops, kind));
   return fitLine(`${parts.join(", ")}: ${moves.join(", ")}`);
 }
 
@@ -200,6 +207,7 @@ function describeTargets(hops: readonly Hop[]): string | undefined {
 
 function moveOf(hops: readonly Hop[], kind: Hop["kind"]): string[] {
   const ofKind = hops.filter((hop) => hop.kind === kind);
+  if (kind === "reboot") return ofKind.slice(0, 1).map(describeMove);
   const targets = describeTargets(ofKind);
   if (targets !== undefined) return [targets];
   const from = ofKind[0]?.from;

@@ -1,5 +1,5 @@
 import { extensionsWithout, withoutPublisher } from "../../model/images";
-import type { Hop } from "../../model/plan";
+import { type Hop, isRebootOnly } from "../../model/plan";
 import { desiredSystem, type SystemRequest } from "../../model/desired-system";
 import type { Node } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
@@ -22,6 +22,7 @@ export function imageChanges(
   const read = imageReader();
   const images = new Map(snapshot.nodes.map((node) => [node.name, imageOf(node, read)]));
   return hops.map((hop) => {
+    if (hop.kind === "reboot") return [];
     const nodes = hop.changes.filter((change) => change.kind !== "upgrade-kubernetes");
     const found = nodes.flatMap(({ node, image }) => {
       const before = images.get(node);
@@ -78,7 +79,7 @@ export function extensionChanges(
   return hops.map(({ changes }) => {
     const nodes = new Map<string, string[]>();
     for (const change of changes) {
-      if (change.kind === "upgrade-kubernetes") continue;
+      if (change.kind === "upgrade-kubernetes" || isRebootOnly(change)) continue;
       const text = waiting.get(change.node) ?? "";
       waiting.delete(change.node);
       if (text !== "") nodes.set(text, [...(nodes.get(text) ?? []), change.node]);

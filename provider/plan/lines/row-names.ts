@@ -1,4 +1,4 @@
-import type { Plan } from "../../model/plan";
+import { isRebootOnly, type Plan } from "../../model/plan";
 
 /** More rows than fit on a terminal are not useful. */
 const maxRows = 30;
@@ -22,7 +22,7 @@ export function rowNames({ changes }: Pick<Plan, "changes">): ReadonlyMap<string
   const targets = new Map<string, string>();
   for (const change of changes)
     if (change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker")
-      targets.set(change.node, `→${change.to}`);
+      targets.set(change.node, isRebootOnly(change) ? "reboot" : `→${change.to}`);
   if (targets.size > maxRows) return new Map();
   const isUnique = new Set([...targets.keys()].map(shorten)).size === targets.size;
   return new Map(

@@ -5,6 +5,7 @@ import { isAtLeastMinor, type Version } from "../../model/version";
 import { etcdVersionIn } from "../../releases/etcd-versions";
 import { type Facts, nodeMoves } from "../facts";
 import { listed } from "../../model/text";
+import { fateOfStaged } from "../../plan/reboot-refusals";
 
 /**
  * The etcd problems that a preview reports, with their finding codes. All others are transient or refuse the plan.
@@ -70,10 +71,7 @@ function nextImage(
   { name, configuration, stagedEtcd }: Node,
   { changes }: Plan,
 ): string | undefined {
-  const first = changes.find(
-    (change) => change.kind === "upgrade-kubernetes" || ("image" in change && change.node === name),
-  );
-  const isStaged = stagedEtcd !== undefined && first?.kind !== "upgrade-kubernetes";
+  const isStaged = stagedEtcd !== undefined && fateOfStaged(name, changes) !== "discarded";
   return isStaged ? stagedEtcd.image : configuration?.etcdImage;
 }
 
@@ -86,7 +84,7 @@ function refusesFlags(etcd: Version | undefined, talos: Version): boolean {
 
 function refusal({ name }: Node, image: string, to: Version): Finding {
   const remedy = isAtLeastMinor(to, 14)
-    ? "First upgrade to Talos 1.13 only, with etcd 3.5.26 or later on every member. Then remove cluster.etcd.image from the machine configurations and reboot the control-plane nodes one by one, until all run etcd 3.6. Then continue."
+    ? "First upgrade to Talos 1.13 only, with etcd 3.5.26 or later on every member. Then stage machine configurations without cluster.etcd.image, and run pulumi up with rebootIfStaged: true, so that all run etcd 3.6. Then continue."
     : "Set cluster.etcd.image to an image of etcd 3.6, or remove it.";
   return {
     code: "etcd-image-too-far",

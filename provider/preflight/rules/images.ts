@@ -1,4 +1,4 @@
-import type { Finding } from "../../model/plan";
+import { type Finding, isRebootOnly } from "../../model/plan";
 import {
   type ImageReference,
   type ImageSource,
@@ -112,7 +112,11 @@ const largeImageBytes = 1_000 * mebibyte;
  */
 export function bootPartition(facts: Facts): readonly Finding[] {
   const isAllowed = facts.request.allow.includes("small-boot-partition");
-  return rebootedNodes(facts).flatMap((node) => {
+  const installs = new Set(
+    nodeMoves(facts.plan).flatMap((move) => (isRebootOnly(move) ? [] : move.node)),
+  );
+  const nodes = rebootedNodes(facts).filter(({ name }) => installs.has(name));
+  return nodes.flatMap((node) => {
     const label = node.bootedWithUki ? "EFI" : "BOOT";
     const sizes = (facts.volumes.get(node.name) ?? [])
       .filter((volume) => volume.label === label)
@@ -157,7 +161,7 @@ function mebibytes(bytes: number): number {
  * `installerImage` can cause this.
  */
 export function otherPlatform({ snapshot, plan, request }: Facts): readonly Finding[] {
-  const moves = nodeMoves(plan).filter(({ to }) => isAtLeastMinor(to, 10));
+  const moves = nodeMoves(plan).filter(({ to, image }) => image && isAtLeastMinor(to, 10));
   return withInstallerImage(snapshot.nodes, request).flatMap(
     ({ name, platform, bootedWithUki, install }) => {
       // GRUB keeps the running platform, unless it takes the image's arguments (cmd/installer/cmd/installer/install.go).
@@ -200,7 +204,7 @@ function platformFinding(
 export function unsignedImage({ snapshot, plan, request }: Facts): readonly Finding[] {
   return withInstallerImage(snapshot.nodes, request).flatMap(
     ({ name, secureBoot, bootedSigned }) => {
-      const image = nodeMoves(plan).find(({ node }) => node === name)?.image;
+      const image = nodeMoves(plan).find(({ node, image }) => image && node === name)?.image;
       const reference = parseImageReference(image ?? "");
       const isUnsigned = reference && installerNameIn(reference)?.secureBoot === false;
       if (secureBoot || !bootedSigned || isUnsigned !== true) return [];

@@ -7,6 +7,9 @@ import { bootRemedy, describeStage, isExtensionService } from "../../ports/pendi
 import type { Facts, LeaseFacts, FailedRead } from "../facts";
 import { groupBy, listed } from "../../model/text";
 import { desiredSystem, selects } from "../../model/desired-system";
+import { keepsConfigurations } from "../../backup/previous-configurations";
+import { fateOfStaged } from "../../plan/reboot-refusals";
+import { describeFields } from "../../model/node";
 
 /**
  * A Lease is renewed every quarter of its 40 s (Kubernetes: pkg/kubelet/apis/config/v1beta1/defaults.go,
@@ -200,28 +203,28 @@ function longRun({ maintenanceWindows }: Facts["request"], doneAt: number): read
   ];
 }
 
-/**
- * A reboot activates a staged machine configuration. However, `upgrade-k8s` reapplies the active configuration of every
- * node, which discards the staged one.
- */
-export function stagedConfigurations({ staged, plan }: Facts): readonly Finding[] {
-  return staged.map((node) => {
-    const first = plan.changes.find(
-      (change) =>
-        change.kind === "upgrade-kubernetes" || ("image" in change && change.node === node),
-    );
-    const isDropped = first?.kind === "upgrade-kubernetes";
-    return {
-      code: "configuration-staged",
-      severity: "warning",
-      node,
-      message: isDropped
-        ? "A machine configuration is staged on this node, and the Kubernetes upgrade discards it."
-        : "A machine configuration is staged on this node, and the reboot activates it.",
-      remedy: isDropped
-        ? "If you want it, reboot the node before the upgrade."
-        : `Check it with: talosctl get machineconfig persistent -n ${node} -o yaml. If you do not want it, apply the active one again.`,
-    };
+/** Names what each staged configuration changes, and warns unless `rebootIfStaged` asks for its activation. */
+export function stagedConfigurations({ snapshot, plan, request }: Facts): readonly Finding[] {
+  return snapshot.nodes.flatMap(({ name: node, staged }): readonly Finding[] => {
+    const fate = staged && fateOfStaged(node, plan.changes);
+    if (staged === undefined || fate === undefined) return [];
+    const isDiscarded = fate === "discarded";
+    const effect = isDiscarded ? "the Kubernetes upgrade discards it" : "the reboot activates it";
+    const isUnsaved = !isDiscarded && !keepsConfigurations(request.backupStorage);
+    const remedy = isDiscarded
+      ? `To activate it first, select the node and run: ${configSetCommand("rebootIfStaged", "true")}`
+      : `Check it with: talosctl get machineconfig persistent -n ${node} -o yaml. If you do not want it, apply the active one again.`;
+    return [
+      {
+        code: "configuration-staged",
+        severity: request.rebootIfStaged && !isDiscarded && !isUnsaved ? "note" : "warning",
+        node,
+        message: `A machine configuration is staged on this node, and ${effect}. It changes ${describeFields(staged)}.`,
+        remedy: isUnsaved
+          ? `${remedy} To save the active one with the backup, set backup.encryption.`
+          : remedy,
+      },
+    ];
   });
 }
 

@@ -85,11 +85,13 @@ export function prunes({ plan, request, snapshot }: Facts): boolean {
  * #304).
  */
 export function rejectedConfigurations({ rejected }: Facts): readonly Finding[] {
-  return rejected.map(({ nodes, reason }) => ({
+  return rejected.map(({ nodes, reason, isStaged }) => ({
     code: "configuration-rejected",
     severity: "blocker",
     node: nodes.length === 1 ? nodes[0] : undefined,
-    message: `The target's talosctl rejects the machine configuration of ${listed(nodes)}: ${reason}.`,
-    remedy: "Correct it with talosctl edit machineconfig before the upgrade.",
+    message: `The target's talosctl rejects the ${isStaged ? "staged " : ""}machine configuration of ${listed(nodes)}: ${reason}.`,
+    remedy: isStaged
+      ? "Stage a corrected one with talosctl apply-config --mode=staged."
+      : "Correct it with talosctl edit machineconfig before the upgrade.",
   }));
 }

@@ -8,7 +8,7 @@ import { settingsOf } from "./refused-settings";
 
 /** The plan installs releases that are newer than the release data, so no advisory can warn of their problems. */
 export function uncoveredReleases({ plan, matrix }: Facts): readonly Finding[] {
-  const uncovered = plan.hops.filter((hop) => !isCovered(hop, matrix));
+  const uncovered = plan.hops.filter((hop) => hop.kind !== "reboot" && !isCovered(hop, matrix));
   if (uncovered.length === 0) return [];
   const names = uncovered.map(
     ({ kind, to }) => `${kind === "talos" ? "Talos" : "Kubernetes"} ${to}`,

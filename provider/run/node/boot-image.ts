@@ -2,7 +2,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { Obstacle } from "../../model/etcd-health";
 import { schematicIn } from "../../model/images";
 import type { Node } from "../../model/node";
-import { takesLegacyPath, type UpgradeNode } from "../../model/plan";
+import { isRebootOnly, takesLegacyPath, type UpgradeNode } from "../../model/plan";
 import type { RebootMode, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { CommandResult, Ports } from "../../ports";
@@ -48,7 +48,9 @@ export async function bootImage(
     const { reboot, previousBootId } = await installAndReboot(run.ports, { ...followed, wait });
     if (reboot.kind === "booted") {
       run.ports.reporter.phaseStarted?.({ of: "node", name: node.name, does: "settles" });
-      run.progress.upgraded.set(node.name, { to: change.to, image: change.image, previousBootId });
+      const image = change.image || (run.progress.upgraded.get(node.name)?.image ?? "");
+      run.progress.upgraded.set(node.name, { to: change.to, image, previousBootId });
+      if (isRebootOnly(change)) run.progress.notes.push(`${node.name} was rebooted`);
       run.progress.hasUnverifiedTalos = true;
       return { ...change, address: reboot.address };
     }
@@ -69,6 +71,7 @@ function installationOf(
   return {
     change,
     systemUuid: node.systemUuid,
+    plannedBootId: node.bootId,
     names: run.snapshot.nodes.map(({ name }) => name),
     expected: expectedSystem(node, change, run.request),
     rebootMode: rebootModeFor(change, run),
@@ -106,6 +109,8 @@ const lingerMs = 120_000;
 /** A node that is about to boot its new image. */
 interface Installation extends Pick<AwaitedReboot, "systemUuid" | "names"> {
   readonly change: UpgradeNode;
+  /** The boot in which the change was planned. */
+  readonly plannedBootId?: string;
   readonly expected: ExpectedSystem;
   readonly rebootMode: RebootMode;
   /** Whether talosctl follows the upgrade after the node has accepted it. Default: true. */
@@ -123,7 +128,7 @@ interface Installed {
 }
 
 /**
- * Runs `talosctl upgrade` on a drained node. Waits until the node has booted the image, has refused because of another
+ * Runs `talosctl upgrade` or `reboot` on a drained node. Waits until the node has booted the image, has refused because of another
  * upgrade, or was kept from rebooting. The node's state decides the result, not talosctl's exit code.
  *
  * @throws UpgradeError from `waitForReboot`; PortError if another node responds at the address, before talosctl is run.
@@ -132,8 +137,11 @@ export async function installAndReboot(
   ports: Ports,
   installation: Installation,
 ): Promise<Installed> {
-  const { change, wait = true } = installation;
+  const { change, plannedBootId, wait = true } = installation;
   const bootId = await bootIdWithRetry(ports, change);
+  // It has rebooted for another reason since, which is all that was needed.
+  if (isRebootOnly(change) && plannedBootId !== undefined && plannedBootId !== bootId)
+    return { reboot: { kind: "booted", address: change.address }, previousBootId: plannedBootId };
   const controller = new AbortController();
   const command = startCommand(upgrade(ports, { ...installation, wait }, controller.signal));
   try {
@@ -151,11 +159,15 @@ export async function installAndReboot(
 
 async function upgrade(
   ports: Ports,
-  { change, rebootMode, wait, deadlineMs }: Required<Installation>,
+  { change, rebootMode, wait, deadlineMs }: Installation & { readonly wait: boolean },
   signal: AbortSignal,
 ): Promise<CommandResult> {
   const { address, image, legacy } = change;
   const endpoints = await ports.talos.otherEndpoints(address);
+  if (isRebootOnly(change)) {
+    ports.reporter.phaseStarted?.({ of: "node", name: change.node, does: "reboots" });
+    return ports.talosctl.reboot({ node: address, rebootMode, endpoints }, { deadlineMs, signal });
+  }
   ports.reporter.phaseStarted?.({ of: "node", name: change.node, does: "installs" });
   ports.reporter.status(`${change.node}: upgrading to Talos ${change.to}`);
   return ports.talosctl.upgrade(

@@ -63,10 +63,10 @@ export async function withAttempt<T>(
 
 /**
  * Whether the node is known not to have rebooted, so that a later boot is not caused by this run. That holds for every
- * UpgradeError other than a fallback. Any other error leaves the outcome unknown.
+ * UpgradeError other than those of a boot. Any other error leaves the outcome unknown.
  */
 function hasNotRebooted(error: unknown): boolean {
-  return error instanceof UpgradeError && fallbackOf(error) === undefined;
+  return error instanceof UpgradeError && !codes.includes(error.code);
 }
 
 /**
@@ -139,7 +139,8 @@ export function fallbackOf(error: unknown): Fallback | undefined {
   if (!(error instanceof UpgradeError) || !codes.includes(error.code)) return undefined;
   const { node, image, bootId } = error.values;
   const kind = fallbackKinds.find((each) => each === error.values["kind"]);
-  if (node === undefined || image === undefined || kind === undefined) return undefined;
+  // Without an image, no boot slot was overwritten.
+  if (node === undefined || !image || kind === undefined) return undefined;
   return { node: String(node), kind, image: String(image), bootId: String(bootId ?? "") };
 }
 

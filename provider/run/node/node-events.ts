@@ -1,5 +1,5 @@
 import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
-import type { UpgradeNode } from "../../model/plan";
+import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { type NodeEvent, type Ports, timeOfDay } from "../../ports";
 import { isStop } from "../stopping";
 
@@ -11,9 +11,10 @@ type Outcome = Pick<NodeEvent, "type" | "reason" | "message">;
  */
 export async function withNodeEvents(
   { kubernetes, clock, reporter }: Pick<Ports, "kubernetes" | "clock" | "reporter">,
-  { node, from, to }: Pick<UpgradeNode, "node" | "from" | "to">,
+  change: Pick<UpgradeNode, "node" | "from" | "to">,
   upgrade: () => Promise<void>,
 ): Promise<void> {
+  const { node, from, to } = change;
   const send = (outcome: Outcome): void => {
     kubernetes
       .createNodeEvent({ node, at: timeOfDay(clock), ...outcome })
@@ -21,7 +22,8 @@ export async function withNodeEvents(
         reporter.detail?.(`${node}: cannot create the Event ${outcome.reason}: ${reasonOf(error)}`);
       });
   };
-  const what = from === to ? `Image change of Talos ${to}` : `Upgrade from Talos ${from} to ${to}`;
+  const move = from === to ? `Image change of Talos ${to}` : `Upgrade from Talos ${from} to ${to}`;
+  const what = isRebootOnly(change) ? "Reboot" : move;
   send({ type: "Normal", reason: "TalosUpgradeStarted", message: `${what} started` });
   try {
     await upgrade();

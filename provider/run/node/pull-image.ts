@@ -1,5 +1,5 @@
 import { formatImageReference, parseImageReference } from "../../model/images";
-import type { UpgradeNode } from "../../model/plan";
+import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type TalosApi, unlessPortError } from "../../ports";
 import type { RunState } from "../run-state";
@@ -27,6 +27,7 @@ export async function requireImage(
   deadlineMs: number,
 ): Promise<void> {
   const { node, address, image } = change;
+  if (isRebootOnly(change)) return;
   if ((await imageStatus(image, run.ports.talos, address)) === "present") return;
   throwIfStopped(run, `before ${node} got its image`);
   const outcome = await pullImage(run, change, deadlineMs);

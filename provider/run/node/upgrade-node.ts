@@ -1,7 +1,7 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
-import type { UpgradeNode } from "../../model/plan";
+import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { readFailClosedWebhooks } from "../../disruption/webhooks";
 import type { KubernetesApi, PodFacts } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
@@ -116,7 +116,7 @@ export async function upgradeNode(
   await checkDrainAllowed(run, name);
   await withNodeEvents(ports, change, async () => {
     const recoveredAt = await withNodeHooks(run, change, async () => {
-      await renewBackupBeforeDrain(run);
+      await renewBackupBeforeDrain(run, node);
       // Talos removes an image that it has not used for an hour, and the waits may have taken longer (v1.13.0
       // controllers/cri/image_gc.go).
       await requireImage(run, change, deadlineMs);
@@ -136,7 +136,8 @@ export async function upgradeNode(
     await clearAfterUpgrade(run, name);
   });
   const kind = node.role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
-  progress.timings.push({ kind, ms: ports.clock.now() - started });
+  // A reboot says little about how long the next upgrade will take.
+  if (!isRebootOnly(change)) progress.timings.push({ kind, ms: ports.clock.now() - started });
 }
 
 function checkDrainAllowed({ ports, request, progress }: RunState, node: string): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Node } from "../../model/node";
-import type { UpgradeNode } from "../../model/plan";
+import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { bootRemedy, describeStage, readPendingServices } from "../../ports/pending-services";
 import type { Ports } from "../../ports";
 import { checks, etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
@@ -46,7 +46,7 @@ export async function verifyNodeUpgrade(
   const { clock, reporter } = run.ports;
   const started = clock.now();
   const { verifyMs } = run.request.timeouts;
-  const what = "the cluster to be healthy after its upgrade";
+  const what = `the cluster to be healthy after its ${isRebootOnly(change) ? "reboot" : "upgrade"}`;
   const result = await waitFor(run.ports, {
     node: change.node,
     what: "it to be ready",

@@ -2,7 +2,7 @@ import type { ErrorCode } from "../../errors/catalogue";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Obstacle, mergeObstacles } from "../../model/etcd-health";
 import type { MachineStage } from "../../model/node";
-import type { UpgradeNode } from "../../model/plan";
+import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { PortError, type Ports } from "../../ports";
 import { type PollResult, reasonOf, waitFor } from "../../verify/wait-for";
 import { throwIfDeleted } from "../drain/cordon";
@@ -194,7 +194,7 @@ function createPreRebootPoll(
   return async (change, now) => {
     const { stage } = await talos.machineStatus(change.address);
     // The shutdown can take much longer than the installation: kube-apiserver gets 30 s to end its watches.
-    reportPhase(stage === "rebooting" ? "reboots" : "installs");
+    reportPhase(stage === "rebooting" || isRebootOnly(change) ? "reboots" : "installs");
     if (isTransitioning(stage)) {
       idleSince = undefined;
       return { kind: "waiting", reason: `it is ${stage}` };

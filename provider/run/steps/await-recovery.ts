@@ -4,6 +4,7 @@ import { clearBaselines, hasStoredBaseline } from "../node/stored-baselines";
 import { recordBaseline, requireRecovery } from "../node/workload-baseline";
 import { requireNothing, type RunState, type Step } from "../run-state";
 import { backUpEtcd } from "./back-up";
+import { isRebootOnly } from "../../model/plan";
 
 /** What an unfinished run has broken must recover before another node goes down, and before a run succeeds. */
 export const awaitRecovery: Step = {
@@ -44,7 +45,9 @@ function unverifiedNodes(run: RunState): readonly string[] {
   const { snapshot, planned } = run;
   const rolledBack = new Set(
     planned.plan.changes.flatMap((change) =>
-      "image" in change && !isOlder(change.from, change.to) ? change.node : [],
+      "image" in change && !isRebootOnly(change) && !isOlder(change.from, change.to)
+        ? change.node
+        : [],
     ),
   );
   const repaired = isRepairing(run) ? (begunRepair(run)?.nodes ?? []) : undefined;

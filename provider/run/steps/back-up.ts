@@ -18,6 +18,8 @@ import {
 } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import type { BackupPoint } from "../../model/unresolved";
+import { reusableAgeMs } from "../../backup/previous-configurations";
+import type { Node } from "../../model/node";
 
 /** Required before the first change: an etcd snapshot, read back and verified by `ensureBackup`. */
 export const backUpEtcd: Step = {
@@ -50,7 +52,11 @@ const dayMs = 86_400_000;
 const clockSkewMs = 60_000;
 
 /** `isDue`: the backup is that of a failed run, so talosctl must not change anything before a new one is taken. */
-const renewals = perRun((): { isDue: boolean; done?: Promise<void> } => ({ isDue: false }));
+const renewals = perRun(
+  (): { isDue: boolean; done?: Promise<void> | undefined; subject?: ClusterSnapshot } => ({
+    isDue: false,
+  }),
+);
 
 /**
  * The retry of a failed run reuses its backup if no version has changed since, because it will probably fail again.
@@ -58,7 +64,7 @@ const renewals = perRun((): { isDue: boolean; done?: Promise<void> } => ({ isDue
  */
 async function backUpUnlessRetry(run: RunState): Promise<void> {
   const { failure, backupPoint } = run.unresolved ?? {};
-  const { maxAgeMs } = run.request.backupStorage;
+  const maxAgeMs = reusableAgeMs(run.request.backupStorage, run.snapshot);
   if (failure === undefined || backupPoint?.versions !== digestVersions(run.snapshot)) {
     await backUp(run, maxAgeMs);
     return;
@@ -69,7 +75,14 @@ async function backUpUnlessRetry(run: RunState): Promise<void> {
 }
 
 /** Renews before the cordon, which the backup would contain, unless the retry will probably fail in the drain again. */
-export async function renewBackupBeforeDrain(run: RunState): Promise<void> {
+export async function renewBackupBeforeDrain(run: RunState, node?: Node): Promise<void> {
+  const renewal = renewals(run);
+  // A configuration that was staged after the backup replaces one that the backup may lack.
+  if (
+    node?.staged &&
+    !renewal.subject?.nodes.some(({ name, staged }) => staged && name === node.name)
+  )
+    Object.assign(renewal, { isDue: true, done: undefined, subject: run.snapshot });
   if (!/^(DRAIN_|GUARDED_POD_LEFT)/.test(run.unresolved?.failure ?? "")) await renewBackup(run);
 }
 
@@ -85,7 +98,7 @@ async function backUpAgain(run: RunState): Promise<void> {
   // The backup contains the record, from which a restore is recognised.
   run.note?.({ kind: "backup-renewing" });
   await run.flushRecord?.();
-  await backUp(run, run.request.backupStorage.maxAgeMs);
+  await backUp(run, reusableAgeMs(run.request.backupStorage, run.snapshot));
 }
 
 function digestVersions({ nodes }: ClusterSnapshot): string {
@@ -103,6 +116,7 @@ async function backUp(
   earlier?: BackupPoint,
 ): Promise<BackupState> {
   const at = timeOfDay(run.ports.clock);
+  renewals(run).subject = run.snapshot;
   try {
     run.progress.backup = await ensureBackup(run.ports, {
       subject: backupSubjectOf(run.snapshot),

@@ -140,6 +140,7 @@ function profileAfterHop({ hop, planned, snapshot }: RunState): UpdateProfile | 
   const change = pendingProfile(planned.plan);
   if (hop === undefined || change === undefined || pendingHop(planned.plan) === undefined)
     return undefined;
+  if (hop.kind === "reboot") return undefined;
   const isTalos = hop.kind === "talos";
   const running = isTalos ? talosVersionsOf(snapshot) : kubernetesVersionsOf(snapshot);
   const move = change.moves.find(({ component }) => (component === "Talos") === isTalos);

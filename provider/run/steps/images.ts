@@ -1,6 +1,6 @@
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { disables } from "../../model/node";
-import type { Plan, UpgradeNode } from "../../model/plan";
+import { isRebootOnly, type Plan, type UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 import { pendingNodes } from "../progress";
@@ -41,7 +41,7 @@ export function listPulls({ hops }: Plan, snapshot: ClusterSnapshot): readonly I
   const pulls = hops.flatMap(({ changes }, index) =>
     changes.flatMap((change): readonly ImagePull[] => {
       if (change.kind === "upgrade-kubernetes") return kubernetesPulls(change.to, snapshot);
-      return index === 0 ? [] : [change];
+      return index === 0 || isRebootOnly(change) ? [] : [change];
     }),
   );
   return [...new Map(pulls.map((pull) => [pull.image, pull])).values()];
@@ -117,7 +117,7 @@ function pendingImages(run: RunState): readonly UpgradeNode[] {
   return [
     ...pendingNodes(run, "upgrade-control-plane-node"),
     ...pendingNodes(run, "upgrade-worker"),
-  ];
+  ].filter((change) => !isRebootOnly(change));
 }
 
 async function pullAll(

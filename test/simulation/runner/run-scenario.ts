@@ -27,6 +27,7 @@ import { drive, type Ended, runProcess, reasonsOf } from "./runs";
 import { destroy, type Outcome, preview, refresh, up } from "./pulumi";
 import { openFixture, type RunEnd, type Fixture } from "./fixture";
 import type { TraceEvent } from "./timeline";
+import { watchReboots } from "./reboots";
 
 /** The result of a scenario. */
 export interface ScenarioSummary {
@@ -79,8 +80,12 @@ export async function runScenario(
     {},
   );
   try {
+    const checkReboots = watchReboots(fixture);
     const isLost = await runUntilDone(fixture);
-    if (!isLost) await checkFinalState(fixture);
+    if (!isLost) {
+      await checkFinalState(fixture);
+      checkReboots();
+    }
     cordons.finish();
     assertNoViolation(fixture);
     assertCleared(fixture, isLost);

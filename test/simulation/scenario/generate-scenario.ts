@@ -15,6 +15,7 @@ import {
 } from "./generate-settings";
 import { withOwner } from "./generate-owner";
 import { withOverrides } from "./generate-overrides";
+import { withReboots } from "./generate-reboots";
 
 /** The same seed always gives the same scenario. */
 export function generateScenario(seed: number): Scenario {
@@ -50,7 +51,8 @@ export function generateScenario(seed: number): Scenario {
   const complete = withInterruptedWork(
     withDescribedOperator(withSoakAndLeftPods(withRareCases(scenario, move))),
   );
-  return withOwner(complete, [...sim.nodes.keys()]);
+  const nodes = [...sim.nodes.keys()];
+  return withReboots(withOwner(complete, nodes), nodes);
 }
 
 function drawKill(random: Random, run: number): Kill {

@@ -46,6 +46,8 @@ export interface Scenario {
   readonly checksAndStorage?: ChecksAndStorage;
   /** Default: none. */
   readonly addOns?: readonly AddOn[];
+  /** Names of the nodes that have a staged machine configuration at the beginning. Default: none. */
+  readonly staged?: readonly string[];
   /** Whether the scenario ends with `pulumi destroy`. */
   readonly destroys: boolean;
 }

@@ -62,6 +62,7 @@ describe("guardPorts", () => {
         ),
       () => talosctl.upgradeKubernetes({ node: "10.5.0.2", to: "1.35.1", prune: false }, options),
       () => talosctl.forfeitLeadership("10.5.0.2", options),
+      () => talosctl.reboot({ node: address, rebootMode: "default", endpoints: [] }, options),
     ];
     for (const [index, change] of changes.entries()) {
       await settle(change());

@@ -44,7 +44,7 @@ describe("the calls of openCluster", () => {
     }
   };
 
-  it("are five per worker, eight per control-plane node and six cluster-wide, one of them for alarms", async () => {
+  it("are six per worker, eight per control-plane node and six cluster-wide, one of them for alarms", async () => {
     // A frozen clock keeps the prefetched responses fresh on a slow machine.
     const now = lenientClock.now();
     await withCluster((cluster) => cluster.observe(), { ...lenientClock, now: () => now });
@@ -53,12 +53,12 @@ describe("the calls of openCluster", () => {
     const workers = Object.keys(byName).filter((name) => name.includes("worker"));
     assert.deepEqual(
       workers.map((name) => byName[name]),
-      workers.map(() => 5),
+      workers.map(() => 6),
     );
     const controlPlane = [1, 2, 3].map((number) => byName[`demo-control-plane-${String(number)}`]);
     assert.deepEqual(controlPlane, [8, 8, 8]);
     assert.equal(methods["/machine.MachineService/EtcdAlarmList"], 1);
-    assert.equal(total, 20 * 5 + 3 * 8 + 6, JSON.stringify(methods));
+    assert.equal(total, 20 * 6 + 3 * 8 + 6, JSON.stringify(methods));
   });
 
   it("repeat the cluster-wide calls in every observation after the first", async () => {
@@ -79,7 +79,7 @@ describe("the calls of openCluster", () => {
       later = 2_001;
       await cluster.observe();
     }, clock);
-    assert.equal(simulator.calls().total, 20 * 5 + 3 * 8 + 6 + 4);
+    assert.equal(simulator.calls().total, 20 * 6 + 3 * 8 + 6 + 4);
   });
 
   it("are three more for a node whose kubelet has not reported since its boot", async () => {
@@ -88,7 +88,7 @@ describe("the calls of openCluster", () => {
     // As Talos reports it before the Node is Ready again.
     node.ready = false;
     await withCluster((cluster) => cluster.observe());
-    assert.equal(callsByName(simulator)[node.name], 8);
+    assert.equal(callsByName(simulator)[node.name], 9);
   });
 
   it("are at most 32 at once, including preflight checks", async () => {

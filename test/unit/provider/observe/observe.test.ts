@@ -200,7 +200,7 @@ describe("observe", () => {
     );
   });
 
-  it("makes five calls per worker and eight per control-plane node, and reads members and alarms from any endpoint", async () => {
+  it("makes six calls per worker and eight per control-plane node, and reads members and alarms from any endpoint", async () => {
     const queried = new Map<string, number>();
     const noting = new Proxy(ports.talos, {
       get: (target, name: keyof TalosApi) => {
@@ -217,8 +217,8 @@ describe("observe", () => {
       "10.5.0.2": 8,
       "10.5.0.3": 8,
       "10.5.0.4": 8,
-      "10.5.1.2": 5,
-      "10.5.1.3": 5,
+      "10.5.1.2": 6,
+      "10.5.1.3": 6,
     });
   });
 

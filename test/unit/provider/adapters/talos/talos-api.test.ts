@@ -304,18 +304,6 @@ describe("talosInspection", () => {
     assert.equal(apid.calls.at(-1), "list 10.5.0.9");
   });
 
-  it("detects a staged machine configuration", async () => {
-    const type = "config/MachineConfigs.config.talos.dev";
-    for (const [id, text, expected] of [
-      ["v1alpha1", "a: 1", false],
-      ["persistent", "a: 1", false],
-      ["persistent", "a: 2", true],
-    ] as const) {
-      Object.assign(resources, { [`${type}/${id}`]: text });
-      assert.equal(await inspection.isConfigurationStaged("10.5.0.9"), expected);
-    }
-  });
-
   it("reads the objects of all manifests from any endpoint", async () => {
     const found = await inspection.manifests();
     assert.deepEqual(

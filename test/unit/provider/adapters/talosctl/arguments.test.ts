@@ -158,6 +158,7 @@ const commands: Readonly<Record<string, (version: string) => readonly string[]>>
     ...upgrade(version, { legacy: true }),
   ],
   "upgrade-k8s": (version) => upgradeKubernetes(version, { ...customOptions, images: allImages }),
+  reboot: () => talosctl.rebootArguments(target, "powercycle"),
   "image pull": () => talosctl.imagePullArguments(target, "a/b:v1"),
   "etcd snapshot": () => talosctl.etcdSnapshotArguments(target, "/x"),
   "etcd forfeit-leadership": () => talosctl.forfeitLeadershipArguments(target),

@@ -20,7 +20,7 @@ import {
   withChecksum,
 } from "../../../../support/bbolt-builder";
 import { buildCommandResult } from "../../../../support/command-result-builder";
-import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { withTempDirectory } from "../../../../support/temp-directory";
 import { keyPair } from "../encryption/scenarios";
 
@@ -160,6 +160,19 @@ describe("takeBackup", () => {
       for (const file of left)
         assert.equal(statSync(join(directory, file)).mode & 0o777, 0o600, file);
       assert.deepEqual(requested, [first]);
+    });
+  });
+
+  it("encrypts the configuration of a worker that has a staged one, and of no other", async () => {
+    await withTempDirectory(async (dir) => {
+      const staged = { fields: ["machine.env"], images: {} };
+      const subject = backupSubjectOf(withNode(buildSnapshot(), "demo-worker-1", { staged }));
+      const scenario = { members: { [first]: saves(good) }, isEncrypted: true };
+      const { left } = await take(dir, { ...scenario, change: { subject } });
+      assert.deepEqual(
+        left.filter((name) => name.includes("worker")),
+        ["demo-77-20261123T013000Z.demo-worker-1.machine-configuration.yaml.age"],
+      );
     });
   });
 

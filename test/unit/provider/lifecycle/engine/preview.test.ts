@@ -219,7 +219,6 @@ function recordingInspection(
       requested.push(address);
       return respond();
     },
-    isConfigurationStaged: () => Promise.resolve(false),
     manifests: () => Promise.resolve([]),
     access: () => ({ roles: ["os:admin"], expiresAt: 1 }),
   };

@@ -33,11 +33,13 @@ function found(agoMs: number, othersAgoMs = 3_000, tookMs = 0) {
 describe("rule staged-configurations", () => {
   it("says whether a reboot activates them or an earlier Kubernetes upgrade discards them", () => {
     const { plan } = buildFacts();
+    const staged = { fields: ["machine.env"], images: {} };
+    const snapshot = withNode(buildSnapshot(), "demo-worker-1", { staged });
     const summarize = ({ changes }: Pick<Plan, "changes">) =>
-      stagedConfigurations(buildFacts({ staged: ["demo-worker-1"], plan: { ...plan, changes } }));
+      stagedConfigurations(buildFacts({ snapshot, plan: { ...plan, changes } }));
     assert.match(summarize(plan)[0]?.message ?? "", /Kubernetes upgrade discards/);
     const [landing] = summarize({ changes: plan.changes.toReversed() });
-    assert.match(landing?.message ?? "", /the reboot activates it\.$/);
+    assert.match(landing?.message ?? "", /the reboot activates it\. It changes machine\.env\.$/);
     assert.equal(landing?.node, "demo-worker-1");
   });
 });

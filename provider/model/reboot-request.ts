@@ -1,0 +1,64 @@
+import { createHash } from "node:crypto";
+import { fieldsOf, parseJson } from "./fields";
+import type { Node, RebootRequest } from "./node";
+import type { Request } from "./request";
+
+const annotationPrefix = "talos-upgrade.pulumi.com/reboot-request.";
+
+/** Each control-plane Node has a copy of the last request of each resource, as JSON. */
+export function rebootAnnotation(urn: string | undefined): string {
+  return `${annotationPrefix}${digest(urn ?? "")}`;
+}
+
+/** Undefined if it is malformed. */
+export function parseRebootRequest(value: unknown): RebootRequest | undefined {
+  const { id, boots } = fieldsOf(value);
+  if (typeof id !== "string" || !Array.isArray(boots)) return undefined;
+  return { id, boots: boots.filter((boot) => typeof boot === "string") };
+}
+
+export function readRebootAnnotations(
+  annotations: Readonly<Record<string, string>>,
+): Pick<Node, "rebootRequests"> {
+  const entries = Object.entries(annotations).flatMap(([key, text]) => {
+    const request = key.startsWith(annotationPrefix) && parseRebootRequest(parseJson(text));
+    return request ? [[key, request] as const] : [];
+  });
+  return entries.length === 0 ? {} : { rebootRequests: Object.fromEntries(entries) };
+}
+
+/** The request that the value stands for if it is new while these nodes run. */
+export function newRebootRequest(
+  value: string,
+  nodes: readonly Pick<Node, "bootId">[],
+): RebootRequest {
+  return { id: digest(value), boots: nodes.map(({ bootId }) => digest(bootId)).toSorted() };
+}
+
+/**
+ * The request that `rebootRequest` stands for. The copies on the Nodes survive a kill and the loss of Pulumi's state,
+ * and the one in the state survives a restore of etcd. The CLI has no URN, and accepts the copy of any resource.
+ */
+export function currentRebootRequest(
+  { rebootRequest, storedReboot, urn }: Pick<Request, "rebootRequest" | "storedReboot" | "urn">,
+  nodes: readonly Pick<Node, "bootId" | "rebootRequests">[],
+): RebootRequest | undefined {
+  if (rebootRequest === undefined) return undefined;
+  const [id, key] = [digest(rebootRequest), rebootAnnotation(urn)];
+  const copies = nodes.flatMap(({ rebootRequests = {} }) =>
+    urn === undefined ? Object.values(rebootRequests) : (rebootRequests[key] ?? []),
+  );
+  const known = [...copies, storedReboot].find((each) => each?.id === id);
+  return known ?? newRebootRequest(rebootRequest, nodes);
+}
+
+export function isRebootDue(
+  request: RebootRequest | undefined,
+  { bootId }: Pick<Node, "bootId">,
+): boolean {
+  return request?.boots.includes(digest(bootId)) === true;
+}
+
+function digest(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 12);
+}

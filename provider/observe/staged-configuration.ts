@@ -1,0 +1,37 @@
+import { isDeepStrictEqual } from "node:util";
+import { type Fields, isFields, textIn } from "../model/fields";
+import { groupBy } from "../model/text";
+
+/** Deeper keys can be the user's own data, such as the headers of a registry. */
+const maxDepth = 3;
+
+/**
+ * What differs between two machine configurations, sorted: paths in the main document, and the kinds of the others.
+ * Never a value, nor the name of a document. Comments, formatting and the order of keys make no difference.
+ */
+export function differingFields(
+  active: readonly Fields[],
+  staged: readonly Fields[],
+): readonly string[] {
+  const [left, right] = [byKind(active), byKind(staged)];
+  const kinds = new Set([...left.keys(), ...right.keys()]);
+  return [...kinds]
+    .flatMap((kind) => {
+      const [before, after] = [left.get(kind), right.get(kind)];
+      if (kind === "") return differingPaths(before?.[0] ?? {}, after?.[0] ?? {}, []);
+      return isDeepStrictEqual(before, after) ? [] : kind;
+    })
+    .toSorted();
+}
+
+function byKind(documents: readonly Fields[]): ReadonlyMap<string, readonly Fields[]> {
+  return groupBy(documents, ({ kind }) => textIn(kind) ?? "");
+}
+
+function differingPaths(before: unknown, after: unknown, path: readonly string[]): string[] {
+  if (isDeepStrictEqual(before, after)) return [];
+  if (!isFields(before) || !isFields(after) || path.length === maxDepth) return [path.join(".")];
+  return Object.keys({ ...before, ...after }).flatMap((key) =>
+    differingPaths(before[key], after[key], [...path, key]),
+  );
+}

@@ -1,0 +1,105 @@
+import { effectiveImages } from "../model/configured-versions";
+import { installerContents } from "../model/images";
+import { describeFields, type Node } from "../model/node";
+import type { EtcdChange, Hop, PendingChange, Refusal } from "../model/plan";
+import type { SupportMatrix } from "../model/releases";
+import type { Hazard } from "../model/request";
+import type { ClusterSnapshot } from "../model/snapshot";
+import { isInRange, minorDistance } from "../model/version";
+import { voterCount } from "./etcd-refusals";
+import { refuse } from "./refusal";
+import { listed } from "../model/text";
+import type { ChangedNode } from "../model/unresolved";
+
+/** What first happens to a configuration that is staged on the node. `upgrade-k8s` applies the active one again. */
+export function fateOfStaged(
+  name: string,
+  changes: readonly PendingChange[],
+): "activated" | "discarded" | undefined {
+  const first = changes.find(
+    (change) => change.kind === "upgrade-kubernetes" || ("image" in change && change.node === name),
+  );
+  return first && (first.kind === "upgrade-kubernetes" ? "discarded" : "activated");
+}
+
+/** A boot would change Kubernetes node by node, past the upgrade path and the gate. */
+export function stagedRefusals(
+  { nodes }: ClusterSnapshot,
+  changes: readonly PendingChange[],
+): readonly Refusal[] {
+  return nodes.flatMap((node) => {
+    const moves = stagedMoves(node).join(", ");
+    if (moves === "" || fateOfStaged(node.name, changes) !== "activated") return [];
+    return refuse({ code: "STAGED_KUBERNETES_VERSION", values: { node: node.name, moves } });
+  });
+}
+
+/**
+ * Once a node of an unfinished run is back on its previous configuration, the cluster is healthy again. An unattended
+ * retry must not make the same change on the next node.
+ */
+export function revertedRefusals(
+  { nodes }: ClusterSnapshot,
+  changes: readonly PendingChange[],
+  changed: readonly ChangedNode[],
+): readonly Refusal[] {
+  return changed.flatMap(({ node, staged: { fields } = {}, configuration }) => {
+    const now = nodes.find(({ name }) => name === node);
+    if (!configuration || now?.configurationDigest !== configuration || now.staged) return [];
+    const others = nodes
+      .filter(({ staged }) => staged && describeFields(staged) === fields)
+      .flatMap(({ name }) => (fateOfStaged(name, changes) === "activated" ? name : []));
+    if (others.length === 0) return [];
+    const values = { node, fields: fields ?? "", others: listed(others) };
+    return refuse({ code: "STAGED_CHANGE_REVERTED", values });
+  });
+}
+
+/** Such as `kubelet 1.34.1 → 1.35.0`. An image without a version counts as a change unless it stays. */
+function stagedMoves({ role, configuration, staged }: Node): readonly string[] {
+  if (staged === undefined || configuration === undefined) return [];
+  const before = new Map(effectiveImages({ role, configuration }));
+  const after = new Map(effectiveImages({ role, configuration: { ...configuration, ...staged } }));
+  return [...new Set([...before.keys(), ...after.keys()])].flatMap((component) => {
+    const images = [before.get(component), after.get(component)];
+    const [from, to] = images.map((image) => installerContents(image ?? "").version);
+    if (images[0] === images[1] || (from !== undefined && from === to)) return [];
+    return `${component} ${from ?? "unversioned"} → ${to ?? "unversioned"}`;
+  });
+}
+
+/** The changes of etcd's minor in a hop that the path search has not seen. */
+function uncheckedEtcd({ changes }: Hop): readonly (Required<EtcdChange> & { node: string })[] {
+  return changes.flatMap((change) =>
+    "node" in change && change.etcd?.oldest
+      ? { ...change.etcd, oldest: change.etcd.oldest, node: change.node }
+      : [],
+  );
+}
+
+/** The rule of `keepsEtcdCompatible`. */
+export function rebootEtcdRefusals(hops: readonly Hop[]): readonly Refusal[] {
+  return hops
+    .flatMap(uncheckedEtcd)
+    .filter(({ from, to, oldest }) => minorDistance(from, to) < 0 || minorDistance(oldest, to) > 1)
+    .map((values) => refuse({ code: "ETCD_MINOR_NOT_NEXT", values: { ...values } }));
+}
+
+/** As for an upgrade, a new minor is a hazard with a single member, or while a member's patch is too old for it. */
+export function withEtcdHazards(hop: Hop, snapshot: ClusterSnapshot, matrix: SupportMatrix): Hop {
+  const changes = uncheckedEtcd(hop);
+  if (changes.length === 0) return hop;
+  const edges = matrix.badReleases.filter(({ cluster, etcd }) =>
+    changes.some(
+      ({ oldest, to }) =>
+        cluster === "etcd-members" &&
+        etcd &&
+        isInRange(oldest, etcd) &&
+        minorDistance(oldest, to) > 0,
+    ),
+  );
+  const hazards: Hazard[] = [...hop.hazards, ...edges.flatMap(({ hazard }) => hazard ?? [])];
+  if (voterCount(snapshot) === 1) hazards.push("etcd-minor-crossing");
+  const reason = [hop.reason, ...edges.map(({ problem }) => `known: ${problem}`)].join("; ");
+  return { ...hop, reason, hazards: [...new Set(hazards)] };
+}

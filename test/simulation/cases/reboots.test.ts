@@ -1,0 +1,347 @@
+import assert from "node:assert/strict";
+import { readCopy } from "../../../cli/rehearse/cluster-copy";
+import { anonymized } from "../../../cli/rehearse/copy/anonymize";
+import { differenceInPlan, runScenario } from "../../../cli/rehearse/run-scenario";
+import { distinctScenarios } from "../../../cli/rehearse/scenarios";
+import { parseRequest } from "../../../provider/inputs/parse-request";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { previewUpgrade } from "../../../provider/lifecycle/engine/preview";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
+import { armFault } from "../../../simulator/cluster/faults";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
+import { stageConfiguration } from "../../../simulator/cluster/machine-configuration/stage";
+import { operations } from "../../../simulator/cluster/operations";
+import { watchInvariants } from "../../../simulator/invariants";
+import { startProcess } from "../runner/engine-process";
+import { talosconfig } from "../runner/fixture";
+import { newStack, preview } from "../runner/pulumi";
+import { simulatedStack } from "../simulated-stack";
+import { joinWorker } from "../../../simulator/cluster/node/join-and-leave";
+
+const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+const settings = { ...versions, lease: { waitSeconds: 600 }, __urn: "urn:one" };
+const secret = "hunter2-of-the-owner";
+const [worker, member] = ["demo-worker-1", "demo-control-plane-1"];
+
+/** A stack that exists already, on 3+1 nodes by default. */
+async function existingStack(options: CreateClusterOptions = {}, created: Properties = {}) {
+  const lines: string[] = [];
+  const commands: string[] = [];
+  const stack = simulatedStack(
+    { ...versions, workers: 1, workloads: [], ...options },
+    {
+      onLine: ({ text }) => void lines.push(text),
+      external: { run: ({ command: [name = ""] }) => void commands.push(name) },
+    },
+  );
+  const { sim } = stack;
+  const up = (request: Properties) => stack.job({ ...settings, ...request });
+  assert.equal((await up(created)).code, "done");
+  const names = [...sim.nodes.keys()];
+  const logged = (action: string) => sim.log.filter((entry) => entry.action === action);
+  return {
+    ...stack,
+    lines,
+    commands,
+    names,
+    up,
+    logged,
+    node: (name: string) => sim.nodes.get(name) ?? assert.fail(name),
+    /** How often each node went down. */
+    boots: () => names.map((name) => logged("down").filter(({ node }) => node === name).length),
+    plan: async (request: Properties) => {
+      const news = { talosconfig: await talosconfig(), ...settings, ...request };
+      return stack.settle(preview(stack.start(), stack.state, news));
+    },
+    stage: (
+      nodes: readonly string[],
+      path = ["machine", "env", "KEY"],
+      value: unknown = secret,
+    ) => {
+      for (const name of nodes) stageConfiguration(sim, name, path, value);
+    },
+    /** Calls `act` once, when the log gets this many entries with the action. */
+    at: (action: string, times: number, act: () => void) => {
+      const listener = (): void => {
+        if (logged(action).length < times) return;
+        sim.listeners.delete(listener);
+        act();
+      };
+      sim.listeners.add(listener);
+    },
+  };
+}
+
+type Stack = Awaited<ReturnType<typeof existingStack>>;
+
+const first = { rebootRequest: "first" };
+const ifStaged = { rebootIfStaged: true };
+
+/** Kills the run when the second node has been told to reboot, and lets that node come back. */
+async function killHalfWay({ at, kill, up, wait }: Stack, request: Properties): Promise<void> {
+  at("reboot", 2, kill);
+  assert.equal((await up(request)).code, "killed");
+  await wait(600_000);
+}
+
+function removeFromNodes({ sim }: Stack, names: readonly string[]): void {
+  const { store } = internalsOf(sim);
+  for (const node of sim.kubernetes.list("Node")) {
+    if (!names.includes(node.metadata.name)) continue;
+    const kept = Object.entries(node.metadata.annotations ?? {}).filter(
+      ([key]) => !key.includes("/reboot-request"),
+    );
+    store.write({ ...node, metadata: { ...node.metadata, annotations: Object.fromEntries(kept) } });
+  }
+}
+
+describe("a reboot on request", () => {
+  it("lists each node, reboots it once with every check, and leaves an empty preview", async () => {
+    const { sim, up, plan, boots, logged, state, commands } = await existingStack({ workers: 3 });
+    const request = {
+      ...first,
+      rebootMode: "powercycle",
+      workers: { parallel: 2 },
+      hooks: { beforeNode: [{ command: ["hook"] }] },
+      healthChecks: [{ command: ["check"] }],
+    };
+    const lines = await plan(request);
+    assert.equal(lines.filter((line) => line.includes("reboot for rebootRequest")).length, 6);
+    const invariants = watchInvariants(sim, { workersDown: 2 });
+    assert.equal((await up(request)).code, "done");
+    assert.deepEqual(invariants.finish(), []);
+    assert.deepEqual(boots(), [1, 1, 1, 1, 1, 1]);
+    assert.deepEqual([...new Set(logged("reboot").map(({ detail }) => detail))], ["powercycle"]);
+    assert.deepEqual([logged("cordon").length, logged("pull-image").length], [6, 0]);
+    assert.equal(commands.filter((name) => name === "hook").length, 6);
+    assert.ok(commands.filter((name) => name === "check").length >= 6);
+    assert.match(JSON.stringify(state.outputs["report"]), /"reboots"/);
+    assert.deepEqual(await plan(request), []);
+    assert.equal((await up(request)).code, "same");
+  });
+
+  it("is not made by the value with which the stack is created, but by the next", async () => {
+    const { up, boots } = await existingStack({}, first);
+    assert.equal((await up(first)).code, "same");
+    assert.deepEqual(boots(), [0, 0, 0, 0]);
+    assert.equal((await up({ rebootRequest: 2, nodes: [worker] })).code, "done");
+    assert.deepEqual(boots(), [0, 0, 0, 1]);
+  });
+
+  it("is served by an upgrade, also by one that is killed", async () => {
+    const stack = await existingStack();
+    const request = { ...first, talosVersion: "1.13.4" };
+    await killHalfWay(stack, request);
+    assert.equal((await stack.up(request)).code, "done");
+    assert.deepEqual(stack.boots(), [1, 1, 1, 1]);
+  });
+
+  it("waits for a maintenance window without being forgotten", async () => {
+    const { up, boots, clock } = await existingStack();
+    const [start, end] = [6, 7].map((hours) =>
+      new Date(clock.now() + hours * 3_600_000).toISOString().slice(11, 16),
+    );
+    const closed = { maintenanceWindows: [{ start, end }], onClosedWindow: "wait" };
+    assert.equal((await up({ ...first, ...closed })).code, "done");
+    assert.deepEqual(boots(), [0, 0, 0, 0]);
+    assert.equal((await up(first)).code, "done");
+    assert.deepEqual(boots(), [1, 1, 1, 1]);
+  });
+
+  const events: Readonly<Record<string, (stack: Stack) => void>> = {
+    "a worker joins": ({ sim, node }) => {
+      assert.ok(joinWorker(sim, "demo-late", node(worker)));
+    },
+    "two Nodes are registered again": (stack) => {
+      removeFromNodes(stack, [worker, member]);
+    },
+    "the Lease is deleted": ({ sim }) => {
+      for (const { metadata } of sim.kubernetes.list("Lease"))
+        if (metadata.name.includes("upgrade"))
+          internalsOf(sim).store.delete("Lease", metadata.namespace, metadata.name);
+    },
+    "Pulumi's state is lost": ({ state }) => void Object.assign(state, newStack()),
+    "the last node reboots by itself": ({ sim, node }) =>
+      void operations.reboot(sim, node(worker), "default"),
+  };
+  for (const [title, happen] of Object.entries(events)) {
+    it(`continues with the remaining nodes if, after a kill, ${title}`, async () => {
+      const stack = await existingStack();
+      await killHalfWay(stack, first);
+      happen(stack);
+      await stack.wait(600_000);
+      assert.equal((await stack.up(first)).code, "done");
+      assert.deepEqual(stack.boots(), [1, 1, 1, 1]);
+      assert.equal(stack.logged("down").length, 4);
+      assert.deepEqual(await stack.plan(first), []);
+    });
+  }
+
+  it("is not repeated after a restore of etcd has removed it from the Nodes", async () => {
+    const stack = await existingStack();
+    assert.equal((await stack.up(first)).code, "done");
+    removeFromNodes(stack, stack.names);
+    assert.deepEqual(await stack.plan(first), []);
+  });
+
+  it("skips a node that reboots by itself during its drain", async () => {
+    const { sim, up, boots, at, node, clock } = await existingStack();
+    const reboot = () => void operations.reboot(sim, node(worker), "default");
+    at("cordon", 1, () => clock.after(0, reboot));
+    const request = { ...first, nodes: [worker] };
+    await up(request);
+    await up(request);
+    assert.deepEqual(boots(), [0, 0, 0, 1]);
+  });
+
+  it("starts over for a new value, and ends when the value is removed", async () => {
+    const stack = await existingStack();
+    await killHalfWay(stack, first);
+    assert.equal((await stack.up({})).code, "done");
+    assert.deepEqual(stack.boots().toSorted(), [0, 0, 1, 1]);
+    assert.equal((await stack.up({ rebootRequest: "second" })).code, "done");
+    assert.deepEqual(stack.boots().toSorted(), [1, 1, 2, 2]);
+  });
+
+  it("stops at a node that does not come back, and takes no other", async () => {
+    const { sim, up, boots } = await existingStack({ workers: 3 });
+    armFault(sim, { kind: "node-stays-down", node: worker });
+    const request = { ...first, workers: { parallel: 2 } };
+    const { code, text } = await up(request);
+    assert.equal(code, "NODE_NOT_BACK");
+    assert.doesNotMatch(text, /retry-fallback|rollback/);
+    assert.notEqual((await up(request)).code, "done");
+    assert.deepEqual(boots(), [1, 1, 1, 1, 0, 0]);
+  });
+
+  it("can be rehearsed, also anonymously", async () => {
+    const { sim, files, settle, stage } = await existingStack();
+    stage([worker]);
+    const { dependencies } = startProcess({ sim, files, name: "cli", onLine: () => undefined });
+    for (const [extra, count] of [
+      [first, 4],
+      [ifStaged, 1],
+    ] as const) {
+      const given = { ...versions, ...extra };
+      const parsed = parseRequest({ ...given, talosconfig: "none" }, dependencies.inputContext());
+      assert.ok(parsed.kind === "request");
+      const { request } = parsed;
+      const { snapshot, planned, matrix } = await settle(previewUpgrade(request, dependencies));
+      const upgrade = { snapshot, plan: planned.plan, matrix, request, given };
+      const cluster = await settle(dependencies.openCluster(request));
+      const copy = anonymized(await settle(readCopy(cluster, upgrade)));
+      assert.equal(await differenceInPlan(copy), undefined);
+      assert.ok(distinctScenarios(copy).every(({ kind }) => !/fallback|pull/.test(kind)));
+      const { problem, report } = await runScenario(copy, { seed: 0, faults: [] });
+      assert.equal(problem, undefined);
+      assert.equal(report.tracks.filter(({ of }) => of === "node").length, count);
+    }
+  });
+});
+
+describe("a reboot for a staged configuration", () => {
+  it("activates it before Kubernetes is upgraded, and shows no value", async () => {
+    const stack = await existingStack();
+    const { up, plan, stage, names, node, lines, state } = stack;
+    stage(names);
+    assert.deepEqual(await plan({}), []);
+    const request = { ...ifStaged, kubernetesVersion: "1.36.1" };
+    await killHalfWay(stack, request);
+    assert.equal((await up(request)).code, "done");
+    assert.deepEqual(stack.boots(), [1, 1, 1, 1]);
+    for (const name of names) assert.ok(node(name).machineConfig.includes(secret), name);
+    assert.deepEqual(await plan(request), []);
+    assert.match(lines.join("\n"), /It changes machine\.env/);
+    assert.ok(!JSON.stringify([lines, state, stack.sim.kubernetes.list("Lease")]).includes(secret));
+  });
+
+  it("does not happen for a configuration that is only being tried", async () => {
+    const { sim, up, node, boots } = await existingStack();
+    const tried = { ...node(worker) };
+    const apply = (mode: "no-reboot" | "try") =>
+      operations.applyConfiguration(sim, node(worker), {
+        yaml: tried.machineConfig,
+        mode,
+        dryRun: false,
+      });
+    apply("no-reboot");
+    setConfigurationValue(tried, ["machine", "nodeLabels", "tried"], "yes");
+    apply("try");
+    assert.equal((await up(ifStaged)).code, "done");
+    assert.deepEqual(boots(), [0, 0, 0, 0]);
+  });
+
+  for (const [code, path, value] of [
+    ["configuration-rejected", ["machine", "type"], "neither"],
+    [
+      "STAGED_KUBERNETES_VERSION",
+      ["machine", "kubelet", "image"],
+      "ghcr.io/siderolabs/kubelet:v1.34.1",
+    ],
+  ] as const) {
+    it(`is refused with ${code}`, async () => {
+      const { up, stage, boots } = await existingStack();
+      stage([member], [...path], value);
+      assert.equal((await up(ifStaged)).code, code);
+      assert.deepEqual(boots(), [0, 0, 0, 0]);
+    });
+  }
+
+  const brokenEtcd = [["cluster", "etcd", "extraArgs"], { "enable-v2": secret }] as const;
+  const brokenKubelet = [
+    ["machine", "kubelet", "extraConfig", "featureGates"],
+    { SizeMemoryBackedVolumes: true },
+  ] as const;
+  for (const [title, role, [path, value], request] of [
+    ["etcd", "controlplane", brokenEtcd, ifStaged],
+    ["etcd during an upgrade", "controlplane", brokenEtcd, { talosVersion: "1.13.4" }],
+    ["the kubelet", "worker", brokenKubelet, { ...ifStaged, workers: { parallel: 2 } }],
+  ] as const) {
+    it(`stops at the first node if it breaks ${title}, and prints how to undo it`, async () => {
+      const { sim, up, stage, names, node, boots, files, wait, logged } = await existingStack({
+        workers: 3,
+      });
+      const before = new Map(names.map((name) => [name, node(name).machineConfig]));
+      const staged = names.filter((name) => node(name).role === role);
+      stage(staged, [...path], value);
+      const [failure, retry] = [await up(request), await up(request)];
+      assert.equal(failure.code, "CHECKS_FAILED");
+      assert.equal(boots().filter((times) => times > 0).length, 1);
+      const broken = logged("down")[0]?.node ?? "";
+      for (const { text } of [failure, retry]) {
+        assert.match(
+          text,
+          new RegExp(`${broken} activated a staged .* ${path.slice(0, 3).join(".")}`),
+        );
+        assert.equal(text.includes("talosctl rollback"), "talosVersion" in request);
+        assert.ok(!text.includes(secret));
+      }
+      const yaml = await files.readText(/--mode=staged --file (\S+)/.exec(retry.text)?.[1] ?? "");
+      assert.equal(yaml, before.get(broken));
+
+      const restore = (name: string): void => {
+        const previous = { yaml: before.get(name) ?? "", mode: "staged", dryRun: false } as const;
+        operations.applyConfiguration(sim, node(name), previous);
+      };
+      restore(broken);
+      operations.reboot(sim, node(broken), "default");
+      await wait(600_000);
+      if ("rebootIfStaged" in request)
+        assert.equal((await up(request)).code, "STAGED_CHANGE_REVERTED");
+      staged.forEach(restore);
+      assert.equal((await up(request)).code, "done");
+    });
+  }
+
+  it("takes a new backup for a worker whose configuration is staged during the run", async () => {
+    const { up, stage, at, logged, boots } = await existingStack();
+    stage([member]);
+    at("reboot", 1, () => {
+      stage([worker]);
+    });
+    assert.equal((await up({ ...ifStaged, backup: { maxAgeSeconds: 86_400 } })).code, "done");
+    assert.deepEqual(boots(), [1, 0, 0, 1]);
+    assert.equal(logged("etcd-snapshot").length, 2);
+  });
+});

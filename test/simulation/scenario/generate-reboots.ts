@@ -1,0 +1,29 @@
+import { seededRandom } from "../../../simulator/cluster/seeded-random";
+import { isAtLeastMinor } from "../../../provider/model/version";
+import { happens } from "./choose";
+import type { Scenario } from "./scenario";
+
+// Keeps these random numbers apart from the others. With this value, no regression seed in seeds.test.ts gets a reboot.
+const streamOffset = 17_000_000;
+
+/** Some scenarios request a reboot or stage configurations, half of them in addition to their upgrade. */
+export function withReboots(scenario: Scenario, nodes: readonly string[]): Scenario {
+  const random = seededRandom(Math.imul(scenario.seed + streamOffset, 0x9e3779b1));
+  if (!happens(random, 10)) return scenario;
+  const { talosVersion = "", kubernetesVersion } = scenario.sim;
+  const isStaging = happens(random, 50) && isAtLeastMinor(talosVersion, 10);
+  const isRequested = !isStaging || happens(random, 40);
+  const { overrides: _overrides, schematic: _schematic, ...others } = scenario.request;
+  const request = happens(random, 50)
+    ? scenario.request
+    : { ...others, talosVersion, kubernetesVersion };
+  return {
+    ...scenario,
+    request: {
+      ...request,
+      ...(isRequested && { rebootRequest: "first" }),
+      ...(isStaging && { rebootIfStaged: true }),
+    },
+    ...(isStaging && { staged: nodes.filter(() => happens(random, 70)) }),
+  };
+}
