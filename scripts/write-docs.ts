@@ -216,6 +216,7 @@ function argumentsPage(): string {
     "## Outputs",
     listMembers("upgrade", "ClusterUpgrade"),
     "`pulumi up --plan` rejects an export that differs from the saved plan. `lastUpgrade` is safe to export, because it is unknown in the preview of an upgrade. The template's `index.js` shows how to export the others.",
+    "Pulumi accepts only about 48 kB of outputs from a failed run. On a large cluster, `report` is then omitted, and `nodes` is truncated until the next update or refresh.",
     "## TalosClusterVersion",
     "The resource inside `ClusterUpgrade`, from `pulumi-talos-upgrade`. Pulumi shows it as `Talos`. It has the same arguments except `clusterStack` and `clusterStackOutputs`, and the same outputs except `cluster`. Its `gate` is undefined while the gate is open.",
     "## Types of arguments",
