@@ -22,7 +22,7 @@ const programs = "pulumi|kubectl|talosctl|npx|npm|node|etcdctl|etcdutl";
 /** All commands of a Markdown page, from code blocks and between backticks, without duplicates. */
 function commandsOf(markdown: string): readonly string[] {
   const lines: string[] = [];
-  const fenced = /^```\w*\n([^]*?)^```$/gm;
+  const fenced = /^ *```\w*\n([^]*?)^ *```$/gm;
   const prose = markdown
     .replace(fenced, (_block, text: string) => {
       lines.push(...text.split("\n"));
