@@ -13,14 +13,7 @@ export const argumentGroups: Readonly<Record<string, readonly string[]>> = {
   ],
   "Backups and checks": ["backup", "healthChecks", "hooks", "silences", "storage"],
   Timing: ["maintenanceWindows", "finishInWindow", "onClosedWindow", "after", "timeouts"],
-  "Nodes and workloads": [
-    "nodes",
-    "nodeSelector",
-    "overrides",
-    "workers",
-    "drain",
-    "brokenPods",
-    "rebootMode",
-  ],
+  "Nodes and workloads": ["nodes", "nodeSelector", "overrides", "workers", "drain", "brokenPods"],
+  Reboots: ["rebootMode", "rebootRequest", "rebootIfStaged"],
   Images: ["schematic", "schematicId", "installerImage"],
 };
