@@ -1,7 +1,7 @@
 import { exemptCommand } from "../disruption/resource-health";
 import type { Finding, Plan } from "../model/plan";
 import type { Request } from "../model/request";
-import { describeDuration, listed, nameOf } from "../model/text";
+import { describeDuration, listed, groupBy } from "../model/text";
 import { type KubernetesApi, type PodFacts, PortError } from "../ports";
 import { hasFinished } from "../ports/inspection";
 import { knownAddOns } from "./catalogue";
@@ -44,14 +44,12 @@ export async function previewApplications(input: PreviewInput): Promise<readonly
       ...restartNotes(pods, request),
       ...unchecked.map((application) => ({
         code: "application-unchecked",
-        node: undefined,
         message: `${application.title} may lose a replica while another is still resynchronizing: ${application.reason}.`,
         ...uncheckedAdvice(application, request),
       })),
       ...unreadable.map(({ kind, error }) => ({
         code: "application-unchecked",
         severity: "warning" as const,
-        node: undefined,
         message: `The run does not wait for ${kind} resources, which cannot be read: ${error.message}.`,
         remedy: "Allow the kubeconfig's user to list them, or omit kubeconfig.",
       })),
@@ -73,31 +71,28 @@ function resourceFindings(resource: AddOnResource, { drain }: Request): readonly
         ? "Repair it first. The run does not wait for it unless it recovers in the meantime."
         : `${waits} for it, then stops before any change. To ignore it: ${exemptCommand(resource)}.`;
     const message = `${title} cannot safely lose a node: ${reason}.`;
-    return [
-      { code: "application-not-safe", severity: "warning", node: undefined, message, remedy },
-    ];
+    return [{ code: "application-not-safe", severity: "warning", message, remedy }];
   }
   if (!isBusy(resource)) return [];
   const message = `${title} is in progress.`;
   const remedy = `No action is needed. ${waits} for it to finish before a node that it needs is drained.`;
-  return [{ code: "application-busy", severity: "note", node: undefined, message, remedy }];
+  return [{ code: "application-busy", severity: "note", message, remedy }];
 }
 
 function restartNotes(pods: readonly PodFacts[], request: Request): readonly Finding[] {
   const addOns = knownAddOns(request);
-  const applications = new Map<string, { advice: string; pods: string[] }>();
-  for (const pod of pods) {
+  const advised = pods.flatMap((pod) => {
     const advice = findAdvice(addOns, pod, "unready");
-    if (advice === undefined) continue;
-    const title = nameOf({ namespace: pod.namespace, name: applicationName(addOns, pod) });
-    const known = applications.get(title) ?? { advice, pods: [] };
-    applications.set(title, { ...known, pods: [...known.pods, pod.name] });
-  }
-  return [...applications].map(([title, { advice, pods: names }]) => ({
+    return advice === undefined ? [] : { ...pod, advice };
+  });
+  const applications = groupBy(
+    advised,
+    (pod) => `${pod.namespace}/${applicationName(addOns, pod)}`,
+  );
+  return [...applications].map(([title, own]) => ({
     code: "application-needs-action",
     severity: "note",
-    node: undefined,
-    message: `${title} may need your action after the restart of ${listed(names)}. The run waits up to ${describeDuration(request.drain.waitMs)} for each pod.`,
-    remedy: advice,
+    message: `${title} may need your action after the restart of ${listed(own.map(({ name }) => name))}. The run waits up to ${describeDuration(request.drain.waitMs)} for each pod.`,
+    remedy: own[0].advice,
   }));
 }

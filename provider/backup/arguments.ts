@@ -3,9 +3,7 @@ import { path, seconds, text, integerInRange } from "../inputs/fields";
 import {
   type BackupStorage,
   verificationLevels,
-  type Retention,
   type S3Setting,
-  type ServerSideEncryption,
   type StoreSetting,
 } from "./settings";
 import type { InputContext } from "./directory/validate-directory";
@@ -171,14 +169,23 @@ export function backupStorageOf(
   given: BackupArguments | undefined,
   { programDirectory }: Pick<InputContext, "programDirectory">,
 ): BackupStorage {
+  const { encryption, retention } = given ?? {};
   const stores = (given?.stores ?? []).map((store) => settingOf(store, programDirectory));
   return {
     stores,
     ...(stores.length === 0 && given?.directory === undefined && { isDefaultLocation: true }),
     required: given?.storesRequired ?? Math.max(1, stores.length),
-    encryption: encryptionOf(given?.encryption, programDirectory),
+    encryption: encryption && {
+      recipients: encryption.recipients ?? [],
+      passphrasePath:
+        encryption.passphrasePath && resolvePath(programDirectory, encryption.passphrasePath),
+    },
     maxAgeMs: given?.maxAgeSeconds,
-    retention: retentionOf(given?.retention),
+    retention: retention && {
+      newest: retention.newest,
+      youngerThanMs: retention.days,
+      perVersionPair: retention.perVersionPair ?? false,
+    },
   };
 }
 
@@ -201,6 +208,7 @@ function settingOf(store: StoreArguments, programDirectory: string): StoreSettin
 }
 
 function s3Setting(store: Extract<StoreArguments, { kind: "s3" }>): S3Setting {
+  const { serverSideEncryption: kind = "none", kmsKeyId } = store;
   return {
     kind: "s3",
     bucket: store.bucket,
@@ -209,34 +217,6 @@ function s3Setting(store: Extract<StoreArguments, { kind: "s3" }>): S3Setting {
     endpoint: store.endpoint,
     // S3-compatible servers rarely support virtual-hosted buckets.
     pathStyle: store.pathStyle ?? store.endpoint !== undefined,
-    serverSideEncryption: serverSideEncryptionOf(store),
+    serverSideEncryption: kind === "kms" ? { kind, keyId: kmsKeyId } : { kind },
   };
-}
-
-function serverSideEncryptionOf({
-  serverSideEncryption = "none",
-  kmsKeyId,
-}: Extract<StoreArguments, { kind: "s3" }>): ServerSideEncryption {
-  return serverSideEncryption === "kms"
-    ? { kind: "kms", keyId: kmsKeyId }
-    : { kind: serverSideEncryption };
-}
-
-function encryptionOf(
-  given: BackupArguments["encryption"],
-  programDirectory: string,
-): BackupStorage["encryption"] {
-  if (given === undefined) return undefined;
-  const { recipients = [], passphrasePath } = given;
-  return {
-    recipients,
-    passphrasePath:
-      passphrasePath === undefined ? undefined : resolvePath(programDirectory, passphrasePath),
-  };
-}
-
-function retentionOf(given: BackupArguments["retention"]): Retention | undefined {
-  if (given === undefined) return undefined;
-  const { newest, days, perVersionPair = false } = given;
-  return { newest, youngerThanMs: days, perVersionPair };
 }

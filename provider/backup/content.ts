@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { BackupPorts, Clock, Files, Reporter } from "../ports";
 import { type BackupStore, StoreError } from "./ports";
+import { succeeds } from "../ports/waiting";
 
 /** Size and checksum of content. */
 export interface Digest {
@@ -116,10 +117,7 @@ export async function withFileProgress<Result>(
   work: Promise<Result>,
 ): Promise<Result> {
   const report = progressReporter(ports, transfer);
-  const ended = work.then(
-    () => true,
-    () => true,
-  );
+  const ended = succeeds(work).then(() => true);
   const pause = () => ports.clock.sleep(pollIntervalMs).then(() => false);
   while (!(await Promise.race([ended, pause()]))) {
     report((await ports.files.size(path).catch(() => undefined)) ?? 0);

@@ -6,17 +6,15 @@ import { removeFailedSnapshots, removeLeftovers } from "./archive/clear-unfinish
 import { readBackups, type StoredBackup, warnOfUnread } from "./archive/read-backups";
 import { retainBackups } from "./archive/retain-backups";
 import type { BackupManifest } from "./manifest";
-import { type BackupStore, withStore } from "./ports";
+import { withStore } from "./ports";
 import { recipientsFingerprint } from "./encryption/encrypt";
 import {
-  type BackupEncryption,
   type BackupStorage,
   nameOf,
   verificationLevels,
   type StoreSetting,
   storesOf,
 } from "./settings";
-import type { BackupSubject } from "./subject";
 import { type BackupOptions, takeBackup } from "./snapshot/take-backup";
 
 export interface EnsureBackupOptions extends BackupOptions {
@@ -112,6 +110,7 @@ export async function findReusableBackup(
     .toSorted((left, right) => right.manifest.takenAt - left.manifest.takenAt)[0];
 }
 
+/** The backups in a store that contain what a new one would. */
 async function completeIn(
   { backupStores, reporter }: ReusePorts,
   setting: StoreSetting,
@@ -119,10 +118,18 @@ async function completeIn(
 ): Promise<readonly StoredBackup[]> {
   try {
     return await withStore(backupStores, setting, async (store) => {
-      const expected = expectedIn(store, { ...subject, encryption });
+      // Machine configurations never leave this machine unencrypted.
+      const saved =
+        store.isRemote && encryption === undefined ? [] : [...subject.nodes, ...subject.unread];
+      const expected = saved.filter((node) => node.role !== "worker" || "staged" in node);
       const cluster = { uid: subject.clusterUid, talosAuthority };
       const backups = await readBackups(store, cluster, warnOfUnread(reporter, store));
-      return backups.filter((backup) => hasExpectedContent(backup, expected));
+      return backups.filter(
+        ({ isComplete, manifest: { machineConfigurations, sealedTo } }) =>
+          isComplete &&
+          expected.every(({ name }) => machineConfigurations.some(({ node }) => node === name)) &&
+          sealedTo === recipientsFingerprint(encryption),
+      );
     });
   } catch (error) {
     reporter.warn(`Cannot reuse an earlier backup: ${reasonOf(error)}`);
@@ -143,39 +150,6 @@ function isReusable(
     manifest.versions.kubernetes === versions.kubernetes &&
     verificationLevels.indexOf(manifest.proof) >= verificationLevels.indexOf(proof) &&
     manifest.encryption === (storage.encryption === undefined ? "none" : "age")
-  );
-}
-
-/** What a new backup would contain in a store. */
-interface ExpectedContent {
-  /** Nodes whose machine configurations it includes. */
-  readonly nodes: readonly string[];
-  readonly encryption: BackupEncryption | undefined;
-}
-
-/** Machine configurations never leave this machine unencrypted. */
-function expectedIn(
-  { isRemote }: Pick<BackupStore, "isRemote">,
-  {
-    nodes,
-    unread,
-    encryption,
-  }: Pick<BackupSubject, "nodes" | "unread"> & Pick<ExpectedContent, "encryption">,
-): ExpectedContent {
-  const saved = isRemote && encryption === undefined ? [] : [...nodes, ...unread];
-  const configured = saved.filter((node) => node.role !== "worker" || "staged" in node);
-  return { nodes: configured.map(({ name }) => name), encryption };
-}
-
-function hasExpectedContent(
-  { isComplete, manifest }: StoredBackup,
-  { nodes, encryption }: ExpectedContent,
-): boolean {
-  const saved = new Set(manifest.machineConfigurations.map(({ node }) => node));
-  return (
-    isComplete &&
-    nodes.every((node) => saved.has(node)) &&
-    manifest.sealedTo === recipientsFingerprint(encryption)
   );
 }
 

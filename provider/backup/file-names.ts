@@ -1,4 +1,5 @@
 import { StoreError } from "./ports";
+import { finalNameOfPartial } from "../model/partial-file";
 
 // All file names of a backup start with its base name, `<cluster>-<etcd revision>-<UTC time>`.
 
@@ -154,11 +155,6 @@ export function isWorkingFile(name: string, cluster: NamedCluster): boolean {
     /^\d{8}T\d{6}Z\../.test(rest) ||
     /^\d+-\d{8}T\d{6}Z\../.test(afterClusterName(written, cluster.clusterName))
   );
-}
-
-/** The final name of a partially written file. Undefined for complete files. */
-export function finalNameOfPartial(name: string): string | undefined {
-  return /^\.(.+)\.[0-9a-f]{12}\.part$/s.exec(name)?.[1];
 }
 
 /** The part after the cluster name, which distinguishes `demo-2` from `demo`. Empty for other clusters' files. */

@@ -1,47 +1,10 @@
 import { z } from "zod";
-import { parseVersion, type Version } from "../model/version";
+import { parseVersion } from "../model/version";
 import { parseJson } from "../model/fields";
-import { type VerificationLevel, verificationLevels } from "./settings";
+import { verificationLevels } from "./settings";
 
 /** Describes a backup and is stored next to it in every store. Contains no secrets. */
-export interface BackupManifest {
-  readonly cluster: {
-    readonly name: string;
-    /** UID of `kube-system`. */
-    readonly uid: string;
-    /** SHA-256 of the Talos API's CA certificate, which survives the loss of etcd. Undefined in old manifests. */
-    readonly talosAuthority?: string | undefined;
-  };
-  readonly members: readonly { readonly name: string; readonly memberId: string }[];
-  /** The lowest running versions. */
-  readonly versions: { readonly talos: Version; readonly kubernetes: Version };
-  /** The highest running versions, if they were mixed. Undefined in manifests up to 0.2.0. */
-  readonly highestVersions?: BackupManifest["versions"] | undefined;
-  /**
-   * Whether an upgrade took it before its first change, or when it was resumed. Undefined for manual and scheduled
-   * backups, and in manifests up to 0.2.0.
-   */
-  readonly upgrade?: "before" | "resumed" | undefined;
-  /** Milliseconds since 1970. */
-  readonly takenAt: number;
-  /** Version of this package. */
-  readonly tool: string;
-  readonly etcd: {
-    readonly revision: number;
-    /** Undefined if verification did not count them. */
-    readonly keys: number | undefined;
-  };
-  readonly proof: VerificationLevel;
-  readonly encryption: "none" | "age";
-  /** See `recipientsFingerprint`. Undefined if not encrypted. */
-  readonly sealedTo?: string | undefined;
-  readonly snapshot: BackupFile & {
-    /** Before it was encrypted. */
-    readonly plain: { readonly size: number; readonly sha256: string };
-  };
-  /** Of the control-plane nodes, and of workers with a staged one. Some may be missing. */
-  readonly machineConfigurations: readonly (BackupFile & { readonly node: string })[];
-}
+export type BackupManifest = Readonly<Omit<z.output<typeof schema>, "kind" | "version">>;
 
 /** A file of a backup, as it is stored. */
 export interface BackupFile {
@@ -74,23 +37,9 @@ export function parseManifest(given: string): BackupManifest | undefined {
   if (given.length > maxManifestLength) return undefined;
   const parsed = schema.safeParse(parseJson(given));
   if (!parsed.success) return undefined;
-  const { cluster, members, versions, takenAt, tool, etcd, proof, encryption } = parsed.data;
-  const { snapshot, machineConfigurations, sealedTo, highestVersions, upgrade } = parsed.data;
-  return {
-    cluster,
-    members,
-    versions,
-    ...(highestVersions && { highestVersions }),
-    ...(upgrade && { upgrade }),
-    takenAt,
-    tool,
-    etcd: { revision: etcd.revision, keys: etcd.keys },
-    proof,
-    encryption,
-    ...(sealedTo === undefined ? {} : { sealedTo }),
-    snapshot,
-    machineConfigurations,
-  };
+  const { kind: _kind, version: _version, ...manifest } = parsed.data;
+  const { revision, keys } = manifest.etcd;
+  return { ...manifest, etcd: { revision, keys } };
 }
 
 /** In characters. Enough for several hundred control-plane nodes. */
@@ -110,20 +59,44 @@ const file = z.object({ name: fileName, size: count, sha256: hash });
 const schema = z.object({
   kind: z.literal(kind),
   version: z.literal(1),
-  cluster: z.object({ name: text, uid: text, talosAuthority: hash.optional() }),
-  members: z.array(z.object({ name: text, memberId: text })).max(1_000),
+  cluster: z.object({
+    name: text,
+    /** UID of `kube-system`. */
+    uid: text,
+    /** SHA-256 of the Talos API's CA certificate, which survives the loss of etcd. Undefined in old manifests. */
+    talosAuthority: hash.optional(),
+  }),
+  members: z
+    .array(z.object({ name: text, memberId: text }))
+    .max(1_000)
+    .readonly(),
+  /** The lowest running versions. */
   versions,
-  // Informational only: a value unknown to this release must not make the backup unreadable.
+  // The next two are informational: a value unknown to this release must not make the backup unreadable.
+  /** The highest running versions, if they were mixed. Undefined in manifests up to 0.2.0. */
   highestVersions: versions.optional().catch(undefined),
+  /**
+   * Whether an upgrade took it before its first change, or when it was resumed. Undefined for manual and scheduled
+   * backups, and in manifests up to 0.2.0.
+   */
   upgrade: z.enum(["before", "resumed"]).optional().catch(undefined),
+  /** Read as milliseconds since 1970. */
   takenAt: z.iso.datetime().transform(Date.parse),
+  /** Version of this package. */
   tool: text,
+  /** `keys` is undefined if verification did not count them. */
   etcd: z.object({ revision: count, keys: count.optional() }),
   proof: z.enum(verificationLevels),
   encryption: z.enum(["none", "age"]),
+  /** See `recipientsFingerprint`. Undefined if not encrypted. */
   sealedTo: hash.optional(),
+  /** `plain` describes it before it was encrypted. */
   snapshot: file.extend({ plain: z.object({ size: count, sha256: hash }) }),
-  machineConfigurations: z.array(file.extend({ node: text })).max(1_000),
+  /** Of the control-plane nodes, and of workers with a staged one. Some may be missing. */
+  machineConfigurations: z
+    .array(file.extend({ node: text }))
+    .max(1_000)
+    .readonly(),
 });
 
 /** Names of the files of a backup, without its manifest. */

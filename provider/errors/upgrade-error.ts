@@ -38,20 +38,24 @@ export class UpgradeError extends Error {
 
   /** A copy whose advice, if it names a hazard, includes the command that adds the hazard to `allow`. */
   withAllowed(allow: readonly string[]): UpgradeError {
-    const values = { ...this.values, allowed: allow.join(" ") };
-    return new UpgradeError(this.code, { values, changed: this.changed, cause: this.cause });
+    return withValues(this, { allowed: allow.join(" ") });
   }
 
   /** A copy whose advice ends with this text, if there is any. */
   withAdvice(moreAdvice: string | undefined): UpgradeError {
-    const values = { ...this.values, ...(moreAdvice && { moreAdvice }) };
-    return new UpgradeError(this.code, { values, changed: this.changed, cause: this.cause });
+    return withValues(this, moreAdvice ? { moreAdvice } : {});
   }
 
   /** A copy that lists what the run changed before it failed. */
   withChanged(changed: readonly string[], nodes: readonly NodeAddress[] = []): UpgradeError {
     return new UpgradeError(this.code, { values: this.values, changed, nodes, cause: this.cause });
   }
+}
+
+/** A copy in which these values are added or replaced. */
+export function withValues(error: UpgradeError, more: ErrorValues): UpgradeError {
+  const { code, values, changed, cause } = error;
+  return new UpgradeError(code, { values: { ...values, ...more }, changed, cause });
 }
 
 /** Renders the message: title, cause, changes so far, advice and code. */

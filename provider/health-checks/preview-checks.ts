@@ -36,14 +36,12 @@ export async function previewChecks(
     ...failed.map(({ check, reason }) => ({
       code: "health-check-closed",
       severity: "warning" as const,
-      node: undefined,
       message: `Your health check is failing: ${nameOfCheck(check)}: ${reason}.`,
       remedy: effect(check),
     })),
     ...(commands ?? []).map((check) => ({
       code: "health-check-not-asked",
       severity: "note" as const,
-      node: undefined,
       message: `A preview does not run your health check ${nameOfCheck(check)}.`,
       remedy: repair ? effect(check) : "pulumi up runs it before each node.",
     })),
@@ -67,7 +65,6 @@ export async function previewExecutables(
         {
           code: "program-missing",
           severity: "warning",
-          node: undefined,
           message: `Your hooks or health checks would fail: ${problem}.`,
           remedy: "Install it on the machine that runs pulumi up, or correct the command.",
         },

@@ -195,8 +195,8 @@ export interface Finding {
   /** Permanent, in kebab-case: `drain-blocked-by-budget`. */
   readonly code: string;
   readonly severity: Severity;
-  /** The affected node; undefined for the whole cluster. */
-  readonly node: string | undefined;
+  /** The affected node; absent for the whole cluster. */
+  readonly node?: string | undefined;
   /** What was seen, one sentence. */
   readonly message: string;
   /** What to do next, one sentence. */

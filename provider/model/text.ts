@@ -30,13 +30,13 @@ export function executableOf([first = ""]: readonly string[]): string {
 export function groupBy<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string,
-): ReadonlyMap<string, readonly Item[]> {
-  const groups = new Map<string, Item[]>();
+): ReadonlyMap<string, readonly [Item, ...Item[]]> {
+  const groups = new Map<string, [Item, ...Item[]]>();
   for (const item of items) {
     const key = keyOf(item);
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [item]);
-    if (group !== undefined) group.push(item);
+    else group.push(item);
   }
   return groups;
 }
@@ -53,7 +53,6 @@ export function mergeByNode<
     return `of a node: ${text.replaceAll(report.node, "").replaceAll(ipAddress, "")}`;
   });
   return [...groups.values()].flatMap(([first, ...others]) => {
-    if (first === undefined) return [];
     const names = [...new Set(others.flatMap(({ node }) => node ?? []))];
     if (names.length === 0) return [first];
     const text = first.message.replace(/(?<=[^.!?])$/, ".");

@@ -41,7 +41,17 @@ export function findCandidates(known: KnownNodes): readonly Candidate[] {
   const paired = new Set(known.members.flatMap((member) => index.nodesOf(member)));
   const fromKubernetes = known.kubernetesNodes
     .filter((node) => !paired.has(node))
-    .map((node) => kubernetesCandidate(node, known.named, index));
+    .map((node): Candidate => {
+      const address = namedAddress(node, known.named) ?? node.addresses[0];
+      return {
+        name: node.name,
+        address: address ?? "",
+        role: node.role,
+        kubernetes: onlyNodeAt(address, index),
+        problem: address === undefined ? "its Node has no address" : undefined,
+        isOnlyDiscovered: false,
+      };
+    });
   return [...fromMembers, ...fromKubernetes];
 }
 
@@ -85,22 +95,6 @@ function memberCandidate(
       member.role === "worker" &&
       kubernetes === undefined &&
       named?.some((text) => hasNameOrAddress(member, text)) !== true,
-  };
-}
-
-function kubernetesCandidate(
-  node: KubernetesNodeFacts,
-  named: readonly string[] | undefined,
-  index: NodeIndex,
-): Candidate {
-  const address = namedAddress(node, named) ?? node.addresses[0];
-  return {
-    name: node.name,
-    address: address ?? "",
-    role: node.role,
-    kubernetes: onlyNodeAt(address, index),
-    problem: address === undefined ? "its Node has no address" : undefined,
-    isOnlyDiscovered: false,
   };
 }
 

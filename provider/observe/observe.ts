@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
-import type { Node, UnmanagedNode, UnreadableNode } from "../model/node";
+import type { Node, UnreadableNode } from "../model/node";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot, EtcdView } from "../model/snapshot";
 import { type KubernetesNodeFacts, type PodFacts, PortError, type Ports } from "../ports";
@@ -26,6 +26,7 @@ import {
   talosVersionIn,
   findUnmanagedNodes,
 } from "./find-candidates";
+import { groupBy } from "../model/text";
 
 interface ObservePorts extends Pick<Ports, "talos" | "clock"> {
   readonly kubernetes: ClusterReadPorts["kubernetes"];
@@ -119,20 +120,12 @@ export async function observe(
   };
 }
 
-interface FoundNodes {
-  readonly candidates: readonly Candidate[];
-  readonly kubernetesNodes: readonly KubernetesNodeFacts[];
-  readonly unmanagedNodes: readonly UnmanagedNode[];
-  /** Names of removed machines that Talos discovery still lists. */
-  readonly gone: readonly string[];
-}
-
 /** Lists the nodes without reading any of them. */
 async function findNodes(
   { talos }: ObservePorts,
   { nodes: named }: Pick<Request, "nodes">,
   clusterReads: ClusterReads,
-): Promise<FoundNodes> {
+) {
   const [first, allNodes] = await Promise.all([clusterReads.members, clusterReads.kubernetesNodes]);
   assertKnownNodes({ members: first, kubernetesNodes: allNodes, named });
   const unmanagedNodes = findUnmanagedNodes(allNodes, first);
@@ -141,6 +134,7 @@ async function findNodes(
   const kubernetesNodes = allNodes.filter((node) => !isUnmanaged(node));
   const discovered = await allMembers(talos, first, kubernetesNodes);
   const members = presentMembers(discovered, kubernetesNodes).filter((node) => !isUnmanaged(node));
+  // Removed machines that Talos discovery still lists.
   const gone = discovered.filter((member) => !members.includes(member)).map(({ name }) => name);
   const candidates = findCandidates({ members, kubernetesNodes, named });
   return { candidates, kubernetesNodes, unmanagedNodes, gone };
@@ -212,20 +206,18 @@ function joinAll(
   systemPods: readonly PodFacts[],
 ): (Node | UnreadableNode)[] {
   const nodesByName = new Map(kubernetesNodes.map((node) => [node.name, node]));
-  const podsByNode = new Map<string, PodFacts[]>();
-  for (const pod of systemPods) {
-    const others = podsByNode.get(pod.node);
-    if (others === undefined) podsByNode.set(pod.node, [pod]);
-    else others.push(pod);
-  }
-  const claims = claimsOf(readings);
+  const podsByNode = groupBy(systemPods, ({ node }) => node);
+  const claims = groupBy(
+    readings.filter((reading) => reading.kind === "read"),
+    ({ identity }) => identity.nodename,
+  );
   return readings.flatMap((reading) => {
     if (reading.kind === "left-out") return [];
     if (reading.kind === "unreadable") return withKubernetesStatus(reading.node, nodesByName);
     const { nodename } = reading.identity;
     const { name } = reading.candidate;
     // A host name may differ from the Node name, unless another Node has that name or another machine claims this Node.
-    if (nodename !== name && (nodesByName.has(name) || claims.get(nodename) !== 1)) {
+    if (nodename !== name && (nodesByName.has(name) || claims.get(nodename)?.length !== 1)) {
       return withKubernetesStatus(otherMachine(reading), nodesByName);
     }
     return join(reading, nodesByName.get(nodename), podsByNode.get(nodename) ?? []);
@@ -260,17 +252,6 @@ function isJoining(reading: Reading, registered: ReadonlySet<string>): reading i
 
 function leftOut({ candidate }: Pick<NodeRead, "candidate">): Reading {
   return { kind: "left-out", name: candidate.name };
-}
-
-/** How many machines report each node name. */
-function claimsOf(readings: readonly Reading[]): ReadonlyMap<string, number> {
-  const claims = new Map<string, number>();
-  for (const reading of readings) {
-    if (reading.kind !== "read") continue;
-    const { nodename } = reading.identity;
-    claims.set(nodename, (claims.get(nodename) ?? 0) + 1);
-  }
-  return claims;
 }
 
 /** Another machine's state must never be attributed to this node, which would then be skipped or counted as done. */

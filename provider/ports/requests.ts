@@ -71,3 +71,5 @@ export function renewable<Client>(
     }
   };
 }
+
+export const unlimited: RequestLimiter = (request) => request();

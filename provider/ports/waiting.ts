@@ -1,5 +1,5 @@
 import { applyLagOf, type EtcdView } from "../model/snapshot";
-import type { Clock } from "../ports";
+import { type Clock, PortError } from "../ports";
 
 /** A timeout. Adapters translate it into their own errors. */
 export class ResponseTimeoutError extends Error {
@@ -17,6 +17,18 @@ export async function withTimeout<Result>(ms: number, work: Promise<Result>): Pr
   const alarm = alarmAfter(ms);
   alarm.start();
   return firstOf(work, alarm);
+}
+
+/** Rejects with PortError `unreachable` if the call takes longer by this clock. The call is not cancelled. */
+export function unreachableAfter<T>(
+  clock: Pick<Clock, "sleep">,
+  { ms, message }: { readonly ms: number; readonly message: string },
+  call: Promise<T>,
+): Promise<T> {
+  const timeout = clock.sleep(ms).then(() => {
+    throw new PortError({ kind: "unreachable", message });
+  });
+  return Promise.race([call, timeout]);
 }
 
 /**
@@ -148,4 +160,27 @@ export function createQueue(): <T>(work: () => Promise<T>) => Promise<T> {
 
 export function succeeds(work: Promise<unknown>): Promise<boolean> {
   return work.then(() => true).catch(() => false);
+}
+
+export interface WatchedContent {
+  readonly chunks: AsyncIterable<Uint8Array>;
+  /** Rethrows the content's own error, if any, in which case its consumer is not at fault. */
+  readonly rethrow: () => void;
+}
+
+/** Distinguishes the errors of a stream from those of its consumer. */
+export function watchFailure(content: AsyncIterable<Uint8Array>): WatchedContent {
+  let failure: { readonly error: unknown } | undefined;
+  const watch = async function* () {
+    try {
+      yield* content;
+    } catch (error) {
+      failure = { error };
+      throw error;
+    }
+  };
+  const rethrow = (): void => {
+    if (failure !== undefined) throw failure.error;
+  };
+  return { chunks: watch(), rethrow };
 }

@@ -151,7 +151,7 @@ export function recordFailedReads(unread: FailedRead[]): Attempts {
       return await read();
     } catch (error) {
       if (error instanceof PortError) {
-        unread.push({ what, node, kind: error.kind, reason: withoutPeriod(error.message) });
+        unread.push({ what, node, kind: error.kind, reason: error.message.replace(/\.$/, "") });
         return undefined;
       }
       if (error instanceof UpgradeError) {
@@ -161,10 +161,6 @@ export function recordFailedReads(unread: FailedRead[]): Attempts {
       throw error;
     }
   };
-}
-
-function withoutPeriod(message: string): string {
-  return message.replace(/\.$/, "");
 }
 
 /** Every Node of Kubernetes, including those whose Talos API is unreachable and those that run no Talos. */
@@ -203,10 +199,7 @@ export function nodeMoves({ changes }: Plan): readonly UpgradeNode[] {
 export function rebootedNodes({
   snapshot,
   plan,
-}: {
-  readonly snapshot: ClusterSnapshot;
-  readonly plan: Plan;
-}): readonly Node[] {
+}: Pick<Facts, "snapshot" | "plan">): readonly Node[] {
   const names = new Set(nodeMoves(plan).map(({ node }) => node));
   return snapshot.nodes
     .filter(({ name }) => names.has(name))

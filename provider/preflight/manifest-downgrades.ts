@@ -86,7 +86,6 @@ function downgradeFinding(facts: Facts, changes: readonly ManifestChange[]): Fin
   return {
     code: "manifest-downgrade",
     severity: isAllowed ? "warning" : "blocker",
-    node: undefined,
     message: `talosctl upgrade-k8s applies the bootstrap manifests again, which would downgrade ${describeChanges(changes)}.`,
     remedy: [...remedies(facts, changes), ...talosFirst(facts, changes), ...override].join(" "),
   };
@@ -96,7 +95,6 @@ function unorderedFinding(facts: Facts, changes: readonly ManifestChange[]): Fin
   return {
     code: "manifest-version-changed",
     severity: "warning",
-    node: undefined,
     message: `talosctl upgrade-k8s applies the bootstrap manifests again, which may be a downgrade of ${describeChanges(changes)}.`,
     remedy: ["Check which version is newer.", ...remedies(facts, changes)].join(" "),
   };
@@ -172,7 +170,6 @@ function unverified({ manifests = [], unread, request }: Facts): readonly Findin
     {
       code: "manifest-unverified",
       severity: "blocker",
-      node: undefined,
       message: `Cannot rule out that talosctl upgrade-k8s downgrades an add-on, because ${listed(failed.map(({ what }) => what).toSorted())} could not be read: ${first.reason}.`,
       remedy: `${retry} To skip this check: ${allowCommand(request.allow, hazard)}`,
     },

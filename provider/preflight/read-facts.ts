@@ -1,8 +1,7 @@
 import { readPodOwners } from "../disruption/pod-owners";
 import { readFailClosedWebhooks } from "../disruption/webhooks";
-import { type PdbFacts, PortError, timeOfDay } from "../ports";
-import type { ApiCall, DeprecatedCalls, PlacedPodFacts, VolumeFacts } from "../ports/inspection";
-import type { NodeCapacityFacts, PersistentVolumeFacts } from "../ports/scheduling";
+import { PortError, timeOfDay } from "../ports";
+import type { ApiCall, VolumeFacts } from "../ports/inspection";
 import {
   type Attempts,
   recordFailedReads,
@@ -14,7 +13,6 @@ import {
   rebootedNodes,
   type PreflightInput,
   type FailedRead,
-  type Upgraders,
 } from "./facts";
 import { builtInMatrix } from "../releases/matrix";
 import { readManifests } from "./read-manifests";
@@ -74,18 +72,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
   };
 }
 
-interface ClusterFacts {
-  readonly pdbs: readonly PdbFacts[] | undefined;
-  readonly pods: readonly PlacedPodFacts[] | undefined;
-  readonly capacities: readonly NodeCapacityFacts[] | undefined;
-  readonly persistentVolumes: readonly PersistentVolumeFacts[] | undefined;
-  readonly leases: LeaseFacts | undefined;
-  readonly deprecatedCalls: readonly DeprecatedCalls[] | undefined;
-  readonly customResources: readonly string[] | undefined;
-  readonly upgraders: Upgraders;
-}
-
-async function readCluster(input: PreflightInput, attempt: Attempts): Promise<ClusterFacts> {
+async function readCluster(input: PreflightInput, attempt: Attempts) {
   const { kubernetes } = input.ports;
   const upgradesKubernetes = kubernetesMoves(input.plan).length > 0;
   const [pdbs, pods, capacities, persistentVolumes, leases, deprecatedCalls, customResources] =

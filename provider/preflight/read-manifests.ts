@@ -5,6 +5,7 @@ import {
   type ManifestPair,
   type PreflightInput,
   type StaleObject,
+  type Facts,
 } from "./facts";
 import { nameOf } from "../model/text";
 import type { Fields } from "../model/fields";
@@ -20,11 +21,6 @@ const inventory: ObjectReference = {
   name: "talos-bootstrap-manifests-inventory",
 };
 
-interface ManifestsRead {
-  readonly manifests: readonly ManifestPair[] | undefined;
-  readonly staleObjects: readonly StaleObject[] | undefined;
-}
-
 /**
  * Pairs Talos' manifests with the live objects, and checks that `upgrade-k8s` can apply them. Unlike
  * `upgrade-k8s --dry-run`, this writes nothing.
@@ -32,7 +28,7 @@ interface ManifestsRead {
 export async function readManifests(
   input: PreflightInput,
   attempt: Attempts,
-): Promise<ManifestsRead> {
+): Promise<Pick<Facts, "manifests" | "staleObjects">> {
   const { talos, kubernetes } = input.ports;
   const nothing = { manifests: undefined, staleObjects: undefined };
   if (kubernetesMoves(input.plan).length === 0) return nothing;

@@ -1,9 +1,4 @@
-import type {
-  Attempts,
-  PreflightInput,
-  RejectedConfiguration,
-  ValidateConfiguration,
-} from "./facts";
+import type { Attempts, PreflightInput, RejectedConfiguration } from "./facts";
 import { groupBy } from "../model/text";
 import { requestLimiter } from "../ports/requests";
 import type { Node } from "../model/node";
@@ -32,37 +27,24 @@ export async function readRejected(
   ];
   const limit = requestLimiter(maxConcurrentValidations);
   const results = await Promise.all(
-    groups.map((nodes) =>
-      limit(() => validateGroup(nodes, { ports, validate, attempt, isStaged })),
-    ),
+    groups.map(async (nodes): Promise<RejectedConfiguration[]> => {
+      const [first] = nodes;
+      const read = async () => {
+        const { talos } = ports;
+        const staged = isStaged(first)
+          ? await talos.persistentConfiguration(first.address)
+          : undefined;
+        return validate(staged ?? (await talos.machineConfiguration(first.address)), modeOf(first));
+      };
+      const reason = await limit(() =>
+        attempt({ what: "the machine configuration", node: first.name, read }),
+      );
+      if (reason === undefined) return [];
+      const rejected = { nodes: nodes.map(({ name }) => name), reason: redactValues(reason) };
+      return [isStaged(first) ? { ...rejected, isStaged: true } : rejected];
+    }),
   );
   return results.flat();
-}
-
-interface ValidationContext extends Pick<PreflightInput, "ports"> {
-  readonly validate: ValidateConfiguration;
-  readonly attempt: Attempts;
-  readonly isStaged: (node: Node) => boolean;
-}
-
-async function validateGroup(
-  nodes: readonly Node[],
-  { ports: { talos }, validate, attempt, isStaged }: ValidationContext,
-): Promise<RejectedConfiguration[]> {
-  const [first] = nodes;
-  if (first === undefined) return [];
-  const { address, name } = first;
-  const reason = await attempt({
-    what: "the machine configuration",
-    node: name,
-    read: async () => {
-      const staged = isStaged(first) ? await talos.persistentConfiguration(address) : undefined;
-      return validate(staged ?? (await talos.machineConfiguration(address)), modeOf(first));
-    },
-  });
-  if (reason === undefined) return [];
-  const rejected = { nodes: nodes.map((node) => node.name), reason: redactValues(reason) };
-  return [isStaged(first) ? { ...rejected, isStaged: true } : rejected];
 }
 
 function groupKey(node: Node): string {

@@ -156,7 +156,6 @@ export function advisoryFinding(match: AdvisoryMatch): Finding {
   return {
     code,
     severity,
-    node: undefined,
     message: `${message}${describeNodes(match)}`,
     remedy: sentences.join(" "),
   };

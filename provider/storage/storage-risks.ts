@@ -150,7 +150,7 @@ function mergeFindings(similar: readonly Finding[]): readonly Finding[] {
   const [first] = similar;
   if (first === undefined || similar.length === 1) return similar;
   const nodes = listed(similar.map(({ node }) => String(node)));
-  return [{ ...first, node: undefined, message: `${nodes}: ${first.message}` }];
+  return [{ ...first, message: `${nodes}: ${first.message}` }];
 }
 
 /** Only a missing permission can be a blocker, since other errors may be gone by the time of the run. */
@@ -164,7 +164,6 @@ function unreadableFinding(
     {
       code: "volumes-unreadable",
       severity: waits && isForbidden ? "blocker" : "warning",
-      node: undefined,
       message: `storage is ${storage}, but the volumes cannot be read: ${message}.`,
       remedy: isForbidden
         ? `Bind the kubeconfig's user to a ClusterRole that can list them, omit kubeconfig, or run: pulumi config set storage ${waits ? "warn" : "off"}`

@@ -72,7 +72,6 @@ export function uncheckedFinding(
   return {
     code: "storage-unchecked",
     severity: isBlocker ? "blocker" : severity,
-    node: undefined,
     message: `A node may go down while another is still resynchronizing: ${unchecked.reason}.`,
     remedy,
   };

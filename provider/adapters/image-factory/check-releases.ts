@@ -20,15 +20,10 @@ import {
   versionMissing,
 } from "./image-findings";
 import { type PlannedImage, plannedImages, type ReleaseQuery } from "./planned-images";
-import {
-  type ImageCheckResult,
-  type ImagePorts,
-  type Outcome,
-  type ImageQueries,
-  imageQueries,
-} from "./http";
+import { type ImageCheckResult, type ImagePorts, type ImageQueries, imageQueries } from "./http";
 import { inOverride } from "../../errors/config-command";
 import { customSchematics, desiredSystem } from "../../model/desired-system";
+import { groupBy } from "../../model/text";
 
 interface ReleaseCheck extends ReleaseQuery {
   /** Queries that were made while planning. Their results are reused. */
@@ -102,11 +97,14 @@ async function checkFactory(
     const finding = describe(factory, version, goodVersions(listed, check));
     return { findings: [withRemedyFor(image, finding, check)], unknown: [] };
   }
-  const reasons = [versions, schematic, extensions].flatMap(reasonOf);
+  const reasons = [versions, schematic, extensions].flatMap((outcome) =>
+    outcome.kind === "unknown" ? outcome.reason : [],
+  );
   const unknown = [...new Set(reasons)].map((reason) => ({ what: `Talos ${version}`, reason }));
   const own = customSchematics(request).find((each) => each.id === id);
-  const isUnknown = schematic.kind === "answer" && schematic.value === undefined;
-  const wanted = own?.extensions ?? schematicExtensions(contentOf(schematic));
+  const content = schematic.kind === "answer" ? schematic.value : "";
+  const isUnknown = content === undefined;
+  const wanted = own?.extensions ?? schematicExtensions(content ?? "");
   const available =
     extensions.kind === "answer" ? extensions.value.map(({ name }) => name) : wanted;
   const missing = extensionsWithout(wanted, available, image.replacedExtensions);
@@ -157,20 +155,10 @@ function goodVersions(
   return versions.filter(isGood ?? ((version) => !version.includes("-")));
 }
 
-function reasonOf(outcome: Outcome<unknown>): string[] {
-  return outcome.kind === "unknown" ? [outcome.reason] : [];
-}
-
-function contentOf(schematic: Outcome<string | undefined>): string {
-  return schematic.kind === "answer" ? (schematic.value ?? "") : "";
-}
-
 function unknownFindings(unknown: ImageCheckResult["unknown"]): Finding[] {
-  const reasons = [...new Set(unknown.map(({ reason }) => reason))];
-  return reasons.map((reason) => {
-    const subjects = unknown.filter((part) => part.reason === reason).map(({ what }) => what);
-    return imagesUnknown(reason, subjects.toSorted());
-  });
+  return [...groupBy(unknown, ({ reason }) => reason)].map(([reason, parts]) =>
+    imagesUnknown(reason, parts.map(({ what }) => what).toSorted()),
+  );
 }
 
 const severities = ["blocker", "warning", "note"] as const;

@@ -1,7 +1,7 @@
 import { fieldsOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { extensionsWithout } from "../../model/images";
-import type { Node, Schematic } from "../../model/node";
+import type { Schematic } from "../../model/node";
 import { fromYaml, maxFileLength, yamlValue } from "../../model/parse-yaml";
 import type { Request, SchematicCustomization } from "../../model/request";
 import { UpgradeError } from "../../errors/upgrade-error";
@@ -34,9 +34,10 @@ export async function checkSchematicChanges(
 ): Promise<ImageCheckResult> {
   const findings = await Promise.all(
     schematicChanges(images).map(async (change) => {
-      const content = await nextContent(change, request, queries);
+      const { from, to, factory } = change;
+      const custom = customSchematics(request).find(({ id }) => id === to);
+      const content = custom?.canonicalYaml ?? (await contentAt(factory, to, queries));
       if (content === undefined) return [];
-      const { from, factory } = change;
       const current = (from && (await contentAt(from.factory ?? factory, from.id, queries))) ?? "";
       return [
         ...describeChange(change, schematicExtensions(content), request),
@@ -53,31 +54,14 @@ function schematicChanges(images: readonly PlannedImage[]): SchematicChange[] {
   for (const { nodes, built } of images) {
     if (built === undefined) continue;
     for (const node of nodes.filter(({ schematic }) => schematic?.id !== built.schematic)) {
-      const change = changeOf(node, built);
+      const runs = node.extensions.map(({ name }) => name);
+      const change = { from: node.schematic, to: built.schematic, runs, factory: built.factory };
       const key = [change.from?.id, change.to, ...change.runs].join(" ");
       const names = new Set([...(changes.get(key)?.nodes ?? []), node.name]);
       changes.set(key, { ...change, nodes: [...names].sort() });
     }
   }
   return [...changes.values()];
-}
-
-function changeOf(
-  node: Node,
-  { schematic, factory }: NonNullable<PlannedImage["built"]>,
-): SchematicChange {
-  const runs = node.extensions.map(({ name }) => name);
-  return { from: node.schematic, to: schematic, runs, nodes: [], factory };
-}
-
-/** The new schematic as YAML, or undefined if it is unknown. */
-async function nextContent(
-  { to, factory }: SchematicChange,
-  request: Request,
-  queries: ImageQueries,
-): Promise<string | undefined> {
-  const custom = customSchematics(request).find(({ id }) => id === to);
-  return custom?.canonicalYaml ?? contentAt(factory, to, queries);
 }
 
 async function contentAt(
@@ -209,31 +193,17 @@ export async function ensureSchematic(
   host: string,
   schematic: SchematicCustomization,
 ): Promise<void> {
-  const id = await withUploadError(host, () => idAt(factory, host, schematic));
+  let id = schematic.id;
+  try {
+    const known = await factory.schematic(host, id);
+    if (known === undefined) id = await factory.createSchematic(host, schematic.canonicalYaml);
+  } catch (error) {
+    if (!(error instanceof PortError)) throw error;
+    const values = { factory: host, reason: error.message.replace(/\.$/, "") };
+    throw new UpgradeError("SCHEMATIC_NOT_POSTED", { values, cause: error });
+  }
   if (id === schematic.id) return;
   throw new UpgradeError("SCHEMATIC_ID_DIFFERS", {
     values: { factory: host, theirs: id, ours: schematic.id },
   });
-}
-
-async function idAt(
-  factory: ImageFactory,
-  host: string,
-  { id, canonicalYaml }: SchematicCustomization,
-): Promise<string> {
-  const known = await factory.schematic(host, id);
-  return known === undefined ? factory.createSchematic(host, canonicalYaml) : id;
-}
-
-async function withUploadError<T>(host: string, call: () => Promise<T>): Promise<T> {
-  try {
-    return await call();
-  } catch (error) {
-    if (!(error instanceof PortError)) throw error;
-    const reason = error.message.replace(/\.$/, "");
-    throw new UpgradeError("SCHEMATIC_NOT_POSTED", {
-      values: { factory: host, reason },
-      cause: error,
-    });
-  }
 }

@@ -1,4 +1,4 @@
-import { fieldsOf } from "../../model/fields";
+import { fieldsOf, parseJson, textIn } from "../../model/fields";
 import { parseVersion, type Version } from "../../model/version";
 import { PortError } from "../../ports";
 import type { FactoryExtension, ImageFactory, ImageRegistry } from "../../ports/images";
@@ -28,9 +28,10 @@ export function imageFactory(options: WebOptions): ImageFactory {
   return {
     schematic: async (factory, id) => {
       const response = await send(factory, `/schematics/${id}`);
-      if (response.status === 404)
-        return isFactory(response) ? undefined : raise(notFactory(factory));
-      return response.status === 200 ? response.text : raise(statusError(response));
+      if (response.status === 200) return response.text;
+      if (response.status !== 404) throw statusError(response);
+      if (!isFactory(response)) throw notFactory(factory);
+      return undefined;
     },
     createSchematic: async (factory, canonicalYaml) =>
       createdId(
@@ -62,7 +63,7 @@ function isFactory({ text }: WebResponse): boolean {
 function createdId(factory: string, response: WebResponse): string {
   if (response.status === 404 || response.status === 405) throw notFactory(factory);
   if (response.status !== 201 && response.status !== 200) throw statusError(response);
-  const id = fieldsOf(parseJson(factory, response))["id"];
+  const id = fieldsOf(parseJson(response.text))["id"];
   if (typeof id !== "string") throw notFactory(factory);
   return id;
 }
@@ -71,7 +72,7 @@ function readList(factory: string, response: WebResponse): readonly unknown[] {
   if (response.status === 404 && response.text.includes("page not found"))
     throw notFactory(factory);
   if (response.status !== 200) throw statusError(response);
-  const list = parseJson(factory, response);
+  const list = parseJson(response.text);
   if (list === null) return [];
   if (!Array.isArray(list)) throw notFactory(factory);
   return list;
@@ -88,23 +89,11 @@ function readExtension(entry: unknown): FactoryExtension[] {
   return typeof name === "string" ? [{ name }] : [];
 }
 
-function parseJson(factory: string, { text }: WebResponse): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    throw notFactory(factory);
-  }
-}
-
 function notFactory(factory: string): PortError {
   return new PortError({
     kind: "unsupported",
     message: `${factory} is reachable but is not an Image Factory`,
   });
-}
-
-function raise(error: PortError): never {
-  throw error;
 }
 
 /**
@@ -219,13 +208,6 @@ function readChallenge(header: string): Challenge | undefined {
 
 /** `token`, or `access_token` as OAuth calls it. */
 function tokenIn(text: string): string | undefined {
-  try {
-    const value = JSON.parse(text) as unknown;
-    if (typeof value !== "object" || value === null) return undefined;
-    const { token, access_token } = value as Record<string, unknown>;
-    const found = token ?? access_token;
-    return typeof found === "string" && found !== "" ? found : undefined;
-  } catch {
-    return undefined;
-  }
+  const { token, access_token } = fieldsOf(parseJson(text));
+  return textIn(token ?? access_token);
 }

@@ -29,7 +29,6 @@ export function versionMissing(
   return {
     code: "talos-version-missing",
     severity: "blocker",
-    node: undefined,
     message: `Image Factory ${factory} does not have Talos ${version}.`,
     remedy:
       newest === undefined
@@ -68,7 +67,6 @@ export function patchNewer(version: Version, newest: Version): Finding {
   return {
     code: "talos-patch-newer",
     severity: "note",
-    node: undefined,
     message: `Talos ${minorOf(version)} has a newer patch release than ${version}: ${newest}.`,
     remedy: `Set talosVersion: "${newest}" to get its fixes (${configSetCommand("talosVersion", newest)}).`,
   };
@@ -78,7 +76,6 @@ export function schematicUnknown(factory: string, id: string): Finding {
   return {
     code: "schematic-unknown",
     severity: "blocker",
-    node: undefined,
     message: `Image Factory ${factory} does not have schematic ${id}.`,
     remedy:
       "Set schematic to its content instead of schematicId, so that it is uploaded. Or set factory to the host that has it.",
@@ -89,7 +86,6 @@ export function schematicNew(factory: string, id: string): Finding {
   return {
     code: "schematic-new",
     severity: "note",
-    node: undefined,
     message: `Image Factory ${factory} does not have schematic ${id} yet.`,
     remedy: "No action is needed: pulumi up uploads it before the first change.",
   };
@@ -136,7 +132,6 @@ export function kubernetesMissing(
   return {
     code: "kubernetes-version-missing",
     severity: "blocker",
-    node: undefined,
     message: `Kubernetes ${version} does not exist. Images not found: ${listed(images)}.`,
     remedy:
       newest === version
@@ -150,7 +145,6 @@ export function ownImagesMissing(version: Version, images: readonly string[]): F
   return {
     code: "kubernetes-image-missing",
     severity: "blocker",
-    node: undefined,
     message: `The registry set in the machine configurations does not have Kubernetes ${version}. Images not found: ${images.join(", ")}.`,
     remedy: "Push these images to the registry, or set kubernetesVersion to a version that it has.",
   };
@@ -161,7 +155,6 @@ export function imagesUnknown(reason: string, subjects: readonly string[]): Find
   return {
     code: "image-unknown",
     severity: "note",
-    node: undefined,
     message: `Cannot check the availability of ${listed(subjects)} from this machine: ${reason}.`,
     remedy:
       "No action is needed: the nodes pull it before the first change, and the upgrade stops if they cannot.",

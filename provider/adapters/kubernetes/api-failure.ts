@@ -24,7 +24,10 @@ const maxCauses = 5;
 export function readFailure(error: unknown): ApiFailure {
   const code = fieldsOf(error)["code"];
   // An abort error has a numeric code that is not an HTTP status.
-  if (typeof code !== "number" || isTimeout(error)) return connectionFailure(error);
+  if (typeof code !== "number" || isTimeout(error)) {
+    const message = isTimeout(error) ? "request timed out" : messageOf(error);
+    return { code: undefined, message, causes: [], retryAfterSeconds: undefined };
+  }
   const status = parseStatus(fieldsOf(error)["body"]);
   const causes = fieldsOf(fieldsOf(status)["details"])["causes"];
   const retryAfter = fieldsOf(fieldsOf(error)["headers"])["retry-after"];
@@ -43,16 +46,6 @@ export function readFailure(error: unknown): ApiFailure {
 function redactedField(value: unknown, name: string): string | undefined {
   const text = textIn(fieldsOf(value)[name]);
   return text === undefined ? undefined : redact(text).slice(0, maxTextLength);
-}
-
-function connectionFailure(error: unknown): ApiFailure {
-  const text = messageOf(error);
-  return {
-    code: undefined,
-    message: isTimeout(error) ? "request timed out" : text,
-    causes: [],
-    retryAfterSeconds: undefined,
-  };
 }
 
 function isTimeout(error: unknown): boolean {
@@ -84,12 +77,8 @@ export function toPortError(error: unknown, call: string): PortError {
 
 /** Errors from parsing a malformed response, whose messages could quote it. Node's own errors have a code. */
 function isParseError(error: unknown): boolean {
-  const isParseErrorType =
-    error instanceof SyntaxError ||
-    error instanceof TypeError ||
-    error instanceof RangeError ||
-    error instanceof URIError;
-  return isParseErrorType && !("code" in error);
+  const types = [SyntaxError, TypeError, RangeError, URIError];
+  return types.some((type) => error instanceof type && !("code" in error));
 }
 
 /** Runs a conversion of a response. Throws PortError if the response is malformed. */
@@ -102,25 +91,20 @@ export function convertResponse<T>(call: string, make: () => T): T {
 }
 
 function kindOf({ code, message }: ApiFailure): PortFailure["kind"] {
-  switch (code) {
-    case undefined:
-      return /certificate|altnames|ssl alert/i.test(message) ? "not-permitted" : "unreachable";
-    case 401:
-    case 403:
-      return "not-permitted";
-    case 404:
-      return "not-found";
-    case 409:
-      return "conflict";
-    case 429:
-    case 502:
-    case 503:
-    case 504:
-      return "unreachable";
-    default:
-      return "other";
-  }
+  if (code !== undefined) return kinds[code] ?? "other";
+  return /certificate|altnames|ssl alert/i.test(message) ? "not-permitted" : "unreachable";
 }
+
+const kinds: Readonly<Record<number, PortFailure["kind"]>> = {
+  401: "not-permitted",
+  403: "not-permitted",
+  404: "not-found",
+  409: "conflict",
+  429: "unreachable",
+  502: "unreachable",
+  503: "unreachable",
+  504: "unreachable",
+};
 
 /**
  * Whether a read is worth retrying: the server is busy or restarting, or the connection was reset. Timeouts and

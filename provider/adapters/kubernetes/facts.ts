@@ -1,5 +1,8 @@
 import type {
+  V1Container,
   V1Node,
+  V1NodeSelectorRequirement,
+  V1NodeSelectorTerm,
   V1PersistentVolume,
   V1Pod,
   V1PodDisruptionBudget,
@@ -259,19 +262,8 @@ export function persistentVolumeFacts({
   };
 }
 
-interface Requirement {
-  readonly key: string;
-  readonly operator: string;
-  readonly values?: readonly string[];
-}
-
-interface Term {
-  readonly matchExpressions?: readonly Requirement[];
-  readonly matchFields?: readonly Requirement[];
-}
-
 /** Terms are ORed, so one that names no nodes, such as a zone term, allows any node. */
-function nodesOf(terms: readonly Term[]): string[] | undefined {
+function nodesOf(terms: readonly V1NodeSelectorTerm[]): string[] | undefined {
   const named = terms.map(({ matchExpressions, matchFields }) =>
     [...(matchExpressions ?? []), ...(matchFields ?? [])].find(namesNodes),
   );
@@ -283,13 +275,8 @@ function nodesOf(terms: readonly Term[]): string[] | undefined {
  * Whether a requirement lists nodes by name: `kubernetes.io/hostname`, `metadata.name`, and the keys of local
  * storage such as `topology.topolvm.io/node` or `openebs.io/nodename`.
  */
-function namesNodes({ key, operator }: Requirement): boolean {
+function namesNodes({ key, operator }: V1NodeSelectorRequirement): boolean {
   return operator === "In" && /(?:^metadata\.name|\/(?:hostname|node|nodename))$/.test(key);
-}
-
-interface Requesting {
-  readonly restartPolicy?: string;
-  readonly resources?: { readonly requests?: ResourceList };
 }
 
 /**
@@ -312,8 +299,8 @@ export function podRequests(spec: V1PodSpec | undefined): Capacity {
 }
 
 function containerRequests(
-  containers: readonly Requesting[],
-  initContainers: readonly Requesting[],
+  containers: readonly V1Container[],
+  initContainers: readonly V1Container[],
 ): Capacity {
   let sidecars = zeroCapacity;
   const initPeaks: Capacity[] = [];
@@ -326,7 +313,7 @@ function containerRequests(
   return largestOf([sumOf([sidecars, ...containers.map(requestsOf)]), ...initPeaks]);
 }
 
-function requestsOf({ resources }: Requesting): Capacity {
+function requestsOf({ resources }: V1Container): Capacity {
   return capacityOf(resources?.requests);
 }
 

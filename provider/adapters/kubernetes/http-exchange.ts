@@ -1,3 +1,4 @@
+import { buffer } from "node:stream/consumers";
 import { type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import type { Readable } from "node:stream";
@@ -38,7 +39,7 @@ export async function exchange(request: HttpRequest): Promise<string> {
   const signal = AbortSignal.timeout(request.timeoutMs);
   try {
     const response = await send(request, signal);
-    const body = await bodyOf(response);
+    const body = (await buffer(decompressed(response))).toString("utf8");
     const code = response.statusCode ?? 0;
     if (code >= 200 && code < 300) return body;
     throw new HttpFailure(code, body, response.headers);
@@ -74,12 +75,6 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
     });
     sent.end(body === "" ? undefined : body);
   });
-}
-
-async function bodyOf(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of decompressed(response)) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString("utf8");
 }
 
 function decompressed(response: IncomingMessage): Readable {

@@ -33,7 +33,13 @@ import {
   unlessAbsent,
 } from "./api-failure";
 import { type KubernetesClient, listAll } from "./kubernetes-client";
-import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
+import {
+  type KubernetesApiOptions,
+  lazyClient,
+  type ReadCluster,
+  type LazyClient,
+  writeOnce,
+} from "./lazy-client";
 import {
   pdbFacts,
   isTaint,
@@ -48,7 +54,7 @@ import { serviceProxy } from "./service-proxy";
 
 export type { KubernetesApiOptions };
 
-type Client = () => Promise<KubernetesClient>;
+type Client = LazyClient["client"];
 
 /**
  * The Kubernetes API for one kubeconfig. Connects on the first call. Reads are retried after transient failures;
@@ -68,10 +74,9 @@ export function kubernetesApi(
     workload: (kind, namespace, name) => {
       const path = `/apis/apps/v1/namespaces/${segment(namespace)}/${kind.toLowerCase()}s/${segment(name)}`;
       const call = `read ${kind} ${namespace}/${name}`;
+      const count = kind === "DaemonSet" ? daemonSetCount : replicaCount;
       return unlessAbsent(
-        kind === "DaemonSet"
-          ? readObject(read, { call, path, make: daemonSetCount })
-          : readObject(read, { call, path, make: replicaCount }),
+        read(call, async ({ get }) => count((await get(path)) as V1DaemonSet & Replicated)),
       );
     },
   };
@@ -82,8 +87,10 @@ function nodeCalls(client: Client, read: ReadCluster) {
     clusterUid: async () => {
       const path = "/api/v1/namespaces/kube-system";
       const call = "read namespace kube-system";
-      const make = ({ metadata }: V1Namespace): unknown => metadata?.uid;
-      const uid = await readObject(read, { call, path, make });
+      const uid = await read(
+        call,
+        async ({ get }) => ((await get(path)) as V1Namespace).metadata?.uid,
+      );
       if (typeof uid === "string" && uid !== "") return uid;
       throw new PortError({ kind: "other", message: "namespace kube-system has no UID" });
     },
@@ -110,7 +117,7 @@ const taintAttempts = 5;
  * usual: the node lifecycle controller adds its own taint just after a cordon.
  */
 async function setNodeTaint(
-  { client, read }: { readonly client: Client; readonly read: ReadCluster },
+  { client, read }: LazyClient,
   node: string,
   { taint, state }: { readonly taint: Taint; readonly state: "present" | "absent" },
 ): Promise<void> {
@@ -126,7 +133,9 @@ async function setNodeTaint(
     };
   };
   for (let attempt = 1; ; attempt += 1) {
-    const patch = await readObject(read, { call: `read node ${node}`, path, make });
+    const patch = await read(`read node ${node}`, async ({ get }) =>
+      make((await get(path)) as V1Node),
+    );
     try {
       if (patch !== undefined) await patchNode(client, node, patch);
       return;
@@ -143,42 +152,27 @@ async function setNodeTaint(
  * staging/src/k8s.io/kubectl/pkg/describe/describe.go).
  */
 async function createNodeEvent(client: Client, { node, at, ...event }: NodeEvent): Promise<void> {
-  const { write } = await client();
   const time = new Date(at).toISOString().replace(/\.\d+/, "");
-  try {
-    await write({
-      method: "POST",
-      path: "/api/v1/namespaces/default/events",
-      contentType: "application/json",
-      body: {
-        apiVersion: "v1",
-        kind: "Event",
-        metadata: { namespace: "default", generateName: `${node}-` },
-        involvedObject: { apiVersion: "v1", kind: "Node", name: node, uid: node },
-        source: { component: "pulumi-talos-upgrade" },
-        ...event,
-        count: 1,
-        firstTimestamp: time,
-        lastTimestamp: time,
-      },
-    });
-  } catch (error) {
-    throw toPortError(error, `create an Event for node ${node}`);
-  }
+  await writeOnce(client, `create an Event for node ${node}`, {
+    method: "POST",
+    path: "/api/v1/namespaces/default/events",
+    body: {
+      apiVersion: "v1",
+      kind: "Event",
+      metadata: { namespace: "default", generateName: `${node}-` },
+      involvedObject: { apiVersion: "v1", kind: "Node", name: node, uid: node },
+      source: { component: "pulumi-talos-upgrade" },
+      ...event,
+      count: 1,
+      firstTimestamp: time,
+      lastTimestamp: time,
+    },
+  });
 }
 
 async function patchNode(client: Client, node: string, body: object): Promise<void> {
-  const { write } = await client();
-  try {
-    await write({
-      method: "PATCH",
-      path: `/api/v1/nodes/${segment(node)}`,
-      contentType: "application/strategic-merge-patch+json",
-      body,
-    });
-  } catch (error) {
-    throw toPortError(error, `patch node ${node}`);
-  }
+  const path = `/api/v1/nodes/${segment(node)}`;
+  await writeOnce(client, `patch node ${node}`, { method: "PATCH", path, body });
 }
 
 function podCalls(client: Client, read: ReadCluster) {
@@ -214,7 +208,7 @@ function podCalls(client: Client, read: ReadCluster) {
         };
       }),
     evict: async (pod) => evict(await client(), pod),
-    deletePod: async (pod) => deletePod(await client(), pod),
+    deletePod: (pod) => deletePod(client, pod),
   } satisfies Partial<KubernetesApi>;
 }
 
@@ -247,19 +241,6 @@ function namespaceOf({ metadata }: V1PodDisruptionBudget): string {
 
 const listPdbs = "list PodDisruptionBudgets";
 
-interface ObjectRead<Kind, Facts> {
-  readonly call: string;
-  readonly path: string;
-  readonly make: (object: Kind) => Facts;
-}
-
-function readObject<Kind, Facts>(
-  read: ReadCluster,
-  { call, path, make }: ObjectRead<Kind, Facts>,
-): Promise<Facts> {
-  return read(call, async ({ get }) => make((await get(path)) as Kind));
-}
-
 function segment(name: string): string {
   return encodeURIComponent(name);
 }
@@ -274,11 +255,7 @@ function daemonSetCount({ status }: V1DaemonSet) {
   return { desired: status?.desiredNumberScheduled ?? 0, ready: status?.numberReady ?? 0 };
 }
 
-const workloads: ReadonlySet<CountedResource> = new Set([
-  "deployments",
-  "daemonsets",
-  "statefulsets",
-]);
+const workloads: readonly CountedResource[] = ["deployments", "daemonsets", "statefulsets"];
 
 /** A list page with one item and the remaining count (Kubernetes: apimachinery/pkg/apis/meta/v1, ListMeta). */
 interface FirstPage {
@@ -300,7 +277,7 @@ async function objectCounts(read: ReadCluster): Promise<readonly ObjectCount[]> 
 }
 
 async function count(read: ReadCluster, resource: CountedResource): Promise<ObjectCount> {
-  const api = workloads.has(resource) ? "/apis/apps/v1" : "/api/v1";
+  const api = workloads.includes(resource) ? "/apis/apps/v1" : "/api/v1";
   const call = `count ${resource}`;
   return read(call, async ({ get }) => {
     const page = (await get(`${api}/${resource}?limit=1`)) as FirstPage | null;
@@ -378,29 +355,16 @@ async function isGone(client: KubernetesClient, pod: PodIdentity): Promise<boole
 }
 
 /** Deletes this pod with its own grace period, bypassing PodDisruptionBudgets. Throws PortError. */
-async function deletePod(client: KubernetesClient, pod: PodIdentity): Promise<void> {
-  const { namespace, name, uid } = pod;
-  try {
-    await client.write({
-      method: "DELETE",
-      path: podPath(pod),
-      contentType: "application/json",
-      body: { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } },
-    });
-  } catch (error) {
-    const { code } = readFailure(error);
-    // 409: the UID precondition failed, so the name now belongs to another pod.
-    if (code === 404 || code === 409) return;
-    throw toPortError(error, `delete pod ${namespace}/${name}`);
-  }
+async function deletePod(client: Client, pod: PodIdentity): Promise<void> {
+  const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid: pod.uid } };
+  const request = { method: "DELETE", path: podPath(pod), body } as const;
+  const deleted = writeOnce(client, `delete pod ${pod.namespace}/${pod.name}`, request);
+  // A conflict: the UID precondition failed, so the name now belongs to another pod.
+  await unlessPortError(deleted, "not-found", "conflict");
 }
 
 /** The UID distinguishes a pod from a replacement with the same name. */
-interface PodIdentity {
-  readonly namespace: string;
-  readonly name: string;
-  readonly uid: string;
-}
+type PodIdentity = Pick<PodFacts, "namespace" | "name" | "uid">;
 
 function podPath({ namespace, name }: Pick<PodIdentity, "namespace" | "name">): string {
   return `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}`;

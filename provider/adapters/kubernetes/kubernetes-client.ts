@@ -1,16 +1,16 @@
 import { proxyFor } from "../system/proxies";
-import { renewable, type RequestLimiter } from "../../ports/requests";
+import { renewable, type RequestLimiter, unlimited } from "../../ports/requests";
 import { type Authenticate, authentication } from "./authentication";
 import { exchange, HttpFailure, type HttpRequest } from "./http-exchange";
 import { parseKubeconfig } from "./kubeconfig";
 
 export interface KubernetesClientOptions {
-  /** Overrides the kubeconfig's server URL. */
-  readonly server: string | undefined;
-  /** Timeout of one request. */
-  readonly callTimeoutMs: number;
-  /** Limits concurrency. A request's timeout starts when it leaves the queue. */
-  readonly limiter: RequestLimiter;
+  /** Overrides the kubeconfig's server URL, for example with a tunnel. */
+  readonly server?: string | undefined;
+  /** Timeout of one request, 10000 by default. */
+  readonly callTimeoutMs?: number;
+  /** Limits concurrency. A request's timeout starts when it leaves the queue. Unlimited by default. */
+  readonly limiter?: RequestLimiter;
   /** Reloads the kubeconfig, for a run that outlives its credentials. Returns undefined if it is unusable. */
   readonly renew?: (() => Promise<string | undefined>) | undefined;
   /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
@@ -46,7 +46,7 @@ export function kubernetesClient(
   kubeconfig: string,
   options: KubernetesClientOptions,
 ): KubernetesClient {
-  const { callTimeoutMs: timeoutMs, limiter, renew } = options;
+  const { callTimeoutMs: timeoutMs = 10_000, limiter = unlimited, renew } = options;
   const onServer = renewable(serverAccess(kubeconfig, options), {
     isRefused,
     renew:
@@ -69,27 +69,24 @@ export function kubernetesClient(
     );
   const read = (path: string, accept: string): Promise<string> =>
     send({ method: "GET", path, headers: { accept }, body: "", connection: "kept" });
+  const sendBody = (
+    { contentType, body, ...request }: KubernetesWrite,
+    connection: OutgoingRequest["connection"],
+  ): Promise<string> =>
+    send({
+      ...request,
+      headers: { "content-type": contentType },
+      body: JSON.stringify(body),
+      connection,
+    });
   return {
     get: async (path, accept = "application/json") => jsonOf(await read(path, accept)),
     getText: (path) => read(path, "text/plain"),
-    query: async ({ path, body, method = "POST", contentType = "application/json" }) =>
+    query: async (request) =>
       jsonOf(
-        await send({
-          method,
-          path,
-          headers: { "content-type": contentType },
-          body: JSON.stringify(body),
-          connection: "kept",
-        }),
+        await sendBody({ method: "POST", contentType: "application/json", ...request }, "kept"),
       ),
-    write: ({ method, path, contentType, body }) =>
-      send({
-        method,
-        path,
-        headers: { "content-type": contentType },
-        body: JSON.stringify(body),
-        connection: "single",
-      }),
+    write: (request) => sendBody(request, "single"),
   };
 }
 

@@ -30,31 +30,32 @@ export function kubernetesInspection(
   options: KubernetesApiOptions,
 ): KubernetesInspection {
   const { read } = options.client ?? lazyClient(kubeconfig, options);
-  const list = <Item, Facts>({ call, path, accept, make }: ListRead<Item, Facts>) =>
-    read(call, async (client) =>
-      (await listAll<Item>(client, path, accept === undefined ? {} : { accept })).flatMap(make),
+  const list = <Item, Facts>(
+    what: string,
+    path: string,
+    make: (item: Item) => Facts | Facts[],
+    accept?: string,
+  ) =>
+    read(`list ${what}`, async (client) =>
+      (await listAll<Item>(client, path, { accept })).flatMap(make),
     );
   return {
-    pods: () => list({ call: "list all pods", path: "/api/v1/pods", make: placedPodFacts }),
-    capacities: () => list({ call: "list nodes", path: "/api/v1/nodes", make: nodeCapacityFacts }),
+    pods: () => list("all pods", "/api/v1/pods", placedPodFacts),
+    capacities: () => list("nodes", "/api/v1/nodes", nodeCapacityFacts),
     persistentVolumes: () =>
-      list({
-        call: "list persistent volumes",
-        path: "/api/v1/persistentvolumes",
-        make: persistentVolumeFacts,
-      }),
-    nodeLeases: () => list({ call: "list node leases", path: leases, make: leaseFacts }),
+      list("persistent volumes", "/api/v1/persistentvolumes", persistentVolumeFacts),
+    nodeLeases: () => list("node leases", leases, leaseFacts),
     deprecatedCalls: () =>
       read("read metrics", async ({ getText }) => deprecatedCalls(await getText("/metrics"))),
     featureStages: () =>
       read("read metrics", async ({ getText }) => featureStages(await getText("/metrics"))),
     customResources: () =>
-      list({
-        call: "list custom resource definitions",
-        path: definitions,
-        accept: onlyMetadata,
-        make: ({ metadata }: Named) => metadata.name,
-      }),
+      list(
+        "custom resource definitions",
+        definitions,
+        ({ metadata }: Named) => metadata.name,
+        onlyMetadata,
+      ),
     permits: (call) =>
       read(`check permission to ${call.verb} ${call.resource}`, (client) =>
         checkPermission(client, call),
@@ -62,13 +63,6 @@ export function kubernetesInspection(
     object: objectFinder(read),
     refusal: refusalFinder(read),
   };
-}
-
-interface ListRead<Item, Facts> {
-  readonly call: string;
-  readonly path: string;
-  readonly accept?: string;
-  readonly make: (item: Item) => Facts | Facts[];
 }
 
 interface Named {

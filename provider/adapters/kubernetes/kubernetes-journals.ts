@@ -1,8 +1,7 @@
 import { fieldsOf } from "../../model/fields";
 import type { Journals, LeaseKey } from "../../ports/leases";
-import { toPortError, unlessAbsent } from "./api-failure";
-import type { KubernetesWrite } from "./kubernetes-client";
-import { type KubernetesApiOptions, lazyClient } from "./lazy-client";
+import { unlessAbsent } from "./api-failure";
+import { type KubernetesApiOptions, lazyClient, writeOnce } from "./lazy-client";
 
 /** The journals that earlier releases stored in ConfigMaps. Connects on the first call. */
 export function kubernetesJournals(kubeconfig: string, options: KubernetesApiOptions): Journals {
@@ -11,38 +10,22 @@ export function kubernetesJournals(kubeconfig: string, options: KubernetesApiOpt
     unlessAbsent(
       read(`read ${nameOf(key)}`, ({ get }) => get(pathOf(key)) as Promise<ConfigMapObject>),
     );
-  const send = async (call: string, request: KubernetesWrite): Promise<void> => {
-    const open = await client();
-    try {
-      await open.write(request);
-    } catch (error) {
-      throw toPortError(error, call);
-    }
-  };
   return {
     read: async (key) => journalIn(await find(key)),
     remove: async (key) => {
       const found = await find(key);
       if (found === undefined || journalIn(found) === undefined) return;
-      if (otherKeysIn(found).length > 0) {
-        await unlessAbsent(
-          send(`write ${nameOf(key)}`, {
-            method: "PATCH",
-            path: pathOf(key),
-            contentType: "application/strategic-merge-patch+json",
-            body: { data: { [dataKey]: null } },
-          }),
-        );
-        return;
-      }
-      const preconditions = { uid: uidOf(found) };
+      const patch = { data: { [dataKey]: null } };
+      const deletion = {
+        apiVersion: "v1",
+        kind: "DeleteOptions",
+        preconditions: { uid: uidOf(found) },
+      };
+      const path = pathOf(key);
       await unlessAbsent(
-        send(`delete ${nameOf(key)}`, {
-          method: "DELETE",
-          path: pathOf(key),
-          contentType: "application/json",
-          body: { apiVersion: "v1", kind: "DeleteOptions", preconditions },
-        }),
+        otherKeysIn(found).length > 0
+          ? writeOnce(client, `write ${nameOf(key)}`, { method: "PATCH", path, body: patch })
+          : writeOnce(client, `delete ${nameOf(key)}`, { method: "DELETE", path, body: deletion }),
       );
     },
   };

@@ -1,52 +1,33 @@
 import { textIn } from "../../model/fields";
 import type { LeaseContent, LeaseFacts, LeaseKey, Leases } from "../../ports/leases";
-import { toPortError, unlessAbsent } from "./api-failure";
-import type { KubernetesWrite } from "./kubernetes-client";
-import { type KubernetesApiOptions, lazyClient } from "./lazy-client";
+import { unlessAbsent, convertResponse } from "./api-failure";
+import { type KubernetesApiOptions, lazyClient, writeOnce } from "./lazy-client";
 
 /** The Lease API for one kubeconfig. Connects on the first call. */
 export function kubernetesLeases(kubeconfig: string, options: KubernetesApiOptions): Leases {
   const { client, read } = options.client ?? lazyClient(kubeconfig, options);
-  const write = async (call: string, { key, ...request }: LeaseWrite): Promise<LeaseFacts> => {
-    const open = await client();
-    try {
-      return factsIn(
-        JSON.parse(await open.write({ ...request, contentType: "application/json" })),
-        key,
-      );
-    } catch (error) {
-      throw toPortError(error, call);
-    }
+  const write = async (
+    method: "POST" | "PUT",
+    lease: LeaseKey & LeaseContent,
+  ): Promise<LeaseFacts> => {
+    const [verb, path] = method === "POST" ? ["create", listPath(lease)] : ["renew", pathOf(lease)];
+    const call = `${verb} ${nameOf(lease)}`;
+    const text = await writeOnce(client, call, { method, path, body: leaseObject(lease) });
+    return convertResponse(call, () => factsIn(JSON.parse(text), lease));
   };
   return {
     read: (key) =>
       unlessAbsent(
         read(`read ${nameOf(key)}`, async ({ get }) => factsIn(await get(pathOf(key)), key)),
       ),
-    create: (lease) =>
-      write(`create ${nameOf(lease)}`, {
-        key: lease,
-        method: "POST",
-        path: listPath(lease),
-        body: leaseObject(lease),
-      }),
-    replace: (lease) =>
-      write(`renew ${nameOf(lease)}`, {
-        key: lease,
-        method: "PUT",
-        path: pathOf(lease),
-        body: leaseObject(lease),
-      }),
+    create: (lease) => write("POST", lease),
+    replace: (lease) => write("PUT", lease),
   };
 }
 
 /** Uses the requested name, regardless of the name in the response. */
 function factsIn(body: unknown, { namespace, name }: LeaseKey): LeaseFacts {
   return { ...leaseFacts(body as LeaseObject), namespace, name };
-}
-
-interface LeaseWrite extends Pick<KubernetesWrite, "method" | "path" | "body"> {
-  readonly key: LeaseKey;
 }
 
 function listPath({ namespace }: LeaseKey): string {

@@ -1,20 +1,13 @@
 import type { Clock } from "../../ports";
-import type { RequestLimiter } from "../../ports/requests";
 import { isTransient, readFailure, toPortError } from "./api-failure";
-import type { KubernetesClient } from "./kubernetes-client";
+import type {
+  KubernetesClient,
+  KubernetesClientOptions,
+  KubernetesWrite,
+} from "./kubernetes-client";
 
-export interface KubernetesApiOptions {
+export interface KubernetesApiOptions extends KubernetesClientOptions {
   readonly clock: Clock;
-  /** Overrides the kubeconfig's server URL, for example with a tunnel. */
-  readonly server?: string | undefined;
-  /** Timeout of one request, 10000 by default. */
-  readonly callTimeoutMs?: number;
-  /** Limits concurrent requests. Unlimited by default. */
-  readonly limiter?: RequestLimiter;
-  /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
-  readonly variables?: Readonly<Record<string, string>>;
-  /** Reloads the kubeconfig, for a run that outlives its credentials. */
-  readonly renew?: () => Promise<string | undefined>;
   /** A shared client. By default a new one is created. */
   readonly client?: LazyClient;
 }
@@ -33,7 +26,10 @@ export interface LazyClient {
 
 export function lazyClient(kubeconfig: string, options: KubernetesApiOptions): LazyClient {
   let opened: Promise<KubernetesClient> | undefined;
-  const client = (): Promise<KubernetesClient> => (opened ??= openClient(kubeconfig, options));
+  const client = (): Promise<KubernetesClient> =>
+    (opened ??= import("./kubernetes-client.js").then(({ kubernetesClient }) =>
+      kubernetesClient(kubeconfig, options),
+    ));
   return {
     client,
     read: async (call, send) => {
@@ -42,22 +38,6 @@ export function lazyClient(kubeconfig: string, options: KubernetesApiOptions): L
     },
   };
 }
-
-async function openClient(
-  kubeconfig: string,
-  options: KubernetesApiOptions,
-): Promise<KubernetesClient> {
-  const { kubernetesClient } = await import("./kubernetes-client.js");
-  return kubernetesClient(kubeconfig, {
-    server: options.server,
-    callTimeoutMs: options.callTimeoutMs ?? 10_000,
-    limiter: options.limiter ?? unlimited,
-    variables: options.variables ?? {},
-    renew: options.renew,
-  });
-}
-
-const unlimited: RequestLimiter = (request) => request();
 
 /** Delays between the attempts of a read, in milliseconds. */
 const retryDelaysMs: readonly number[] = [250, 1_000, 2_000];
@@ -79,6 +59,20 @@ export async function readWithRetries<T>(
     }
   }
   return read().catch((error: unknown) => {
+    throw toPortError(error, call);
+  });
+}
+
+/** Sends a write once, and returns the response body. Throws PortError. `call` describes the request. */
+export async function writeOnce(
+  client: LazyClient["client"],
+  call: string,
+  request: Omit<KubernetesWrite, "contentType">,
+): Promise<string> {
+  const { write } = await client();
+  const contentType =
+    request.method === "PATCH" ? "application/strategic-merge-patch+json" : "application/json";
+  return write({ ...request, contentType }).catch((error: unknown) => {
     throw toPortError(error, call);
   });
 }

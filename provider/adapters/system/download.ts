@@ -103,7 +103,7 @@ async function writeBody(
 
 interface Download {
   readonly response: Response;
-  readonly idleTimeout: IdleTimeout;
+  readonly idleTimeout: ReturnType<typeof startIdleTimeout>;
 }
 
 async function request(
@@ -141,14 +141,8 @@ function responseOfFile(url: string): Response {
   return new Response(Readable.toWeb(createReadStream(path)) as ReadableStream);
 }
 
-interface IdleTimeout {
-  readonly signal: AbortSignal;
-  readonly restart: () => void;
-  readonly end: () => void;
-}
-
 // Aborts after responseTimeoutMs without a response, and then after idleTimeoutMs without data.
-function startIdleTimeout({ responseTimeoutMs, idleTimeoutMs }: DownloadLimits): IdleTimeout {
+function startIdleTimeout({ responseTimeoutMs, idleTimeoutMs }: DownloadLimits) {
   const controller = new AbortController();
   const giveUpAfter = (milliseconds: number) =>
     setTimeout(() => {

@@ -101,60 +101,54 @@ function printingLog(print: (line: string) => void): EngineLog {
 }
 
 function connectedLog(address: string, urn: string, print: (line: string) => void): EngineLog {
-  const { EngineClient, LogSeverity, credentials } = loadEngine();
+  const { EngineClient, LogRequest, LogSeverity, Metadata, credentials } = loadEngine();
   const client = new EngineClient(address, credentials.createInsecure());
   const fallback = printingLog(print);
-  let sent = Promise.resolve();
-
-  const send = (request: engineMessages.LogRequest, orElse: () => void): void => {
-    sent = sent.then(async () => {
-      if (!(await trySend(client, request))) orElse();
+  const trySend = (request: engineMessages.LogRequest): Promise<unknown> =>
+    // A closed client throws, which rejects too.
+    new Promise((resolve, reject) => {
+      const options = { deadline: Date.now() + sendTimeoutMs };
+      client.log(request, new Metadata(), options, (error) =>
+        error === null ? resolve(undefined) : reject(error),
+      );
     });
+  let sent: Promise<unknown> = Promise.resolve();
+  const send = (
+    row: string,
+    line: string,
+    kind: "status" | "info" | "warn",
+    orElse = fallback[kind],
+  ): void => {
+    const request = new LogRequest()
+      .setMessage(engineText(line, { multiline: kind !== "status" }))
+      .setUrn(row)
+      .setSeverity(kind === "warn" ? LogSeverity.WARNING : LogSeverity.INFO)
+      .setStreamid(0)
+      .setEphemeral(kind === "status");
+    sent = sent.then(() => trySend(request).catch(() => orElse(line)));
   };
   const added = new Set<string>();
-  const transient = (row: string, line: string): engineMessages.LogRequest =>
-    requestOf(line, { urn: row, severity: LogSeverity.INFO, isTransient: true });
   return {
-    status: (line) => {
-      send(transient("", line), () => {
-        fallback.status(line);
-      });
-    },
-    info: (line) => {
-      send(requestOf(line, { urn, severity: LogSeverity.INFO, isTransient: false }), () => {
-        fallback.info(line);
-      });
-    },
-    warn: (line) => {
-      send(requestOf(line, { urn, severity: LogSeverity.WARNING, isTransient: false }), () => {
-        fallback.warn(line);
-      });
-    },
-    resourceStatus: (line) => {
-      send(transient(urn, line), () => {
-        fallback.status(line);
-      });
-    },
+    status: (line) => send("", line, "status"),
+    info: (line) => send(urn, line, "info"),
+    warn: (line) => send(urn, line, "warn"),
+    resourceStatus: (line) => send(urn, line, "status"),
     addRows: (rows) => {
       for (const row of [urn, ...rows.map((each) => rowOf(each, urn))]) {
         if (added.has(row)) continue;
         added.add(row);
-        send(transient(row, ""), () => undefined);
+        send(row, "", "status", () => undefined);
         sent = sent.then(() => systemClock.sleep(betweenRowsMs));
       }
     },
-    row: (row, line) => {
-      send(transient(rowOf(row, urn), line), () => {
-        fallback.row(row, line);
-      });
-    },
+    row: (row, line) => send(rowOf(row, urn), line, "status", () => fallback.row(row, line)),
     isReachable: (withinMs = sendTimeoutMs) =>
       new Promise((resolve) => {
         client.waitForReady(Date.now() + withinMs, (error) => {
           resolve(error === undefined);
         });
       }),
-    flush: () => sent,
+    flush: () => sent.then(() => undefined),
     close: () => {
       client.close();
     },
@@ -183,41 +177,6 @@ function loadEngine(): typeof engineClient & typeof engineMessages & typeof grpc
     ...(load(client) as typeof engineClient),
     ...(load("@pulumi/pulumi/proto/engine_pb") as typeof engineMessages),
   };
-}
-
-function requestOf(
-  line: string,
-  kind: {
-    readonly urn: string;
-    readonly severity: engineMessages.LogSeverity;
-    readonly isTransient: boolean;
-  },
-): engineMessages.LogRequest {
-  const { LogRequest } = loadEngine();
-  return new LogRequest()
-    .setMessage(engineText(line, { multiline: !kind.isTransient }))
-    .setUrn(kind.urn)
-    .setSeverity(kind.severity)
-    .setStreamid(0)
-    .setEphemeral(kind.isTransient);
-}
-
-function trySend(
-  client: engineClient.EngineClient,
-  request: engineMessages.LogRequest,
-): Promise<boolean> {
-  return new Promise((resolve) => {
-    try {
-      const options = { deadline: Date.now() + sendTimeoutMs };
-      const { Metadata } = loadEngine();
-      client.log(request, new Metadata(), options, (error) => {
-        resolve(error === null);
-      });
-    } catch {
-      // A closed client throws.
-      resolve(false);
-    }
-  });
 }
 
 const stderrFile = 2;

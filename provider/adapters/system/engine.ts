@@ -29,18 +29,14 @@ function serverPrototype(): ServerPrototype | undefined {
   if (script === undefined) return undefined;
   try {
     // The server's copy of grpc-js, which may differ from ours.
-    const grpc: unknown = createRequire(script)("@grpc/grpc-js");
-    const prototype = memberOf(memberOf(grpc, "Server"), "prototype");
-    const lookUp = memberOf(prototype, "_retrieveHandler");
-    return typeof lookUp === "function" ? (prototype as ServerPrototype) : undefined;
+    const grpc = createRequire(script)("@grpc/grpc-js") as {
+      Server: { prototype: ServerPrototype };
+    };
+    const { prototype } = grpc.Server;
+    return typeof prototype._retrieveHandler === "function" ? prototype : undefined;
   } catch {
     return undefined;
   }
-}
-
-function memberOf(value: unknown, name: string): unknown {
-  const hasMembers = (typeof value === "object" || typeof value === "function") && value !== null;
-  return hasMembers ? (value as Readonly<Record<string, unknown>>)[name] : undefined;
 }
 
 function callIgnoringErrors(listener: () => void): void {

@@ -5,6 +5,8 @@ import { dirname, join } from "node:path";
 import { rememberSecrets } from "../../errors/redact";
 import { expandHome } from "../../model/home-directory";
 import { releasesAt } from "./download";
+import { textIn } from "../../model/fields";
+import type { Holder } from "../../model/holder";
 
 export const officialTalosReleases = "https://github.com/siderolabs/talos/releases/download";
 
@@ -51,19 +53,15 @@ export function readEnvironment(
 }
 
 function cacheHome(source: NodeJS.ProcessEnv, platform: NodeJS.Platform): string {
-  const home = presentText(source.HOME) ?? homedir();
+  const home = textIn(source.HOME) ?? homedir();
   const usual = platform === "darwin" ? join(home, "Library", "Caches") : join(home, ".cache");
   return pathIn(source, "XDG_CACHE_HOME") ?? usual;
 }
 
 /** CI systems and env files set variables without a shell, so `~` arrives unexpanded. */
 function pathIn(source: NodeJS.ProcessEnv, name: string): string | undefined {
-  const value = presentText(source[name]);
-  return value && expandHome(value, presentText(source.HOME));
-}
-
-function presentText(value: string | undefined): string | undefined {
-  return value === undefined || value === "" ? undefined : value;
+  const value = textIn(source[name]);
+  return value && expandHome(value, textIn(source.HOME));
 }
 
 function definedVariables(source: NodeJS.ProcessEnv): Record<string, string> {
@@ -83,12 +81,7 @@ export function ownVersion(from: string = __dirname): string {
 }
 
 /** The user, host and process of this run, with a new run ID. */
-export function newHolder(): {
-  readonly who: string;
-  readonly host: string;
-  readonly processId: number;
-  readonly runId: string;
-} {
+export function newHolder(): Omit<Holder, "stack"> {
   return { who: userName(), host: hostname(), processId: process.pid, runId: randomUUID() };
 }
 
@@ -129,4 +122,11 @@ export function readMirrors(text: string | undefined): Readonly<Record<string, s
  */
 export function quietSdkWarnings(variables: NodeJS.ProcessEnv = process.env): void {
   variables["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
+}
+
+/** Enough for talosctl, kubectl and shell scripts. Excludes the secrets of Pulumi and CI jobs. */
+export function inheritedVariables(variables: Environment["variables"]): Environment["variables"] {
+  const wanted =
+    /^(?:HOME|PATH|TMPDIR|LANG|LC_ALL|SSL_CERT_(?:FILE|DIR)|(?:https?|no|all)_proxy|XDG_\w+)$/i;
+  return Object.fromEntries(Object.entries(variables).filter(([name]) => wanted.test(name)));
 }

@@ -10,8 +10,9 @@ import type {
   ExternalRequest,
   ExternalCommandResult,
 } from "../../ports/external";
-import { type ChildResult, runChild } from "./run-child";
+import { type ChildResult, runChild, isExecutable } from "./run-child";
 import { expandHome } from "../../model/home-directory";
+import { inheritedVariables } from "./environment";
 
 interface ExternalOptions {
   readonly clock: Pick<Clock, "sleep">;
@@ -22,15 +23,15 @@ interface ExternalOptions {
 }
 
 /** Runs local commands and sends requests to user-configured URLs. */
-export function systemExternal({ clock, variables, searchPath }: ExternalOptions): External {
+export function systemExternal(options: ExternalOptions): External {
+  const { clock, variables } = options;
   return {
     run: (program) => run(program, variables),
-    problemWithProgram: (command, directory) =>
-      problemWithProgram(command, { directory, searchPath, home: variables["HOME"] }),
+    problemWithProgram: (command, directory) => problemWithProgram(command, directory, options),
     send: async ({ method, url: address, headers: own = {}, body, deadlineMs }) => {
       rememberCredentials(own);
       const { url, headers } = withoutCredentials(address);
-      const options = { clock, deadlineMs, environment: variables, insecure: [url.host] };
+      const web = { clock, deadlineMs, environment: variables, insecure: [url.host] };
       const json = { "content-type": "application/json" };
       const request = {
         method,
@@ -38,7 +39,7 @@ export function systemExternal({ clock, variables, searchPath }: ExternalOptions
         headers: { ...headers, ...own, ...(body === undefined ? {} : json) },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       };
-      const { status, text } = await sendRequest(request, options);
+      const { status, text } = await sendRequest(request, web);
       return { status, text };
     },
   };
@@ -67,18 +68,12 @@ function withoutCredentials(address: ExternalRequest["url"]): {
   return { url, headers: { authorization: `Basic ${token}` } };
 }
 
-/** Enough for shell scripts and kubectl. Excludes the secrets of Pulumi and CI jobs. */
-const inheritedVariables =
-  /^(?:HOME|PATH|TMPDIR|LANG|LC_ALL|SSL_CERT_(?:FILE|DIR)|(?:https?|no|all)_proxy|XDG_\w+)$/i;
-
 async function run(
   { command, environment, deadlineMs, signal, onLine, secretsDirectory }: ExternalCommand,
   variables: ExternalOptions["variables"],
 ): Promise<ExternalCommandResult> {
-  const { runChild } = await import("./run-child.js");
   const [name = "", ...argv] = command;
   const path = expandHome(name, variables["HOME"]);
-  const inherited = Object.entries(variables).filter(([name]) => inheritedVariables.test(name));
   // It may print the secret in a form that we cannot recognize.
   const isWithheld = hasSecretArgument(command);
   if (isWithheld) onLine?.("(its output is not logged, because one of its arguments is a secret)");
@@ -90,7 +85,7 @@ async function run(
       path,
       arguments: argv,
       supervision: { ...(secretsDirectory && { secretsDirectory }) },
-      environment: { ...Object.fromEntries(inherited), ...environment },
+      environment: { ...inheritedVariables(variables), ...environment },
     },
     { deadlineMs, ...(signal && { signal }), onLine: logLine },
   );
@@ -124,13 +119,10 @@ function hintAt(path: string): string {
 /** Resolves the command as execvp(3) does. On Windows, also tries the implicit file extensions. */
 async function problemWithProgram(
   command: readonly string[],
-  {
-    directory,
-    searchPath,
-    home,
-  }: { directory: string; searchPath: readonly string[]; home: string | undefined },
+  directory: string,
+  { searchPath, variables }: ExternalOptions,
 ): Promise<string | undefined> {
-  const { isExecutable } = await import("./run-child.js");
+  const home = variables["HOME"];
   const path = expandHome(command[0] ?? "", home);
   const isPath = /[/\\]/.test(path);
   const directories = isPath ? [""] : searchPath;

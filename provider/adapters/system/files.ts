@@ -4,8 +4,14 @@ import { chmod, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:f
 import { basename, dirname, join } from "node:path";
 import type { FileFacts, Files } from "../../ports";
 import { fileLimits, readUpTo } from "../../ports/file-limits";
-import { withConsumerTimeout, withTimeout, withChunkTimeout } from "../../ports/waiting";
+import {
+  withConsumerTimeout,
+  withTimeout,
+  withChunkTimeout,
+  watchFailure,
+} from "../../ports/waiting";
 import { codeOf, FileError, withFileError } from "../../ports/file-error";
+import { finalNameOfPartial } from "../../model/partial-file";
 
 // Timeouts, because a network file system can hang.
 const callMs = 120_000;
@@ -42,8 +48,8 @@ export const systemFiles: Files = {
   readBytes: (path, offset, length) => onDisk("read", path, () => readRange(path, offset, length)),
   sha256: (path, length) => onDisk("read", path, () => hashPrefix(path, length), bigFileMs),
   list: (directory) => onDisk("read the directory", directory, () => factsIn(directory)),
-  stream: (path) => withReadErrors(path, withChunkTimeout(callMs, readChunks(path))),
-  writeStream: (path, content, mode) => writeContent(path, content, mode),
+  stream: readChunks,
+  writeStream: writeContent,
   rename: (from, to) =>
     onDisk("rename", from, async () => {
       await rename(from, to);
@@ -76,21 +82,16 @@ async function writeContent(
   chunks: AsyncIterable<Uint8Array>,
   mode: number,
 ): Promise<void> {
-  let failure: { readonly error: unknown } | undefined;
-  const watched = async function* () {
-    try {
-      yield* chunks;
-    } catch (error) {
-      failure = { error };
-      throw error;
-    }
-  };
+  const watched = watchFailure(chunks);
   try {
     await withFileError("write", path, () =>
-      withConsumerTimeout(bigFileMs, watched(), (content) => writeAtomically(path, mode, content)),
+      withConsumerTimeout(bigFileMs, watched.chunks, (content) =>
+        writeAtomically(path, mode, content),
+      ),
     );
   } catch (error) {
-    throw failure === undefined ? error : failure.error;
+    watched.rethrow();
+    throw error;
   }
 }
 
@@ -122,15 +123,9 @@ async function writeAtomically(
 const chunkBytes = 262_144;
 
 async function* readChunks(path: string): AsyncGenerator<Uint8Array> {
-  yield* createReadStream(path, { highWaterMark: chunkBytes }) as AsyncIterable<Uint8Array>;
-}
-
-async function* withReadErrors(
-  path: string,
-  chunks: AsyncGenerator<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
   try {
-    yield* chunks;
+    const chunks: AsyncIterable<Uint8Array> = createReadStream(path, { highWaterMark: chunkBytes });
+    yield* withChunkTimeout(callMs, chunks);
   } catch (error) {
     throw new FileError("read", path, error);
   }
@@ -190,14 +185,16 @@ const abandonedMs = 600_000;
 
 /** A unique temporary path next to the destination. */
 export function partialFilePath(path: string): string {
-  return join(dirname(path), `${prefixOf(path)}${randomBytes(6).toString("hex")}${suffix}`);
+  return join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.part`);
 }
 
 /** Removes partial files that killed writers left next to `path`. Never throws. */
 export async function removeAbandonedPartials(path: string): Promise<void> {
   try {
     const directory = dirname(path);
-    const partials = (await readdir(directory)).filter((name) => isPartialOf(path, name));
+    const partials = (await readdir(directory)).filter(
+      (name) => finalNameOfPartial(name) === basename(path),
+    );
     if (partials.length === 0) return;
     // Use the file system's clock, which may belong to another machine.
     const { mtimeMs } = await stat(path);
@@ -213,19 +210,6 @@ export async function removeAbandonedPartials(path: string): Promise<void> {
 async function removeIfOlder(path: string, time: number): Promise<void> {
   const { mtimeMs } = await stat(path);
   if (mtimeMs < time) await rm(path);
-}
-
-const suffix = ".part";
-const random = /^[0-9a-f]{12}$/;
-
-function prefixOf(path: string): string {
-  return `.${basename(path)}.`;
-}
-
-function isPartialOf(path: string, name: string): boolean {
-  const prefix = prefixOf(path);
-  if (!name.startsWith(prefix) || !name.endsWith(suffix)) return false;
-  return random.test(name.slice(prefix.length, -suffix.length));
 }
 
 interface Encoding {

@@ -13,6 +13,7 @@ import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { codeOf, FileError, unusableFile } from "../../ports/file-error";
 import { onShutdownSignal } from "./shutdown-handler";
+import { fieldsOf, parseJson } from "../../model/fields";
 
 /** A directory with mode 0700, for secrets that a child process must read from files. */
 export interface TemporaryDirectory {
@@ -167,10 +168,10 @@ function isAbandoned(directory: string): boolean {
   try {
     const { uid } = lstatSync(directory);
     if (process.getuid !== undefined && uid !== process.getuid()) return false;
-    const owner: unknown = JSON.parse(readFileSync(join(directory, ownerFileName), "utf8"));
-    if (typeof owner !== "object" || owner === null) return false;
-    if (!("place" in owner) || !("pid" in owner) || typeof owner.pid !== "number") return false;
-    return owner.place === pidNamespace() && !isAlive(owner.pid);
+    const { place, pid } = fieldsOf(
+      parseJson(readFileSync(join(directory, ownerFileName), "utf8")),
+    );
+    return typeof pid === "number" && place === pidNamespace() && !isAlive(pid);
   } catch {
     return false;
   }
@@ -191,7 +192,7 @@ function isAlive(pid: number): boolean {
     return true;
   } catch (error) {
     // EPERM means that the process exists but belongs to another user.
-    return !(error instanceof Error && "code" in error && error.code === "ESRCH");
+    return codeOf(error) !== "ESRCH";
   }
 }
 

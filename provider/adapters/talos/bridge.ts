@@ -5,9 +5,9 @@ import { messageOf } from "../../errors/message-of";
 import { connectThrough } from "../system/proxies";
 import type { Endpoint } from "./talosconfig";
 
-/** A local tunnel to one endpoint. */
-interface Bridge extends Endpoint {
-  /** The error of the last proxy connection, or undefined if it succeeded. */
+/** The address to connect to: the endpoint itself, or a bridge through a proxy. */
+export interface Route extends Endpoint {
+  /** The error of the last proxy connection. Undefined if it succeeded or there is no proxy. */
   readonly problem: () => string | undefined;
   readonly close: () => void;
 }
@@ -20,7 +20,7 @@ export async function openBridge(
   proxy: URL,
   endpoint: Endpoint,
   timeoutMs: number,
-): Promise<Bridge> {
+): Promise<Route> {
   let problem: string | undefined;
   const sockets = new Set<Socket>();
   const server = createServer((client) => {

@@ -9,7 +9,7 @@ import {
 } from "@grpc/grpc-js";
 import { type Clock, PortError, timeOfDay } from "../../ports";
 import { proxyFor } from "../system/proxies";
-import { openBridge } from "./bridge";
+import { openBridge, type Route } from "./bridge";
 import { addressOf, type Endpoint, isAddress, type TalosAccess } from "./talosconfig";
 import { codeOf, detailsOf, grpcCode, isCertificateFailure } from "./port-error";
 import { refusedCertificate } from "./refused-certificate";
@@ -21,10 +21,10 @@ export interface Connection {
 
 export interface ConnectionOptions {
   readonly clock: Clock;
-  /** The cluster counts as unreachable if no endpoint accepts a connection within this time. */
-  readonly connectTimeoutMs: number;
-  /** Keepalive ping interval while a call is pending. */
-  readonly keepAliveMs: number;
+  /** The cluster counts as unreachable if no endpoint accepts a connection within this time, 10000 by default. */
+  readonly connectTimeoutMs?: number;
+  /** Keepalive ping interval while a call is pending, 4000 by default. */
+  readonly keepAliveMs?: number;
   /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly variables?: Readonly<Record<string, string>>;
 }
@@ -47,8 +47,9 @@ interface OpenConnection extends Connection {
 
 /** Connects on the first call. Calls throw PortError `unreachable` if no endpoint responds. */
 export function openConnections(access: TalosAccess, options: ConnectionOptions): Connections {
+  const { clock, connectTimeoutMs = 10_000 } = options;
   const opening = Promise.all(
-    access.endpoints.map((endpoint) => connect(access, endpoint, options)),
+    access.endpoints.map((endpoint) => connect(access, endpoint, { ...options, connectTimeoutMs })),
   );
   let preferred: OpenConnection | undefined;
 
@@ -56,7 +57,6 @@ export function openConnections(access: TalosAccess, options: ConnectionOptions)
     candidates: readonly OpenConnection[],
     call: (connection: Connection) => Promise<T>,
   ): Promise<T> {
-    const { clock, connectTimeoutMs } = options;
     const deadline = { clock, at: clock.now() + connectTimeoutMs };
     const failures: EndpointFailure[] = [];
     for (const connection of await firstReadyFirst(candidates, deadline)) {
@@ -69,7 +69,7 @@ export function openConnections(access: TalosAccess, options: ConnectionOptions)
       const { endpoint, route } = connection;
       failures.push({ endpoint, route, reason: route.problem() ?? reason, isConnected });
     }
-    throw unreachable(await explained(access, failures, options.connectTimeoutMs));
+    throw unreachable(await explained(access, failures, connectTimeoutMs));
   }
 
   return {
@@ -106,7 +106,7 @@ async function firstReadyFirst(
     return connection;
   });
   const winner = await Promise.any(ready).catch(() => undefined);
-  return candidates.toSorted((a, b) => Number(b === winner) - Number(a === winner));
+  return preferredFirst(candidates, winner);
 }
 
 interface Deadline {
@@ -198,17 +198,10 @@ function unreachable(failures: readonly EndpointFailure[]): PortError {
   });
 }
 
-/** The address to connect to: the endpoint itself, or a bridge through a proxy. */
-interface Route extends Endpoint {
-  /** The error of the last proxy connection. Undefined if it succeeded or there is no proxy. */
-  readonly problem: () => string | undefined;
-  readonly close: () => void;
-}
-
 async function connect(
   access: TalosAccess,
   endpoint: Endpoint,
-  options: ConnectionOptions,
+  options: ConnectionOptions & { readonly connectTimeoutMs: number },
 ): Promise<OpenConnection> {
   const proxy = proxyOf(access, endpoint, options);
   const route =
@@ -270,7 +263,10 @@ const windowBytes = 4 * 1024 * 1024;
  * only while a call waits: apid sets no enforcement policy, and a Go server without one closes the connection after
  * the third ping in a row without data.
  */
-function channelOptions(endpoint: Endpoint, { keepAliveMs }: ConnectionOptions): ChannelOptions {
+function channelOptions(
+  endpoint: Endpoint,
+  { keepAliveMs = 4_000 }: ConnectionOptions,
+): ChannelOptions {
   return {
     "grpc.max_receive_message_length": 32 * 1024 * 1024,
     "grpc-node.flow_control_window": windowBytes,

@@ -24,6 +24,7 @@ import {
 import type { AccessFacts, ManifestFacts } from "../../ports/inspection";
 import type { MachineStage, Role } from "../../model/node";
 import type { EtcdAlarms, EtcdMembers, EtcdStatus, ServiceList, Version } from "./messages";
+import { memoize } from "../../model/memoize";
 
 // `toLegacyObject` breaks node:tls for the whole process unless that is loaded before (Node 20.20).
 
@@ -243,17 +244,9 @@ export function parseSpec(yaml: string): SpecValue {
   return read.value ?? "";
 }
 
-/** A caching `parseSpec`, because most nodes return identical specs. The cache is cleared at 1000 entries. */
+/** A caching `parseSpec`, because most nodes return identical specs. */
 export function specParser(): (yaml: string) => SpecValue {
-  const known = new Map<string, SpecValue>();
-  return (yaml) => {
-    const before = known.get(yaml);
-    if (before !== undefined) return before;
-    const spec = parseSpec(yaml);
-    if (known.size >= 1_000) known.clear();
-    known.set(yaml, spec);
-    return spec;
-  };
+  return memoize(1_000, parseSpec);
 }
 
 /** The string at this path, or an empty string. */

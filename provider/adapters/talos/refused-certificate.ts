@@ -33,9 +33,7 @@ export function refusedCertificate(
       socket.destroy();
       resolve(reason);
     };
-    socket.on("secureConnect", () => {
-      isSecure = true;
-    });
+    socket.on("secureConnect", () => (isSecure = true));
     // An HTTP/2 server that accepts the client sends its SETTINGS frame first.
     socket.on("data", () => {
       end(undefined);

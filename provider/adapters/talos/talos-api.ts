@@ -93,34 +93,24 @@ function machineReads(client: Client) {
   } satisfies Partial<TalosApi>;
 }
 
-/** Reads of COSI resources. */
-interface Resources {
-  readonly text: (target: Target, kind: ResourceKind, id: string) => Promise<string>;
-  readonly spec: (target: Target, kind: ResourceKind, id: string) => Promise<SpecValue>;
-  readonly texts: (
-    target: Target,
-    kind: ResourceKind,
-  ) => Promise<readonly { readonly id: string; readonly yaml: string }[]>;
-  readonly list: (
-    target: Target,
-    kind: ResourceKind,
-  ) => Promise<readonly { readonly id: string; readonly spec: SpecValue }[]>;
-}
+type Resources = ReturnType<typeof resourcesOf>;
 
-function resourcesOf(client: Client): Resources {
+/** Reads of COSI resources. */
+function resourcesOf(client: Client) {
   const parse = specParser();
-  const text: Resources["text"] = async (target, kind, id) =>
+  const text = async (target: Target, kind: ResourceKind, id: string) =>
     (await (await client()).resource(target, kind, id)).spec?.yamlSpec ?? "";
-  const texts: Resources["texts"] = async (target, kind) =>
+  const texts = async (target: Target, kind: ResourceKind) =>
     (await (await client()).resources(target, kind)).map(({ metadata, spec }) => ({
       id: metadata?.id ?? "",
       yaml: spec?.yamlSpec ?? "",
     }));
   return {
     text,
-    spec: async (target, kind, id) => parsed(kind, await text(target, kind, id), parse),
+    spec: async (target: Target, kind: ResourceKind, id: string) =>
+      parsed(kind, await text(target, kind, id), parse),
     texts,
-    list: async (target, kind) =>
+    list: async (target: Target, kind: ResourceKind) =>
       (await texts(target, kind)).map(({ id, yaml }) => ({ id, spec: parsed(kind, yaml, parse) })),
   };
 }

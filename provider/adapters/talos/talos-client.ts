@@ -1,3 +1,4 @@
+import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
 import {
   type CallOptions,
@@ -10,7 +11,7 @@ import {
 } from "@grpc/grpc-js";
 import { extract } from "tar-stream";
 import { PortError, timeOfDay } from "../../ports";
-import { renewable, type RequestLimiter } from "../../ports/requests";
+import { renewable, type RequestLimiter, unlimited } from "../../ports/requests";
 import { type Connection, type ConnectionOptions, openConnections } from "./connections";
 import type { ResourceKind } from "./facts";
 import * as messages from "./messages";
@@ -19,10 +20,10 @@ import type { Endpoint, TalosAccess } from "./talosconfig";
 import { decode, encode, type Fields, type Message, type Request } from "./wire-format";
 
 export interface TalosClientOptions extends ConnectionOptions {
-  /** Timeout of one call. */
-  readonly callTimeoutMs: number;
-  /** Limits concurrency. A call's deadlines start when it leaves the queue. */
-  readonly limiter: RequestLimiter;
+  /** Timeout of one call, 10000 by default. */
+  readonly callTimeoutMs?: number;
+  /** Limits concurrency. A call's deadlines start when it leaves the queue. Unlimited by default. */
+  readonly limiter?: RequestLimiter;
   /** Reloads the talosconfig, for a run that outlives its credentials. */
   readonly renew?: (() => Promise<TalosAccess>) | undefined;
 }
@@ -55,7 +56,7 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions): T
   const first = openConnections(access, options);
   const opened = [first];
   let isClosed = false;
-  const { renew } = options;
+  const { clock, callTimeoutMs = 10_000, limiter = unlimited, renew } = options;
   const onConnections = renewable(first, {
     isRefused,
     renew:
@@ -71,11 +72,11 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions): T
   const invoke: Invoke = (target, rpc) => {
     const send = ({ client }: Connection) =>
       collectResponses(rpc, client, metadataFor(target), {
-        deadline: timeOfDay(options.clock) + options.callTimeoutMs,
+        deadline: timeOfDay(clock) + callTimeoutMs,
       });
     return onConnections(async (connections) => {
       try {
-        return await options.limiter(() =>
+        return await limiter(() =>
           isEndpoint(target) ? connections.on(target.endpoint, send) : connections.onAny(send),
         );
       } catch (error) {
@@ -267,10 +268,6 @@ export async function readKubeconfigArchive(chunks: readonly Uint8Array[]): Prom
   );
   const reader = extract();
   reader.end(Buffer.concat([tar, padding]));
-  for await (const entry of reader) {
-    const parts: Uint8Array[] = [];
-    for await (const part of entry) parts.push(part as Uint8Array);
-    return Buffer.concat(parts).toString("utf8");
-  }
+  for await (const entry of reader) return (await buffer(entry)).toString("utf8");
   throw new Error("the archive contains no file");
 }

@@ -1,7 +1,7 @@
 import { isIP, isIPv6 } from "node:net";
 import { Scalar } from "yaml";
 import { shellQuote } from "../../errors/config-command";
-import type { Fields } from "../../model/fields";
+import { type Fields, fieldsOf, isFields } from "../../model/fields";
 import { fromYaml, maxFileLength, yamlDocument, yamlValue } from "../../model/parse-yaml";
 import { decodeCredentials, notYetValid, type TalosCredentials } from "./credentials";
 
@@ -46,13 +46,12 @@ interface TalosconfigOptions {
 export function parseTalosconfig(text: string, options: TalosconfigOptions): ParsedTalosconfig {
   const read = fromYaml(text, maxFileLength, (yaml) => yamlValue(yaml, { schema: "failsafe" }));
   if (read.kind === "problem") return problem(`it ${read.problem}`, { cause: "syntax" });
-  const file = fieldsOf(read.value);
-  if (file === undefined)
+  if (!isFields(read.value))
     return problem("it is not a YAML document with the key contexts", { cause: "other-file" });
+  const file = read.value;
   const contexts = fieldsOf(file.contexts);
-  const names = Object.keys(contexts ?? {}).sort();
-  if (contexts === undefined || names.length === 0)
-    return problem("it has no contexts", { cause: "credentials" });
+  const names = Object.keys(contexts).sort();
+  if (names.length === 0) return problem("it has no contexts", { cause: "credentials" });
   const [first = ""] = names;
   const chosen =
     options.context ?? (trimmedText(file.context) || (names.length === 1 ? first : ""));
@@ -60,8 +59,8 @@ export function parseTalosconfig(text: string, options: TalosconfigOptions): Par
   if (chosen === "") {
     return problem(`it has no current context; choose one of ${names.join(", ")}`, select);
   }
-  const context = Object.hasOwn(contexts, chosen) ? fieldsOf(contexts[chosen]) : undefined;
-  if (context === undefined) {
+  const context = Object.hasOwn(contexts, chosen) ? contexts[chosen] : undefined;
+  if (!isFields(context)) {
     return problem(`it has no context ${JSON.stringify(chosen)}, only ${names.join(", ")}`, select);
   }
   return parseContext(chosen, context, options.now);
@@ -137,7 +136,7 @@ export function withCurrentContext(text: string, context: string): string {
 
 function missingCredentials(context: Fields, encoded: Readonly<Record<string, string>>): string[] {
   const auth = fieldsOf(context.auth);
-  if (auth?.siderov1 !== undefined || auth?.basic !== undefined) {
+  if (auth.siderov1 !== undefined || auth.basic !== undefined) {
     return [
       "it authenticates through Omni or with a password; a client certificate (crt and key) is needed",
     ];
@@ -151,12 +150,6 @@ function missingCredentials(context: Fields, encoded: Readonly<Record<string, st
 function endpointTexts(context: Fields): string[] {
   const listed: unknown[] = Array.isArray(context.endpoints) ? context.endpoints : [];
   return [...listed, context.target].map(trimmedText).filter((text) => text !== "");
-}
-
-function fieldsOf(value: unknown): Fields | undefined {
-  return typeof value === "object" && value !== null && !Array.isArray(value)
-    ? (value as Fields)
-    : undefined;
 }
 
 function trimmedText(value: unknown): string {

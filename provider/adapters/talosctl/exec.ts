@@ -1,6 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { CommandResult } from "../../ports";
 import { type ChildOptions, type Program, runChild } from "../system/run-child";
+import { inheritedVariables } from "../system/environment";
 
 /** Runs a command with a minimal environment. Returns failures, but throws TALOSCTL_NOT_STARTED if it cannot start. */
 export async function exec(program: Program, options: ChildOptions): Promise<CommandResult> {
@@ -15,10 +16,7 @@ export async function exec(program: Program, options: ChildOptions): Promise<Com
  * TALOS_HOME, so that another cluster's credentials are never used.
  */
 function childEnvironment(environment: Readonly<Record<string, string>>): Record<string, string> {
-  const wanted =
-    /^(?:HOME|PATH|TMPDIR|LANG|LC_ALL|SSL_CERT_(?:FILE|DIR)|(?:https?|no|all)_proxy|XDG_\w+)$/i;
-  const kept = Object.entries(environment).filter(([name]) => wanted.test(name));
-  return { ...Object.fromEntries(kept), NO_COLOR: "1" };
+  return { ...inheritedVariables(environment), NO_COLOR: "1" };
 }
 
 function startError(path: string, code: string): UpgradeError {
@@ -35,25 +33,8 @@ function startError(path: string, code: string): UpgradeError {
 
 /** Why talosctl failed. For messages only: decisions are based on the cluster's state, never on this. */
 export interface CommandFailure {
-  readonly kind:
-    | "upgrade-mutex-held"
-    | "etcd-not-healthy"
-    | "image-not-found"
-    | "image-invalid"
-    | "installer-failed"
-    | "upgrade-in-progress"
-    | "drain-blocked"
-    | "path-not-supported"
-    | "removed-api-in-use"
-    | "host-version-not-supported"
-    | "snapshot-incomplete"
-    | "certificate"
-    | "not-authorized"
-    | "not-supported-by-node"
-    | "connection-refused"
-    | "deadline-exceeded"
-    | "unreachable"
-    | "unknown-flag";
+  /** The row of `failurePatterns`. */
+  readonly kind: string;
   /** A clause without a final period. */
   readonly message: string;
 }

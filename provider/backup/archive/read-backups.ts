@@ -97,17 +97,14 @@ export async function readBackups(
   const sizes = new Map(files.map(({ name, size }) => [name, size]));
   const limit = requestLimiter(maxConcurrentReads);
   const unread: UnreadManifest[] = [];
-  const readOne = async (file: StoredFile): Promise<BackupManifest | undefined> => {
-    try {
-      return await manifestIn(store, file);
-    } catch (error) {
-      if (!(error instanceof StoreError)) throw error;
-      unread.push({ name: file.name, reason: error.message });
-      return undefined;
-    }
-  };
   const manifests = await Promise.all(
-    files.map(async (file) => ({ file, manifest: await limit(() => readOne(file)) })),
+    files.map(async (file) => {
+      const manifest = await limit(() => manifestIn(store, file)).catch((error: unknown) => {
+        if (!(error instanceof StoreError)) throw error;
+        unread.push({ name: file.name, reason: error.message });
+      });
+      return { file, manifest };
+    }),
   );
   if (unread.length > 0) onUnread(unread);
   const backups: StoredBackup[] = [];

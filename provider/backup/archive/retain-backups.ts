@@ -11,6 +11,7 @@ import {
   storesOf,
 } from "../settings";
 import { readBackups, type StoredBackup, warnOfUnread } from "./read-backups";
+import { counted, groupBy, listed } from "../../model/text";
 
 type RetentionPorts = Pick<BackupPorts, "backupStores" | "clock" | "reporter">;
 
@@ -71,11 +72,19 @@ async function retainIn(
   }
   const left = backups.filter((backup) => !removed.includes(backup));
   if (removed.length > 0)
-    reporter.info(`${count(removed)} removed from ${store.place}: ${sizeText(removed)}.`);
+    reporter.info(
+      `${counted(removed.length, "backup")} removed from ${store.place}: ${sizeText(removed)}.`,
+    );
   if (left.length > 0)
-    reporter.info(`${count(left)} of this cluster in ${store.place}: ${sizeText(left)}.`);
+    reporter.info(
+      `${counted(left.length, "backup")} of this cluster in ${store.place}: ${sizeText(left)}.`,
+    );
   const orphans = orphansAmong(await store.list(), { clusterName, now: timeOfDay(clock) });
-  if (orphans.length > 0) reporter.info(describeOrphans(orphans, store));
+  const names = orphans.map(({ name }) => name);
+  if (names.length > 0)
+    reporter.info(
+      `${store.place} contains ${listed(names, 5)}, which no manifest lists. A killed run left these files. They are not a backup and can be removed.`,
+    );
 }
 
 async function expiredAmong(
@@ -133,16 +142,11 @@ function keptOf(
 }
 
 function newestOfEachPair(sorted: readonly StoredBackup[]): readonly StoredBackup[] {
-  const seen = new Map<string, StoredBackup>();
-  for (const backup of sorted) {
-    // A backup with mixed versions must not displace the one taken before that upgrade.
-    const { versions, highestVersions: highest = versions } = backup.manifest;
-    const pair = [versions, highest]
-      .map(({ talos, kubernetes }) => `${talos} ${kubernetes}`)
-      .join();
-    if (!seen.has(pair)) seen.set(pair, backup);
-  }
-  return [...seen.values()];
+  // A backup with mixed versions must not displace the one taken before that upgrade.
+  const pairs = groupBy(sorted, ({ manifest: { versions, highestVersions = versions } }) =>
+    [versions, highestVersions].map(({ talos, kubernetes }) => `${talos} ${kubernetes}`).join(),
+  );
+  return [...pairs.values()].map(([newest]) => newest);
 }
 
 /**
@@ -158,10 +162,6 @@ async function removeBackup(
     if (removal.kind === "held") return `${name}: ${removal.reason}`;
   }
   return undefined;
-}
-
-function count(backups: readonly StoredBackup[]): string {
-  return `${String(backups.length)} ${backups.length === 1 ? "backup" : "backups"}`;
 }
 
 function sizeText(backups: readonly StoredBackup[]): string {
@@ -181,16 +181,4 @@ export function orphansAmong<File extends Pick<FileFacts, "name" | "modified">>(
     const due = expectedManifestName(name, clusterName);
     return now - modified >= leftoverAgeMs && due !== undefined && !names.has(due);
   });
-}
-
-const maxListedNames = 5;
-
-function describeOrphans(
-  orphans: readonly { readonly name: string }[],
-  store: BackupStore,
-): string {
-  const names = orphans.slice(0, maxListedNames).map(({ name }) => name);
-  const more =
-    orphans.length > maxListedNames ? ` and ${String(orphans.length - maxListedNames)} more` : "";
-  return `${store.place} contains ${names.join(", ")}${more}, which no manifest lists. A killed run left these files. They are not a backup and can be removed.`;
 }

@@ -19,8 +19,12 @@ export async function requireStores(
 ): Promise<void> {
   const unusable: { readonly store: string; readonly reason: string }[] = [];
   for (const setting of stores) {
-    const reason = await probeStore(ports, setting);
-    if (reason !== undefined) unusable.push({ store: nameOf(setting), reason });
+    await withStore(ports.backupStores, setting, async (store) => {
+      ports.reporter.status(`checking that ${store.place} accepts a backup`);
+      await store.assertWritable();
+    }).catch((error: unknown) =>
+      unusable.push({ store: nameOf(setting), reason: reasonOf(error) }),
+    );
   }
   const usable = stores.length - unusable.length;
   if (stores.length === 0 || usable >= required) {
@@ -35,21 +39,6 @@ export async function requireStores(
       reason: unusable.map(({ reason }) => reason.replace(/\.$/, "")).join("; "),
     },
   });
-}
-
-async function probeStore(
-  { backupStores, reporter }: Pick<BackupPorts, "backupStores" | "reporter">,
-  setting: StoreSetting,
-): Promise<string | undefined> {
-  try {
-    await withStore(backupStores, setting, async (store) => {
-      reporter.status(`checking that ${store.place} accepts a backup`);
-      await store.assertWritable();
-    });
-    return undefined;
-  } catch (error) {
-    return reasonOf(error);
-  }
 }
 
 /** A verified backup in the backup directory that has not been stored yet. */
@@ -119,7 +108,7 @@ async function finalizeLocally(
       ? files.snapshot
       : await encryptInPlace(ports, clear, { encrypt, signal });
   const finalized = { ...backup, files: { ...files, snapshot }, encrypt: undefined };
-  const text = manifestText(manifestOf(finalized, finalized.files));
+  const text = manifestText(manifestOf(backup, snapshot, files.machineConfigurations));
   await ports.files.writeText(join(directory, `${base}${manifestSuffix}`), text, 0o600);
   return finalized;
 }
@@ -134,11 +123,13 @@ async function writeToStores(
   for (const setting of stores) {
     if (backup.signal?.aborted === true) break;
     try {
-      const place = await withStore(ports.backupStores, setting, (store) =>
-        isBackupDirectory(backup, setting)
-          ? readBackLocal(ports, backup, store)
-          : writeToStore(ports, backup, store),
-      );
+      const place = await withStore(ports.backupStores, setting, async (store) => {
+        if (!isBackupDirectory(backup, setting)) return writeToStore(ports, backup, store);
+        // The snapshot itself was already read back when it was verified or encrypted.
+        for (const file of backup.files.machineConfigurations)
+          await readBack(ports, store, { ...file, signal: backup.signal });
+        return backup.files.snapshot.path;
+      });
       places.push(place);
     } catch (error) {
       if (isSnapshotError(error)) throw error;
@@ -156,16 +147,6 @@ function isSnapshotError(error: unknown): boolean {
     error instanceof EncryptionError ||
     (error instanceof UpgradeError && error.code === "BACKUP_UNPROVEN")
   );
-}
-
-/** The snapshot itself was already read back when it was verified or encrypted. */
-async function readBackLocal(
-  ports: StorePorts,
-  { files: { snapshot, machineConfigurations }, signal }: PendingBackup,
-  store: BackupStore,
-): Promise<string> {
-  for (const file of machineConfigurations) await readBack(ports, store, { ...file, signal });
-  return snapshot.path;
 }
 
 async function writeToStore(
@@ -193,7 +174,7 @@ async function writeToStore(
       name: `${base}${manifestSuffix}`,
       text: () => {
         const stored = { name: snapshot.name, ...snapshot.digest() };
-        return manifestText(manifestOf(backup, { snapshot: stored, machineConfigurations }));
+        return manifestText(manifestOf(backup, stored, machineConfigurations));
       },
     },
     signal,
@@ -201,15 +182,10 @@ async function writeToStore(
   return store.placeOf(snapshot.name);
 }
 
-/** The files of a backup in one store. */
-interface StoredFiles {
-  readonly snapshot: BackupFile;
-  readonly machineConfigurations: BackupManifest["machineConfigurations"];
-}
-
 function manifestOf(
   { facts, plain }: Pick<PendingBackup, "facts" | "plain">,
-  { snapshot, machineConfigurations }: StoredFiles,
+  snapshot: BackupFile,
+  machineConfigurations: BackupManifest["machineConfigurations"],
 ): BackupManifest {
   // Drops the `path` of local files.
   const stored = ({ name, size, sha256 }: BackupFile) => ({ name, size, sha256 });

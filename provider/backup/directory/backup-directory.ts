@@ -2,7 +2,7 @@ import { access, stat } from "node:fs/promises";
 import { constants } from "node:fs";
 import { dirname, join } from "node:path";
 import { messageOf } from "../../errors/message-of";
-import { withTimeout } from "../../ports/waiting";
+import { withTimeout, succeeds } from "../../ports/waiting";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Files } from "../../ports";
 import { codeOf, isDiskFull } from "../../ports/file-error";
@@ -21,31 +21,12 @@ export async function assertCanHoldBackups(directory: string): Promise<void> {
 /** A network file system may hang. */
 const checkTimeoutMs = 60_000;
 
-async function problemAt(directory: string): Promise<string | undefined> {
-  const existing = await nearestExisting(directory);
-  const problem = await problemOf(existing);
-  return problem && `${existing}: ${problem}`;
-}
-
-async function problemOf(path: string): Promise<string | undefined> {
-  if (!(await stat(path)).isDirectory()) return "it is a file, not a directory";
-  try {
-    await access(path, constants.W_OK | constants.X_OK);
-    return undefined;
-  } catch {
-    return "permission denied";
-  }
-}
-
-/** The path itself, or its nearest existing ancestor. */
-async function nearestExisting(path: string): Promise<string> {
-  try {
-    await stat(path);
-    return path;
-  } catch {
-    const parent = dirname(path);
-    return parent === path ? path : nearestExisting(parent);
-  }
+/** Checks the path itself, or its nearest existing ancestor. */
+async function problemAt(path: string): Promise<string | undefined> {
+  if (dirname(path) !== path && !(await succeeds(stat(path)))) return problemAt(dirname(path));
+  if (!(await stat(path)).isDirectory()) return `${path}: it is a file, not a directory`;
+  const isWritable = await succeeds(access(path, constants.W_OK | constants.X_OK));
+  return isWritable ? undefined : `${path}: permission denied`;
 }
 
 /** Creates the backup directory and checks that it is writable. Throws BACKUP_FOLDER_UNWRITABLE and DISK_FULL. */

@@ -81,7 +81,6 @@ export async function checkJobBackup(
     {
       code: "backup-location-needed",
       severity: isLost && request.backupStorage.isDefaultLocation ? "blocker" : "warning",
-      node: undefined,
       message: `${problem} ${failsHere}`,
       remedy: `${remedy}.`,
     },

@@ -8,6 +8,7 @@ import {
   EncryptionError,
   type SizedContent,
 } from "../ports";
+import { watchFailure } from "../../ports/waiting";
 
 /** The library's errors quote keys, so they are never propagated. */
 type AgeLibrary = typeof age;
@@ -76,7 +77,7 @@ async function* decrypt(
   });
   const watched = watchFailure(content);
   try {
-    const clear = await decrypter.decrypt(ReadableStream.from(watched.content));
+    const clear = await decrypter.decrypt(ReadableStream.from(watched.chunks));
     reason = "its content is corrupt or truncated";
     yield* clear;
   } catch (error) {
@@ -93,25 +94,6 @@ function describeMismatch(stanzas: readonly age.Stanza[], by: Identities): strin
   if (usesPassphrase) return "the passphrase is wrong";
   if (by.identities.trim() === "") return "it needs an age identity, and none was provided";
   return "none of the identities can decrypt it";
-}
-
-/** Distinguishes errors of the input stream from decryption errors. */
-function watchFailure(content: AsyncIterable<Uint8Array>) {
-  let failure: { readonly error: unknown } | undefined;
-  const watch = async function* () {
-    try {
-      yield* content;
-    } catch (error) {
-      failure = { error };
-      throw error;
-    }
-  };
-  return {
-    content: watch(),
-    rethrow: () => {
-      if (failure !== undefined) throw failure.error;
-    },
-  };
 }
 
 /** Throws SealingError for an invalid recipient, or none. */

@@ -1,7 +1,6 @@
 import { basename } from "node:path";
 import { type BackupPorts, PortError } from "../../ports";
-import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
-import type { ErrorValues } from "../../errors/error-entry";
+import { reasonOf, UpgradeError, withValues } from "../../errors/upgrade-error";
 import { type Encrypt, encryptInPlace } from "../encryption/encrypt";
 import { encryptedSuffix, unverifiedPath, untriedPath } from "../file-names";
 
@@ -26,11 +25,17 @@ export async function quarantineOnFailure<Result>(
     return await work();
   } catch (error) {
     const keptPath = await keepOrRemove(ports, file);
-    const failure = error instanceof PortError ? callFailed(error) : error;
     if (keptPath === undefined) throw error;
-    if (failure instanceof UpgradeError)
-      throw withKeptPath(failure, unverifiedPath(file.base), keptPath);
-    throw new Error(`${reasonOf(error)}. ${describeKept(keptPath)}`, { cause: error });
+    const kept = `The etcd snapshot was kept at ${keptPath}, but is not a backup`;
+    if (error instanceof PortError) {
+      const values = { reason: `${error.message}. ${kept}` };
+      throw new UpgradeError("CLUSTER_CALL_FAILED", { values, cause: error });
+    }
+    if (!(error instanceof UpgradeError))
+      throw new Error(`${reasonOf(error)}. ${kept}`, { cause: error });
+    const { path, reason = "it failed" } = error.values;
+    const isAboutFile = path === unverifiedPath(file.base);
+    throw withValues(error, isAboutFile ? { path: keptPath } : { reason: `${reason}. ${kept}` });
   }
 }
 
@@ -51,23 +56,6 @@ async function keepOrRemove(
     // The original error already reports an unwritable directory.
     return path;
   }
-}
-
-function describeKept(keptPath: string): string {
-  return `The etcd snapshot was kept at ${keptPath}, but is not a backup`;
-}
-
-function callFailed(error: PortError): UpgradeError {
-  const values = { reason: error.message };
-  return new UpgradeError("CLUSTER_CALL_FAILED", { values, cause: error });
-}
-
-function withKeptPath(error: UpgradeError, working: string, keptPath: string): UpgradeError {
-  const { code, values, changed, cause } = error;
-  const { path, reason = "it failed" } = values;
-  const overrides: ErrorValues =
-    path === working ? { path: keptPath } : { reason: `${reason}. ${describeKept(keptPath)}` };
-  return new UpgradeError(code, { values: { ...values, ...overrides }, changed, cause });
 }
 
 interface UnverifiedFile {

@@ -10,17 +10,14 @@ import {
   encryptFile,
   createEncrypt,
 } from "../encryption/encrypt";
-import { storeBackup, requireStores } from "../archive/store-backup";
+import { storeBackup, requireStores, type PendingBackup } from "../archive/store-backup";
 import { backupName, configurationName, unverifiedPath, workName } from "../file-names";
 import type { BackupFiles, BackupManifest, LocalFile } from "../manifest";
 import { type BackupSubject, factsOfCluster } from "../subject";
 import { once, digestOfBytes } from "../content";
-import {
-  type VerifiedSnapshot,
-  type VerifiedSnapshotOptions,
-  takeVerifiedSnapshot,
-} from "./take-verified";
+import { type VerifiedSnapshotOptions, takeVerifiedSnapshot } from "./take-verified";
 import { quarantineOnFailure } from "./quarantine";
+import type { VerifiedSnapshot } from "../verify/verify-snapshot";
 
 export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "encrypt"> {
   /** Prefix of the file names: the talosconfig context or the cluster name. */
@@ -142,14 +139,6 @@ function logBackup(
   );
 }
 
-interface ConfigurationTarget {
-  readonly directory: string;
-  /** Common prefix of the file names. */
-  readonly base: string;
-  /** Undefined if backups are not encrypted. */
-  readonly encrypt: Encrypt | undefined;
-}
-
 /**
  * Saves the machine configuration of every control-plane node, because new machines cannot use a snapshot without its
  * secrets (Talos documentation, "Disaster Recovery"), and each one that a staged one will replace.
@@ -159,56 +148,32 @@ interface ConfigurationTarget {
 async function saveMachineConfigurations(
   ports: Pick<BackupPorts, "talos" | "files" | "reporter">,
   { nodes, unread }: Pick<BackupSubject, "nodes" | "unread">,
-  { directory, base, encrypt }: ConfigurationTarget,
-): Promise<BackupConfiguration[]> {
-  for (const { name, role, reason } of unread) {
-    if (role !== "worker") warnOfMissing(ports, name, reason);
-  }
-  const saved: BackupConfiguration[] = [];
+  { directory, base, encrypt }: Pick<PendingBackup, "directory" | "base" | "encrypt">,
+): Promise<BackupFiles["machineConfigurations"]> {
+  const warn = (node: string, reason: string): undefined => {
+    ports.reporter.warn(
+      `Cannot save the machine configuration of ${node} with the backup: ${reason}`,
+    );
+  };
+  for (const { name, role, reason } of unread) if (role !== "worker") warn(name, reason);
+  const saved: (LocalFile & { readonly node: string })[] = [];
   // Sequential, because each passphrase encryption needs 256 MiB of memory.
   for (const { name: node, address, role, staged } of nodes) {
     if (role !== "controlplane" && staged === undefined) continue;
-    const text = await configurationOf(ports, { node, address });
+    const text = await ports.talos
+      .machineConfiguration(address)
+      .catch((error: unknown) => warn(node, reasonOf(error)));
     if (text === undefined) continue;
     const name = configurationName(base, node);
-    const target = { name, path: join(directory, name) };
-    saved.push({ node, ...(await save(ports, target, { text, encrypt })) });
+    const path = join(directory, name);
+    const bytes = Buffer.from(text, "utf8");
+    if (encrypt === undefined) {
+      await ports.files.writeText(path, text, 0o600);
+      saved.push({ node, name, path, ...digestOfBytes(bytes) });
+    } else {
+      const clear = { size: bytes.length, chunks: once(bytes) };
+      saved.push({ node, ...(await encryptFile(ports, { name, path, clear }, encrypt)) });
+    }
   }
   return saved;
-}
-
-type BackupConfiguration = LocalFile & { readonly node: string };
-
-function warnOfMissing(
-  { reporter }: Pick<BackupPorts, "reporter">,
-  node: string,
-  reason: string,
-): void {
-  reporter.warn(`Cannot save the machine configuration of ${node} with the backup: ${reason}`);
-}
-
-async function configurationOf(
-  ports: Pick<BackupPorts, "talos" | "reporter">,
-  { node, address }: { readonly node: string; readonly address: string },
-): Promise<string | undefined> {
-  try {
-    return await ports.talos.machineConfiguration(address);
-  } catch (error) {
-    warnOfMissing(ports, node, reasonOf(error));
-    return undefined;
-  }
-}
-
-async function save(
-  ports: Pick<BackupPorts, "files">,
-  { name, path }: Pick<LocalFile, "name" | "path">,
-  { text, encrypt }: { readonly text: string; readonly encrypt: Encrypt | undefined },
-): Promise<LocalFile> {
-  const bytes = Buffer.from(text, "utf8");
-  if (encrypt !== undefined) {
-    const clear = { size: bytes.length, chunks: once(bytes) };
-    return encryptFile(ports, { name, path, clear }, encrypt);
-  }
-  await ports.files.writeText(path, text, 0o600);
-  return { name, path, ...digestOfBytes(bytes) };
 }

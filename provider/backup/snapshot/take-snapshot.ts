@@ -67,26 +67,20 @@ async function saveFrom(
   });
   const what = `taking an etcd snapshot from ${source.node}`;
   const result = await withFileProgress(ports, { what, path: partPath(path) }, running);
-  if (result.exitCode === 0 && (await sizeOf(ports, path, options)) !== undefined) return undefined;
-  await quarantineCorrupt(ports, options);
+  try {
+    if (result.exitCode === 0 && (await ports.files.size(path)) !== undefined) return undefined;
+    // A killed talosctl leaves this file, which contains secrets.
+    await ports.files.remove(partPath(path));
+    // talosctl validates the file after writing it. A file that it rejects is kept as `.bad`.
+    if ((await ports.files.size(path)) !== undefined)
+      await quarantine(ports, { path, as: badPath(options.base), encrypt: options.encrypt });
+  } catch (error) {
+    throw directoryError(options.directory, error);
+  }
   throwOnFullOrForbidden(result, options.directory);
   return result.exitCode === 0
     ? "talosctl exited successfully but wrote no file"
     : describeFailure(result);
-}
-
-/** talosctl validates the file after writing it. A file that it rejects is kept as `.bad`. */
-async function quarantineCorrupt(ports: SnapshotPorts, options: SnapshotOptions): Promise<void> {
-  const path = unverifiedPath(options.base);
-  try {
-    // A killed talosctl leaves this file, which contains secrets.
-    await ports.files.remove(partPath(path));
-    if ((await ports.files.size(path)) !== undefined) {
-      await quarantine(ports, { path, as: badPath(options.base), encrypt: options.encrypt });
-    }
-  } catch (error) {
-    throw directoryError(options.directory, error);
-  }
 }
 
 function throwOnFullOrForbidden(result: CommandResult, directory: string): void {
@@ -99,18 +93,6 @@ function throwOnFullOrForbidden(result: CommandResult, directory: string): void 
     throw new UpgradeError("BACKUP_FOLDER_UNWRITABLE", {
       values: { directory, reason: forbidden },
     });
-  }
-}
-
-async function sizeOf(
-  ports: SnapshotPorts,
-  path: string,
-  options: SnapshotOptions,
-): Promise<number | undefined> {
-  try {
-    return await ports.files.size(path);
-  } catch (error) {
-    throw directoryError(options.directory, error);
   }
 }
 
@@ -173,13 +155,9 @@ const maxQuoteLength = 300;
 
 /** Describes a talosctl failure by its last line of output, or by how it was terminated. */
 export function describeFailure(result: CommandResult): string {
-  if (result.timedOut) return `talosctl timed out after ${describeSeconds(result.durationMs)}`;
+  if (result.timedOut) return `talosctl timed out after ${Math.round(result.durationMs / 1000)} s`;
   if (result.signal !== undefined) return `talosctl was terminated by ${result.signal}`;
   const [lastLine] = lastErrorLines(result.stderr, 1);
   if (lastLine === undefined) return `talosctl exited with code ${String(result.exitCode)}`;
   return lastLine.slice(0, maxQuoteLength);
-}
-
-function describeSeconds(ms: number): string {
-  return `${String(Math.round(ms / 1000))} s`;
 }

@@ -3,7 +3,12 @@ import type { BackupPorts } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { VerificationLevel } from "../settings";
 import type { Restorations } from "../ports";
-import { verifySnapshotFile, type SnapshotVerification } from "../verify/verify-snapshot";
+import {
+  verifySnapshotFile,
+  type SnapshotVerification,
+  type VerificationFailure,
+  type VerifiedSnapshot,
+} from "../verify/verify-snapshot";
 import type { BackupSubject } from "../subject";
 import type { LiveClusterCounts } from "../verify/compare-content";
 import { badPath, unverifiedPath, untriedPath } from "../file-names";
@@ -24,10 +29,6 @@ export interface VerifiedSnapshotOptions extends SnapshotOptions {
   readonly countObjects: () => Promise<readonly ObjectCount[]>;
 }
 
-type VerificationFailure = Exclude<SnapshotVerification, VerifiedSnapshot>;
-
-export type VerifiedSnapshot = Extract<SnapshotVerification, { kind: "proven" }>;
-
 /**
  * Takes an etcd snapshot as `<base>.unproven` and verifies it. If it is stale because its member lags, tries the next
  * member, the leader last. A snapshot that is not verified is kept as `.bad` or `.untried`. Throws BACKUP_UNPROVEN and
@@ -46,41 +47,36 @@ async function takeFromOneOf(
   options: VerifiedSnapshotOptions,
   sources: readonly BackupSource[],
 ): Promise<VerifiedSnapshot> {
-  const { source, around } = await takeWithCounts(ports, options, sources);
+  // A checksum is not compared with the cluster.
+  const before = options.proof === "checksum" ? undefined : await options.countObjects();
+  const source = await takeSnapshot(ports, options, sources);
+  const memberIds = options.subject.etcd.map(({ memberId }) => memberId);
+  const around = before && { before, after: await options.countObjects(), memberIds };
   const result = await verify(ports, options, around);
   if (result.kind === "proven") return result;
-  const others = sources.slice(sources.indexOf(source) + 1);
+  const others = result.kind === "outdated" ? sources.slice(sources.indexOf(source) + 1) : [];
   const [next] = others;
-  if (result.kind !== "outdated" || next === undefined)
-    throw await verificationError(ports, options, result);
-  ports.reporter.warn(
-    `The etcd snapshot from ${source.node} is stale: ${result.problem}. Taking another from ${next.node}`,
-  );
+  if (next !== undefined)
+    ports.reporter.warn(
+      `The etcd snapshot from ${source.node} is stale: ${result.problem}. Taking another from ${next.node}`,
+    );
   // Kept until there is a better one.
   const path = await quarantineUnverified(ports, options, result);
+  if (next === undefined)
+    throw new UpgradeError("BACKUP_UNPROVEN", { values: { path, problem: result.problem } });
   try {
     const better = await takeFromOneOf(ports, options, others);
     await ports.files.remove(path);
     return better;
   } catch (error) {
     if (options.signal?.aborted === true) await ports.files.remove(path);
-    else if (isSnapshotFailure(error)) throw onlyStaleSnapshotError(path, result, error);
+    else if (error instanceof UpgradeError && error.code === "BACKUP_FAILED") {
+      const reason = String(error.values["reason"] ?? "none was taken");
+      const problem = `${result.problem}; no other member could provide one: ${reason}`;
+      throw new UpgradeError("BACKUP_UNPROVEN", { values: { path, problem }, cause: error });
+    }
     throw error;
   }
-}
-
-function isSnapshotFailure(error: unknown): error is UpgradeError {
-  return error instanceof UpgradeError && error.code === "BACKUP_FAILED";
-}
-
-function onlyStaleSnapshotError(
-  path: string,
-  { problem }: Pick<VerificationFailure, "problem">,
-  cause: UpgradeError,
-): UpgradeError {
-  const others = String(cause.values["reason"] ?? "none was taken");
-  const values = { path, problem: `${problem}; no other member could provide one: ${others}` };
-  return new UpgradeError("BACKUP_UNPROVEN", { values, cause });
 }
 
 function warnIfNoSpace({ reporter }: Pick<BackupPorts, "reporter">, { etcd }: BackupSubject): void {
@@ -89,28 +85,6 @@ function warnIfNoSpace({ reporter }: Pick<BackupPorts, "reporter">, { etcd }: Ba
   reporter.warn(
     "etcd has raised the alarm NOSPACE and rejects writes. Its snapshot is still complete. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>.",
   );
-}
-
-interface Taken {
-  readonly source: BackupSource;
-  /** Undefined if the verification level compares nothing with the cluster. */
-  readonly around: LiveClusterCounts | undefined;
-}
-
-async function takeWithCounts(
-  ports: BackupPorts,
-  options: VerifiedSnapshotOptions,
-  sources: readonly BackupSource[],
-): Promise<Taken> {
-  const { proof, countObjects, subject } = options;
-  if (proof === "checksum") {
-    return { source: await takeSnapshot(ports, options, sources), around: undefined };
-  }
-  const before = await countObjects();
-  const source = await takeSnapshot(ports, options, sources);
-  const after = await countObjects();
-  const memberIds = subject.etcd.map(({ memberId }) => memberId);
-  return { source, around: { before, after, memberIds } };
 }
 
 function verify(
@@ -130,15 +104,6 @@ function verify(
       restore: (task) => restorations.restore({ ...task, path, deadlineMs, signal }),
     });
   });
-}
-
-async function verificationError(
-  ports: BackupPorts,
-  options: VerifiedSnapshotOptions,
-  failure: VerificationFailure,
-): Promise<UpgradeError> {
-  const path = await quarantineUnverified(ports, options, failure);
-  return new UpgradeError("BACKUP_UNPROVEN", { values: { path, problem: failure.problem } });
 }
 
 /** Keeps the snapshot for diagnosis and returns its path. */

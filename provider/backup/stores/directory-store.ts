@@ -3,17 +3,12 @@ import { join } from "node:path";
 import { messageOf } from "../../errors/message-of";
 import type { Clock, Files } from "../../ports";
 import { codeOf } from "../../ports/file-error";
-import {
-  assertStoredName,
-  finalNameOfPartial,
-  isBackupFile,
-  isStoredName,
-  leftoverAgeMs,
-} from "../file-names";
+import { assertStoredName, isBackupFile, isStoredName, leftoverAgeMs } from "../file-names";
 import { makeBackupDirectory } from "../directory/backup-directory";
 import { type BackupStore, StoreError } from "../ports";
 import type { DirectorySetting } from "../settings";
 import { throwIfAborted, watchContent } from "./watch-content";
+import { finalNameOfPartial } from "../../model/partial-file";
 
 /** Stores backups in an owner-only directory that git ignores. */
 export function directoryStore(

@@ -13,14 +13,10 @@ export class RequestError extends StoreError {
   }
 }
 
-interface RequestOptions {
-  readonly abortSignal?: AbortSignal;
-}
-
 /** Sends an abortable request. Rejects with RequestError, or with the signal's reason. */
 export async function sendRequest<T>(
   place: string,
-  request: (options: RequestOptions) => Promise<T>,
+  request: (options: { readonly abortSignal?: AbortSignal }) => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
   throwIfAborted(signal);
@@ -41,7 +37,7 @@ interface Explanation {
 }
 
 // Names: https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html. XMinio: MinIO's own.
-const byName: readonly Explanation[] = [
+const explanations: readonly Explanation[] = [
   {
     names: ["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired", "RequestExpired"],
     why: () => "the credentials have expired",
@@ -94,6 +90,7 @@ const byName: readonly Explanation[] = [
       "AuthorizationHeaderMalformed",
       "IllegalLocationConstraintException",
     ],
+    statuses: [301, 307],
     why: ({ region }) => `the bucket is in another region${region ? `: ${region}` : ""}`,
     next: "Set region to that of the bucket, or correct the endpoint.",
   },
@@ -106,6 +103,7 @@ const byName: readonly Explanation[] = [
       "XMinioStorageFull",
       "XMinioAdminBucketQuotaExceeded",
     ],
+    statuses: [507],
     why: () => "the store is full",
     next: "Free space there, or raise its quota.",
   },
@@ -124,9 +122,6 @@ const byName: readonly Explanation[] = [
     why: () => "the request timed out",
     next: "Check the network between this machine and the store.",
   },
-];
-
-const byCode: readonly Explanation[] = [
   {
     codes: ["ENOTFOUND", "EAI_AGAIN"],
     why: ({ code }) => `the store's host name cannot be resolved (${code})`,
@@ -154,23 +149,10 @@ const byCode: readonly Explanation[] = [
     why: ({ code }) => `the store's certificate is not trusted (${code})`,
     next: "Correct the endpoint, or set NODE_EXTRA_CA_CERTS to the store's CA certificate.",
   },
-];
-
-const byStatus: readonly Explanation[] = [
-  {
-    statuses: [301, 307],
-    why: ({ region }) => `the bucket is in another region${region ? `: ${region}` : ""}`,
-    next: "Set region to that of the bucket, or correct the endpoint.",
-  },
   {
     statuses: [401, 403],
     why: ({ action }) => `access is denied${action ? ` (${action})` : ""}`,
     next: "Grant s3:ListBucket on the bucket, s3:PutObject, s3:GetObject, s3:DeleteObject and s3:AbortMultipartUpload on its objects, and the use of its encryption key, or use other credentials.",
-  },
-  {
-    statuses: [507],
-    why: () => "the store is full",
-    next: "Free space there, or raise its quota.",
   },
   {
     statuses: [429, 500, 502, 503, 504],
@@ -185,9 +167,9 @@ export function explainFailure(facts: FailureFacts): {
   readonly next: string;
 } {
   const found =
-    byName.find(({ names }) => names?.includes(facts.name)) ??
-    byCode.find(({ codes }) => codes?.includes(facts.code)) ??
-    byStatus.find(({ statuses }) => statuses?.includes(facts.status ?? 0));
+    explanations.find(({ names }) => names?.includes(facts.name)) ??
+    explanations.find(({ codes }) => codes?.includes(facts.code)) ??
+    explanations.find(({ statuses }) => statuses?.includes(facts.status ?? 0));
   if (found) return { why: found.why(facts), next: found.next };
   const cause = facts.code || facts.name;
   const status = facts.status === undefined ? "" : ` (HTTP ${facts.status.toString()})`;

@@ -9,6 +9,7 @@ import type { ModuleSetting } from "../settings";
 import { type BackupStore, type Removal, type StoredFile, StoreError } from "../ports";
 import { assertStoredName, isStoredName } from "../file-names";
 import { untilAborted, watchContent } from "./watch-content";
+import { fieldsOf } from "../../model/fields";
 
 /**
  * Opens a custom store. Its module exports `openStore(options)`, which receives the setting's options and returns a
@@ -144,16 +145,12 @@ function listed(files: unknown): readonly StoredFile[] {
 }
 
 function isStoredFile(file: unknown): file is StoredFile {
-  if (typeof file !== "object" || file === null) return false;
-  const { name, size, modified } = file as Partial<Record<keyof StoredFile, unknown>>;
+  const { name, size, modified } = fieldsOf(file);
   return typeof name === "string" && Number.isFinite(size) && Number.isFinite(modified);
 }
 
 function removalOf(removal: unknown): Removal {
-  const { kind, reason } = (removal ?? {}) as {
-    readonly kind?: unknown;
-    readonly reason?: unknown;
-  };
+  const { kind, reason } = fieldsOf(removal);
   if (kind === "removed") return { kind };
   if (kind === "held" && typeof reason === "string") return { kind, reason };
   throw new Error(

@@ -3,9 +3,9 @@ import type * as sdk from "@aws-sdk/client-s3";
 import type { S3Client } from "@aws-sdk/client-s3";
 import type { Upload } from "@aws-sdk/lib-storage";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { withTimeout, ResponseTimeoutError } from "../../ports/waiting";
+import { withTimeout, ResponseTimeoutError, succeeds } from "../../ports/waiting";
 import { proxyAgent } from "../../adapters/system/proxies";
-import { nameOf, type S3Setting, type ServerSideEncryption } from "../settings";
+import { nameOf, type S3Setting } from "../settings";
 import { failureFacts } from "./explain-s3-failure";
 
 export interface Bucket {
@@ -51,14 +51,18 @@ export interface BucketOptions {
  */
 export async function openBucket(setting: S3Setting, options: BucketOptions): Promise<Bucket> {
   const place = nameOf(setting);
-  assertEndpoint(place, setting.endpoint);
+  const reason = setting.endpoint === undefined ? undefined : endpointProblem(setting.endpoint);
+  if (reason !== undefined)
+    throw new UpgradeError("BACKUP_STORE_UNUSABLE", { values: { store: place, reason } });
   const [loaded, { Upload }] = await Promise.all([
     import("@aws-sdk/client-s3"),
     import("@aws-sdk/lib-storage"),
   ]);
   const client = await clientWithRegion(loaded, setting, options);
   limitCredentials(client, options.limits ?? s3Limits);
-  addCompatibilityFallbacks(client);
+  // For servers that support neither conditional writes nor the checksum headers of newer SDKs.
+  addConditionalWriteFallback(client);
+  addChecksumFallback(client);
   return { setting, place, sdk: { ...loaded, Upload }, client };
 }
 
@@ -68,11 +72,7 @@ async function clientWithRegion(
   options: BucketOptions,
 ): Promise<sdk.S3Client> {
   const client = new loaded.S3Client(configuration(setting, options));
-  const hasRegion = await client.config.region().then(
-    () => true,
-    () => false,
-  );
-  if (hasRegion) return client;
+  if (await succeeds(client.config.region())) return client;
   client.destroy();
   // S3-compatible servers rarely have regions. Those that check the region accept this one.
   if (setting.endpoint !== undefined) {
@@ -115,13 +115,6 @@ function configuration(
   };
 }
 
-function assertEndpoint(store: string, endpoint: string | undefined): void {
-  if (endpoint === undefined) return;
-  const reason = endpointProblem(endpoint);
-  if (reason === undefined) return;
-  throw new UpgradeError("BACKUP_STORE_UNUSABLE", { values: { store, reason } });
-}
-
 function endpointProblem(endpoint: string): string | undefined {
   if (!URL.canParse(endpoint)) return "the endpoint is not a URL such as https://s3.example.com";
   const { protocol, username, password, search } = new URL(endpoint);
@@ -145,43 +138,23 @@ export function keyPrefix({ prefix }: S3Setting): string {
   return prefix === "" ? "" : `${prefix}/`;
 }
 
-type Description = Pick<
-  sdk.PutObjectCommandInput,
-  "Bucket" | "Key" | "ContentType" | "ServerSideEncryption" | "SSEKMSKeyId"
->;
-
 /** Parameters of each write. */
-export function describeObject(bucket: Pick<Bucket, "setting">, name: string): Description {
+export function describeObject(
+  bucket: Pick<Bucket, "setting">,
+  name: string,
+): sdk.PutObjectCommandInput {
+  const encryption = bucket.setting.serverSideEncryption;
   return {
     ...addressOf(bucket, name),
-    ...encryptionOf(bucket.setting.serverSideEncryption),
+    ...(encryption.kind === "s3" && { ServerSideEncryption: "AES256" }),
+    ...(encryption.kind === "kms" && { ServerSideEncryption: "aws:kms" }),
+    ...(encryption.kind === "kms" &&
+      encryption.keyId !== undefined && { SSEKMSKeyId: encryption.keyId }),
     ContentType: "application/octet-stream",
   };
 }
 
-function encryptionOf(
-  encryption: ServerSideEncryption,
-): Pick<Description, "ServerSideEncryption" | "SSEKMSKeyId"> {
-  switch (encryption.kind) {
-    case "none":
-      return {};
-    case "s3":
-      return { ServerSideEncryption: "AES256" };
-    case "kms":
-      return {
-        ServerSideEncryption: "aws:kms",
-        ...(encryption.keyId === undefined ? {} : { SSEKMSKeyId: encryption.keyId }),
-      };
-  }
-}
-
 type Input = Readonly<Record<string, unknown>>;
-
-/** Adds fallbacks for servers that support neither conditional writes nor the checksum headers of newer SDKs. */
-function addCompatibilityFallbacks(client: S3Client): void {
-  addConditionalWriteFallback(client);
-  addChecksumFallback(client);
-}
 
 /** Such servers return 501. The caller has already checked that the name is unused. */
 function addConditionalWriteFallback({ middlewareStack }: S3Client): void {

@@ -14,6 +14,7 @@ import {
 } from "./open-bucket";
 import { abandonUpload, readObject, writeObject } from "./bucket-objects";
 import { assertStoredName, isBackupFile, isStoredName, leftoverAgeMs } from "../file-names";
+import { succeeds } from "../../ports/waiting";
 
 type S3Options = BucketOptions & { readonly clock: Clock };
 
@@ -174,10 +175,6 @@ async function clearProbes(bucket: Bucket, now: number): Promise<void> {
   for (const { Key, LastModified } of listed?.Contents ?? []) {
     if (LastModified === undefined || now - LastModified.getTime() < leftoverAgeMs) continue;
     const removal = new sdk.DeleteObjectCommand({ Bucket: setting.bucket, Key });
-    const isRemoved = await client.send(removal).then(
-      () => true,
-      () => false,
-    );
-    if (!isRemoved) return;
+    if (!(await succeeds(client.send(removal)))) return;
   }
 }

@@ -1,31 +1,13 @@
 import { StoreError } from "../ports";
-
-interface WatchedContent {
-  readonly chunks: AsyncIterable<Uint8Array>;
-  /** Rethrows the content's own error, if any, in which case the store is not at fault. */
-  readonly rethrow: () => void;
-}
+import { type WatchedContent, watchFailure } from "../../ports/waiting";
 
 /** Makes the stream fail if the signal is aborted, even while it is stalled, or if it has an unexpected size. */
 export function watchContent(
   content: AsyncIterable<Uint8Array>,
   expected: { readonly size?: number | undefined; readonly signal?: AbortSignal | undefined },
 ): WatchedContent {
-  let failure: { readonly error: unknown } | undefined;
-  const watch = async function* () {
-    try {
-      yield* measured(untilAborted(content, expected.signal), expected.size);
-    } catch (error) {
-      failure = { error };
-      throw error;
-    }
-  };
-  return {
-    chunks: passThrough(watch()),
-    rethrow: () => {
-      if (failure !== undefined) throw failure.error;
-    },
-  };
+  const watched = watchFailure(measured(untilAborted(content, expected.signal), expected.size));
+  return { ...watched, chunks: passThrough(watched.chunks) };
 }
 
 /** Node's streams call `throw` on their source when they stop reading. That is not an error of the content. */

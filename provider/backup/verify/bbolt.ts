@@ -15,10 +15,7 @@ export interface BboltFile {
 
 /** The message describes the corruption and its location, never stored content. */
 export class BboltError extends Error {
-  constructor(problem: string) {
-    super(problem);
-    this.name = "BboltError";
-  }
+  override readonly name = "BboltError";
 }
 
 // Layout of the file: bbolt v1.4.3 internal/common/{page,meta}.go. All numbers are little-endian.
@@ -36,7 +33,7 @@ export async function openBbolt(read: ReadRange): Promise<BboltFile> {
   const first = await readMeta(read, 0);
   const second = await readSecondMeta(read, first?.pageSize);
   const metas = [first, second].filter((meta) => meta !== undefined);
-  const newest = metas.sort((left, right) => compare(right.transaction, left.transaction))[0];
+  const newest = metas.sort((left, right) => Number(right.transaction - left.transaction))[0];
   if (newest === undefined) {
     throw new BboltError("it is not a bbolt database: neither of its two meta pages is valid");
   }
@@ -80,10 +77,6 @@ export function fnv64a(bytes: Uint8Array): bigint {
     (hash, byte) => BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n),
     0xcbf29ce484222325n,
   );
-}
-
-function compare(left: bigint, right: bigint): number {
-  return left === right ? 0 : left < right ? -1 : 1;
 }
 
 /** The cache holds 16 MiB in total. */

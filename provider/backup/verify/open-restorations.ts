@@ -140,22 +140,15 @@ async function candidates(
 ): Promise<readonly string[]> {
   const explicit = paths.explicit[name];
   if (explicit !== undefined) return [explicit];
-  return [
-    ...paths.searchPath.map((directory) => join(directory, name)),
-    ...(await cached(name, paths)),
-  ];
-}
-
-/** Newest first. */
-async function cached(
-  name: string,
-  { cacheDirectory, platform, arch }: EtcdSearchPaths,
-): Promise<readonly string[]> {
+  const { searchPath, cacheDirectory, platform, arch } = paths;
   const names = await readdir(join(cacheDirectory, name)).catch((): string[] => []);
-  return names
+  const newestFirst = names
     .flatMap((each) => parseVersion(each) ?? [])
-    .toSorted((left, right) => compareVersions(right, left))
-    .map((version) => join(cacheDirectory, name, version, `${platform}-${arch}`, name));
+    .toSorted((left, right) => compareVersions(right, left));
+  const cached = newestFirst.map((version) =>
+    join(cacheDirectory, name, version, `${platform}-${arch}`),
+  );
+  return [...searchPath, ...cached].map((directory) => join(directory, name));
 }
 
 async function versionOf(name: keyof EtcdBinaries, path: string): Promise<Version | undefined> {
@@ -169,7 +162,5 @@ async function versionOf(name: keyof EtcdBinaries, path: string): Promise<Versio
 
 function describeSearchPaths({ explicit, cacheDirectory }: EtcdSearchPaths): string {
   const given = [explicit.etcd, explicit.etcdutl].filter((path) => path !== undefined);
-  return given.length === 0
-    ? `PATH and ${cacheDirectory}`
-    : [...given, `PATH and ${cacheDirectory}`].join(", ");
+  return [...given, `PATH and ${cacheDirectory}`].join(", ");
 }

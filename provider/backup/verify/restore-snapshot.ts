@@ -1,9 +1,11 @@
+import { text } from "node:stream/consumers";
 import { join } from "node:path";
-import { request } from "node:http";
+import { request, type IncomingMessage } from "node:http";
 import { messageOf } from "../../errors/message-of";
 import type { Clock } from "../../ports";
 import { type ChildResult, runChild } from "../../adapters/system/run-child";
 import type { RestoreResult, RestoreTask } from "../ports";
+import { fieldsOf, parseJson, textIn } from "../../model/fields";
 
 /** Paths of the binaries that a restore needs. */
 export interface EtcdBinaries {
@@ -108,8 +110,7 @@ async function untilHealthy(
   });
   while (remainingMs() > 1) {
     const response = await requestEtcd(socket, "/health").catch(() => undefined);
-    if ((response as { readonly health?: unknown } | undefined)?.health === "true")
-      return undefined;
+    if (fieldsOf(response)["health"] === "true") return undefined;
     if (end !== undefined) return end.reason;
     await clock.sleep(pollIntervalMs);
   }
@@ -142,13 +143,9 @@ async function countRange(
     revision: String(range.revision),
     count_only: true,
   });
-  const { header, count, message } = response as {
-    readonly header?: object;
-    readonly count?: string;
-    readonly message?: string;
-  };
+  const { header, count, message } = fieldsOf(response);
   if (header === undefined)
-    throw new Error(`etcd failed to count the keys: ${message ?? "no reason given"}`);
+    throw new Error(`etcd failed to count the keys: ${textIn(message) ?? "no reason given"}`);
   // etcd omits a count of zero.
   return Number(count ?? "0");
 }
@@ -165,35 +162,18 @@ function rangeOf(prefix: string): { from: Buffer; to: Buffer } {
 const callTimeoutMs = 10_000;
 
 /** Calls etcd's JSON gateway over a Unix socket. Rejects unless the response is JSON. */
-export function requestEtcd(socket: string, path: string, body?: object): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    const outgoing = request(
-      {
-        socketPath: socket,
-        path,
-        method: body === undefined ? "GET" : "POST",
-        timeout: callTimeoutMs,
-        headers: { "content-type": "application/json" },
-      },
-      (response) => {
-        const chunks: Buffer[] = [];
-        response.on("data", (chunk: Buffer) => chunks.push(chunk));
-        response.on("error", reject);
-        response.on("end", () => {
-          try {
-            resolve(JSON.parse(Buffer.concat(chunks).toString("utf8")));
-          } catch (error) {
-            reject(
-              new Error(`etcd returned HTTP ${String(response.statusCode)}`, { cause: error }),
-            );
-          }
-        });
-      },
-    );
+export async function requestEtcd(socket: string, path: string, body?: object): Promise<unknown> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const method = body === undefined ? "GET" : "POST";
+    const headers = { "content-type": "application/json" };
+    const outgoing = request({ socketPath: socket, path, method, timeout: callTimeoutMs, headers });
     outgoing.on("timeout", () => outgoing.destroy(new Error("the request to etcd timed out")));
-    outgoing.on("error", reject);
+    outgoing.on("response", resolve).on("error", reject);
     outgoing.end(body === undefined ? undefined : JSON.stringify(body));
   });
+  const result = parseJson(await text(response));
+  if (result === undefined) throw new Error(`etcd returned HTTP ${String(response.statusCode)}`);
+  return result;
 }
 
 /** A child process that must exit when this process does. */

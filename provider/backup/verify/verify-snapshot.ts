@@ -10,34 +10,29 @@ import {
   differencesIn,
 } from "./compare-content";
 import { BboltError, lastKey, type ReadRange } from "./bbolt";
-import { type DatabaseContent, mainRevision, openEtcdDatabase, readContent } from "./read-content";
+import { mainRevision, openEtcdDatabase, readContent } from "./read-content";
 
-export type SnapshotVerification =
-  | {
-      readonly kind: "proven";
-      /** In bytes, including the 32-byte checksum. */
-      readonly size: number;
-      /** Hexadecimal SHA-256 of the entire file. */
-      readonly sha256: string;
-      readonly etcdRevision: number;
-      /** Undefined if the verification level does not count them. */
-      readonly keys: number | undefined;
-      /** Milliseconds; undefined if it was not restored. */
-      readonly restoreMs: number | undefined;
-    }
-  | { readonly kind: "unproven"; readonly problem: string }
-  | Outdated
-  | Untried;
+export type SnapshotVerification = VerifiedSnapshot | VerificationFailure;
 
-/** Complete, but older than the cluster's revision before it was taken, because its member lags. */
-interface Outdated {
-  readonly kind: "outdated";
-  readonly problem: string;
+export interface VerifiedSnapshot {
+  readonly kind: "proven";
+  /** In bytes, including the 32-byte checksum. */
+  readonly size: number;
+  /** Hexadecimal SHA-256 of the entire file. */
+  readonly sha256: string;
+  readonly etcdRevision: number;
+  /** Undefined if the verification level does not count them. */
+  readonly keys: number | undefined;
+  /** Milliseconds; undefined if it was not restored. */
+  readonly restoreMs: number | undefined;
 }
 
-/** Verification could not run on this machine, so the snapshot may be valid. */
-interface Untried {
-  readonly kind: "untried";
+export interface VerificationFailure {
+  /**
+   * `outdated`: complete, but older than the cluster's revision before it was taken, because its member lags.
+   * `untried`: verification could not run on this machine, so the snapshot may be valid.
+   */
+  readonly kind: "unproven" | "outdated" | "untried";
   readonly problem: string;
 }
 
@@ -81,74 +76,39 @@ export async function verifySnapshotFile(
     (offset, length) =>
       files.readBytes(path, offset, Math.max(0, Math.min(length, databaseBytes - offset))),
     options,
-  );
-  if (typeof reading === "string") return invalid(reading);
-  if ("kind" in reading) return reading;
-  return { kind: "proven", size, sha256: sums.file, ...reading };
+  ).catch((error: unknown) => {
+    if (!(error instanceof BboltError)) throw error;
+    return invalid(`its database cannot be read: ${error.message}`);
+  });
+  return "kind" in reading ? reading : { kind: "proven", size, sha256: sums.file, ...reading };
 }
 
-interface Reading {
-  readonly etcdRevision: number;
-  readonly keys: number | undefined;
-  readonly restoreMs: number | undefined;
-}
-
-/** A string result describes a verification failure. */
 async function readDatabase(
   read: ReadRange,
-  options: VerifyOptions,
-): Promise<Reading | Outdated | Untried | string> {
-  try {
-    return await readings[options.level](read, options);
-  } catch (error) {
-    if (error instanceof BboltError) return `its database cannot be read: ${error.message}`;
-    throw error;
-  }
-}
-
-const readings: Readonly<
-  Record<
-    VerificationLevel,
-    (read: ReadRange, options: VerifyOptions) => Promise<Reading | Outdated | Untried | string>
-  >
-> = {
-  checksum: async (read) => {
+  { level, around, restore }: VerifyOptions,
+): Promise<Pick<VerifiedSnapshot, "etcdRevision" | "keys" | "restoreMs"> | VerificationFailure> {
+  if (level === "checksum") {
     const last = await lastKey(await openEtcdDatabase(read), "key");
     const etcdRevision = last === undefined ? 0 : mainRevision(last);
     return { etcdRevision, keys: undefined, restoreMs: undefined };
-  },
-  read: async (read, options) => {
-    const content = await comparedContent(read, options);
-    if (typeof content === "string" || "kind" in content) return content;
-    return { etcdRevision: content.revision, keys: content.keys, restoreMs: undefined };
-  },
-  restore: async (read, options) => {
-    const content = await comparedContent(read, options);
-    if (typeof content === "string" || "kind" in content) return content;
-    const { revision, etcdVersion, keys } = content;
-    const restored = await options.restore?.({ revision, etcdVersion, prefixes: comparedPrefixes });
-    if (restored === undefined) return "restoring is not available here";
-    if (restored.kind === "failed") return restored.reason;
-    if (restored.kind === "untried") return { kind: "untried", problem: restored.reason };
-    const differences = differencesAfterRestore(content, restored.content);
-    if (differences.length > 0) return differences.join("; ");
-    return { etcdRevision: revision, keys, restoreMs: restored.content.durationMs };
-  },
-};
-
-async function comparedContent(
-  read: ReadRange,
-  { around }: VerifyOptions,
-): Promise<DatabaseContent | Outdated | string> {
+  }
   const content = await readContent(read, comparedPrefixes);
-  if (around === undefined) return content;
-  const differences = differencesIn(content, around);
-  if (differences.length > 0) return differences.join("; ");
-  const problem = stalenessOf(content, around);
-  return problem === undefined ? content : { kind: "outdated", problem };
+  const differences = around ? differencesIn(content, around) : [];
+  if (differences.length > 0) return invalid(differences.join("; "));
+  const problem = around && stalenessOf(content, around);
+  if (problem !== undefined) return { kind: "outdated", problem };
+  const { revision, etcdVersion, keys } = content;
+  if (level === "read") return { etcdRevision: revision, keys, restoreMs: undefined };
+  const restored = await restore?.({ revision, etcdVersion, prefixes: comparedPrefixes });
+  if (restored === undefined) return invalid("restoring is not available here");
+  if (restored.kind === "failed") return invalid(restored.reason);
+  if (restored.kind === "untried") return { kind: "untried", problem: restored.reason };
+  const lost = differencesAfterRestore(content, restored.content);
+  if (lost.length > 0) return invalid(lost.join("; "));
+  return { etcdRevision: revision, keys, restoreMs: restored.content.durationMs };
 }
 
-function invalid(problem: string): SnapshotVerification {
+function invalid(problem: string): VerificationFailure {
   return { kind: "unproven", problem };
 }
 

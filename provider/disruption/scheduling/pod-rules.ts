@@ -152,8 +152,9 @@ function createRepellerFinder(
   const terms = pods.flatMap((pod) =>
     (pod.placement?.antiAffinity ?? []).filter(isDecidable).map((term) => ({ term, pod })),
   );
-  const groups = [...groupBy(terms, ({ term }) => JSON.stringify(term)).values()].flatMap(
-    (group) => (group[0] ? [{ term: group[0].term, pods: group.map(({ pod }) => pod) }] : []),
-  );
+  const groups = [...groupBy(terms, ({ term }) => JSON.stringify(term)).values()].map((group) => ({
+    term: group[0].term,
+    pods: group.map(({ pod }) => pod),
+  }));
   return (pod) => groups.filter(({ term }) => selects(term, pod));
 }

@@ -5,6 +5,7 @@ import { hasLeader } from "../../model/etcd";
 import { discoverControlPlane } from "../../observe/discovered-members";
 import { type Clock, type Files, PortError, type ServiceFacts, type TalosApi } from "../../ports";
 import { lineOf } from "../../model/text";
+import { unreachableAfter } from "../../ports/waiting";
 
 interface DiagnosisPorts {
   readonly talos: Pick<TalosApi, "members" | "services" | "etcdStatus">;
@@ -29,7 +30,7 @@ type MemberState =
     };
 
 /** Timeout of each of the two rounds of requests. It is short because the user has already waited. */
-const timeoutMs = 2_000;
+const timeout = { ms: 2_000, message: "request timed out" };
 
 /** How long etcd may be Preparing in a normal boot, during which it may pull its image. */
 const preparingMs = 5 * 60_000;
@@ -66,7 +67,8 @@ async function readMemberStates(
   ports: DiagnosisPorts,
   endpoints: readonly string[],
 ): Promise<readonly MemberState[]> {
-  const members = (endpoint?: string) => beforeTimeout(ports, ports.talos.members(endpoint));
+  const members = (endpoint?: string) =>
+    unreachableAfter(ports.clock, timeout, ports.talos.members(endpoint));
   const discovered = await discoverControlPlane({ members }, endpoints);
   const nodes =
     discovered.length > 0 ? discovered : endpoints.map((name) => ({ name, addresses: [name] }));
@@ -84,8 +86,8 @@ async function readMemberState(
   address: string,
 ): Promise<MemberState> {
   const [status, services] = await Promise.allSettled([
-    beforeTimeout(ports, ports.talos.etcdStatus(address)),
-    beforeTimeout(ports, ports.talos.services(address)),
+    unreachableAfter(ports.clock, timeout, ports.talos.etcdStatus(address)),
+    unreachableAfter(ports.clock, timeout, ports.talos.services(address)),
   ]);
   if (status.status === "fulfilled") {
     if (hasLeader(status.value)) return { kind: "working" };
@@ -114,14 +116,6 @@ function isBroken({ state, lastEvent, lastEventAt }: ServiceFacts, now: number):
   if (state === "Preparing") return now - (lastEventAt ?? now) > preparingMs;
   if (state === "Failed") return !lastEvent.includes("failed to pull image");
   return lastEvent.includes("going to restart");
-}
-
-/** Rejects with PortError `unreachable` after the timeout. */
-function beforeTimeout<T>({ clock }: DiagnosisPorts, call: Promise<T>): Promise<T> {
-  const timeout = clock.sleep(timeoutMs).then(() => {
-    throw new PortError({ kind: "unreachable", message: "request timed out" });
-  });
-  return Promise.race([call, timeout]);
 }
 
 /** The newest snapshot of this cluster, by file name and modification time. */

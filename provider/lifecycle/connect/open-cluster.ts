@@ -1,4 +1,4 @@
-import { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError, withValues } from "../../errors/upgrade-error";
 import { withFailover } from "../../adapters/kubernetes/failover";
 import { KubeconfigError } from "../../adapters/kubernetes/kubeconfig";
 import { kubernetesApi, type KubernetesApiOptions } from "../../adapters/kubernetes/kubernetes-api";
@@ -15,10 +15,8 @@ import {
   contactError,
   type ClusterReads,
 } from "../../observe/read-cluster";
-import { observe } from "../../observe/observe";
+import { observe, type OnCandidates } from "../../observe/observe";
 import { type Clock, type Files, type KubernetesApi, PortError, type TalosApi } from "../../ports";
-import type { KubernetesInspection } from "../../ports/inspection";
-import type { Journals, Leases } from "../../ports/leases";
 import { unusedProxy } from "../../adapters/system/proxies";
 import { requestLimiter } from "../../ports/requests";
 import { readEnvironment } from "../../adapters/system/environment";
@@ -30,6 +28,7 @@ import type { OpenCluster } from "../dependencies";
 import { endpointForTalosctl } from "./endpoint-for-talosctl";
 import { explainUnreachable } from "./explain-unreachable";
 import { readKubeconfig, readTalosconfig } from "./read-access";
+import { unreachableAfter } from "../../ports/waiting";
 
 /** Maximum concurrent requests for the whole cluster. */
 const maxConcurrentRequests = 32;
@@ -68,9 +67,7 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
   };
   const shared = { ...connection, client: lazyTalosClient(access, connection) };
   const talos = talosApi(access, shared);
-  const close = (): void => {
-    shared.client.close();
-  };
+  const { close } = shared.client;
   let isTalosReachable = false;
   const onTalos = (): void => {
     isTalosReachable = true;
@@ -78,35 +75,26 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
   try {
     // Load gRPC first, so that it does not count against the connection timeout.
     await shared.client.client();
-    const clients = await withConnectionTimeout(
+    const readAgain = () => readKubeconfig(request, files);
+    const connecting = connect(talos, given, { apiOptions, onTalos, warn: ports.warn, readAgain });
+    const message = `no response within ${connectionTimeoutMs / 1000} s`;
+    const { inspection, kubeconfigInUse, takeSnapshot, ...clients } = await unreachableAfter(
       clock,
-      connect(talos, given, {
-        apiOptions,
-        onTalos,
-        warn: ports.warn,
-        readAgain: () => readKubeconfig(request, files),
-      }),
+      { ms: connectionTimeoutMs, message },
+      connecting,
     );
-    const inspection = {
-      talos: talosInspection(access, shared),
-      kubernetes: clients.inspection,
-    };
     return {
       name: access.context,
       talosAuthority: authorityOf(access),
       talos,
-      kubernetes: clients.inUse,
-      leases: clients.leases,
-      journals: clients.journals,
-      inspection,
-      endpointForTalosctl: clients.endpointForTalosctl,
-      lacksFallback: clients.lacksFallback,
+      ...clients,
+      inspection: { talos: talosInspection(access, shared), kubernetes: inspection },
       readAccess: async () => ({
-        kubeconfig: clients.kubeconfig(),
+        kubeconfig: kubeconfigInUse(),
         talosconfig: (await readTalosconfig(request, ports).catch(() => ({ text }))).text,
         context: access.context,
       }),
-      observe: observation(talos, clients, { request, clock }),
+      observe: (onCandidates) => takeSnapshot(request, onCandidates),
       close,
     };
   } catch (error) {
@@ -144,37 +132,20 @@ async function isLockedOutByCordon(
   return nodes.some(({ annotations }) => cordonAnnotation in annotations);
 }
 
-interface KubernetesClients {
-  readonly inUse: KubernetesApi;
-  /** The kubeconfig in use, as last read. */
-  readonly kubeconfig: () => string;
-  readonly leases: Leases;
-  readonly journals: Journals;
-  readonly inspection: KubernetesInspection;
-  /** A client with the kubeconfig from Talos; undefined if that is the one in use. */
-  readonly throughTalos: Pick<KubernetesApi, "clusterUid"> | undefined;
-  readonly lacksFallback: () => boolean;
-  readonly endpointForTalosctl: OpenCluster["endpointForTalosctl"];
-  /** Responses prefetched for the first observation. */
-  readonly prefetched: { readonly reads: ClusterReads; readonly requestedAt: number };
+interface ConnectOptions extends Pick<OpeningPorts, "warn"> {
+  readonly apiOptions: KubernetesApiOptions;
+  readonly onTalos: () => void;
+  readonly readAgain: () => Promise<string | undefined>;
 }
 
 /** Checks that both APIs are reachable, and meanwhile prefetches what every observation starts with. */
 async function connect(
   talos: TalosApi,
   givenKubeconfig: string | undefined,
-  {
-    apiOptions,
-    onTalos,
-    readAgain,
-    warn,
-  }: Pick<OpeningPorts, "warn"> & {
-    readonly apiOptions: KubernetesApiOptions;
-    readonly onTalos: () => void;
-    readonly readAgain: () => Promise<string | undefined>;
-  },
-): Promise<KubernetesClients> {
-  const requestedAt = apiOptions.clock.now();
+  { apiOptions, onTalos, readAgain, warn }: ConnectOptions,
+) {
+  const { clock } = apiOptions;
+  const requestedAt = clock.now();
   const members = readMembers(talos);
   const ownKubeconfig = await kubeconfigFromTalos(talos);
   onTalos();
@@ -198,7 +169,7 @@ async function connect(
     withFailover({
       preferred,
       standby,
-      clock: apiOptions.clock,
+      clock,
       // Until the user's kubeconfig has shown which cluster is meant, no other is used.
       probe: async (client) =>
         verified.uid === undefined || (await readUid(client)) === verified.uid,
@@ -217,23 +188,41 @@ async function connect(
       }),
   };
   const clusterUid = inUse.clusterUid();
-  const reads = { members, ...startKubernetesReads(inUse, clusterUid) };
+  let prefetched: ClusterReads | undefined = {
+    members,
+    ...startKubernetesReads(inUse, clusterUid),
+  };
   verified.uid = await clusterUid.catch((error: unknown) => {
     throw toUnreachable(error, "Kubernetes API");
   });
+  let isSameCluster = false;
   return {
-    inUse,
-    kubeconfig: () => (isOnStandby ? ownKubeconfig : kubeconfig),
+    kubernetes: inUse,
+    kubeconfigInUse: () => (isOnStandby ? ownKubeconfig : kubeconfig),
     lacksFallback: () => lacksFallback,
     leases: kubernetesLeases(kubeconfig, shared),
     journals: kubernetesJournals(kubeconfig, shared),
     inspection: kubernetesInspection(kubeconfig, shared),
-    throughTalos,
     endpointForTalosctl:
       givenKubeconfig === undefined
         ? undefined
         : () => endpointForTalosctl({ given: givenKubeconfig, own: ownKubeconfig }, apiOptions),
-    prefetched: { reads, requestedAt },
+    takeSnapshot: async (request: Request, onCandidates?: OnCandidates) => {
+      // The prefetched responses are used once, and only while they are fresh.
+      const reads = clock.now() - requestedAt <= freshMs ? prefetched : undefined;
+      prefetched = undefined;
+      const options = { onCandidates, reads };
+      const snapshot = await observe({ talos, kubernetes: inUse, clock }, request, options);
+      if (!isSameCluster) {
+        await assertSameCluster({ snapshot, talos, inUse, throughTalos }).catch(
+          (error: unknown) => {
+            throw toUnreachable(error);
+          },
+        );
+      }
+      isSameCluster = true;
+      return snapshot;
+    },
   };
 }
 
@@ -256,50 +245,6 @@ async function requireSameCluster(kubernetes: KubernetesApi, clusterUid: string)
   throw new UpgradeError("CLUSTER_MISMATCH", { values: { difference } });
 }
 
-function observation(
-  talos: TalosApi,
-  { inUse, throughTalos, prefetched }: KubernetesClients,
-  { request, clock }: { readonly request: Request; readonly clock: Clock },
-): OpenCluster["observe"] {
-  let isVerified = false;
-  const takePrefetched = prefetchedOnce(prefetched, clock);
-  return async (onCandidates) => {
-    const options = { onCandidates, reads: takePrefetched() };
-    const snapshot = await observe({ talos, kubernetes: inUse, clock }, request, options);
-    if (!isVerified) {
-      await assertSameCluster({ snapshot, talos, inUse, throughTalos }).catch((error: unknown) => {
-        throw toUnreachable(error);
-      });
-    }
-    isVerified = true;
-    return snapshot;
-  };
-}
-
-/** Returns the prefetched responses once, and only while they are fresh. */
-function prefetchedOnce(
-  { reads, requestedAt }: KubernetesClients["prefetched"],
-  clock: Clock,
-): () => ClusterReads | undefined {
-  let isTaken = false;
-  return () => {
-    const isFresh = !isTaken && clock.now() - requestedAt <= freshMs;
-    isTaken = true;
-    return isFresh ? reads : undefined;
-  };
-}
-
-async function withConnectionTimeout<T>(clock: Clock, contact: Promise<T>): Promise<T> {
-  // The loser of the race must not become an unhandled rejection.
-  contact.catch(() => undefined);
-  const timeout = clock.sleep(connectionTimeoutMs).then(() => {
-    const seconds = String(connectionTimeoutMs / 1000);
-    throw new PortError({ kind: "unreachable", message: `no response within ${seconds} s` });
-  });
-  timeout.catch(() => undefined);
-  return Promise.race([contact, timeout]);
-}
-
 function toUnreachable(error: unknown, api = "Talos or Kubernetes API"): unknown {
   if (error instanceof KubeconfigError) {
     const values = { reason: error.reason };
@@ -320,7 +265,5 @@ function withRemedy(
       ? `The proxy-url of the talosconfig (${new URL(proxy).protocol}//${new URL(proxy).host}) applies only to Talos. Set proxy-url in the kubeconfig too, or HTTPS_PROXY for both.`
       : (unusedProxy(variables) ??
         (error.values["api"] === "Kubernetes API" ? undefined : wrongPortRemedy(endpoints)));
-  if (remedy === undefined) return error;
-  const values = { ...error.values, remedy };
-  return new UpgradeError(error.code, { values, cause: error.cause });
+  return remedy === undefined ? error : withValues(error, { remedy });
 }

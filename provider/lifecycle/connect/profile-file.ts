@@ -99,7 +99,6 @@ export async function checkProfileSchematic(
   const found = {
     code: "profile-schematic-ignored",
     severity: "warning",
-    node: undefined,
   } as const;
   const message = `The profile ${path} names the schematic ${shortSchematic(named)}, which is ignored`;
   if (isImageChosen(request)) {

@@ -18,6 +18,7 @@ import {
   withCurrentContext,
 } from "../../adapters/talos/talosconfig";
 import { credentialKind, decodeCredential } from "./credential-text";
+import { fieldsOf, parseJson } from "../../model/fields";
 
 /** A valid talosconfig: its text, which is secret, and its parsed content. */
 interface ReadTalosconfig {
@@ -126,27 +127,15 @@ export async function readOwnPod({
   return { namespace, name, uid: undefined };
 }
 
-interface Claims {
-  readonly "kubernetes.io"?: {
-    readonly namespace?: unknown;
-    readonly pod?: { readonly name?: unknown; readonly uid?: unknown };
-  };
-}
-
 /** The pod that a token is bound to (Kubernetes: pkg/serviceaccount/claims.go). */
 function podOfToken(token: string): OwnPod | undefined {
-  try {
-    const payload = Buffer.from(token.split(".")[1] ?? "", "base64url").toString("utf8");
-    const { namespace, pod } = (JSON.parse(payload) as Claims)["kubernetes.io"] ?? {};
-    const claims = [namespace, pod?.name, pod?.uid];
-    if (!claims.every((value) => typeof value === "string" && /^[a-z0-9.-]+$/.test(value))) {
-      return undefined;
-    }
-    const [inNamespace, name = "", uid] = claims as string[];
-    return { namespace: inNamespace, name, uid };
-  } catch {
+  const payload = Buffer.from(token.split(".")[1] ?? "", "base64url").toString("utf8");
+  const { namespace, pod } = fieldsOf(fieldsOf(parseJson(payload))["kubernetes.io"]);
+  const claims = [namespace, fieldsOf(pod)["name"], fieldsOf(pod)["uid"]];
+  if (!claims.every((value) => typeof value === "string" && /^[a-z0-9.-]+$/.test(value)))
     return undefined;
-  }
+  const [inNamespace, name = "", uid] = claims as string[];
+  return { namespace: inNamespace, name, uid };
 }
 
 /** Where the credentials of a pod come from. */
@@ -168,14 +157,10 @@ export async function readInCluster({
     if (value === undefined || value === "") throw unreadable(`${name} is not set`);
     return value;
   };
-  const file = async (name: string): Promise<string> => {
-    const path = join(directory, name);
-    const text = await files.readText(path).catch((error: unknown) => {
+  const file = (name: string): Promise<string> =>
+    readFile(join(directory, name), files).catch((error: unknown) => {
       throw unreadable(messageOf(error), error);
     });
-    if (text === undefined) throw unreadable(`there is no file ${path}`);
-    return text;
-  };
   return inClusterKubeconfig({
     host: variable("KUBERNETES_SERVICE_HOST"),
     port: variable("KUBERNETES_SERVICE_PORT"),

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { manifestSuffix } from "../../backup/file-names";
 import { type BackupManifest, maxManifestLength, parseManifest } from "../../backup/manifest";
-import { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError, withValues } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { Files } from "../../ports";
 import type { Dependencies } from "../dependencies";
@@ -35,8 +35,7 @@ export async function withLastBackup(
   if (times.length === 0) return error;
   const at = new Date(Math.max(...times)).toISOString();
   const run = `Its etcd was backed up at ${at}: if an upgrade started then, that may be the cause.`;
-  const values = { ...error.values, run };
-  return new UpgradeError(error.code, { values, changed: error.changed, cause: error.cause });
+  return withValues(error, { run });
 }
 
 async function backupsSince(

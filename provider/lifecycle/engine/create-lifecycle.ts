@@ -412,8 +412,7 @@ async function read(
   outputs: Properties,
   dependencies: Dependencies,
 ): Promise<{ id: string; props: Properties }> {
-  const urn = outputs["__urn"];
-  const progress = dependencies.openProgress(typeof urn === "string" ? urn : undefined);
+  const progress = dependencies.openProgress(textIn(outputs["__urn"]));
   try {
     return { id, props: { ...outputs, ...(await liveOutputs(outputs, dependencies)) } };
   } catch (error) {
@@ -463,8 +462,7 @@ async function liveOutputs(outputs: Properties, dependencies: Dependencies): Pro
 }
 
 async function logDeletion(outputs: Properties, dependencies: Dependencies): Promise<void> {
-  const urn = outputs["__urn"];
-  const progress = dependencies.openProgress(typeof urn === "string" ? urn : undefined);
+  const progress = dependencies.openProgress(textIn(outputs["__urn"]));
   progress.info(
     "Pulumi removes this resource from its state. The cluster is not changed, and its nodes keep running.",
   );

@@ -86,7 +86,6 @@ function describeRestoredCluster(lease: LeaseFacts): Finding {
   return {
     code: restoredCode,
     severity: "warning",
-    node: undefined,
     message: describeRestore(lease),
     remedy: restoreAdvice,
   };
@@ -124,7 +123,6 @@ function describeHolder(lease: LeaseFacts, context: Omit<LeaseContext, "leases">
   return {
     code: leaseHeldCode,
     severity: "warning",
-    node: undefined,
     message: `An upgrade of this cluster is in progress: ${whose}.`,
     remedy: isDead(lease, context) ? deadRunAdvice : activeRunAdvice,
   };

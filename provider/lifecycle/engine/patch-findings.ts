@@ -4,7 +4,7 @@ import { minorOf, type Version } from "../../model/version";
 import type { CachedPatches } from "../connect/patch-cache";
 
 function note(code: string, message: string, remedy: string): Finding {
-  return { code, severity: "note", node: undefined, message, remedy };
+  return { code, severity: "note", message, remedy };
 }
 
 /** `problem` is why the factory did not respond; undefined if the images come from no factory. */
@@ -48,7 +48,6 @@ export function patchDropped(
   return {
     code: "talos-patch-dropped",
     severity: "warning",
-    node: undefined,
     message: `The plan passes through Talos ${replacement} instead of ${version}, which was planned earlier: ${dropReasons[reason]}.`,
     remedy: "Review the new plan. If you saved one with --save-plan, save it again.",
   };

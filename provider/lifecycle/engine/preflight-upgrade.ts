@@ -165,7 +165,6 @@ function clientWarning(error: unknown): Finding {
   return {
     code: "talosctl-unusable",
     severity: "warning",
-    node: undefined,
     message: `${title} ${why(values)}`,
     remedy: next(values),
   };

@@ -138,7 +138,7 @@ function failureFindings(
       ? `Retries fail for as long as the cause persists. If the new version is the cause, request another one or roll back. ${rollback ?? ""}`.trim()
       : `This ${repair.kind} does not wait for the pods that the failed upgrade broke. They must recover by its end.`;
   const message = `The previous run ${describeFailure(failure, failedChecks)}.`;
-  return [{ code: "last-run-failed", severity: "warning", node: undefined, message, remedy }];
+  return [{ code: "last-run-failed", severity: "warning", message, remedy }];
 }
 
 function blockerCodes(findings: readonly Finding[]): readonly string[] {

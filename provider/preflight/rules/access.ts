@@ -50,7 +50,6 @@ function checkExpiry(
     {
       code: "certificate-expires",
       severity: leftMs <= estimatedMs ? "blocker" : "warning",
-      node: undefined,
       message: `The client certificate of the ${file} ${describeExpiry(leftMs, estimatedMs)}.`,
       remedy,
     },
@@ -77,7 +76,6 @@ export function weakRole({ access }: Pick<Facts, "access">): readonly Finding[] 
     {
       code: "role-too-weak",
       severity: "blocker",
-      node: undefined,
       message: `The talosconfig has ${roles}, which is not authorized to upgrade nodes. The upgrade requires os:admin.`,
       remedy:
         "Ask an administrator with os:admin to run: talosctl config new <file> --roles os:admin -n <control-plane node>. Other roles cannot run this command.",
@@ -88,10 +86,7 @@ export function weakRole({ access }: Pick<Facts, "access">): readonly Finding[] 
 /** Kubernetes API calls that the run needs but RBAC denies. One finding covers all verbs of a resource. */
 export function missingPermissions({ denied }: Pick<Facts, "denied">): readonly Finding[] {
   const groups = groupBy(denied, (call) => JSON.stringify([permissionName(call), call.namespace]));
-  return [...groups.values()].flatMap((calls) => {
-    const [first] = calls;
-    return first === undefined ? [] : [findingOf(first, calls)];
-  });
+  return [...groups.values()].map((calls) => findingOf(calls[0], calls));
 }
 
 function findingOf(first: ApiCall, calls: readonly ApiCall[]): Finding {
@@ -101,7 +96,6 @@ function findingOf(first: ApiCall, calls: readonly ApiCall[]): Finding {
   return {
     code: "permission-missing",
     severity: "blocker",
-    node: undefined,
     message: `The kubeconfig's user cannot ${verbs} ${permissionName(first)}${where}.`,
     remedy: `Grant that user a ${role} with ${verbs} on ${permissionName(first)}${where}, or omit kubeconfig to use the admin kubeconfig from Talos.`,
   };
@@ -148,7 +142,6 @@ function unconfirmedFinding(pod: string, why: string): Finding {
   return {
     code: "run-maybe-on-own-node",
     severity: "warning",
-    node: undefined,
     message: `This run is in ${pod}, which may be on this cluster: ${why}.`,
     remedy:
       "If it is, run pulumi up from outside this cluster: the drain of its node would end the run.",
@@ -198,7 +191,6 @@ export function talosctlConnectivity({ unreachedByTalosctl }: Facts): readonly F
     {
       code: "kubernetes-out-of-talosctls-reach",
       severity: "blocker",
-      node: undefined,
       message: `talosctl upgrade-k8s uses the kubeconfig from Talos, whose server is unreachable from this machine: ${unreachedByTalosctl}.`,
       remedy:
         "Set a kubeconfig whose server is the address of an API server itself, or add the name to the hosts file of this machine.",

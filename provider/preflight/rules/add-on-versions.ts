@@ -25,7 +25,6 @@ export function outdatedAddOns({ plan, pods = [], request }: Facts): readonly Fi
     return {
       code: "add-on-outdated",
       severity: "warning",
-      node: undefined,
       message: `${name} ${running.minor} supports Kubernetes ${running.range.replace("-", "to")}, but the plan has the hop ${hop.from} → ${hop.to}.`,
       remedy: upgradeAdvice(name, newer, { first: hops[0] ?? hop, hop }),
     };

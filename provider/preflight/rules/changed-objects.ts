@@ -1,10 +1,11 @@
-import { type Fields, fieldsOf, isFields } from "../../model/fields";
+import { type Fields, fieldsOf, isFields, listOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { counted, listed, nameOf } from "../../model/text";
 import { parseImageReference } from "../../model/images";
 import type { Facts, ManifestPair } from "../facts";
 import { versionChanges } from "../version-changes";
 import { isDowngrade, type ManifestChange, manifestDowngrades } from "../manifest-downgrades";
+import { parseQuantity } from "../../model/kubernetes-objects";
 
 /**
  * Talos-managed objects that were modified, which `upgrade-k8s` force-applies (go-kubernetes v0.2.41
@@ -45,7 +46,6 @@ function findingOf({ manifest }: ManifestPair, paths: readonly FieldPath[]): Fin
   return {
     code: "manifest-overwritten",
     severity: "warning",
-    node: undefined,
     message: `${object} differs from what Talos sets. upgrade-k8s resets ${counted(paths.length, "field")}: ${fields}.`,
     remedy: "Move the change into the machine configuration, or repeat it after the upgrade.",
   };
@@ -72,7 +72,6 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
   return {
     code: "manifest-refused",
     severity: "blocker",
-    node: undefined,
     message: `The API server rejects Talos' manifest for ${kind} ${nameOf(manifest)}, so talosctl upgrade-k8s cannot finish: ${refusal.replace(/\.$/, "")}.`,
     remedy:
       name === "kube-dns"
@@ -93,19 +92,10 @@ const talosManagers = ["talos", "talosctl", "machined", "init"];
  * managed fields. An absent field has no owner and is assumed to be added by a newer Talos.
  */
 export function wasWrittenByTalos(live: Fields, path: FieldPath): boolean {
-  const entries = entriesOf(live);
+  const entries = listOf(fieldsOf(live.metadata).managedFields);
   if (entries.length === 0) return false;
   const owners = entries.filter(({ fieldsV1 }) => owns(fieldsV1, path));
-  return owners.every(({ manager }) => isTalos(manager));
-}
-
-function isTalos(manager: unknown): boolean {
-  return typeof manager === "string" && talosManagers.includes(manager);
-}
-
-function entriesOf(live: Fields): Fields[] {
-  const managed = fieldsOf(live.metadata).managedFields;
-  return Array.isArray(managed) ? managed.filter(isFields) : [];
+  return owners.every(({ manager }) => talosManagers.some((name) => name === manager));
 }
 
 /** A field set that ends before the path does owns everything below it. */
@@ -149,7 +139,6 @@ function omni(facts: Facts): Finding[] {
     {
       code: "managed-by-omni",
       severity: "blocker",
-      node: undefined,
       message: `Omni manages the upgrades of ${counted(count, "node")} of this cluster.`,
       remedy: "Upgrade this cluster in Omni, or remove its machines from Omni first.",
     },
@@ -167,7 +156,6 @@ function tuppr({ customResources, pods, upgraders }: Facts): Finding[] {
       {
         code: "managed-by-tuppr",
         severity: "blocker",
-        node: undefined,
         message: "tuppr runs in this cluster and upgrades it too.",
         remedy:
           "Suspend it (kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true), or scale its controller to 0.",
@@ -178,7 +166,6 @@ function tuppr({ customResources, pods, upgraders }: Facts): Finding[] {
     {
       code: "managed-by-tuppr",
       severity: "warning",
-      node: undefined,
       message:
         "This cluster has tuppr's CustomResourceDefinitions, but it is suspended or its controller is not running.",
       remedy: "Do not start tuppr during the upgrade, or remove its CustomResourceDefinitions.",
@@ -194,7 +181,6 @@ function clusterApi(facts: Facts): Finding[] {
       {
         code: "managed-by-cluster-api",
         severity: "blocker",
-        node: undefined,
         message: `Cluster API owns ${counted(nodes.length, "node")} of this cluster and would replace them after a change.`,
         remedy:
           "Change the versions in its TalosControlPlane and MachineDeployment objects instead.",
@@ -206,7 +192,6 @@ function clusterApi(facts: Facts): Finding[] {
     {
       code: "manages-other-clusters",
       severity: "note",
-      node: undefined,
       message: "Cluster API runs in this cluster but does not own its nodes.",
       remedy: "Expect it to pause its work on other clusters during this upgrade.",
     },
@@ -305,11 +290,7 @@ function isEmpty(value: unknown): boolean {
   if (value === undefined || value === null || value === "" || value === 0 || value === false) {
     return true;
   }
-  return Array.isArray(value) ? value.length === 0 : isFields(value) && isEmptyFields(value);
-}
-
-function isEmptyFields(value: Fields): boolean {
-  return Object.keys(value).length === 0;
+  return typeof value === "object" && Object.keys(value).length === 0;
 }
 
 function isScalar(value: unknown): value is string | number | boolean {
@@ -320,20 +301,6 @@ function nameIn(value: unknown): string | undefined {
   const name = fieldsOf(value).name;
   return typeof name === "string" ? name : undefined;
 }
-
-/** The suffixes of a Kubernetes Quantity. */
-const factors: Readonly<Record<string, number>> = {
-  "": 1,
-  m: 1e-3,
-  k: 1e3,
-  M: 1e6,
-  G: 1e9,
-  T: 1e12,
-  Ki: 2 ** 10,
-  Mi: 2 ** 20,
-  Gi: 2 ** 30,
-  Ti: 2 ** 40,
-};
 
 /** Whether two quantities are equal, such as `1000m` and `1`. The API server stores them in canonical form. */
 export function isSameQuantity(
@@ -346,9 +313,6 @@ export function isSameQuantity(
 
 /** In thousandths, so that fractions compare exactly. */
 function amountOf(text: string): number | undefined {
-  const [, number, suffix = ""] = /^(\d+(?:\.\d+)?)([A-Za-z]*)$/.exec(text) ?? [];
-  const factor = factors[suffix];
-  return number === undefined || factor === undefined
-    ? undefined
-    : Math.round(Number(number) * factor * 1_000);
+  const amount = parseQuantity(text);
+  return amount && Math.round(amount * 1_000);
 }

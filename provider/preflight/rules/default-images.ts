@@ -33,8 +33,8 @@ interface Drift {
 export function defaultImages(facts: Facts): readonly Finding[] {
   const drifts = facts.snapshot.nodes.flatMap((node) => driftOf(node, facts) ?? []);
   const groups = groupBy(drifts, ({ talos, components }) => JSON.stringify([talos, components]));
-  return [...groups.values()].flatMap(([first, ...others]) =>
-    first === undefined ? [] : driftFinding(first, others, facts.matrix),
+  return [...groups.values()].map(([first, ...others]) =>
+    driftFinding(first, others, facts.matrix),
   );
 }
 

@@ -24,7 +24,6 @@ export function unmanagedKubeProxy({ snapshot, plan }: Facts): readonly Finding[
     return {
       code: "kube-proxy-unmanaged",
       severity: "warning",
-      node: undefined,
       message: `${subject} stays at ${version}, because ${cause}.`,
       remedy: `If you still use it, upgrade it yourself.${removal}`,
     };

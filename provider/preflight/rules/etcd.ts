@@ -58,7 +58,6 @@ export function pinnedEtcd({ snapshot, plan }: Facts): readonly Finding[] {
     {
       code: "etcd-image-pinned",
       severity: "note",
-      node: undefined,
       message: `The machine configuration pins the etcd image, so etcd does not follow Talos: ${listed(images)}.${untagged}`,
       remedy:
         "To use the etcd version of Talos, remove the image from cluster.etcd or EtcdMemberConfig. The change applies at the node's next boot, and the preview of an upgrade shows it.",

@@ -39,7 +39,6 @@ function differingSources(component: string, sources: readonly ImageSource[]): F
   return {
     code: component === "kubelet" ? "kubelet-image-overridden" : "component-image-overridden",
     severity: "blocker",
-    node: undefined,
     message: `The nodes pull the ${component} image from different repositories: ${descriptions.join("; ")}. talosctl upgrade-k8s would set the same one on all of them.`,
     remedy:
       "Set the same repository in the machine configuration of each of these nodes: talosctl edit machineconfig -n <address>.",

@@ -74,7 +74,6 @@ function localClockFinding(skews: readonly Skew[]): Finding {
   return {
     code: "clock-skew",
     severity: "warning",
-    node: undefined,
     message: `The clocks of all nodes are at least ${seconds(ms)} ${ms > 0 ? "ahead of" : "behind"} the clock of this machine, which is probably wrong.`,
     remedy: "Set the clock of this machine, then run the preview again.",
   };
@@ -182,7 +181,6 @@ export function closedWindows({
     {
       code: windowsClosed,
       severity: "note",
-      node: undefined,
       message: `No maintenance window is open until ${next}. pulumi up would change nothing now.`,
       remedy: "Run pulumi up then. For an urgent upgrade, remove maintenanceWindows.",
     },
@@ -196,7 +194,6 @@ function longRun({ maintenanceWindows }: Facts["request"], doneAt: number): read
     {
       code: "window-too-short",
       severity: "note",
-      node: undefined,
       message: `The maintenance window closes before the upgrade is expected to be done. The next opens ${next}.`,
       remedy: "pulumi up stops between two changes; run it again then.",
     },
@@ -234,10 +231,7 @@ export function stagedConfigurations({ snapshot, plan, request }: Facts): readon
  */
 export function failedReads({ unread }: Facts): readonly Finding[] {
   const groups = groupBy(unread, ({ what, kind, reason }) => JSON.stringify([what, kind, reason]));
-  return [...groups.values()].flatMap((group) => {
-    const [first] = group;
-    return first === undefined ? [] : [findingOf(first, group)];
-  });
+  return [...groups.values()].map((group) => findingOf(group[0], group));
 }
 
 function findingOf({ what, kind, reason }: FailedRead, group: readonly FailedRead[]): Finding {

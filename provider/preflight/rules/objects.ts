@@ -35,7 +35,6 @@ function refusedFinding({ apiVersion, resource }: DeprecatedCalls, minor: string
   return {
     code: "removed-api-in-use",
     severity: "blocker",
-    node: undefined,
     message: `The cluster has ${resource} of ${apiVersion}. talosctl upgrade-k8s refuses Kubernetes ${minor} while one exists.`,
     remedy: `Delete them all (list them with: kubectl get ${resource} -A). The request metric resets when kube-apiserver restarts.`,
   };
@@ -45,7 +44,6 @@ function removedFinding({ apiVersion, resource, removedIn }: DeprecatedCalls): F
   return {
     code: "removed-api-in-use",
     severity: "warning",
-    node: undefined,
     message: `A client uses ${resource} of ${apiVersion}, which Kubernetes ${removedIn} no longer serves.`,
     remedy: "Find the client in the audit log, and move it to a newer API version first.",
   };
@@ -61,7 +59,6 @@ export function staleObjects(facts: Facts): readonly Finding[] {
   return (facts.staleObjects ?? []).map((object) => ({
     code: "manifest-pruned",
     severity: isPruned ? "warning" : "note",
-    node: undefined,
     message: `Talos no longer ships ${object.kind} ${nameOf(object)}; upgrade-k8s ${isPruned ? "will delete it" : "will leave it"}.`,
     remedy: isPruned
       ? "If something still needs it, remove prune-manifests from allow."

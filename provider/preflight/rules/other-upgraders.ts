@@ -31,7 +31,6 @@ function activePlan(plan: UpgradePlan, nodes: number): Finding {
   return {
     code: "managed-by-upgrade-plan",
     severity: "blocker",
-    node: undefined,
     message: `Plan ${nameOf(plan)} of system-upgrade-controller can install its own version on ${counted(nodes, "node")}, during or after this upgrade.`,
     remedy: `Disable the Plan (kubectl label nodes --all --overwrite ${shellQuote(`${planLabel(plan)}=disabled`)}), delete it, or scale its controller to 0.`,
   };
@@ -41,7 +40,6 @@ function idlePlan(plan: UpgradePlan): Finding {
   return {
     code: "managed-by-upgrade-plan",
     severity: "warning",
-    node: undefined,
     message: `Plan ${nameOf(plan)} of system-upgrade-controller also upgrades these nodes, but is idle.`,
     remedy:
       "Do not change the Plan or start its controller during the upgrade, or delete the Plan.",
@@ -60,7 +58,6 @@ export function adminAccounts({ upgraders, ownPod }: Facts): readonly Finding[] 
     {
       code: "talos-admin-in-cluster",
       severity: "note",
-      node: undefined,
       message: `Workloads can upgrade nodes with the role os:admin of these Talos ServiceAccounts: ${listed(others.map(nameOf).toSorted())}.`,
       remedy: "If one of them upgrades nodes or applies machine configurations, suspend it first.",
     },

@@ -32,7 +32,6 @@ export function fasterWorkers(facts: Facts): readonly Finding[] {
     {
       code: "workers-could-be-parallel",
       severity: "note",
-      node: undefined,
       message: `With ${count} workers at a time, the upgrade would take ${approximately(estimate(count))} instead of ${approximately(currentMs)}.`,
       remedy: `To upgrade them in parallel: ${configSetCommand("workers.parallel", count)}.`,
     },

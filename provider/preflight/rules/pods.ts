@@ -22,53 +22,36 @@ import { schedulerFor } from "../placement";
 /** Pods that the drain settings forbid to evict. Those that run to completion are waited for. */
 export function refusedPods(facts: Facts): readonly Finding[] {
   return assessNodes(facts).flatMap((assessment) => {
-    const finding = (
-      describe: (node: string, pods: readonly string[]) => Finding,
-      isMeant: (pod: ProtectedPod) => boolean,
-    ): readonly Finding[] => {
-      const pods = obstaclesOfKind(assessment, "protected").filter(isMeant);
-      const names = [...new Set(pods.map(({ pod }) => nameOf(pod)))];
-      return names.length === 0 ? [] : [describe(assessment.node, names)];
-    };
-    const isRefusedBy = (name: ProtectedPod["setting"]) => (pod: ProtectedPod) =>
-      pod.outlook === "never" && pod.setting === name;
-    return [
-      ...finding(finishingFinding, ({ outlook }) => outlook === "finishing"),
-      ...finding(bareFinding, isRefusedBy("drain.barePods")),
-      ...finding(localFinding, isRefusedBy("drain.localData")),
-    ];
+    const byCause = groupBy(obstaclesOfKind(assessment, "protected"), ({ outlook, setting }) =>
+      outlook === "finishing" ? outlook : setting,
+    );
+    return Object.entries(refusals).flatMap(([cause, describe]) => {
+      const names = [...new Set(byCause.get(cause)?.map(({ pod }) => nameOf(pod)))];
+      return names.length === 0 ? [] : [{ node: assessment.node, ...describe(listed(names)) }];
+    });
   });
 }
 
-function finishingFinding(node: string, pods: readonly string[]): Finding {
-  return {
+const refusals: Record<"finishing" | ProtectedPod["setting"], (pods: string) => Finding> = {
+  finishing: (pods) => ({
     code: "pod-awaited",
     severity: "note",
-    node,
-    message: `The drain settings forbid evicting ${listed(pods)}. These pods run to completion.`,
+    message: `The drain settings forbid evicting ${pods}. These pods run to completion.`,
     remedy: "pulumi up waits until they have finished, for at most drain.waitSeconds.",
-  };
-}
-
-function bareFinding(node: string, pods: readonly string[]): Finding {
-  return {
+  }),
+  "drain.barePods": (pods) => ({
     code: "bare-pod",
     severity: "blocker",
-    node,
-    message: `The drain would evict pods that no controller recreates: ${listed(pods)}.`,
+    message: `The drain would evict pods that no controller recreates: ${pods}.`,
     remedy: `Delete these pods, give them a controller, or allow their eviction: ${configSetCommand("drain.barePods", "evict")}.`,
-  };
-}
-
-function localFinding(node: string, pods: readonly string[]): Finding {
-  return {
+  }),
+  "drain.localData": (pods) => ({
     code: "local-data",
     severity: "blocker",
-    node,
-    message: `The drain would delete the data in emptyDir volumes of ${listed(pods)}.`,
+    message: `The drain would delete the data in emptyDir volumes of ${pods}.`,
     remedy: `Move the data to a persistent volume, or allow their eviction: ${configSetCommand("drain.localData", "evict")}.`,
-  };
-}
+  }),
+};
 
 /**
  * Pods that stay Pending until the drained node is back. A replica that its own rules keep off the other nodes, as
@@ -158,7 +141,6 @@ export function applicationEffects(facts: Facts): readonly Finding[] {
     return {
       code: "application-disrupted",
       severity: "note",
-      node: undefined,
       message: `${name}: ${effects.join(", and ")}.`,
       remedy: "Clients of these pods have to reconnect.",
     };
@@ -296,7 +278,6 @@ export function evictedDespiteLeave({ plan, pods = [], request }: Facts): readon
     {
       code: "left-pods-evicted",
       severity: "warning",
-      node: undefined,
       message: `drain.leave does not keep ${listed(names)} on ${listed(nodeNames)}: up to 1.12 Talos evicts such pods itself when it upgrades a node.`,
       remedy:
         "Expect them to be evicted. Talos respects their PodDisruptionBudgets for five minutes, then reboots the node with any remaining pods.",

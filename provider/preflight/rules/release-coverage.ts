@@ -19,7 +19,6 @@ export function uncoveredReleases({ plan, matrix }: Facts): readonly Finding[] {
     {
       code: "release-data-outdated",
       severity: hasNewMinor ? "warning" : "note",
-      node: undefined,
       message: `The release data of ${matrix.updated} does not cover ${listed([...new Set(names)], 10)}. Problems found since then are not checked.`,
       remedy:
         "Read the release notes, or update the package from its repository. In a project from the template: npm run update-package -- <checkout>. Otherwise: npm install <tarball>",
@@ -72,7 +71,6 @@ export function obsoleteFeatureGates(facts: Facts): readonly Finding[] {
     {
       code: "feature-gate-obsolete",
       severity: "warning",
-      node: undefined,
       message: `Kubernetes ${listed(minors)} may have removed feature gates that the machine configuration of ${distinct("node")} sets: ${distinct("gate")}. A component does not start with an unknown gate.`,
       remedy:
         "Remove them from extraArgs, and from the kubelet's extraConfig, in the machine configuration.",
