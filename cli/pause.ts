@@ -1,6 +1,10 @@
 import { redact } from "../provider/errors/redact";
-import { stopRequestAnnotation, stopRequestedOn, withStopRequest } from "../provider/lease/lease";
-import { withPause } from "../provider/lease/pause";
+import {
+  stopRequestAnnotation,
+  stopRequestedOn,
+  withStopRequest,
+  withPause,
+} from "../provider/lease/lease";
 import { readPause } from "../provider/state/pause";
 import { describePause, type Pause } from "../provider/model/gate";
 import { timeOfDay } from "../provider/ports";

@@ -1,14 +1,21 @@
 import { redact } from "./errors/redact";
 import type { Fields } from "./model/fields";
-import type { EtcdMember } from "./model/snapshot";
-import type { KubernetesImages, MachineStage, Node, PendingService, Role } from "./model/node";
+import type { EtcdMember, EtcdView } from "./model/snapshot";
+import type {
+  KubernetesImages,
+  MachineStage,
+  Node,
+  PendingService,
+  Role,
+  Extension,
+} from "./model/node";
 import type { RebootMode } from "./model/request";
 import type { PhaseStart } from "./model/timeline";
 import type { Version } from "./model/version";
 import type { ObjectCount } from "./ports/object-counts";
 import type { SchedulingFacts } from "./ports/scheduling";
 import type { External } from "./ports/external";
-import type { BackupStores, Restorations } from "./backup/ports";
+import type { BackupStores, Restorations, StoredFile } from "./backup/ports";
 
 /** A failed call of a Talos or Kubernetes port. Adapters map their protocol's codes to these kinds. */
 export interface PortFailure {
@@ -28,7 +35,12 @@ export class PortError extends Error {
   }
 }
 
-/** Undefined if the call fails with a PortError of one of these kinds, or of any kind if none is given. */
+/** Whether the error is a PortError of one of these kinds, or of any kind if none is given. */
+export function isPortError(error: unknown, ...kinds: PortFailure["kind"][]): error is PortError {
+  return error instanceof PortError && (kinds.length === 0 || kinds.includes(error.kind));
+}
+
+/** Undefined if the call fails with a PortError that `isPortError` accepts. */
 export async function unlessPortError<T>(
   call: Promise<T>,
   ...kinds: readonly PortFailure["kind"][]
@@ -36,18 +48,12 @@ export async function unlessPortError<T>(
   try {
     return await call;
   } catch (error) {
-    if (error instanceof PortError && (kinds.length === 0 || kinds.includes(error.kind)))
-      return undefined;
+    if (isPortError(error, ...kinds)) return undefined;
     throw error;
   }
 }
 
-export interface TalosVersionFacts {
-  /** The upstream release, also for a custom build. */
-  readonly talosVersion: Version;
-  /** What a custom build appends to its version; absent for an official build. */
-  readonly buildSuffix?: string;
-  readonly platform: string;
+export interface TalosVersionFacts extends Pick<Node, "talosVersion" | "buildSuffix" | "platform"> {
   /** `metal`, `cloud`, `container`, … */
   readonly mode: string;
 }
@@ -66,19 +72,7 @@ export interface MachineStatusFacts {
   readonly unmetConditions: readonly string[];
 }
 
-export interface EtcdStatusFacts {
-  readonly memberId: string;
-  /** Of the running etcd, such as `3.6.11`. */
-  readonly version?: string;
-  readonly leaderId: string;
-  readonly raftTerm: number;
-  readonly raftIndex: number;
-  readonly raftAppliedIndex: number;
-  readonly isLearner: boolean;
-  /** Besides alarms and a missing leader. */
-  readonly errors: readonly string[];
-  readonly databaseSizeBytes: number;
-}
+export type EtcdStatusFacts = Omit<EtcdView, "node" | "members" | "alarms">;
 
 export type SecurityFacts = Pick<Node, "secureBoot" | "bootedWithUki" | "bootedSigned">;
 
@@ -87,9 +81,7 @@ export interface ServiceFacts extends PendingService {
   readonly healthy: boolean;
 }
 
-export interface ExtensionFacts {
-  readonly name: string;
-  readonly version: string;
+export interface ExtensionFacts extends Extension {
   readonly author: string;
 }
 
@@ -336,7 +328,7 @@ export type EvictionResult =
 export interface ObjectSelection {
   readonly apiVersion: string;
   readonly kind: string;
-  readonly namespace: string | undefined;
+  readonly namespace?: string | undefined;
   /** Only pods of this node. */
   readonly node?: string;
   readonly name?: string;
@@ -415,13 +407,7 @@ export interface Reporter {
   waits?(wait: { readonly what: string; readonly node?: string | undefined }): () => void;
 }
 
-export interface FileFacts {
-  readonly name: string;
-  /** Bytes. */
-  readonly size: number;
-  /** When it was written last, in milliseconds since 1970. */
-  readonly modified: number;
-}
+export type FileFacts = StoredFile;
 
 /** The files a run reads and writes: backups and the profile. */
 export interface Files {

@@ -58,7 +58,7 @@ async function listResources(
 ): Promise<readonly AddOnResource[]> {
   const { kind } = rule;
   for (const apiVersion of rule.apiVersions) {
-    const objects = await kubernetes.objects({ apiVersion, kind, namespace: undefined });
+    const objects = await kubernetes.objects({ apiVersion, kind });
     if (objects === undefined) continue;
     return objects.map((object) => {
       const metadata = fieldsOf(object["metadata"]);
@@ -99,7 +99,7 @@ const compiled = memoize(1_000, compileExpression);
 /** Why the expression is not true for the object, as a predicate; undefined if it is true. */
 function evaluate(expression: string, object: Fields): string | undefined {
   const result = compiled(expression);
-  return result.kind === "invalid" ? result.reason : result.expression.problemWith(object);
+  return result.kind === "invalid" ? result.reason : result.problemWith(object);
 }
 
 /** False for an expression that is absent or cannot be evaluated. */

@@ -11,15 +11,8 @@ export interface Digest {
   readonly sha256: string;
 }
 
-interface DigestedStream {
-  /** The same content. It can be read only once. */
-  readonly content: AsyncIterable<Uint8Array>;
-  /** Call it after the content has been consumed. */
-  readonly digest: () => Digest;
-}
-
-/** Counts and hashes content while it is read. */
-export function withDigest(content: AsyncIterable<Uint8Array>): DigestedStream {
+/** Counts and hashes content while it is read, which is possible only once. Call `digest` after that. */
+export function withDigest(content: AsyncIterable<Uint8Array>) {
   const { add, digest } = startDigest();
   const passThrough = async function* () {
     for await (const chunk of content) {

@@ -37,9 +37,10 @@ export function parseManifest(given: string): BackupManifest | undefined {
   if (given.length > maxManifestLength) return undefined;
   const parsed = schema.safeParse(parseJson(given));
   if (!parsed.success) return undefined;
-  const { kind: _kind, version: _version, ...manifest } = parsed.data;
+  const { kind: _kind, version: _version, highestVersions, upgrade, ...manifest } = parsed.data;
   const { revision, keys } = manifest.etcd;
-  return { ...manifest, etcd: { revision, keys } };
+  const labels = { ...(highestVersions && { highestVersions }), ...(upgrade && { upgrade }) };
+  return { ...manifest, ...labels, etcd: { revision, keys } };
 }
 
 /** In characters. Enough for several hundred control-plane nodes. */

@@ -37,7 +37,7 @@ export async function readFailClosedWebhooks(
   const apiVersion = "admissionregistration.k8s.io/v1";
   const lists = await Promise.all(
     kinds.map(async (kind) => {
-      const configurations = await kubernetes.objects({ apiVersion, kind, namespace: undefined });
+      const configurations = await kubernetes.objects({ apiVersion, kind });
       return (configurations ?? []).flatMap((each) => candidatesIn(each, kind));
     }),
   );
@@ -125,7 +125,7 @@ async function resolve(
 }
 
 async function labelsOf(kubernetes: Reads, name: string): Promise<Labels> {
-  const selection = { apiVersion: "v1", kind: "Namespace", namespace: undefined, name };
+  const selection = { apiVersion: "v1", kind: "Namespace", name };
   const [found] = (await kubernetes.objects(selection)) ?? [];
   const labels = fieldsOf(fieldsOf(found?.["metadata"])["labels"]) as Labels;
   return { "kubernetes.io/metadata.name": name, ...labels };

@@ -52,6 +52,14 @@ export class UpgradeError extends Error {
   }
 }
 
+/** Whether the error is an UpgradeError with one of these codes. */
+export function hasCode<Code extends ErrorCode>(
+  error: unknown,
+  ...codes: Code[]
+): error is UpgradeError & { code: Code } {
+  return error instanceof UpgradeError && codes.includes(error.code as Code);
+}
+
 /** A copy in which these values are added or replaced. */
 export function withValues(error: UpgradeError, more: ErrorValues): UpgradeError {
   const { code, values, changed, cause } = error;

@@ -12,25 +12,17 @@ const roots = ["object", "spec", "status", "metadata"] as const;
  */
 const types = "bool bytes double google int list map null_type string type uint".split(" ");
 
-/** A compiled CEL expression. */
-export interface Expression {
-  /** Why the expression fails for an object; undefined if it is true. */
-  readonly problemWith: (object: Fields) => string | undefined;
-}
-
 type Compiled =
-  | { readonly kind: "expression"; readonly expression: Expression }
+  /** `problemWith` says why the expression fails for an object; undefined if it is true. */
+  | { readonly kind: "expression"; readonly problemWith: (object: Fields) => string | undefined }
   /** `reason` is a clause without a full stop. */
   | { readonly kind: "invalid"; readonly reason: string };
 
-/** Loaded lazily, since most stacks have no expressions. */
-function loadCel(): typeof Cel {
-  return createRequire(__filename)("@bufbuild/cel") as typeof Cel;
-}
-
 /** Compiles an expression over `object`, `spec`, `status` and `metadata`. */
 export function compileExpression(text: string): Compiled {
-  const { celEnv, isCelError, parse, plan } = loadCel();
+  // Loaded lazily, since most stacks have no expressions.
+  const cel = createRequire(__filename)("@bufbuild/cel") as typeof Cel;
+  const { celEnv, isCelError, parse, plan } = cel;
   let evaluate: (bindings: Record<string, Cel.CelInput>) => Cel.CelResult;
   let names: Names;
   try {
@@ -57,7 +49,7 @@ export function compileExpression(text: string): Compiled {
     if (isCelError(result)) return `cannot be evaluated: ${result.message}${found}`;
     return result === false ? `is false${found}` : `does not return a boolean${found}`;
   };
-  return { kind: "expression", expression: { problemWith } };
+  return { kind: "expression", problemWith };
 }
 
 /** Integral numbers become CEL integers, as they do in Kubernetes. */
@@ -109,13 +101,11 @@ function namesIn(tree: unknown): Names {
   };
   visit(tree);
   return {
-    paths: paths.filter(([root = "", ...rest]) => rest.length > 0 && isRoot(root)),
+    paths: paths.filter(
+      ([root = "", ...rest]) => rest.length > 0 && roots.some((each) => each === root),
+    ),
     unbound: [...used].filter((name) => !bound.has(name)),
   };
-}
-
-function isRoot(name: string): boolean {
-  return roots.some((root) => root === name);
 }
 
 /** The path of an identifier or a chain of field selections; undefined for any other node. */

@@ -1,6 +1,5 @@
 import type { Finding } from "../model/plan";
 import type { HealthCheck, Request } from "../model/request";
-import type { KubernetesApi } from "../ports";
 import type { External } from "../ports/external";
 import { describeDuration } from "../model/text";
 import { runHealthChecks, nameOfCheck } from "./run-health-checks";
@@ -9,16 +8,12 @@ import { mayTolerate, type Repair } from "../state/repair";
 /** Runs the user's health checks for a preview. Commands are skipped, since they may have side effects. */
 export async function previewChecks(
   checks: readonly HealthCheck[],
-  clients: {
-    readonly kubernetes: Pick<KubernetesApi, "objects">;
-    readonly external: Pick<External, "run" | "send">;
-  },
+  clients: Parameters<typeof runHealthChecks>[1],
   repair?: Repair,
 ): Promise<readonly Finding[]> {
-  const [commands, others] = [true, false].map((isCommand) =>
-    checks.filter(({ kind }) => (kind === "command") === isCommand),
-  );
-  const failed = await runHealthChecks(others ?? [], clients);
+  const commands = checks.filter(({ kind }) => kind === "command");
+  const others = checks.filter(({ kind }) => kind !== "command");
+  const failed = await runHealthChecks(others, clients);
   const effect = (check: HealthCheck): string => {
     const wait = `waits up to ${describeDuration(check.timeoutMs)} for it`;
     if (
@@ -39,7 +34,7 @@ export async function previewChecks(
       message: `Your health check is failing: ${nameOfCheck(check)}: ${reason}.`,
       remedy: effect(check),
     })),
-    ...(commands ?? []).map((check) => ({
+    ...commands.map((check) => ({
       code: "health-check-not-asked",
       severity: "note" as const,
       message: `A preview does not run your health check ${nameOfCheck(check)}.`,

@@ -1,8 +1,8 @@
 import { redact } from "../errors/redact";
 import { type Fields, fieldsOf, isFields, parseJson, textIn } from "../model/fields";
 import type { Expectation, PrometheusCheck } from "../model/request";
-import { describeDuration } from "../model/text";
-import { PortError } from "../ports";
+import { describeDuration, counted } from "../model/text";
+import { PortError, isPortError } from "../ports";
 import type { ExternalResponse } from "../ports/external";
 import type { HttpClients } from "../ports/services";
 
@@ -43,7 +43,7 @@ export async function runPrometheusCheck(
     if (failure !== undefined || clients.detectRestart !== true) return failure;
     return await checkWarmUp(get, check);
   } catch (error) {
-    if (!(error instanceof PortError) || error.kind !== "unreachable") throw error;
+    if (!isPortError(error, "unreachable")) throw error;
     return { reason: error.message, monitoring: "unavailable" };
   }
 }
@@ -150,7 +150,7 @@ function compare(
 ): string | undefined {
   if (expect.kind === "empty") {
     if (values.length === 0) return undefined;
-    return `\`${query}\` has ${values.length} ${values.length === 1 ? "result" : "results"}, but none is expected`;
+    return `\`${query}\` has ${counted(values.length, "result")}, but none is expected`;
   }
   if (values.length === 0) return `\`${query}\` has no result`;
   const { kind, limit } = expect;

@@ -6,8 +6,9 @@ import { executableOf } from "../model/text";
 import type { KubernetesApi, ObjectSelection, Reporter } from "../ports";
 import type { ServiceProxy } from "../ports/services";
 import type { External } from "../ports/external";
-import { compileExpression, type Expression } from "./expression";
+import { compileExpression } from "./expression";
 import { type CheckFailure, runPrometheusCheck } from "./prometheus";
+import { listingOnce } from "../ports/requests";
 
 interface Clients {
   readonly kubernetes: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
@@ -89,7 +90,7 @@ function sharedLists(
   checks: readonly HealthCheck[],
   kubernetes: Clients["kubernetes"],
 ): ListObjects {
-  const listed = new Map<string, Promise<readonly Fields[] | undefined>>();
+  const { objects } = listingOnce(kubernetes);
   const selectionOf = ({ apiVersion, objectKind }: ObjectCheck): ObjectSelection => {
     const namespaces = new Set(
       checks.flatMap((other) =>
@@ -103,13 +104,7 @@ function sharedLists(
     const [only] = namespaces;
     return { apiVersion, kind: objectKind, namespace: namespaces.size === 1 ? only : undefined };
   };
-  return (check) => {
-    const selection = selectionOf(check);
-    const key = `${selection.apiVersion} ${selection.kind}`;
-    const known = listed.get(key) ?? kubernetes.objects(selection);
-    listed.set(key, known);
-    return known;
-  };
+  return (check) => objects(selectionOf(check));
 }
 
 async function problemWithObjects(
@@ -125,8 +120,9 @@ async function problemWithObjects(
   const isNarrowed = [check.name, check.namespace, check.labels].some((part) => part !== undefined);
   if (selected.length === 0) return isNarrowed ? `no matching ${objectKind} exists` : undefined;
   for (const object of selected) {
-    const problem = problemWith(compiled.expression, check, object);
-    if (problem !== undefined) return problem;
+    // List items of built-in kinds have no apiVersion or kind.
+    const found = compiled.problemWith({ apiVersion, kind: objectKind, ...object });
+    if (found !== undefined) return describeProblem(check, object, found);
   }
   return undefined;
 }
@@ -139,14 +135,11 @@ function matchesCheck({ name, namespace, labels }: ObjectCheck, metadata: Fields
   return isSelected(labels, fieldsOf(metadata["labels"]) as Readonly<Record<string, string>>);
 }
 
-function problemWith(
-  { problemWith: evaluate }: Expression,
-  { apiVersion, objectKind, expression }: ObjectCheck,
+function describeProblem(
+  { objectKind, expression }: ObjectCheck,
   object: Fields,
-): string | undefined {
-  // List items of built-in kinds have no apiVersion or kind.
-  const found = evaluate({ apiVersion, kind: objectKind, ...object });
-  if (found === undefined) return undefined;
+  found: string,
+): string {
   const { name, namespace } = fieldsOf(object["metadata"]);
   const objectName = [namespace, name].flatMap((part) => textIn(part) ?? []).join("/");
   // Never print the content of a Secret, or the value that it is compared with.

@@ -1,7 +1,7 @@
 import { UpgradeError } from "../errors/upgrade-error";
 import type { LeaseRequest } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import { type Clock, PortError, type Reporter } from "../ports";
+import { type Clock, type Reporter, isPortError } from "../ports";
 import type { LeaseFacts, Leases } from "../ports/leases";
 import { describeDuration } from "../model/text";
 import { type PollResult, waitFor } from "../verify/wait-for";
@@ -55,7 +55,9 @@ export async function awaitTurn<T>(
       if (result !== undefined) return result;
       lastSuccessAt = clock.now();
     } catch (error) {
-      if (!isTransient(error) || clock.now() - lastSuccessAt > retryTimeoutMs) throw error;
+      // Another run won a race, or the API server is briefly unreachable.
+      const isTransient = isPortError(error, "conflict", "not-found", "unreachable");
+      if (!isTransient || clock.now() - lastSuccessAt > retryTimeoutMs) throw error;
     }
     await clock.sleep(pollIntervalMs);
   }
@@ -93,12 +95,10 @@ async function waitAfterDeadHolder(
     return turn.observe();
   };
   const interruption = () => turn.interruption() ?? (isAlive ? aliveError : undefined);
-  const wait = { observe, holder: holderOf(found), deadlineMs: turn.stabilizeMs, interruption };
-  try {
-    await waitUntilStable(ports, wait);
-  } catch (error) {
+  const wait = { ...turn, observe, holder: holderOf(found), interruption };
+  await waitUntilStable(ports, wait).catch((error: unknown) => {
     if (error !== aliveError) throw error;
-  }
+  });
 }
 
 /** Reports which run is being waited for. Throws LEASE_HELD if waiting is disabled or has timed out. */
@@ -119,13 +119,6 @@ function reportOrRefuseWait(
   );
 }
 
-const transientKinds: readonly PortError["kind"][] = ["conflict", "not-found", "unreachable"];
-
-/** Another run won a race, or the API server is briefly unreachable. */
-function isTransient(error: unknown): boolean {
-  return error instanceof PortError && transientKinds.includes(error.kind);
-}
-
 /** Upper bound on the duration that a Lease may claim. */
 const maxDurationMs = 3_600_000;
 
@@ -141,22 +134,18 @@ interface LeaseStatus {
   readonly watchedMs: number;
 }
 
-interface LeaseWatch {
-  see(lease: LeaseFacts): LeaseStatus;
-}
-
 /**
  * Times observed renewals with the local clock, like client-go's leader election
  * (tools/leaderelection/leaderelection.go: observedTime), because the clocks of other machines may be wrong. The
  * lease's timestamps only decide whether it is worth watching.
  */
-export function createLeaseWatch(clock: Pick<Clock, "now">, ownDurationMs: number): LeaseWatch {
+export function createLeaseWatch(clock: Pick<Clock, "now">, ownDurationMs: number) {
   const begun = clock.now();
   let renewal: string | undefined;
   let renewalSince = begun;
   let isRenewed = false;
   return {
-    see: (lease) => {
+    see: (lease: LeaseFacts): LeaseStatus => {
       const now = clock.now();
       const current = renewalOf(lease);
       if (current !== renewal) {
@@ -186,13 +175,9 @@ function hasExpired(renewedAt: number | undefined, durationMs: number, now: numb
 const stableForMs = 60_000;
 const intervalMs = 10_000;
 
-/** A cluster in which a dead holder may have left an operation in progress. */
-interface QuietWait {
-  readonly observe: () => Promise<ClusterSnapshot>;
-  /** The dead holder. */
+interface QuietWait extends Omit<LeaseWait, "request"> {
+  /** The dead holder, which may have left an operation in progress. */
   readonly holder: string;
-  readonly deadlineMs: number;
-  readonly interruption: () => UpgradeError | undefined;
 }
 
 /**
@@ -202,12 +187,12 @@ interface QuietWait {
  * @throws UpgradeError LEASE_TAKEOVER_UNSAFE at the deadline, or the interruption's error.
  */
 export async function waitUntilStable(
-  ports: { readonly clock: Clock; readonly reporter: Reporter },
-  { observe, holder, deadlineMs, interruption }: QuietWait,
+  ports: Omit<LeasePorts, "leases">,
+  { observe, holder, stabilizeMs, interruption }: QuietWait,
 ): Promise<void> {
   const result = await waitFor(ports, {
     what: "the cluster to stop changing",
-    deadlineMs,
+    deadlineMs: stabilizeMs,
     intervalMs,
     consecutivePasses: 2,
     passIntervalMs: stableForMs,

@@ -1,5 +1,5 @@
 import { UpgradeError } from "../errors/upgrade-error";
-import { PortError } from "../ports";
+import { isPortError } from "../ports";
 import { type LeaseFacts, leaseName } from "../ports/leases";
 import { awaitTurn, type LeasePorts, type LeaseWait } from "./await-turn";
 import { hasHolderEnded, inFlightOn, withoutHolder } from "./lease";
@@ -18,26 +18,28 @@ export interface Claim extends LeaseWait {
  */
 export async function claimLease(ports: LeasePorts, claim: Claim): Promise<LeaseFacts> {
   const { leases } = ports;
-  const writes: Promise<LeaseFacts>[] = [];
-  const sent = (write: Promise<LeaseFacts>): Promise<LeaseFacts> => {
-    writes.push(write);
-    return write;
-  };
+  let hasWritten = false;
   try {
     return await awaitTurn(ports, claim, async (mayBeTaken) => {
       const found = await leases.read(claim.request);
-      if (found === undefined)
-        return sent(leases.create({ ...claim.request, ...contentFor(ports, claim) }));
+      if (found === undefined) {
+        hasWritten = true;
+        return leases.create({ ...claim.request, ...contentFor(ports, claim) });
+      }
       if (found.holder === holderIdentity(claim.holder)) return found;
       if (!(await mayBeTaken(found))) return undefined;
-      const ours = await sent(take(ports, claim, found));
-      reportTakeover(ports, found);
+      hasWritten = true;
+      const ours = await take(ports, claim, found);
+      const state = hasHolderEnded(found) ? "left by its holder" : "abandoned";
+      if (found.holder !== "") ports.reporter.warn(describeTakeover(found, state, "takes it over"));
       return ours;
     });
   } catch (error) {
     // The write may have succeeded with its response lost. In that case only this run can release the Lease.
-    if (writes.length > 0) await releaseIfHeld(ports, claim);
-    throw translateError(error, claim);
+    if (hasWritten) await releaseIfHeld(ports, claim);
+    if (!isPortError(error, "not-permitted")) throw error;
+    const values = { reason: error.message, namespace: claim.request.namespace };
+    throw new UpgradeError("LEASE_FORBIDDEN", { values, cause: error });
   }
 }
 
@@ -48,12 +50,10 @@ function take(ports: LeasePorts, claim: Claim, found: LeaseFacts): Promise<Lease
   return ports.leases.replace({ ...found, ...contentFor(ports, claim), annotations, transitions });
 }
 
-function reportTakeover({ reporter }: LeasePorts, found: LeaseFacts): void {
-  if (found.holder === "") return;
+function describeTakeover(found: LeaseFacts, state: string, action: string): string {
   const inFlight = inFlightOn(found);
-  reporter.warn(
-    `The Lease ${leaseName(found)} of ${holderOf(found)} was ${hasHolderEnded(found) ? "left by its holder" : "abandoned"}. This run takes it over${inFlight === "" ? "" : `; in flight: ${inFlight}`}.`,
-  );
+  const was = inFlight === "" ? "" : `; in flight: ${inFlight}`;
+  return `The Lease ${leaseName(found)} of ${holderOf(found)} was ${state}. This run ${action}${was}.`;
 }
 
 async function releaseIfHeld(ports: LeasePorts, { request, holder }: Claim): Promise<void> {
@@ -74,15 +74,6 @@ function contentFor({ clock }: LeasePorts, { holder, request }: Claim) {
   };
 }
 
-function translateError(error: unknown, { request }: Claim): unknown {
-  if (!(error instanceof PortError) || error.kind !== "not-permitted") return error;
-  const { namespace } = request;
-  return new UpgradeError("LEASE_FORBIDDEN", {
-    values: { reason: error.message, namespace },
-    cause: error,
-  });
-}
-
 /**
  * Waits until no other run holds the Lease, and removes a dead holder from it. Returns whether there was a holder.
  *
@@ -97,13 +88,7 @@ export async function waitForRelease(ports: LeasePorts, turn: LeaseWait): Promis
     wasHeld = true;
     if (!(await mayBeTaken(found))) return undefined;
     await leases.replace(withoutHolder(found));
-    reporter.warn(describeClearing(found));
+    reporter.warn(describeTakeover(found, "abandoned", "releases it"));
     return true;
   });
-}
-
-function describeClearing(lease: LeaseFacts): string {
-  const inFlight = inFlightOn(lease);
-  const was = inFlight === "" ? "" : `; in flight: ${inFlight}`;
-  return `The Lease ${leaseName(lease)} of ${holderOf(lease)} was abandoned. This run releases it${was}.`;
 }

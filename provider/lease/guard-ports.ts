@@ -2,7 +2,7 @@ import { UpgradeError } from "../errors/upgrade-error";
 import { attemptAnnotation, fallbackAnnotation } from "../model/fallback";
 import { cordonAnnotation } from "../model/node";
 import type { Clock, KubernetesApi, Ports, Reporter, Talosctl } from "../ports";
-import { waitFor } from "../verify/wait-for";
+import { withRetry } from "../verify/wait-for";
 import type { HeldLease } from "./hold-lease";
 import type { AnnotationChanges } from "../state/next-record";
 
@@ -10,7 +10,6 @@ import type { AnnotationChanges } from "../state/next-record";
 const freshMs = 5_000;
 /** How long to wait for the Kubernetes API before a command that does not itself need it. */
 const apiTimeoutMs = 600_000;
-const intervalMs = 5_000;
 
 /**
  * Called with the Node annotations that the run record must include: before they are set, and after they are removed.
@@ -104,20 +103,15 @@ const names = [
   ["fallback", fallbackAnnotation],
 ] as const;
 
-function trackedChanges(annotations: Annotations): {
-  readonly set: AnnotationChanges;
-  readonly removed: AnnotationChanges;
-} {
-  const found = names.flatMap(([name, key]) => {
+function trackedChanges(annotations: Annotations): Record<"set" | "removed", AnnotationChanges> {
+  const set: Record<string, string> = {};
+  const removed: Record<string, undefined> = {};
+  for (const [name, key] of names) {
     const value = annotations[key];
-    return value === undefined ? [] : [{ name, value }];
-  });
-  const set = found.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const]));
-  const removed = found.filter(({ value }) => value === null);
-  return {
-    set: Object.fromEntries(set),
-    removed: Object.fromEntries(removed.map(({ name }) => [name, undefined])),
-  };
+    if (value === null) removed[name] = undefined;
+    else if (value !== undefined) set[name] = value;
+  }
+  return { set, removed };
 }
 
 /**
@@ -176,15 +170,10 @@ export async function verifyLeaseOrWait(
   ports: { readonly clock: Clock; readonly reporter: Reporter },
   heldLease: HeldLease,
 ): Promise<void> {
-  const result = await waitFor(ports, {
+  await withRetry(ports, {
     what: "confirmation that this run still holds the cluster's Lease",
     deadlineMs: apiTimeoutMs,
-    intervalMs,
-    poll: async () => {
-      await heldLease.verify(0);
-      return { kind: "passed", value: undefined };
-    },
+    request: () => heldLease.verify(0),
+    error: (reason) => new UpgradeError("LEASE_UNPROVEN", { values: { reason } }),
   });
-  if (result.kind === "passed") return;
-  throw new UpgradeError("LEASE_UNPROVEN", { values: { reason: result.lastReason } });
 }

@@ -1,8 +1,8 @@
 import { messageOf } from "../errors/message-of";
-import { UpgradeError } from "../errors/upgrade-error";
+import { UpgradeError, hasCode } from "../errors/upgrade-error";
 import { type Pause, describePause } from "../model/gate";
 import { describeDuration, lineOf } from "../model/text";
-import { PortError } from "../ports";
+import { isPortError } from "../ports";
 import {
   type LeaseFacts,
   type Leases,
@@ -60,11 +60,6 @@ function describe(request: StopRequest | Pause): string {
   return `${by} requested it${when}, through the cluster's Lease`;
 }
 
-interface ProgressPublisher {
-  /** Renews the Lease early, so that watchers see the new progress. */
-  readonly notifyChanged: () => void;
-}
-
 /** An acquired Lease. It is renewed in the background until it is released. */
 export interface HeldLease {
   /**
@@ -85,8 +80,8 @@ export interface HeldLease {
   readonly operations: Set<string>;
   /** Operations that continue without this process. The next run must wait for the cluster to stabilize first. */
   readonly unconfirmed: Set<string>;
-  /** Sets the source of the progress that each renewal publishes. */
-  publishProgress(progress: () => RunProgress): ProgressPublisher;
+  /** Sets the source of the progress that each renewal publishes. The result renews early, to show a change. */
+  publishProgress(progress: () => RunProgress): () => void;
   /** Releases the Lease, however the run ended. Never throws. */
   release(): Promise<void>;
   /**
@@ -153,11 +148,9 @@ export function holdLease(
     unconfirmed: held.unconfirmed,
     publishProgress: (progress) => {
       held.progress = progress;
-      return {
-        notifyChanged: () => {
-          if (ports.clock.now() - held.verifiedAt >= progressIntervalMs)
-            void next(() => tryToRenew(held));
-        },
+      return () => {
+        if (ports.clock.now() - held.verifiedAt >= progressIntervalMs)
+          void next(() => tryToRenew(held));
       };
     },
     leave: (reason) => {
@@ -222,15 +215,10 @@ async function tryToRenew(held: Held): Promise<Error | undefined> {
   } catch (error) {
     const failure = error instanceof Error ? error : new Error(String(error));
     // Other errors, such as a kubeconfig that is being rewritten, say nothing about the Lease.
-    if (!isClusterMismatch(failure)) return failure;
+    if (!hasCode(failure, "CLUSTER_MISMATCH")) return failure;
     lose(held, failure.message);
     return undefined;
   }
-}
-
-/** Whether the reloaded credentials are for a different cluster. */
-function isClusterMismatch(error: Error): boolean {
-  return error instanceof UpgradeError && error.code === "CLUSTER_MISMATCH";
 }
 
 /** Returns false after a write conflict. The Lease has then been read again, and the caller retries. */
@@ -252,7 +240,7 @@ async function renew(held: Held, attempt: number): Promise<boolean> {
     held.writtenRecord = record;
     return true;
   } catch (error) {
-    if (!isConflict(error) || attempt >= attempts) throw error;
+    if (!isPortError(error, "conflict") || attempt >= attempts) throw error;
     await readAgain(held);
     return false;
   }
@@ -268,12 +256,10 @@ async function readAgain(held: Held): Promise<void> {
   if (found === undefined) lose(held, `${name} was deleted`);
   else if (found.holder === "") lose(held, `${name} was released by someone else`);
   else if (found.holder !== held.holder) lose(held, `${name} was taken by ${holderOf(found)}`);
-  else adoptLease(held, found);
-}
-
-function adoptLease(held: Held, found: LeaseFacts): void {
-  held.live = found;
-  reportStopRequest(held);
+  else {
+    held.live = found;
+    reportStopRequest(held);
+  }
 }
 
 function reportStopRequest(held: Held): void {
@@ -352,13 +338,9 @@ export async function replaceWhileHeld(
       await leases.replace(change(live));
       return true;
     } catch (error) {
-      if (!isConflict(error) || attempt >= attempts) throw error;
+      if (!isPortError(error, "conflict") || attempt >= attempts) throw error;
       live = await leases.read(held);
     }
   }
   return false;
-}
-
-function isConflict(error: unknown): boolean {
-  return error instanceof PortError && error.kind === "conflict";
 }

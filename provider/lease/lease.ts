@@ -4,6 +4,8 @@ import { fieldsOf, parseJson, textIn } from "../model/fields";
 import { type LeaseFacts, leaseName, withAnnotations } from "../ports/leases";
 import { describeDuration, lineOf } from "../model/text";
 import { holderOf } from "../model/holder";
+import type { Pause } from "../model/gate";
+import { pauseAnnotation } from "../state/pause";
 
 /** A request for the holder to stop. */
 export interface StopRequest {
@@ -98,6 +100,11 @@ export function withHolderEnded(lease: LeaseFacts): LeaseFacts {
 
 export function withStopRequest(lease: LeaseFacts, request: StopRequest): LeaseFacts {
   return withAnnotations(lease, { [stopRequestAnnotation]: JSON.stringify(request) });
+}
+
+/** Sets the pause, or removes it if it is undefined. */
+export function withPause(lease: LeaseFacts, pause: Pause | undefined): LeaseFacts {
+  return withAnnotations(lease, { [pauseAnnotation]: pause ? JSON.stringify(pause) : "" });
 }
 
 /** Removes the holder and its annotations. The run record is kept. */

@@ -128,18 +128,16 @@ function absentMember(
   observed: ObservedEtcd,
 ): EtcdProblem {
   const hasStarted = member.name !== "";
-  if (node === undefined) {
-    const state = hasStarted ? "runs" : "has not started and belongs";
-    return problem("no-node", node, {
-      what: `etcd member ${member.name || member.id} ${state} on no node of this cluster`,
-      remedy: ["Get it running again.", ...removalAdvice(member, observed)].join(" "),
+  if (node !== undefined && hasStarted) return unresponsiveMember(node, observed);
+  const remedy = ["Get it running again.", ...removalAdvice(member, observed)].join(" ");
+  if (node !== undefined)
+    return problem("not-started", node, {
+      what: `etcd on ${node} was added and has not started`,
+      remedy,
     });
-  }
-  if (hasStarted) return unresponsiveMember(node, observed);
-  return problem("not-started", node, {
-    what: `etcd on ${node} was added and has not started`,
-    remedy: ["Get it running again.", ...removalAdvice(member, observed)].join(" "),
-  });
+  const state = hasStarted ? "runs" : "has not started and belongs";
+  const what = `etcd member ${member.name || member.id} ${state} on no node of this cluster`;
+  return problem("no-node", node, { what, remedy });
 }
 
 function unresponsiveMember(node: string, observed: ObservedEtcd): EtcdProblem {
@@ -193,15 +191,11 @@ function differingLists(observed: ObservedEtcd): readonly EtcdProblem[] {
     .filter(({ members, isLearner }) => members.length > 0 || !isLearner)
     .toSorted((left, right) => (left.node < right.node ? -1 : 1));
   const groups = [...groupBy(views, listOf).values()].toSorted((a, b) => b.length - a.length);
-  const [majority] = groups[0] ?? [];
+  const [[majority] = [], ...others] = groups;
   if (majority === undefined) return [];
-  return groups
-    .slice(1)
-    .flatMap((group) =>
-      group.map((view) =>
-        problem("lists-differ", view.node, differenceOf(view, majority, observed)),
-      ),
-    );
+  return others
+    .flat()
+    .map((view) => problem("lists-differ", view.node, differenceOf(view, majority, observed)));
 }
 
 function differenceOf(view: EtcdView, majority: EtcdView, observed: ObservedEtcd): Obstacle {

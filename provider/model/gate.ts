@@ -1,5 +1,6 @@
 import { configSetCommand } from "../errors/config-command";
 import type { Version } from "./version";
+import { listed } from "./text";
 
 /** The stacks that must have run new versions before this one installs them. */
 export interface After {
@@ -10,10 +11,7 @@ export interface After {
 }
 
 /** The newest version of each component that an upgrade installs; absent if it does not upgrade that component. */
-export interface TargetVersions {
-  readonly talos?: Version;
-  readonly kubernetes?: Version;
-}
+export type TargetVersions = Readonly<Partial<Record<Component, Version>>>;
 
 /** Whether `after` lets the pending upgrade start. */
 export interface Gate {
@@ -170,8 +168,6 @@ export function describePause({ by, reason, time }: Pause): string {
   return `${by} paused upgrades${time === null ? "" : ` at ${time}`}${reason && `: ${reason}`}`;
 }
 
-const maxReasons = 5;
-
 /** Whom the upgrade waits for, why and until when, and which versions would pass instead. */
 export function describeGate(gate: Gate): string {
   if (gate.pause !== undefined) return `${describePause(gate.pause)}.`;
@@ -196,7 +192,6 @@ function describePassing({ passing = {} }: Gate): string {
 
 /** `canary (reason), eu (reason) and 3 more`. */
 export function describeAwaited({ waitingFor }: Gate): string {
-  const shown = waitingFor.slice(0, maxReasons).map(({ stack, reason }) => `${stack} (${reason})`);
-  const rest = waitingFor.length - shown.length;
-  return `${shown.join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
+  const stacks = waitingFor.map(({ stack, reason }) => `${stack} (${reason})`);
+  return listed(stacks, 5);
 }

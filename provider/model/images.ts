@@ -88,8 +88,7 @@ export function parseInstallerPath({
 
 /** The schematic that an installer image is built from; undefined where its reference names none. */
 export function schematicIn(image: string): string | undefined {
-  const reference = parseImageReference(image);
-  return reference && parseInstallerPath(reference).schematic;
+  return installerContents(image).schematic;
 }
 
 /** Parses a name such as `metal-installer-secureboot`; undefined for a mirror's custom name. */
@@ -246,9 +245,7 @@ export function customRepositories(nodes: Parameters<typeof imageSources>[0]): K
   const sources = groupBy(imageSources(nodes), ({ component }) => component);
   return Object.fromEntries(
     [...sources].flatMap(([component, [source, ...others]]) =>
-      source === undefined ||
-      others.length > 0 ||
-      source.repository === defaultRepositories[source.component]
+      others.length > 0 || source.repository === defaultRepositories[source.component]
         ? []
         : [[component, source.repository]],
     ),

@@ -88,37 +88,30 @@ type ParsedSelector =
 /** Maximum selector length, in characters. One key and value have at most 380 together. */
 const maxSelectorLength = 5_000;
 
-type ParsedRequirement = LabelExpression | { readonly validationErrors: readonly string[] };
+/** The requirement, or its errors. */
+type ParsedRequirement = LabelExpression | string[];
 
 /**
  * Reads a label selector as kubectl's `-l` does, except for `>` and `<` (Kubernetes: apimachinery
  * pkg/labels/selector.go).
  */
 export function parseLabelSelector(text: string): ParsedSelector {
-  if (text.length > maxSelectorLength) {
-    return {
-      kind: "invalid",
-      validationErrors: [`is longer than ${maxSelectorLength} characters`],
-    };
-  }
-  const parsed = requirementsIn(text).map(parseRequirement);
-  const validationErrors = parsed.flatMap((one) =>
-    "validationErrors" in one ? one.validationErrors : [],
-  );
-  if (validationErrors.length > 0) return { kind: "invalid", validationErrors };
-  const matchExpressions = parsed.flatMap((one) => ("validationErrors" in one ? [] : [one]));
-  return { kind: "selector", selector: { matchExpressions } };
+  if (text.length > maxSelectorLength)
+    return invalid([`is longer than ${maxSelectorLength} characters`]);
+  // Only commas outside parentheses separate requirements.
+  const parsed = text.split(/,(?![^()]*\))/).map((part) => parseRequirement(part.trim()));
+  const errors = parsed.filter((one) => Array.isArray(one)).flat();
+  if (errors.length > 0) return invalid(errors);
+  return { kind: "selector", selector: { matchExpressions: parsed.filter((one) => "key" in one) } };
 }
 
-/** Splits at commas outside parentheses. */
-function requirementsIn(text: string): readonly string[] {
-  return text.split(/,(?![^()]*\))/).map((part) => part.trim());
+function invalid(validationErrors: readonly string[]): ParsedSelector {
+  return { kind: "invalid", validationErrors };
 }
 
 function parseRequirement(text: string): ParsedRequirement {
-  if (text === "") return { validationErrors: ["has an empty requirement: remove a comma"] };
-  if (/[<>]/.test(text))
-    return { validationErrors: [`"${text}" compares numbers, which is not supported`] };
+  if (text === "") return ["has an empty requirement: remove a comma"];
+  if (/[<>]/.test(text)) return [`"${text}" compares numbers, which is not supported`];
   const absent = /^!\s*([^\s=!()]+)$/.exec(text);
   if (absent !== null) return checked({ key: absent[1] ?? "", operator: "DoesNotExist" });
   const set = /^([^\s=!()]+)\s+(in|notin)\s*\(([^()]*)\)$/.exec(text);
@@ -129,7 +122,7 @@ function parseRequirement(text: string): ParsedRequirement {
     return checked({ key: equal[1] ?? "", operator, values: [equal[3] ?? ""] });
   }
   if (/^[^\s=!()]+$/.test(text)) return checked({ key: text, operator: "Exists" });
-  return { validationErrors: [`"${text}" is not a requirement: ${forms}`] };
+  return [`"${text}" is not a requirement: ${forms}`];
 }
 
 const forms =
@@ -137,7 +130,7 @@ const forms =
 
 function setRequirement(key: string, word: string, list: string): ParsedRequirement {
   const operator = word === "in" ? "In" : "NotIn";
-  if (list.trim() === "") return { validationErrors: [`"${key} ${word} ()" lists no value`] };
+  if (list.trim() === "") return [`"${key} ${word} ()" lists no value`];
   return checked({ key, operator, values: list.split(",").map((value) => value.trim()) });
 }
 
@@ -147,7 +140,7 @@ function checked(expression: LabelExpression): ParsedRequirement {
     ...(isLabelKey(expression.key) ? [] : [`"${expression.key}" is not a valid label key`]),
     ...wrong.map((value) => `"${value}" is not a valid label value`),
   ];
-  return validationErrors.length === 0 ? expression : { validationErrors };
+  return validationErrors.length === 0 ? expression : validationErrors;
 }
 
 const name = /^[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;

@@ -12,9 +12,7 @@ export function closedUntil(
   windows: readonly MaintenanceWindow[],
   now: number,
 ): string | undefined {
-  if (windows.some((window) => isOpen(window, now))) return undefined;
-  const openings = windows.flatMap((window) => openingsOf(window, now));
-  return openings.toSorted((left, right) => left.wait - right.wait)[0]?.text;
+  return longestOpen(windows, now) > 0 ? undefined : nextOpening(windows, now)?.text;
 }
 
 /** Minutes available to a run that starts as early as allowed; undefined if there are no windows. */
@@ -22,25 +20,26 @@ export function firstWindow(
   windows: readonly MaintenanceWindow[],
   now: number,
 ): number | undefined {
-  if (windows.length === 0) return undefined;
-  const left = windows.map((window) => Math.max(...minutesLeft(window, now)));
-  if (left.some((minutes) => minutes > 0)) return Math.max(...left);
-  const openings = windows.flatMap((window) => openingsOf(window, now));
-  return openings.toSorted((one, other) => one.wait - other.wait)[0]?.length;
+  const left = longestOpen(windows, now);
+  return left > 0 ? left : nextOpening(windows, now)?.length;
 }
 
-/** The next opening on each of the window's days, with the wait and the length in minutes. */
-function openingsOf(window: MaintenanceWindow, now: number) {
-  const minute = minuteOfWeek(window, now);
-  return window.days.map((day) => ({
-    wait: minutesBetween(minute, opening(window, day)),
-    length: lengthOf(window),
-    text: `${day} ${timeOfDay(window.start)} (${window.timeZone})`,
-  }));
+/** With the wait and the length in minutes. */
+function nextOpening(windows: readonly MaintenanceWindow[], now: number) {
+  const openings = windows.flatMap((window) => {
+    const minute = minuteOfWeek(window, now);
+    return window.days.map((day) => ({
+      wait: minutesBetween(minute, opening(window, day)),
+      length: lengthOf(window),
+      text: `${day} ${timeOfDay(window.start)} (${window.timeZone})`,
+    }));
+  });
+  return openings.toSorted((left, right) => left.wait - right.wait)[0];
 }
 
-function isOpen(window: MaintenanceWindow, now: number): boolean {
-  return minutesLeft(window, now).some((minutes) => minutes > 0);
+/** The minutes until the last open window closes; zero or less if none is open. */
+function longestOpen(windows: readonly MaintenanceWindow[], now: number): number {
+  return Math.max(...windows.flatMap((window) => minutesLeft(window, now)));
 }
 
 /** For each of the window's days, the minutes until it closes; zero or less if it has closed. */

@@ -10,3 +10,14 @@ export function memoize<T>(limit: number, find: (text: string) => T): (text: str
     return result;
   };
 }
+
+/** The value of a key, which is created and stored on first use. */
+export function getOrCreate<Key, Value>(
+  map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
+  key: Key,
+  create: (key: Key) => Value,
+): Value {
+  const value = map.get(key) ?? create(key);
+  map.set(key, value);
+  return value;
+}

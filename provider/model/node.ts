@@ -5,17 +5,27 @@ import { listed } from "./text";
 /** A machine's role, spelled as in the Talos machine configuration. */
 export type Role = "controlplane" | "worker";
 
-/** A Talos machine's stage, as in `MachineStatus` (Talos api/machine/machine.proto). */
-export type MachineStage =
-  | "unknown"
-  | "booting"
-  | "installing"
-  | "maintenance"
-  | "running"
-  | "rebooting"
-  | "shutting down"
-  | "resetting"
-  | "upgrading";
+/** A Talos machine's stages, as in `MachineStatus` (Talos api/machine/machine.proto). */
+export const machineStages = [
+  "unknown",
+  "booting",
+  "installing",
+  "maintenance",
+  "running",
+  "rebooting",
+  "shutting down",
+  "resetting",
+  "upgrading",
+] as const;
+
+export type MachineStage = (typeof machineStages)[number];
+
+/** In the order of their upgrade. The later ones depend on the first. */
+export const controlPlaneNames = [
+  "kube-apiserver",
+  "kube-controller-manager",
+  "kube-scheduler",
+] as const;
 
 /** The image-factory schematic that a node runs, read from its virtual extension `schematic`. */
 export interface Schematic {
@@ -32,7 +42,7 @@ export interface Extension {
 
 /** One Kubernetes control-plane component running as a static pod of a node. */
 export interface ControlPlaneComponent {
-  readonly name: "kube-apiserver" | "kube-controller-manager" | "kube-scheduler";
+  readonly name: (typeof controlPlaneNames)[number];
   readonly version: Version;
   readonly ready: boolean;
 }

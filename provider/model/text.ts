@@ -26,6 +26,11 @@ export function executableOf([first = ""]: readonly string[]): string {
   return /^[\p{L}\p{N}_.:\\/+~-]+/u.exec(first)?.[0] ?? "a program";
 }
 
+/** Orders by name, whatever the locale. */
+export function byName(left: { readonly name: string }, right: { readonly name: string }): number {
+  return left.name < right.name ? -1 : left.name > right.name ? 1 : 0;
+}
+
 /** Groups in the order in which their keys first appear. */
 export function groupBy<Item>(
   items: readonly Item[],

@@ -9,6 +9,7 @@ import {
   type Node,
   type Schematic,
   talosCordonAnnotation,
+  controlPlaneNames,
 } from "../model/node";
 import type { ClusterSnapshot, ComponentPod } from "../model/snapshot";
 import { parseBuildVersion, type Version } from "../model/version";
@@ -101,8 +102,6 @@ export function readExtensions(extensions: readonly ExtensionFacts[]): readonly 
 function factoryHost(author: string): string | undefined {
   return /\(https?:\/\/([^/\s)]+)/.exec(author)?.[1];
 }
-
-const controlPlaneNames = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"] as const;
 
 /** The static pods of the control plane on one node, in a fixed order. */
 export function controlPlaneComponents(

@@ -26,7 +26,7 @@ import {
   talosVersionIn,
   findUnmanagedNodes,
 } from "./find-candidates";
-import { groupBy } from "../model/text";
+import { groupBy, byName } from "../model/text";
 
 interface ObservePorts extends Pick<Ports, "talos" | "clock"> {
   readonly kubernetes: ClusterReadPorts["kubernetes"];
@@ -299,8 +299,4 @@ function emptyCluster(unreadable: readonly UnreadableNode[]): UpgradeError {
   return new UpgradeError("CLUSTER_EMPTY", {
     values: { reasons: reasons === "" ? "neither Talos nor Kubernetes knows a node" : reasons },
   });
-}
-
-function byName(left: { readonly name: string }, right: { readonly name: string }): number {
-  return left.name < right.name ? -1 : left.name > right.name ? 1 : 0;
 }

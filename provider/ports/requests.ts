@@ -1,3 +1,6 @@
+import { getOrCreate } from "../model/memoize";
+import type { KubernetesApi } from "../ports";
+
 /**
  * Limits concurrent requests. Waiting requests run last in, first out. Deadlines and retries start inside the limiter,
  * so that queueing never looks like an unresponsive server.
@@ -73,3 +76,14 @@ export function renewable<Client>(
 }
 
 export const unlimited: RequestLimiter = (request) => request();
+
+type ObjectReads = Pick<KubernetesApi, "objects">;
+
+/** Caches list requests, so that each is sent once however often it is needed. */
+export function listingOnce(kubernetes: ObjectReads): ObjectReads {
+  const lists = new Map<string, ReturnType<ObjectReads["objects"]>>();
+  return {
+    objects: (selection) =>
+      getOrCreate(lists, JSON.stringify(selection), () => kubernetes.objects(selection)),
+  };
+}

@@ -1,4 +1,4 @@
-import { type KubernetesApi, PortError } from "../ports";
+import { type KubernetesApi, PortError, isPortError } from "../ports";
 import type { External, ExternalRequest, ExternalResponse } from "./external";
 
 /** The API server's proxy to Services, whose names resolve only inside the cluster. */
@@ -38,5 +38,5 @@ export async function sendRequest(
 }
 
 export function isRefusedByApiServer(error: unknown): error is PortError {
-  return error instanceof PortError && ["not-found", "not-permitted"].includes(error.kind);
+  return isPortError(error, "not-found", "not-permitted");
 }

@@ -76,15 +76,8 @@ export async function* withChunkTimeout<Chunk>(
   }
 }
 
-interface Alarm {
-  readonly rings: Promise<never>;
-  readonly hasRung: () => boolean;
-  /** Restarts it if it is running. */
-  readonly start: () => void;
-  readonly stop: () => void;
-}
-
-function alarmAfter(ms: number): Alarm {
+/** `start` restarts it if it is running. */
+function alarmAfter(ms: number) {
   let ring: (reason: ResponseTimeoutError) => void;
   let isRung = false;
   let timer: NodeJS.Timeout | undefined;
@@ -105,7 +98,10 @@ function alarmAfter(ms: number): Alarm {
   return { rings, hasRung: () => isRung, start, stop };
 }
 
-async function firstOf<Result>(work: Promise<Result>, alarm: Alarm): Promise<Result> {
+async function firstOf<Result>(
+  work: Promise<Result>,
+  alarm: ReturnType<typeof alarmAfter>,
+): Promise<Result> {
   try {
     return await Promise.race([work, alarm.rings]);
   } finally {
@@ -128,7 +124,10 @@ export async function waitForCatchUp<View extends Progress>(
   {
     clock,
     readStatus,
-  }: { readonly clock: Pick<Clock, "sleep">; readonly readStatus: QueryStatus<View> },
+  }: {
+    readonly clock: Pick<Clock, "sleep">;
+    readonly readStatus: (view: View) => Promise<Progress>;
+  },
   views: readonly View[],
 ): Promise<readonly View[]> {
   let latest = views;
@@ -145,8 +144,6 @@ export async function waitForCatchUp<View extends Progress>(
   }
   return latest;
 }
-
-type QueryStatus<View> = (view: View) => Promise<Pick<Progress, "raftAppliedIndex">>;
 
 /** Returns a queue that runs tasks one at a time, in order. A failed task does not block the next. */
 export function createQueue(): <T>(work: () => Promise<T>) => Promise<T> {

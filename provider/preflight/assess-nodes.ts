@@ -8,6 +8,7 @@ import { groupBy, nameOf } from "../model/text";
 import type { PlacedPodFacts } from "../ports/inspection";
 import { clusterNodes, type Facts, rebootedNodes } from "./facts";
 import { strandedPodFinder } from "./placement";
+import { getOrCreate } from "../model/memoize";
 
 export type NodeAssessment = Assessment<PlacedPodFacts>;
 
@@ -16,9 +17,7 @@ const assessments = new WeakMap<Facts, readonly NodeAssessment[]>();
 
 /** What it means for each rebooted node to go down. Their pods are sorted by name. */
 export function assessNodes(facts: Facts): readonly NodeAssessment[] {
-  const result = assessments.get(facts) ?? assessAll(facts);
-  assessments.set(facts, result);
-  return result;
+  return getOrCreate(assessments, facts, assessAll);
 }
 
 function assessAll(facts: Facts): readonly NodeAssessment[] {

@@ -102,7 +102,6 @@ export interface Facts {
   readonly request: Request;
   readonly matrix: SupportMatrix;
   readonly estimatedMs: number | undefined;
-  readonly kubeconfigExpiresAt: number | undefined;
   /** Undefined if this run is not in a pod. */
   readonly ownPod: OwnPod | undefined;
   /** Local time in Unix milliseconds. */
@@ -257,8 +256,6 @@ export interface PreflightInput {
   readonly lacksFallback?: boolean | undefined;
   /** The estimated duration of the plan, if known. */
   readonly estimatedMs?: number;
-  /** When the client certificate of the request's kubeconfig expires, in Unix milliseconds. */
-  readonly kubeconfigExpiresAt?: number;
   /** Omitted if this run is not in a pod. */
   readonly ownPod?: OwnPod | undefined;
 }

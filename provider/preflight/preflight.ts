@@ -61,7 +61,7 @@ export async function runPreflight(input: PreflightInput): Promise<readonly Find
  * `now` is in Unix milliseconds.
  */
 export function checkAccess(access: AccessFacts, now: number): readonly Finding[] {
-  const facts = { access, now, estimatedMs: undefined, kubeconfigExpiresAt: undefined };
+  const facts = { access, now, estimatedMs: undefined };
   return sortFindings([...expiringCertificates(facts), ...weakRole(facts)]);
 }
 

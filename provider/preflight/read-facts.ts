@@ -57,7 +57,6 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     matrix,
     featureStages: await featureStages,
     estimatedMs: input.estimatedMs,
-    kubeconfigExpiresAt: input.kubeconfigExpiresAt,
     ownPod: input.ownPod,
     lacksFallback: input.lacksFallback,
     now: timeOfDay(ports.clock),

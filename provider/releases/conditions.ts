@@ -1,6 +1,7 @@
 import { type Fields, isFields } from "../model/fields";
 import type { Role } from "../model/node";
 import type { Condition } from "../model/releases";
+import { getOrCreate } from "../model/memoize";
 
 /** The node properties that conditions can test. A field is undefined if it is not known. */
 export interface ConditionSubject {
@@ -30,14 +31,9 @@ type Evaluate = (condition: Condition, node: ConditionSubject) => Result;
 /** Evaluates conditions on the nodes of one cluster, in three-valued logic. */
 export function conditionEvaluator(nodes: readonly ConditionSubject[]): Evaluate {
   const clusterResults = new Map<Condition, Result>();
-  const onAnyNode = (condition: Condition): Result => {
-    const result =
-      clusterResults.get(condition) ??
-      // The evidence belongs to other nodes.
-      anyOf(nodes.map((node) => withoutEvidence(evaluate(condition, node))));
-    clusterResults.set(condition, result);
-    return result;
-  };
+  // The evidence belongs to other nodes.
+  const onAnyNode = (condition: Condition): Result =>
+    anyOf(nodes.map((node) => withoutEvidence(evaluate(condition, node))));
   const evaluate: Evaluate = (condition, node) => {
     const { role, extension, kind, path, anyNode, all = [], any, not } = condition;
     if (role !== undefined && role !== node.role) return "no";
@@ -45,7 +41,7 @@ export function conditionEvaluator(nodes: readonly ConditionSubject[]): Evaluate
     return allOf([
       extension === undefined ? [] : findExtensions(extension, node),
       kind === undefined && path === undefined ? [] : findFields(condition, node),
-      anyNode === undefined ? [] : onAnyNode(anyNode),
+      anyNode === undefined ? [] : getOrCreate(clusterResults, anyNode, onAnyNode),
       ...all.map(onNode),
       any === undefined ? [] : anyOf(any.map(onNode)),
       not === undefined ? [] : negate(onNode(not)),

@@ -3,7 +3,7 @@ import { installerContents } from "../model/images";
 import type { Node } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { NodeSystem, ReportedNode } from "../model/state";
-import { compareVersions, isOlder, parseVersion, type Version } from "../model/version";
+import { isOlder, parseVersion, type Version, highestVersion } from "../model/version";
 import { toLiveState } from "../observe/summary";
 
 /** The nodes at the start of a run: as the upgrade first saw them, and those that have joined since. */
@@ -33,12 +33,13 @@ export function reportedNodes(
 
 /** A killed run recorded no result, and a node that fell back runs its old version again. */
 function installedVersion(reported: ReportedNode, node: Node | undefined): Version | undefined {
-  const highest = highestOf([
+  const texts = [
     reported.installedTalosVersion,
     reported.after?.talosVersion,
     node?.talosVersion,
     node?.fallback && installerContents(node.fallback.image).version,
-  ]);
+  ];
+  const highest = highestVersion(texts.flatMap((text) => parseVersion(text ?? "") ?? []));
   return highest !== undefined && isAbove(highest, reported.before.talosVersion)
     ? highest
     : undefined;
@@ -52,13 +53,6 @@ export function rolledBackFrom({
 }: ReportedNode): Version | undefined {
   const highest = installedTalosVersion ?? before.talosVersion;
   return after !== null && isAbove(highest, after.talosVersion) ? highest : undefined;
-}
-
-function highestOf(texts: readonly (string | undefined)[]): Version | undefined {
-  return texts
-    .flatMap((text) => parseVersion(text ?? "") ?? [])
-    .toSorted(compareVersions)
-    .at(-1);
 }
 
 /** False unless both are versions: a report is read from a file. */

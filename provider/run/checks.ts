@@ -13,7 +13,7 @@ import {
   runChecks,
 } from "../verify/check";
 import { checks as allChecks } from "../verify/checks";
-import { type PollResult, waitFor } from "../verify/wait-for";
+import { type PollResult, waitFor, type Wait } from "../verify/wait-for";
 import {
   runHealthChecks,
   type FailedCheck,
@@ -28,6 +28,8 @@ import { requireConditions } from "./conditions/require-conditions";
 import { perRun, type RunState } from "./run-state";
 import { stopError } from "./stopping";
 import { isRollback } from "../state/repair";
+import { getOrCreate } from "../model/memoize";
+import { succeeds } from "../ports/waiting";
 import { isRebootOnly } from "../model/plan";
 
 /** Time between two polls that must pass consecutively. */
@@ -35,20 +37,15 @@ export const checkIntervalMs = 5_000;
 
 export const checkPasses = 2;
 
-interface AwaitedChecks {
-  /** The node that the wait concerns, if any. */
-  readonly node?: string;
-  /** What the checks verify together, such as `the cluster to be healthy`. */
-  readonly what: string;
+interface AwaitedChecks extends Pick<
+  Wait<Checked>,
+  "node" | "what" | "deadlineMs" | "interruption" | "whileConfirming"
+> {
   readonly checks: readonly Check[];
-  readonly deadlineMs: number;
-  /** Called before each poll. Returns an error to cancel the wait. */
-  readonly interruption?: () => UpgradeError | undefined;
   /** Required passes in a row, all with the same etcd leader and term. Default: 2, since a cluster may flap. */
   readonly consecutivePasses?: number;
   /** Nothing has changed since the last complete verification, so a recent one counts as the first pass. */
   readonly isRepeated?: boolean;
-  readonly whileConfirming?: (() => Promise<void>) | undefined;
 }
 
 /** Whether etcd was recently seen healthy twice in a row, with this leader and term, and no poll has failed since. */
@@ -60,40 +57,31 @@ export function isRecentlyConfirmed({ progress, ports }: RunState, leaderAndTerm
 }
 
 /**
- * Polls the cluster until all checks pass.
+ * Polls the cluster until all checks pass, and returns the result of each: passed, or skipped with the reason.
  *
  * @throws UpgradeError CHECKS_FAILED with every reason, or the interruption's error.
  */
-export async function waitForChecks(run: RunState, awaited: AwaitedChecks): Promise<void> {
-  await waitForResults(run, awaited);
-}
-
-/** Like `waitForChecks`, and returns the result of each check: passed, or skipped with the reason. */
-export async function waitForResults(
+export async function waitForChecks(
   run: RunState,
   awaited: AwaitedChecks,
 ): Promise<readonly NamedResult[]> {
   const { progress } = run;
-  const { consecutivePasses = checkPasses, isRepeated = false } = awaited;
+  const { checks, consecutivePasses = checkPasses, isRepeated = false, ...wait } = awaited;
   const result = await waitFor<Checked>(run.ports, {
-    node: awaited.node,
-    what: awaited.what,
-    deadlineMs: awaited.deadlineMs,
+    ...wait,
     intervalMs: checkIntervalMs,
     consecutivePasses,
     passedAt: ({ leaderAndTerm }) =>
       isRepeated && progress.confirmed?.isComplete && isRecentlyConfirmed(run, leaderAndTerm)
         ? -Infinity
         : undefined,
-    whileConfirming: awaited.whileConfirming,
     sameIn: ({ leaderAndTerm }) => leaderAndTerm,
-    ...(awaited.interruption === undefined ? {} : { interruption: awaited.interruption }),
-    poll: () => pollChecks(run, awaited.checks),
+    poll: () => pollChecks(run, checks),
   });
   if (result.kind === "passed") {
     const { results, leaderAndTerm } = result.value;
     // The checks skip nodes in flight.
-    if (awaited.checks === allChecks && consecutivePasses > 1 && progress.inFlight.size === 0)
+    if (checks === allChecks && consecutivePasses > 1 && progress.inFlight.size === 0)
       progress.confirmed = { at: run.ports.clock.now(), leaderAndTerm, isComplete: true };
     return results;
   }
@@ -141,10 +129,7 @@ const sharedChecks = perRun(() => new Map<readonly Check[], CheckNow>());
  * observation started after their call. Throws the observation's PortError or UpgradeError.
  */
 export function checkNow(run: RunState, checks: readonly Check[]): Promise<Checked> {
-  const byChecks = sharedChecks(run);
-  const check = byChecks.get(checks) ?? oneAtATime(() => checkOnce(run, checks));
-  byChecks.set(checks, check);
-  return check();
+  return getOrCreate(sharedChecks(run), checks, () => oneAtATime(() => checkOnce(run, checks)))();
 }
 
 async function checkOnce(run: RunState, checks: readonly Check[]): Promise<Checked> {
@@ -167,13 +152,7 @@ export function oneAtATime<T>(call: () => Promise<T>): () => Promise<T> {
   let next: Promise<T> | undefined;
   const begin = (): Promise<T> => {
     const result = call();
-    const ended = result.then(
-      () => undefined,
-      () => undefined,
-    );
-    running = ended.then(() => {
-      running = undefined;
-    });
+    running = succeeds(result).then(() => (running = undefined));
     return result;
   };
   return () => {

@@ -139,7 +139,7 @@ function notifyWebhook(
   facts: HookFacts,
 ): void {
   const { ports, clusterName } = run;
-  const text = escapeForChat(`${clusterName}: ${sentenceOf(facts)}`);
+  const text = escapeForChat(`${clusterName}: ${sentences[facts.moment](facts)}`);
   // Slack and Mattermost display `text`. Other receivers can use the remaining fields.
   const body = withoutSecretValues({ text, cluster: clusterName, ...facts });
   const sent = sendRequest(ports, { method: "POST", url, body, deadlineMs: webhookMs }).then(
@@ -176,10 +176,6 @@ const sentences: Readonly<Record<HookMoment, (facts: HookFacts) => string>> = {
 function describeOutcome(outcome: string): string {
   if (outcome === "interrupted") return "interrupted earlier, now cleaned up";
   return Object.hasOwn(catalogue, outcome) ? catalogue[outcome as ErrorCode].title : outcome;
-}
-
-function sentenceOf(facts: HookFacts): string {
-  return sentences[facts.moment](facts);
 }
 
 /** Gives pending webhook requests a moment to finish at the end of a run. */

@@ -1,10 +1,11 @@
-import { isSameMachine, type Node } from "../model/node";
+import { isSameMachine } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import { perRun, type RunState } from "./run-state";
 import { waitFor } from "../verify/wait-for";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { PendingChange, Plan } from "../model/plan";
 import { changeKey } from "./progress";
+import { byName } from "../model/text";
 
 const readableMs = 120_000;
 const intervalMs = 5_000;
@@ -60,10 +61,6 @@ export function withInFlight(
   };
 }
 
-function byName(left: Node, right: Node): number {
-  return left.name < right.name ? -1 : 1;
-}
-
 async function adoptSnapshot(run: RunState, snapshot: ClusterSnapshot): Promise<void> {
   const planned = await run.plan(snapshot);
   const { plan } = run.planned;
@@ -98,7 +95,7 @@ export function limitPlanGrowth(run: RunState, before: Plan, after: Plan): void 
   const known = new Set(before.changes.map(changeKey));
   recordAdded(
     run,
-    after.changes.filter((change) => isUpgrade(change) && !known.has(changeKey(change))),
+    after.changes.filter((change) => "to" in change && !known.has(changeKey(change))),
   );
 }
 
@@ -109,23 +106,11 @@ export function recordAdded(run: RunState, added: readonly PendingChange[]): voi
   // A node with a different kubelet has joined, so the cluster no longer runs one Kubernetes version.
   if (added.some(({ kind }) => kind === "upgrade-kubernetes"))
     run.progress.kubernetesVersion = undefined;
-  const nodes = added.map(subjectOf).join(", ");
+  const nodes = added.map((change) => ("node" in change ? change.node : "Kubernetes")).join(", ");
   run.ports.reporter.info(`The cluster changed, so the plan grew: ${nodes}.`);
   const limit = Math.max(minGrowthLimit, run.before.nodes.length);
   if (times <= limit) return;
   throw new UpgradeError("CLUSTER_KEEPS_CHANGING", {
     values: { times, nodes },
   });
-}
-
-function isUpgrade({ kind }: PendingChange): boolean {
-  return (
-    kind === "upgrade-worker" ||
-    kind === "upgrade-control-plane-node" ||
-    kind === "upgrade-kubernetes"
-  );
-}
-
-function subjectOf(change: PendingChange): string {
-  return "node" in change ? change.node : "Kubernetes";
 }

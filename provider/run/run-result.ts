@@ -4,7 +4,7 @@ import type { Fallback } from "../model/fallback";
 import { isSameMachine, type Node } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
-import { listed } from "../model/text";
+import { listed, groupBy } from "../model/text";
 import type { BegunHop } from "../model/unresolved";
 import { PortError } from "../ports";
 import { FileError, unusableFile } from "../ports/file-error";
@@ -99,14 +99,8 @@ function movesOf({ earlier, node }: Pair): readonly Move[] {
   ];
 }
 
-interface Part {
-  readonly name: string;
-  readonly from: string;
-  readonly to: string;
-}
-
 /** Merged into one part named Kubernetes if all of the node's components made the same version change. */
-function kubernetesParts(earlier: Node, now: Node): readonly Part[] {
+function kubernetesParts(earlier: Node, now: Node) {
   const components = now.components.flatMap(({ name, version: to }) => {
     const from = earlier.components.find((component) => component.name === name)?.version;
     return from === undefined ? [] : [{ name, from, to }];
@@ -119,9 +113,8 @@ function kubernetesParts(earlier: Node, now: Node): readonly Part[] {
 const maxNames = 10;
 
 function describeMoves(moves: readonly Move[], nodes: number): readonly string[] {
-  const byText = new Map<string, string[]>();
-  for (const { node, text } of moves) byText.set(text, [...(byText.get(text) ?? []), node]);
-  return [...byText].map(([text, names]) => {
+  return [...groupBy(moves, ({ text }) => text)].map(([text, same]) => {
+    const names = same.map(({ node }) => node);
     if (names.length > 1 && names.length === nodes) return `${text} on all ${nodes} nodes`;
     return `${text} on ${listed(names, maxNames)}`;
   });
@@ -129,13 +122,11 @@ function describeMoves(moves: readonly Move[], nodes: number): readonly string[]
 
 /** The mean duration of each kind of change that the run made, rounded to milliseconds. */
 export function meanDurations(timings: readonly Timing[]): StepDurations {
-  const kinds = [...new Set(timings.map(({ kind }) => kind))];
-  return Object.fromEntries(kinds.map((kind) => [kind, meanOf(timings, kind)]));
-}
-
-function meanOf(timings: readonly Timing[], kind: Timing["kind"]): number {
-  const all = timings.filter((timing) => timing.kind === kind);
-  return Math.round(all.reduce((sum, { ms }) => sum + ms, 0) / all.length);
+  const means = [...groupBy(timings, ({ kind }) => kind)].map(
+    ([kind, all]) =>
+      [kind, Math.round(all.reduce((sum, { ms }) => sum + ms, 0) / all.length)] as const,
+  );
+  return Object.fromEntries(means);
 }
 
 /** Converts any failure of a run into a user-facing error. */

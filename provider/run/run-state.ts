@@ -17,6 +17,7 @@ import type { Stopping } from "../ports/external";
 import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
 import type { Node } from "../model/node";
 import type { RunEvent } from "../state/next-record";
+import { getOrCreate } from "../model/memoize";
 
 /** The inputs and dependencies of a run, assembled by the lifecycle. */
 export interface UpgradeRun {
@@ -153,11 +154,7 @@ export function newProgress(): Progress {
 export function perRun<T extends object>(create: () => T): (run: Pick<RunState, "progress">) => T {
   // Keyed by the progress, which copies of a `RunState` share.
   const states = new WeakMap<Progress, T>();
-  return ({ progress }) => {
-    const state = states.get(progress) ?? create();
-    states.set(progress, state);
-    return state;
-  };
+  return ({ progress }) => getOrCreate(states, progress, create);
 }
 
 /** One step of an upgrade: a precondition, an action and its verification. */
@@ -177,7 +174,7 @@ export interface Step {
   readonly deadlineMs: (request: Request, nodes: number) => number;
   readonly action: (run: RunState, deadlineMs: number) => Promise<void>;
   /** Checks the cluster after the action, and throws UpgradeError if the postcondition does not hold. */
-  readonly verify: (run: RunState, deadlineMs: number) => Promise<void>;
+  readonly verify: (run: RunState, deadlineMs: number) => Promise<unknown>;
 }
 
 /** The precondition of a step that has none. */

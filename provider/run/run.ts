@@ -86,15 +86,13 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
 /** Runs the first hop of the latest plan until none is left. */
 async function runHops(run: RunState): Promise<void> {
   let completed = 0;
-  for (let hop = firstHop(run); hop !== undefined; hop = firstHop(run)) {
+  for (;;) {
+    const hop = pendingHop(run.planned.plan);
+    if (hop === undefined) return;
     if ((await run.mayStartHop?.(run.planned.plan, run.snapshot)) ?? true)
       await runHop(run, hop, completed++);
     else run.planned = await run.plan(run.snapshot);
   }
-}
-
-function firstHop({ planned }: RunState): Hop | undefined {
-  return pendingHop(planned.plan);
 }
 
 async function runHop(run: RunState, hop: Hop, completed: number): Promise<void> {

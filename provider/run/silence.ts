@@ -59,7 +59,15 @@ function maintainOne({ ports, clusterName }: RunState, silence: AlertSilence): (
     if (current !== undefined) current = await refresh(send, current);
     const now = timeOfDay(clock);
     if (current !== undefined && Date.parse(current.endsAt) - now > lengthMs - extendMs) return;
-    const wanted = { ...newSilence(silence, clusterName, now), ...identityOf(current) };
+    const wanted = {
+      matchers: silence.matchers,
+      startsAt: new Date(now).toISOString(),
+      endsAt: new Date(now + lengthMs).toISOString(),
+      createdBy: "pulumi-talos-upgrade",
+      comment: `${clusterName} is being upgraded`,
+      // Alertmanager extends a silence only under the start time that it assigned; with another it creates a new one.
+      ...(current && { id: current.id, startsAt: current.startsAt }),
+    };
     const { status, text } = await send("POST", "silences", wanted);
     const id = textIn(fieldsOf(parseJson(text))["silenceID"]);
     if (status !== 200 || id === undefined) report(`returned status ${status}`);
@@ -96,21 +104,6 @@ async function refresh(send: Send, silence: Silence): Promise<Silence | undefine
     startsAt: textIn(startsAt) ?? silence.startsAt,
     endsAt: textIn(endsAt) ?? silence.endsAt,
   };
-}
-
-function newSilence({ matchers }: AlertSilence, cluster: string, now: number) {
-  return {
-    matchers,
-    startsAt: new Date(now).toISOString(),
-    endsAt: new Date(now + lengthMs).toISOString(),
-    createdBy: "pulumi-talos-upgrade",
-    comment: `${cluster} is being upgraded`,
-  };
-}
-
-/** Alertmanager extends a silence only under the start time that it assigned; with another it creates a new one. */
-function identityOf(silence: Silence | undefined): Partial<Silence> {
-  return silence === undefined ? {} : { id: silence.id, startsAt: silence.startsAt };
 }
 
 function pathOf({ id }: Silence): string {

@@ -1,4 +1,4 @@
-import { UpgradeError } from "../errors/upgrade-error";
+import { UpgradeError, hasCode } from "../errors/upgrade-error";
 import { type MaintenanceWindow } from "../model/request";
 import { closedUntil } from "../model/maintenance-window";
 import { type Clock, timeOfDay } from "../ports";
@@ -48,31 +48,22 @@ export function withinWindows(
   }: { readonly clock: Pick<Clock, "now" | "timeOfDay">; readonly changeMs?: number },
 ): Stopping {
   let closed: StopReason | undefined;
+  const closedAt = (time: number, text: string): StopReason | undefined => {
+    const next = closedUntil(windows, time);
+    return next === undefined ? undefined : { cause: "window-closed", reason: `${text} ${next}` };
+  };
   return {
     ...stopping,
     reason: () => {
       const now = timeOfDay(clock);
-      closed ??= reasonAt(windows, now) ?? tooLate(windows, now + changeMs);
+      closed ??=
+        closedAt(now, "no maintenance window is open until") ??
+        closedAt(
+          now + changeMs,
+          "the next change would not finish before the maintenance window closes; the next window opens",
+        );
       return stopping.reason() ?? closed;
     },
-  };
-}
-
-function reasonAt(windows: readonly MaintenanceWindow[], now: number): StopReason | undefined {
-  const next = closedUntil(windows, now);
-  if (next === undefined) return undefined;
-  return {
-    cause: "window-closed",
-    reason: `no maintenance window is open until ${next}`,
-  };
-}
-
-function tooLate(windows: readonly MaintenanceWindow[], doneAt: number): StopReason | undefined {
-  const next = closedUntil(windows, doneAt);
-  if (next === undefined) return undefined;
-  return {
-    cause: "window-closed",
-    reason: `the next change would not finish before the maintenance window closes; the next window opens ${next}`,
   };
 }
 
@@ -99,6 +90,5 @@ export function stopError(
 
 /** Whether an error only reports a requested stop or a lost Lease. */
 export function isStop(error: unknown): boolean {
-  if (!(error instanceof UpgradeError)) return false;
-  return error.code === "RUN_STOPPED" || error.code === "LEASE_LOST";
+  return hasCode(error, "RUN_STOPPED", "LEASE_LOST");
 }

@@ -70,7 +70,8 @@ export async function endWhenStalled(
   const onLine = (): void => {
     lastLineAt = clock.now();
   };
-  const command = startCommand(start({ deadlineMs, signal: controller.signal, onLine }));
+  const result = start({ deadlineMs, signal: controller.signal, onLine });
+  const command = startCommand(result);
   while (!command.hasEnded()) {
     await Promise.race([clock.sleep(pauseMs), command.ended]);
     if (lastLineAt === undefined || clock.now() - lastLineAt < stalledMs || command.hasEnded())
@@ -79,11 +80,7 @@ export async function endWhenStalled(
     await Promise.race([clock.sleep(exitWaitMs), command.ended]);
     return { kind: "stalled" };
   }
-  const failure = command.failure();
-  if (failure !== undefined) throw failure;
-  const result = command.result();
-  if (result === undefined) throw new Error("A command ended without a result.");
-  return { kind: "ended", result };
+  return { kind: "ended", result: await result };
 }
 
 const maxLines = 4;

@@ -1,6 +1,6 @@
 import { type Fields, fieldsOf } from "../model/fields";
 import { claimsOf } from "../model/kubernetes-objects";
-import { type KubernetesApi, PortError } from "../ports";
+import { type KubernetesApi, isPortError } from "../ports";
 
 /** Volumes that are still attached to a drained node, except those of pods that stay on it. Throws PortError. */
 export async function attachedVolumes(
@@ -8,7 +8,7 @@ export async function attachedVolumes(
   node: string,
 ): Promise<readonly string[]> {
   const list = async (apiVersion: string, kind: string, of: { readonly node?: string } = {}) =>
-    (await kubernetes.objects({ apiVersion, kind, namespace: undefined, ...of })) ?? [];
+    (await kubernetes.objects({ apiVersion, kind, ...of })) ?? [];
   const attached = (await list("storage.k8s.io/v1", "VolumeAttachment"))
     .filter(
       (one) => specOf(one)["nodeName"] === node && fieldsOf(one["status"])["attached"] === true,
@@ -27,7 +27,7 @@ export async function attachedVolumes(
 
 /** Missing permission to read storage resources does not fail a run. */
 export function unlessForbidden(error: unknown): undefined {
-  if (error instanceof PortError && error.kind === "not-permitted") return undefined;
+  if (isPortError(error, "not-permitted")) return undefined;
   throw error;
 }
 

@@ -32,7 +32,7 @@ export async function cephRisks(
   leaving: NodeOutage,
 ): Promise<readonly StorageRisk[] | undefined> {
   const list = (kind: string, apiVersion = "ceph.rook.io/v1") =>
-    kubernetes.objects({ apiVersion, kind, namespace: undefined });
+    kubernetes.objects({ apiVersion, kind });
   const found = await list("CephCluster");
   if (found === undefined) return undefined;
   if (found.length === 0) return [];
@@ -174,17 +174,12 @@ function poolRisks(
     const spec = fieldsOf(store["spec"]);
     const parts = [spec, fieldsOf(spec["metadataPool"]), fieldsOf(spec["dataPool"])];
     const all = [...parts, ...listOf(spec["dataPools"])];
+    const risk = (text: string) =>
+      ({ kind: "only-copy", reason: `Ceph pool ${String(name)} ${text}` }) as const;
     if (all.some(({ replicated }) => fieldsOf(replicated)["size"] === 1))
-      return [
-        {
-          kind: "only-copy",
-          reason: `Ceph pool ${String(name)} has a single replica, which may be on the node`,
-        },
-      ];
+      return risk("has a single replica, which may be on the node");
     if (here === 1 || !all.some(({ failureDomain }) => failureDomain === "osd")) return [];
-    return [
-      { kind: "only-copy", reason: `Ceph pool ${String(name)} may store all replicas on the node` },
-    ];
+    return risk("may store all replicas on the node");
   });
 }
 

@@ -49,7 +49,7 @@ export async function longhornRisks(
   leaving: NodeOutage,
 ): Promise<readonly StorageRisk[] | undefined> {
   const list = (kind: string, apiVersion = "longhorn.io/v1beta2") =>
-    kubernetes.objects({ apiVersion, kind, namespace: undefined });
+    kubernetes.objects({ apiVersion, kind });
   const [volumes, replicas] = await Promise.all([list("Volume"), list("Replica")]);
   if (volumes === undefined || replicas === undefined) return undefined;
   if (volumes.length === 0) return [];
@@ -239,11 +239,7 @@ function shardRisk(volume: Fields, areOthersEnough: boolean): StorageRisk {
 
 function replicaRisk(
   volume: Fields,
-  {
-    here,
-    isOneDown,
-    canRebuild,
-  }: { readonly here: number; readonly isOneDown: boolean; readonly canRebuild: boolean },
+  { here, isOneDown, canRebuild }: { here: number; isOneDown: boolean; canRebuild: boolean },
 ): Pick<StorageRisk, "kind" | "reason"> {
   const description = describeVolume(volume);
   // Longhorn does not rebuild replicas of a detached volume (offline-replica-rebuilding is off by default).

@@ -14,7 +14,7 @@ export async function nodesThatRookWouldSkip(
   kubernetes: Pick<KubernetesApi, "objects">,
   nodes: readonly Pick<Node, "name" | "labels">[],
 ): Promise<ReadonlySet<string>> {
-  const all = { apiVersion: "ceph.rook.io/v1", kind: "CephCluster", namespace: undefined };
+  const all = { apiVersion: "ceph.rook.io/v1", kind: "CephCluster" };
   const clusters = (await kubernetes.objects(all)) ?? [];
   const hostLabels = new Set<string>();
   for (const { metadata } of clusters.filter((cluster) => !toleratesTaint(cluster))) {

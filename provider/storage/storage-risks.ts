@@ -1,10 +1,10 @@
 import { groupBy, listed } from "../model/text";
 import { configSetCommand } from "../errors/config-command";
-import { type Fields, fieldsOf, listOf } from "../model/fields";
+import { fieldsOf, listOf } from "../model/fields";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Finding, Plan } from "../model/plan";
 import { hasPreparingHook, type Request } from "../model/request";
-import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
+import { type KubernetesApi, PortError } from "../ports";
 import {
   type NodeOutage,
   type StorageReads,
@@ -14,6 +14,7 @@ import {
 import { cephRisks } from "./ceph-risks";
 import { longhornRisks } from "./longhorn-risks";
 import { readUncheckedStorage, uncheckedFinding } from "./unchecked-storage";
+import { listingOnce } from "../ports/requests";
 
 const systems = [
   { definition: "volumes.longhorn.io", risksOf: longhornRisks },
@@ -40,7 +41,7 @@ export async function storageRisks(
   );
   const all = risks.flat();
   if (all.length === 0) return all;
-  const nodes = await kubernetes.objects({ apiVersion: "v1", kind: "Node", namespace: undefined });
+  const nodes = await kubernetes.objects({ apiVersion: "v1", kind: "Node" });
   return nodes?.length === 1 ? all.map(onSingleNode) : all;
 }
 
@@ -57,9 +58,7 @@ export function isRebuilding({ kind, drain }: StorageRisk): boolean {
 /** An API server that has just started does not serve custom resources yet, but already has their definitions. */
 async function isDefined(kubernetes: StorageReads, name: string): Promise<boolean> {
   const [apiVersion, kind] = ["apiextensions.k8s.io/v1", "CustomResourceDefinition"];
-  const definitions = await kubernetes
-    .objects({ apiVersion, kind, namespace: undefined, name })
-    .catch(unlessForbidden);
+  const definitions = await kubernetes.objects({ apiVersion, kind, name }).catch(unlessForbidden);
   return definitions !== undefined && definitions.length > 0;
 }
 
@@ -108,13 +107,13 @@ export async function previewStorage({
     evictsInstanceManager(kubernetes, node, request.unevictedPods).catch(() => false);
   const findings: Finding[] = [];
   for (const node of nodes) {
-    const risks = await storageRisks(kubernetes, { node, down: [], now }).catch(
-      (error: unknown) => {
-        if (error instanceof PortError) return error;
-        throw error;
-      },
-    );
-    if (risks instanceof PortError) return unreadableFinding(risks, request.storage);
+    let risks: readonly StorageRisk[];
+    try {
+      risks = await storageRisks(kubernetes, { node, down: [], now });
+    } catch (error) {
+      if (!(error instanceof PortError)) throw error;
+      return [unreadableFinding(error, request.storage)];
+    }
     const isHeld = risks.some(({ drain }) => drain === "blocked") && (await evictsManager(node));
     findings.push(...findingsOf(node, risks, { ...request, isHeld }));
   }
@@ -132,12 +131,7 @@ async function evictsInstanceManager(
   node: string,
   unevictedPods: Request["unevictedPods"],
 ): Promise<boolean> {
-  const pods = await kubernetes.objects({
-    apiVersion: "v1",
-    kind: "Pod",
-    namespace: undefined,
-    node,
-  });
+  const pods = await kubernetes.objects({ apiVersion: "v1", kind: "Pod", node });
   return (pods ?? []).some(({ metadata }) => {
     const { ownerReferences, labels } = fieldsOf(metadata);
     const isManager = listOf(ownerReferences).some(({ kind }) => kind === "InstanceManager");
@@ -146,30 +140,25 @@ async function evictsInstanceManager(
 }
 
 /** Merges a finding that applies to several nodes. */
-function mergeFindings(similar: readonly Finding[]): readonly Finding[] {
+function mergeFindings(similar: readonly [Finding, ...Finding[]]): readonly Finding[] {
   const [first] = similar;
-  if (first === undefined || similar.length === 1) return similar;
+  if (similar.length === 1) return similar;
   const nodes = listed(similar.map(({ node }) => String(node)));
   return [{ ...first, message: `${nodes}: ${first.message}` }];
 }
 
 /** Only a missing permission can be a blocker, since other errors may be gone by the time of the run. */
-function unreadableFinding(
-  { kind, message }: PortError,
-  storage: Request["storage"],
-): readonly Finding[] {
+function unreadableFinding({ kind, message }: PortError, storage: Request["storage"]): Finding {
   const waits = storage === "wait";
   const isForbidden = kind === "not-permitted";
-  return [
-    {
-      code: "volumes-unreadable",
-      severity: waits && isForbidden ? "blocker" : "warning",
-      message: `storage is ${storage}, but the volumes cannot be read: ${message}.`,
-      remedy: isForbidden
-        ? `Bind the kubeconfig's user to a ClusterRole that can list them, omit kubeconfig, or run: pulumi config set storage ${waits ? "warn" : "off"}`
-        : "Fix this first. For details: kubectl get volumes.longhorn.io,cephclusters.ceph.rook.io -A.",
-    },
-  ];
+  return {
+    code: "volumes-unreadable",
+    severity: waits && isForbidden ? "blocker" : "warning",
+    message: `storage is ${storage}, but the volumes cannot be read: ${message}.`,
+    remedy: isForbidden
+      ? `Bind the kubeconfig's user to a ClusterRole that can list them, omit kubeconfig, or run: pulumi config set storage ${waits ? "warn" : "off"}`
+      : "Fix this first. For details: kubectl get volumes.longhorn.io,cephclusters.ceph.rook.io -A.",
+  };
 }
 
 function findingsOf(
@@ -183,9 +172,8 @@ function findingsOf(
     risks,
     ({ kind, drain = "", policy = "" }) => `${kind} ${drain} ${policy}`,
   );
-  return [...groups.values()].flatMap((similar) => {
+  return [...groups.values()].map((similar) => {
     const [risk] = similar;
-    if (risk === undefined) return [];
     const waits = isRebuilding(risk) || (storage === "wait" && risk.kind !== "only-copy");
     const outcome = waits ? "" : `: ${outcomeOf(risk)}`;
     const isBlocked = !waits && !isForced && isHeld && risk.drain === "blocked";
@@ -194,15 +182,13 @@ function findingsOf(
       : isBlocked
         ? policyRemedy(risk)
         : remedies[risk.kind];
-    return [
-      {
-        code: codes[risk.kind],
-        severity: isBlocked && !hasPreparingHook({ hooks }) ? "blocker" : "warning",
-        node,
-        message: `${describeRisks(similar)}${outcome}.`,
-        remedy: `${remedy} For details: ${risk.command}.`,
-      },
-    ];
+    return {
+      code: codes[risk.kind],
+      severity: isBlocked && !hasPreparingHook({ hooks }) ? "blocker" : "warning",
+      node,
+      message: `${describeRisks(similar)}${outcome}.`,
+      remedy: `${remedy} For details: ${risk.command}.`,
+    };
   });
 }
 
@@ -222,19 +208,4 @@ const remedies = {
 
 function policyRemedy({ policy = "allow-if-replica-is-stopped" }: StorageRisk): string {
   return `Add a replica on another node, or accept that the volume is down during the reboot: kubectl patch settings.longhorn.io node-drain-policy -n longhorn-system --type merge -p '{"value":"${policy}"}'.`;
-}
-
-/** Caches list requests, so that each is sent once for any number of nodes. */
-export function listingOnce({
-  objects,
-}: Pick<KubernetesApi, "objects">): Pick<KubernetesApi, "objects"> {
-  const lists = new Map<string, Promise<readonly Fields[] | undefined>>();
-  return {
-    objects: (selection: ObjectSelection) => {
-      const key = JSON.stringify(selection);
-      const list = lists.get(key) ?? objects(selection);
-      lists.set(key, list);
-      return list;
-    },
-  };
 }

@@ -20,7 +20,7 @@ async function findUncheckedStorage(
   request: Pick<Request, "addOns">,
 ): Promise<readonly UncheckedStorage[]> {
   const list = async (apiVersion: string, kind: string): Promise<readonly Fields[]> =>
-    (await kubernetes.objects({ apiVersion, kind, namespace: undefined })) ?? [];
+    (await kubernetes.objects({ apiVersion, kind })) ?? [];
   const candidates = (await list("storage.k8s.io/v1", "CSIDriver"))
     .flatMap(({ metadata }) => textIn(fieldsOf(metadata)["name"]) ?? [])
     .map((name) => ({ name, addOn: findDriverAddOn(knownAddOns(request), name) }))

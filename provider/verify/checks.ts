@@ -1,5 +1,5 @@
 import { type EtcdProblem, findEtcdProblems, mergeObstacles } from "../model/etcd-health";
-import { type ControlPlaneComponent, disables, type Node } from "../model/node";
+import { type ControlPlaneComponent, disables, type Node, controlPlaneNames } from "../model/node";
 import type { Version } from "../model/version";
 import { extensionsWithout } from "../model/images";
 import { bootRemedy, describeStage } from "../ports/pending-services";
@@ -22,8 +22,9 @@ export const nodesReady: Check = {
     const unreadable = snapshot.unreadable
       .filter(({ name }) => !expected.inFlight.has(name))
       .map(({ name, reason }) => `${name} cannot be read: ${reason}`);
+    const known = new Set([...snapshot.nodes, ...snapshot.unreadable].map(({ name }) => name));
     const missing = expected.before.nodes
-      .filter(({ name }) => !expected.inFlight.has(name) && !isKnown(subject.snapshot, name))
+      .filter(({ name }) => !expected.inFlight.has(name) && !known.has(name))
       .map(({ name }) => `${name} has left the cluster`);
     const notReady = nodesToCheck(subject)
       .filter(({ kubernetesReady }) => !kubernetesReady)
@@ -31,13 +32,6 @@ export const nodesReady: Check = {
     return failedBy([...unreadable, ...missing, ...notReady]);
   },
 };
-
-function isKnown(
-  snapshot: { nodes: readonly { name: string }[]; unreadable: readonly { name: string }[] },
-  name: string,
-): boolean {
-  return [...snapshot.nodes, ...snapshot.unreadable].some((node) => node.name === name);
-}
 
 /**
  * A Node stays Ready for up to 50 s after its kubelet has gone (Kubernetes docs, Node status): only a report
@@ -74,12 +68,6 @@ export const kubeletVersions: Check = {
   },
 };
 
-const names: readonly ControlPlaneComponent["name"][] = [
-  "kube-apiserver",
-  "kube-controller-manager",
-  "kube-scheduler",
-];
-
 export const controlPlaneComponents: Check = {
   name: "control-plane-components",
   title: "Each control-plane node runs its enabled components, ready and at the expected version",
@@ -92,16 +80,21 @@ export const controlPlaneComponents: Check = {
 };
 
 function componentProblems(node: Node, wanted: Version | undefined): readonly string[] {
-  return names.flatMap((name) => {
+  return controlPlaneNames.flatMap((name) => {
     if (disables(node, name)) return [];
     const pods = node.components.filter((component) => component.name === name);
     if (pods.length === 0) return [`${node.name} runs no ${name}`];
-    return pods.flatMap(({ version, ready }) => {
-      if (!ready) return [`${name} on ${node.name} is not ready`];
-      if (wanted === undefined || version === wanted) return [];
-      return [`${name} on ${node.name} runs ${version}, not ${wanted}`];
-    });
+    return pods.flatMap((pod) => podProblems(`${name} on ${node.name}`, pod, wanted));
   });
+}
+
+function podProblems(
+  subject: string,
+  { version, ready }: Omit<ControlPlaneComponent, "name">,
+  wanted = version,
+): readonly string[] {
+  if (!ready) return [`${subject} is not ready`];
+  return version === wanted ? [] : [`${subject} runs ${version}, not ${wanted}`];
 }
 
 export const kubeProxy: Check = {
@@ -116,15 +109,12 @@ export const kubeProxy: Check = {
           : "the cluster runs no kube-proxy",
       );
     }
-    const wanted = expected.kubernetesVersion;
     return failedBy(
       snapshot.kubeProxy
         .filter(({ node }) => !expected.inFlight.has(node))
-        .flatMap(({ node, version, ready }) => {
-          if (!ready) return [`kube-proxy on ${node} is not ready`];
-          if (wanted === undefined || version === wanted) return [];
-          return [`kube-proxy on ${node} runs ${version}, not ${wanted}`];
-        }),
+        .flatMap((pod) =>
+          podProblems(`kube-proxy on ${pod.node}`, pod, expected.kubernetesVersion),
+        ),
     );
   },
 };
@@ -262,18 +252,10 @@ const requiredServices = new Set([
 export const servicesHealthy: Check = {
   name: "services-healthy",
   title: "Every Talos service that a cluster needs runs and is healthy",
-  run: async (subject) => {
-    const result = await queryNodes(nodesToCheck(subject), (address) =>
-      subject.talos.services(address),
-    );
-    if (result.kind === "unavailable")
-      return skipped(`${result.node} does not report its services`);
-    return failedBy(
-      result.responses.flatMap(({ node, value }) =>
-        value.flatMap((service) => serviceProblems(node.name, service)),
-      ),
-    );
-  },
+  run: (subject) =>
+    queryNodes(nodesToCheck(subject), "services", async ({ name, address }) =>
+      (await subject.talos.services(address)).flatMap((service) => serviceProblems(name, service)),
+    ),
 };
 
 function serviceProblems(node: string, { id, running, healthy }: ServiceFacts): readonly string[] {
@@ -285,45 +267,27 @@ function serviceProblems(node: string, { id, running, healthy }: ServiceFacts): 
 export const diagnostics: Check = {
   name: "diagnostics",
   title: "No machine reports a Talos diagnostic",
-  run: async (subject) => {
-    const result = await queryNodes(nodesToCheck(subject), (address) =>
-      subject.talos.diagnostics(address),
-    );
-    if (result.kind === "unavailable")
-      return skipped(`${result.node} does not report its diagnostics`);
-    return failedBy(
-      result.responses.flatMap(({ node, value }) =>
-        value.map((problem) => `${node.name}: ${problem}`),
-      ),
-    );
-  },
+  run: (subject) =>
+    queryNodes(nodesToCheck(subject), "diagnostics", async ({ name, address }) =>
+      (await subject.talos.diagnostics(address)).map((problem) => `${name}: ${problem}`),
+    ),
 };
 
-/** The response of each node, or the name of the first node that does not provide one. */
-type QueryResult<T> =
-  | {
-      readonly kind: "responded";
-      readonly responses: readonly { readonly node: Node; readonly value: T }[];
-    }
-  | { readonly kind: "unavailable"; readonly node: string };
-
 /**
- * Queries all nodes concurrently. As in `talosctl health`, "not permitted" and "unsupported" are not failures (v1.9 to
- * v1.14 pkg/cluster/check/default.go). Throws any other PortError.
+ * Queries all nodes concurrently, and fails by the problems that they report. As in `talosctl health`, "not permitted"
+ * and "unsupported" only skip the check (v1.9 to v1.14 pkg/cluster/check/default.go). Throws any other PortError.
  */
-export async function queryNodes<T>(
+export async function queryNodes(
   nodes: readonly Node[],
-  read: (address: string) => Promise<T>,
-): Promise<QueryResult<T>> {
+  what: string,
+  problemsOn: (node: Node) => Promise<readonly string[]>,
+): Promise<CheckResult> {
   const all = await Promise.all(
-    nodes.map((node) => {
-      const response = read(node.address).then((value) => ({ node, value }));
-      return unlessPortError(response, "not-permitted", "unsupported");
-    }),
+    nodes.map((node) => unlessPortError(problemsOn(node), "not-permitted", "unsupported")),
   );
   const unavailable = nodes.find((_, index) => all[index] === undefined);
-  if (unavailable !== undefined) return { kind: "unavailable", node: unavailable.name };
-  return { kind: "responded", responses: all.filter((each) => each !== undefined) };
+  if (unavailable !== undefined) return skipped(`${unavailable.name} does not report its ${what}`);
+  return failedBy(all.flatMap((problems = []) => problems));
 }
 
 export const etcdMembers: Check = {

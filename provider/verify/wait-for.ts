@@ -1,6 +1,5 @@
-import type { ErrorCode } from "../errors/catalogue";
 import { redact } from "../errors/redact";
-import { UpgradeError } from "../errors/upgrade-error";
+import { UpgradeError, hasCode } from "../errors/upgrade-error";
 import { type Clock, PortError, type Ports, type Reporter } from "../ports";
 import { describeDuration } from "../model/text";
 
@@ -99,12 +98,13 @@ async function pollUntilDone<T>(
   const count = passCounter(wait);
   const hasProgressed = progressWatch();
   let deadline = started + wait.deadlineMs;
+  const pollOnce = async () => wait.poll();
   const pause = pauser(clock, wait.wakeUp);
   for (let isFirst = true; ; isFirst = false) {
     const interruption = wait.interruption?.();
     if (interruption !== undefined) throw interruption;
     const polledAt = clock.now();
-    const result = await pollOnce(wait.poll);
+    const result: PollResult<T> = await pollOnce().catch(asWaiting);
     if (result.kind === "failed") throw result.error;
     const passes = count(result);
     const passDelayMs = delayAfterPass(wait, isFirst ? result : undefined, polledAt);
@@ -167,26 +167,12 @@ function pauser(clock: Clock, wakeUp: Promise<void> | undefined): (ms: number) =
     isAwake || woken === undefined ? clock.sleep(ms) : Promise.race([clock.sleep(ms), woken]);
 }
 
-async function pollOnce<T>(poll: Wait<T>["poll"]): Promise<PollResult<T>> {
-  try {
-    return await poll();
-  } catch (error) {
-    return asWaiting(error);
-  }
-}
-
 /** A failed request counts as "not yet". Rethrows any other error. */
 export function asWaiting(error: unknown): { readonly kind: "waiting"; readonly reason: string } {
   if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
-  if (isFatal(error)) throw error;
+  // Retrying cannot resolve these.
+  if (hasCode(error, "LEASE_LOST", "NODE_LEFT_KUBERNETES")) throw error;
   return { kind: "waiting", reason: reasonOf(error) };
-}
-
-/** Errors that retrying cannot resolve. */
-const fatalCodes: readonly ErrorCode[] = ["LEASE_LOST", "NODE_LEFT_KUBERNETES"];
-
-function isFatal(error: Error): boolean {
-  return error instanceof UpgradeError && fatalCodes.includes(error.code);
 }
 
 /** The cause of an error: the "Why" line of an UpgradeError, or the single line of a PortError. */
@@ -241,30 +227,31 @@ export function adaptivePause(elapsedMs: number, maxMs: number): number {
 export const retryTimeoutMs = 120_000;
 const retryIntervalMs = 5_000;
 
-interface RetriedRequest<T> {
-  readonly node: string;
+interface RetriedRequest<T> extends Partial<Pick<Wait<T>, "node" | "deadlineMs" | "intervalMs">> {
   readonly what: string;
   readonly request: () => Promise<T>;
+  /** The error at the deadline. Default: CLUSTER_CALL_FAILED. */
+  readonly error?: (reason: string) => UpgradeError;
 }
 
 /**
- * Retries a request for up to two minutes, since an API server that is being replaced drops some calls.
+ * Retries a request, by default for up to two minutes, since an API server that is being replaced drops some calls.
  *
- * @throws UpgradeError CLUSTER_CALL_FAILED; LEASE_LOST and NODE_LEFT_KUBERNETES, which are not retried.
+ * @throws UpgradeError at the deadline; LEASE_LOST and NODE_LEFT_KUBERNETES, which are not retried.
  */
 export async function withRetry<T>(
   ports: Pick<Ports, "clock" | "reporter">,
-  { node, what, request }: RetriedRequest<T>,
+  { request, error, ...wait }: RetriedRequest<T>,
 ): Promise<T> {
   const result = await waitFor(ports, {
-    node,
-    what,
     deadlineMs: retryTimeoutMs,
     intervalMs: retryIntervalMs,
+    ...wait,
     poll: async () => ({ kind: "passed", value: await request() }),
   });
   if (result.kind === "passed") return result.value;
-  throw callFailedError(`${node}: waited for ${what}: ${result.lastReason}`);
+  if (error !== undefined) throw error(result.lastReason);
+  throw callFailedError(`${wait.node ?? "cluster"}: waited for ${wait.what}: ${result.lastReason}`);
 }
 
 export function callFailedError(reason: string): UpgradeError {

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { withPause } from "../../provider/lease/pause";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { type Gate, openOutage, type Pause, type VersionHistory } from "../../provider/model/gate";
 import { injectDefect } from "../../simulator/cluster/defects/inject-defect";
@@ -21,6 +20,7 @@ import type { LeaseFacts } from "../../provider/ports/leases";
 import { installInventedOperator } from "../../simulator/cluster/add-ons/invented-operator";
 import { harmOf } from "../../simulator/cluster/add-ons/stateful-operators";
 import { startProcess } from "./runner/engine-process";
+import { withPause } from "../../provider/lease/lease";
 
 const [old, bad, fixed] = ["1.13.0", "1.13.4", "1.13.9"];
 const worker = "demo-worker-1";

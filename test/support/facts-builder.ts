@@ -18,7 +18,6 @@ export function buildFacts(
     request,
     matrix: fixedMatrix,
     estimatedMs: 3_600_000,
-    kubeconfigExpiresAt: undefined,
     ownPod: undefined,
     now,
     access,

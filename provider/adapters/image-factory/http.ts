@@ -6,6 +6,7 @@ import type { Finding } from "../../model/plan";
 import type { Version } from "../../model/version";
 import type { FactoryExtension, ImageFactory, ImageRegistry } from "../../ports/images";
 import { requestLimiter } from "../../ports/requests";
+import { getOrCreate } from "../../model/memoize";
 
 export interface WebRequest {
   readonly method: "GET" | "HEAD" | "POST" | "DELETE";
@@ -220,9 +221,7 @@ export function isAllowed(url: URL, options: Pick<WebOptions, "insecure">): bool
 
 function isPlain(host: string, { insecure = [] }: Pick<WebOptions, "insecure">): boolean {
   const name = host.replace(/:\d+$/, "");
-  return name === "localhost" || name === "[::1]" || /^127(?:\.\d{1,3}){3}$/.test(name)
-    ? true
-    : insecure.includes(host);
+  return /^(?:localhost|\[::1\]|127(?:\.\d{1,3}){3})$/.test(name) || insecure.includes(host);
 }
 
 export interface ImagePorts {
@@ -255,12 +254,8 @@ const maxConcurrentQueries = 8;
 export function imageQueries({ factory, registry }: ImagePorts): ImageQueries {
   const cache = new Map<string, Promise<Outcome<unknown>>>();
   const limit = requestLimiter(maxConcurrentQueries);
-  const once = <T>(name: string, query: () => Promise<T>): Promise<Outcome<T>> => {
-    const known = cache.get(name) as Promise<Outcome<T>> | undefined;
-    const outcome = known ?? limit(() => outcomeOf(query));
-    cache.set(name, outcome);
-    return outcome;
-  };
+  const once = <T>(name: string, query: () => Promise<T>): Promise<Outcome<T>> =>
+    getOrCreate(cache, name, () => limit(() => outcomeOf(query))) as Promise<Outcome<T>>;
   // A factory that timed out is not waited for a second time.
   const unreachableHosts = new Map<string, Outcome<never>>();
   const ofFactory = async <T>(host: string, name: string, query: () => Promise<T>) => {

@@ -36,8 +36,11 @@ export class KubeconfigError extends PortError {
  * KubeconfigError.
  */
 export function parseKubeconfig(text: string): KubeconfigAccess {
-  const config = readYaml(text);
-  if (config === undefined) throw new KubeconfigError("it is not a kubeconfig");
+  // The parser's own errors may quote the input.
+  const read = fromYaml(text, maxFileLength, yamlValue);
+  if (read.kind === "problem") throw new KubeconfigError(`it ${read.problem}`);
+  const config = read.value;
+  if (!isFields(config)) throw new KubeconfigError("it is not a kubeconfig");
   const context = entryOf(config.contexts, config["current-context"], "context");
   const cluster = entryOf(config.clusters, context?.cluster, "cluster");
   if (cluster === undefined) throw new KubeconfigError("its current context has no cluster");
@@ -90,13 +93,6 @@ function entryOf(list: unknown, name: unknown, kind: string): Fields | undefined
   if (!Array.isArray(list) || typeof name !== "string") return undefined;
   const entry = list.filter(isFields).find((each) => each.name === name)?.[kind];
   return isFields(entry) ? entry : undefined;
-}
-
-/** The parser's own errors may quote the input. */
-function readYaml(text: string): Fields | undefined {
-  const read = fromYaml(text, maxFileLength, yamlValue);
-  if (read.kind === "problem") throw new KubeconfigError(`it ${read.problem}`);
-  return isFields(read.value) ? read.value : undefined;
 }
 
 function decoded(value: unknown): string | undefined {

@@ -17,6 +17,7 @@ import {
   PortError,
   type Taint,
   unlessPortError,
+  isPortError,
 } from "../../ports";
 import type { ServiceProxy } from "../../ports/services";
 import {
@@ -55,6 +56,8 @@ import { serviceProxy } from "./service-proxy";
 export type { KubernetesApiOptions };
 
 type Client = LazyClient["client"];
+
+const segment = encodeURIComponent;
 
 /**
  * The Kubernetes API for one kubeconfig. Connects on the first call. Reads are retried after transient failures;
@@ -140,8 +143,7 @@ async function setNodeTaint(
       if (patch !== undefined) await patchNode(client, node, patch);
       return;
     } catch (error) {
-      const isConflict = error instanceof PortError && error.kind === "conflict";
-      if (!isConflict || attempt === taintAttempts) throw error;
+      if (!isPortError(error, "conflict") || attempt === taintAttempts) throw error;
     }
   }
 }
@@ -241,10 +243,6 @@ function namespaceOf({ metadata }: V1PodDisruptionBudget): string {
 
 const listPdbs = "list PodDisruptionBudgets";
 
-function segment(name: string): string {
-  return encodeURIComponent(name);
-}
-
 type Replicated = V1Deployment | V1ReplicaSet | V1StatefulSet;
 
 function replicaCount({ spec, status }: Replicated) {
@@ -302,7 +300,12 @@ export async function evict(client: KubernetesClient, pod: PodIdentity): Promise
       method: "POST",
       path: `${podPath(pod)}/eviction`,
       contentType: "application/json",
-      body: evictionOf(pod),
+      body: {
+        apiVersion: "policy/v1",
+        kind: "Eviction",
+        metadata: { namespace, name },
+        deleteOptions: { preconditions: { uid: pod.uid } },
+      },
     });
     return { kind: "accepted" };
   } catch (error) {
@@ -332,15 +335,6 @@ function refused({ message, causes, retryAfterSeconds }: ApiFailure): EvictionRe
   const reason = [message, ...details].join(" ");
   if (retryAfterSeconds === undefined) return { kind: "refused", reason };
   return { kind: "refused", reason, retryAfterMs: retryAfterSeconds * 1_000 };
-}
-
-function evictionOf({ namespace, name, uid }: PodIdentity): object {
-  return {
-    apiVersion: "policy/v1",
-    kind: "Eviction",
-    metadata: { namespace, name },
-    deleteOptions: { preconditions: { uid } },
-  };
 }
 
 async function isGone(client: KubernetesClient, pod: PodIdentity): Promise<boolean> {

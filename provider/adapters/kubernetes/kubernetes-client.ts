@@ -1,6 +1,6 @@
-import { proxyFor } from "../system/proxies";
+import { proxyForUrl } from "../system/proxies";
 import { renewable, type RequestLimiter, unlimited } from "../../ports/requests";
-import { type Authenticate, authentication } from "./authentication";
+import { authentication } from "./authentication";
 import { exchange, HttpFailure, type HttpRequest } from "./http-exchange";
 import { parseKubeconfig } from "./kubeconfig";
 
@@ -97,15 +97,12 @@ interface OutgoingRequest extends Pick<HttpRequest, "method" | "headers" | "body
   readonly connection: "kept" | "single";
 }
 
-interface ServerAccess {
-  readonly server: string;
-  readonly authenticate: Authenticate;
-}
-
-function serverAccess(kubeconfig: string, options: KubernetesClientOptions): ServerAccess {
+function serverAccess(kubeconfig: string, options: KubernetesClientOptions) {
   const access = parseKubeconfig(kubeconfig);
   const server = (options.server ?? access.server).replace(/\/$/, "");
-  const proxy = proxyTo(server, options);
+  const proxy = URL.canParse(server)
+    ? proxyForUrl(new URL(server), options.variables)?.href
+    : undefined;
   return { server, authenticate: authentication(kubeconfig, { ...access, proxy }) };
 }
 
@@ -113,17 +110,6 @@ function serverAccess(kubeconfig: string, options: KubernetesClientOptions): Ser
 function isRefused(error: unknown): boolean {
   if (error instanceof HttpFailure) return error.code === 401;
   return error instanceof Error && /certificate|ssl alert/i.test(error.message);
-}
-
-function proxyTo(
-  server: string,
-  { variables }: Pick<KubernetesClientOptions, "variables">,
-): string | undefined {
-  if (!URL.canParse(server)) return undefined;
-  const { hostname, port, protocol } = new URL(server);
-  if (protocol !== "https:") return undefined;
-  const host = hostname.replace(/^\[|\]$/g, "");
-  return proxyFor({ host, port: Number(port || 443) }, variables)?.href;
 }
 
 interface List<Item> {

@@ -6,7 +6,7 @@ import type {
   KubernetesInspection,
   ObjectReference,
 } from "../../ports/inspection";
-import { type ObjectSelection, PortError } from "../../ports";
+import { PortError, type KubernetesApi } from "../../ports";
 import { readFailure, unlessAbsent } from "./api-failure";
 import { type KubernetesClient, listAll } from "./kubernetes-client";
 import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
@@ -79,11 +79,8 @@ function leaseFacts({ metadata, spec }: Lease): { node: string; renewedAt: numbe
   return Number.isNaN(renewedAt) ? [] : [{ node: metadata.name, renewedAt }];
 }
 
-/** Reads a live object of any kind. Returns undefined if the object, kind or API version does not exist. */
-type FindObject = (reference: ObjectReference) => Promise<Fields | undefined>;
-
-/** Returns objects as plain JSON, without parsing dates or quantities. */
-export function objectFinder(read: ReadCluster): FindObject {
+/** Reads a live object of any kind as plain JSON. Undefined if the object, kind or API version does not exist. */
+export function objectFinder(read: ReadCluster): KubernetesInspection["object"] {
   const resourceOf = resourceFinder(read);
   return async (reference) => {
     const resource = await resourceOf(reference);
@@ -220,9 +217,7 @@ interface ServedResource {
 }
 
 /** Lists objects of any kind. Returns undefined if the API server does not serve the kind. */
-export function objectLister(
-  read: ReadCluster,
-): (selection: ObjectSelection) => Promise<readonly Fields[] | undefined> {
+export function objectLister(read: ReadCluster): KubernetesApi["objects"] {
   const resourceOf = resourceFinder(read);
   return async ({ apiVersion, kind, namespace, node, name }) => {
     const resource = await resourceOf({ apiVersion, kind });
@@ -243,12 +238,8 @@ export function objectLister(
   };
 }
 
-type FindResource = (
-  reference: Pick<ObjectReference, "apiVersion" | "kind">,
-) => Promise<ServedResource | undefined>;
-
 /** Caches discovery per API version. Repeats it for an unknown kind, which may have been added since. */
-function resourceFinder(read: ReadCluster): FindResource {
+function resourceFinder(read: ReadCluster) {
   const served = new Map<string, Promise<readonly ServedResource[]>>();
   const refresh = (apiVersion: string): Promise<readonly ServedResource[]> => {
     const discovery = discover(read, apiVersion);
@@ -256,7 +247,7 @@ function resourceFinder(read: ReadCluster): FindResource {
     discovery.catch(() => served.delete(apiVersion));
     return discovery;
   };
-  return async ({ apiVersion, kind }) => {
+  return async ({ apiVersion, kind }: Pick<ObjectReference, "apiVersion" | "kind">) => {
     const known = served.get(apiVersion);
     const found = known && ofKind(await known, kind);
     return found ?? ofKind(await refresh(apiVersion), kind);

@@ -41,7 +41,9 @@ export async function downloadChecked(
   const wanted = publishedSha256(await downloadText(checksums, limits), name);
   if (!wanted) throw new Error(`${checksums} lists no checksum for ${name}`);
   await downloadFile(url, file, limits);
-  const actual = await fileSha256(file);
+  const hash = createHash("sha256");
+  await pipeline(createReadStream(file), hash);
+  const actual = hash.digest("hex");
   if (actual === wanted) return;
   await rm(file);
   throw new Error(
@@ -174,13 +176,6 @@ function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   // fetch puts the useful message in `cause`.
   return error.cause instanceof Error ? error.cause.message : error.message;
-}
-
-/** The SHA-256 of a file, in hexadecimal. */
-async function fileSha256(file: string): Promise<string> {
-  const hash = createHash("sha256");
-  await pipeline(createReadStream(file), hash);
-  return hash.digest("hex");
 }
 
 /** Finds a file's SHA-256 in a checksum list: lines of `<sum>  <name>`, or a single sum. */

@@ -9,6 +9,7 @@ import { messageOf } from "../../errors/message-of";
 import { rememberSecrets } from "../../errors/redact";
 import { withTimeout } from "../../ports/waiting";
 import { codeOf } from "../../ports/file-error";
+import { getOrCreate } from "../../model/memoize";
 
 /** Timeout for connecting to a server through its proxy. */
 const defaultTimeoutMs = 10_000;
@@ -49,7 +50,7 @@ async function bySocks(proxy: URL, server: ProxiedServer, timeout: number): Prom
   const { SocksClient } = await import("socks");
   const { socket } = await SocksClient.createConnection({
     proxy: {
-      host: proxy.hostname.replace(/^\[|\]$/g, ""),
+      host: hostOf(proxy),
       port: Number(proxy.port || 1080),
       type: 5,
       ...(proxy.username !== "" && {
@@ -68,7 +69,7 @@ async function byConnect(proxy: URL, { host, port }: ProxiedServer, timeout: num
   const address = `${isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
   const credential = [proxy.username, proxy.password].map(decodeURIComponent).join(":");
   const request = (proxy.protocol === "https:" ? requestSecure : requestPlain)({
-    host: proxy.hostname.replace(/^\[|\]$/g, ""),
+    host: hostOf(proxy),
     port: proxy.port || undefined,
     method: "CONNECT",
     path: address,
@@ -139,7 +140,7 @@ interface FetchOptions {
   readonly redirect?: "manual";
 }
 
-type ProxyVariables = Readonly<Record<string, string>>;
+type ProxyVariables = Readonly<Record<string, string | undefined>>;
 
 const agents = new WeakMap<ProxyVariables, Agent>();
 
@@ -150,7 +151,7 @@ export async function fetchThrough(
   variables: ProxyVariables = {},
   redirects = 5,
 ): Promise<Response> {
-  if (!isProxied(url, variables)) return fetch(url, init);
+  if (proxyForUrl(url, variables) === undefined) return fetch(url, init);
   const response = await requestThrough(url, init, variables);
   const status = response.statusCode ?? 0;
   const { location } = response.headers;
@@ -174,7 +175,7 @@ export async function requestThrough(
   { body, headers, method = "GET", signal }: Omit<FetchOptions, "redirect">,
   variables: ProxyVariables = {},
 ): Promise<IncomingMessage> {
-  const agent = isProxied(url, variables) ? agentOf(variables) : undefined;
+  const agent = proxyForUrl(url, variables) && getOrCreate(agents, variables, proxyAgent);
   const send = url.protocol === "http:" ? requestPlain : requestSecure;
   try {
     const request = send(url, { agent, method, headers, ...(signal && { signal }) });
@@ -189,15 +190,14 @@ export async function requestThrough(
   }
 }
 
-function isProxied({ protocol, hostname, port }: URL, variables: ProxyVariables): boolean {
-  const server = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) };
-  return protocol === "https:" && proxyFor(server, variables) !== undefined;
+/** Like `proxyFor`. Only HTTPS uses a proxy. */
+export function proxyForUrl(url: URL, variables?: ProxyVariables): URL | undefined {
+  const server = { host: hostOf(url), port: Number(url.port || 443) };
+  return url.protocol === "https:" ? proxyFor(server, variables) : undefined;
 }
 
-function agentOf(variables: ProxyVariables): Agent {
-  const agent = agents.get(variables) ?? proxyAgent(variables);
-  agents.set(variables, agent);
-  return agent;
+function hostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[|\]$/g, "");
 }
 
 /** A TLS server. An IPv6 address has no brackets. */
@@ -206,13 +206,11 @@ interface ProxiedServer {
   readonly port: number;
 }
 
-type Variables = Readonly<Record<string, string | undefined>>;
-
 /**
  * The proxy that talosctl and kubectl use for a server, according to HTTPS_PROXY and NO_PROXY (golang.org/x/net
  * http/httpproxy/proxy.go). Undefined for a direct connection, which loopback always is. May contain a password.
  */
-export function proxyFor(server: ProxiedServer, variables: Variables = {}): URL | undefined {
+export function proxyFor(server: ProxiedServer, variables: ProxyVariables = {}): URL | undefined {
   const proxy = valueOf(variables, "HTTPS_PROXY");
   if (proxy === "" || bypassesProxy(server, valueOf(variables, "NO_PROXY"))) return undefined;
   const address = /^[a-z0-9]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
@@ -222,7 +220,7 @@ export function proxyFor(server: ProxiedServer, variables: Variables = {}): URL 
 }
 
 /** Explains why a proxy set in the environment is ignored, as a hint for an unreachable server. */
-export function unusedProxy(variables: Variables): string | undefined {
+export function unusedProxy(variables: ProxyVariables): string | undefined {
   const proxy = valueOf(variables, "HTTPS_PROXY");
   if (proxy !== "" && proxyFor({ host: "api", port: 443 }, { HTTPS_PROXY: proxy }) === undefined) {
     return "HTTPS_PROXY is not a valid proxy URL: use http://host:port or socks5://host:port.";
@@ -232,7 +230,7 @@ export function unusedProxy(variables: Variables): string | undefined {
     : undefined;
 }
 
-function valueOf(variables: Variables, name: string): string {
+function valueOf(variables: ProxyVariables, name: string): string {
   return (variables[name] ?? "") || (variables[name.toLowerCase()] ?? "");
 }
 

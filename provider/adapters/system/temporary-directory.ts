@@ -150,40 +150,32 @@ export function writeOwnerFile(directory: string): void {
  * PID namespace, where the PID can be checked. Never throws.
  */
 export function removeAbandoned(parent: string, prefix: string): void {
-  for (const name of namesIn(parent)) {
+  for (const name of attempt(() => readdirSync(parent)) ?? []) {
     const directory = join(parent, name);
-    if (name.startsWith(prefix) && isAbandoned(directory)) tryRemove(directory);
-  }
-}
-
-function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
+    // After a failure, the next run tries again.
+    if (name.startsWith(prefix) && attempt(() => isAbandoned(directory)))
+      attempt(() => rmSync(directory, { recursive: true, force: true }));
   }
 }
 
 function isAbandoned(directory: string): boolean {
+  const { uid } = lstatSync(directory);
+  if (process.getuid !== undefined && uid !== process.getuid()) return false;
+  const { place, pid } = fieldsOf(parseJson(readFileSync(join(directory, ownerFileName), "utf8")));
+  return typeof pid === "number" && place === pidNamespace() && !isAlive(pid);
+}
+
+function attempt<T>(action: () => T): T | undefined {
   try {
-    const { uid } = lstatSync(directory);
-    if (process.getuid !== undefined && uid !== process.getuid()) return false;
-    const { place, pid } = fieldsOf(
-      parseJson(readFileSync(join(directory, ownerFileName), "utf8")),
-    );
-    return typeof pid === "number" && place === pidNamespace() && !isAlive(pid);
+    return action();
   } catch {
-    return false;
+    return undefined;
   }
 }
 
 /** A PID is meaningless in another container, or on another host that shares the directory. */
 function pidNamespace(): string {
-  try {
-    return `${hostname()} ${readlinkSync("/proc/self/ns/pid")}`;
-  } catch {
-    return hostname();
-  }
+  return attempt(() => `${hostname()} ${readlinkSync("/proc/self/ns/pid")}`) ?? hostname();
 }
 
 function isAlive(pid: number): boolean {
@@ -193,14 +185,6 @@ function isAlive(pid: number): boolean {
   } catch (error) {
     // EPERM means that the process exists but belongs to another user.
     return codeOf(error) !== "ESRCH";
-  }
-}
-
-function tryRemove(directory: string): void {
-  try {
-    rmSync(directory, { recursive: true, force: true });
-  } catch {
-    // The next run tries again.
   }
 }
 

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import "node:tls";
 import { isScalar } from "yaml";
-import { type Fields, isFields, textIn } from "../../model/fields";
+import { type Fields, isFields, textIn, fieldsOf } from "../../model/fields";
 import {
   fromYaml,
   maxResponseLength,
@@ -22,7 +22,7 @@ import {
   type TalosVersionFacts,
 } from "../../ports";
 import type { AccessFacts, ManifestFacts } from "../../ports/inspection";
-import type { MachineStage, Role } from "../../model/node";
+import { type Role, machineStages } from "../../model/node";
 import type { EtcdAlarms, EtcdMembers, EtcdStatus, ServiceList, Version } from "./messages";
 import { memoize } from "../../model/memoize";
 
@@ -116,14 +116,10 @@ export function accessFacts(certificate: string): AccessFacts {
   const { subject, valid_to: validTo } = new X509Certificate(certificate).toLegacyObject();
   const expiresAt = Date.parse(validTo);
   return {
-    roles: organizationsOf(subject),
+    // Node returns one organization as a string, several as an array, and no subject for an empty one.
+    roles: [(subject as { O?: string | string[] } | undefined)?.O ?? []].flat(),
     expiresAt: Number.isNaN(expiresAt) ? undefined : expiresAt,
   };
-}
-
-/** Node returns one organization as a string, several as an array, and undefined for an empty subject. */
-function organizationsOf(subject: { readonly O?: string | string[] } | undefined): string[] {
-  return [subject?.O ?? []].flat();
 }
 
 /**
@@ -139,19 +135,16 @@ export function manifestFacts(yaml: string): ManifestFacts[] {
 }
 
 function factsOf(object: Fields): ManifestFacts {
-  const metadata = isFields(object.metadata) ? object.metadata : {};
+  const metadata = fieldsOf(object.metadata);
+  const { data: _data, stringData: _stringData, ...withoutSecrets } = object;
   const kind = textIn(object.kind) ?? "";
   return {
     apiVersion: textIn(object.apiVersion) ?? "",
     kind,
     namespace: textIn(metadata.namespace) ?? "",
     name: textIn(metadata.name) ?? "",
-    object: kind === "Secret" ? withoutSecrets(object) : object,
+    object: kind === "Secret" ? withoutSecrets : object,
   };
-}
-
-function withoutSecrets({ data: _data, stringData: _stringData, ...rest }: Fields): Fields {
-  return rest;
 }
 
 /** A resource spec parsed from YAML. All scalars are strings. */
@@ -193,21 +186,10 @@ function roleOf(machineType: string): Role {
   return machineType === "controlplane" || machineType === "init" ? "controlplane" : "worker";
 }
 
-const stages: readonly string[] = [
-  "booting",
-  "installing",
-  "maintenance",
-  "running",
-  "rebooting",
-  "shutting down",
-  "resetting",
-  "upgrading",
-] satisfies readonly MachineStage[];
-
 export function machineStatusFacts(spec: SpecValue): MachineStatusFacts {
   const stage = textAt(spec, "stage");
   return {
-    stage: stages.includes(stage) ? (stage as MachineStage) : "unknown",
+    stage: machineStages.find((each) => each === stage) ?? "unknown",
     ready: flagAt(spec, "status", "ready"),
     unmetConditions: listAt(spec, "status", "unmetConditions").map(
       (condition) => `${textAt(condition, "name")}: ${textAt(condition, "reason")}`,

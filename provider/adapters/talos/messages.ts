@@ -60,10 +60,8 @@ export const etcdAlarms = {
   memberAlarms: each(message(2, { memberId: integer(1), alarm: choice(2) })),
 };
 
-export type Image = Message<typeof image>;
 export const image = { name: text(2) };
 
-export type Containers = Message<typeof containers>;
 export const containers = {
   containers: each(message(2, { id: text(2), image: text(3), status: text(5) })),
 };
@@ -71,7 +69,6 @@ export const containers = {
 /** A chunk of a file. */
 export const data = { bytes: bytes(2) };
 
-export type Resource = NonNullable<Message<typeof resourceResponse>["resource"]>;
 export const resourceResponse = {
   resource: message(1, {
     metadata: message(1, { id: text(3) }),

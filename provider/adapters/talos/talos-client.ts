@@ -10,7 +10,7 @@ import {
   type StatusObject,
 } from "@grpc/grpc-js";
 import { extract } from "tar-stream";
-import { PortError, timeOfDay } from "../../ports";
+import { PortError, timeOfDay, isPortError } from "../../ports";
 import { renewable, type RequestLimiter, unlimited } from "../../ports/requests";
 import { type Connection, type ConnectionOptions, openConnections } from "./connections";
 import type { ResourceKind } from "./facts";
@@ -32,27 +32,10 @@ export interface TalosClientOptions extends ConnectionOptions {
 export type Target = { readonly node: string } | { readonly endpoint: Endpoint } | "any";
 
 /** The Talos API calls that this package uses, with raw responses. Every call throws PortError. */
-export interface TalosClient {
-  version(target: Target): Promise<messages.Version>;
-  services(target: Target): Promise<messages.ServiceList>;
-  etcdStatus(target: Target): Promise<messages.EtcdStatus>;
-  /** As the local member sees it. */
-  etcdMembers(target: Target): Promise<messages.EtcdMembers>;
-  etcdAlarms(target: Target): Promise<messages.EtcdAlarms>;
-  readFile(target: Target, path: string): Promise<string>;
-  /** Images in containerd's system namespace. */
-  images(target: Target): Promise<readonly messages.Image[]>;
-  /** Containers and sandboxes of Kubernetes pods. */
-  containers(target: Target): Promise<messages.Containers>;
-  containerLog(target: Target, id: string): Promise<string>;
-  kubeconfig(): Promise<string>;
-  resource(target: Target, kind: ResourceKind, id: string): Promise<messages.Resource>;
-  resources(target: Target, kind: ResourceKind): Promise<readonly messages.Resource[]>;
-  close(): void;
-}
+export type TalosClient = ReturnType<typeof talosClient>;
 
 /** This module loads gRPC, so import it lazily. */
-export function talosClient(access: TalosAccess, options: TalosClientOptions): TalosClient {
+export function talosClient(access: TalosAccess, options: TalosClientOptions) {
   const first = openConnections(access, options);
   const opened = [first];
   let isClosed = false;
@@ -98,11 +81,8 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions): T
 
 /** "not authorized" is excluded: new credentials for the same role would be denied too. */
 function isRefused(error: unknown): boolean {
-  return (
-    error instanceof PortError &&
-    error.kind === "not-permitted" &&
-    /certificate|expired|x509|ssl alert|unauthenticated/i.test(error.message)
-  );
+  const reasons = /certificate|expired|x509|ssl alert|unauthenticated/i;
+  return isPortError(error, "not-permitted") && reasons.test(error.message);
 }
 
 /** An RPC and the response fields to decode. */
@@ -173,24 +153,27 @@ function machineCalls(invoke: Invoke) {
     return present(reply?.messages[0], name);
   };
   return {
-    version: (target) => invokeOnNode(target, "Version", messages.version),
-    services: (target) => invokeOnNode(target, "ServiceList", messages.serviceList),
-    etcdStatus: (target) => invokeOnNode(target, "EtcdStatus", messages.etcdStatus),
-    etcdMembers: (target) => {
+    version: (target: Target) => invokeOnNode(target, "Version", messages.version),
+    services: (target: Target) => invokeOnNode(target, "ServiceList", messages.serviceList),
+    etcdStatus: (target: Target) => invokeOnNode(target, "EtcdStatus", messages.etcdStatus),
+    /** As the local member sees it. */
+    etcdMembers: (target: Target) => {
       const queryLocal = 1;
       return invokeOnNode(target, "EtcdMemberList", messages.etcdMembers, [queryLocal]);
     },
-    etcdAlarms: (target) => invokeOnNode(target, "EtcdAlarmList", messages.etcdAlarms),
-    readFile: (target, file) =>
+    etcdAlarms: (target: Target) => invokeOnNode(target, "EtcdAlarmList", messages.etcdAlarms),
+    readFile: (target: Target, file: string) =>
       readText(invoke, target, { name: `Read ${file}`, path: path("Read"), request: [file] }),
-    containers: (target) =>
+    /** Containers and sandboxes of Kubernetes pods. */
+    containers: (target: Target) =>
       invokeOnNode(target, "Containers", messages.containers, [podNamespace, criDriver]),
-    containerLog: (target, id) => {
+    containerLog: (target: Target, id: string) => {
       const follow = 0;
       const request = [podNamespace, id, criDriver, follow, logLines];
       return readText(invoke, target, { name: "Logs", path: path("Logs"), request });
     },
-    images: (target) => {
+    /** Images in containerd's system namespace. */
+    images: (target: Target) => {
       // common.ContainerdNamespace, NS_SYSTEM
       const request = [1];
       const rpc = { name: "ImageList", path: path("ImageList"), request };
@@ -203,7 +186,7 @@ function machineCalls(invoke: Invoke) {
         throw toPortError(error, name);
       });
     },
-  } satisfies Partial<TalosClient>;
+  };
 }
 
 async function readText(
@@ -218,19 +201,19 @@ async function readText(
 function resourceCalls(invoke: Invoke) {
   const response = messages.resourceResponse;
   return {
-    resource: async (target, { namespace, type }, id) => {
+    resource: async (target: Target, { namespace, type }: ResourceKind, id: string) => {
       const request = [namespace, type, id];
       const rpc = { name: `Get ${type}`, path: "/cosi.resource.State/Get", request, response };
       const [reply] = await invoke(target, rpc);
       return present(reply?.resource, type);
     },
-    resources: async (target, { namespace, type }) => {
+    resources: async (target: Target, { namespace, type }: ResourceKind) => {
       const request = [namespace, type];
       const rpc = { name: `List ${type}`, path: "/cosi.resource.State/List", request, response };
       const replies = await invoke(target, rpc);
       return replies.map(({ resource }) => present(resource, type));
     },
-  } satisfies Partial<TalosClient>;
+  };
 }
 
 /** apid proxies a call with `node` metadata to that node unchanged (v1.13 internal/app/apid/pkg/director). */

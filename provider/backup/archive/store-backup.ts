@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
+import { reasonOf, UpgradeError, hasCode } from "../../errors/upgrade-error";
 import type { BackupPorts } from "../../ports";
 import { readBack } from "../content";
 import { manifestSuffix } from "../file-names";
@@ -132,21 +132,14 @@ async function writeToStores(
       });
       places.push(place);
     } catch (error) {
-      if (isSnapshotError(error)) throw error;
+      // The snapshot caused these, rather than the store.
+      if (error instanceof EncryptionError || hasCode(error, "BACKUP_UNPROVEN")) throw error;
       const reason = reasonOf(error);
       ports.reporter.warn(`Cannot store the backup in ${nameOf(setting)}: ${reason}`);
       failures.push(`${nameOf(setting)}: ${reason}`);
     }
   }
   return { places, failures };
-}
-
-/** Whether the snapshot caused the error, rather than the store. */
-function isSnapshotError(error: unknown): boolean {
-  return (
-    error instanceof EncryptionError ||
-    (error instanceof UpgradeError && error.code === "BACKUP_UNPROVEN")
-  );
 }
 
 async function writeToStore(

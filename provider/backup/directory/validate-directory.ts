@@ -3,7 +3,7 @@ import { configSetCommand } from "../../errors/config-command";
 import { defaultBackupDirectory } from "../../inputs/defaults";
 import type { ValidationError } from "../../inputs/validation-error";
 import { path } from "../../inputs/fields";
-import { isFields } from "../../model/fields";
+import { listOf } from "../../model/fields";
 import { resolvePath } from "../../model/home-directory";
 
 /** The environment in which arguments are validated. */
@@ -32,14 +32,13 @@ export function validateBackup(
   { directory, stores }: Readonly<Record<string, unknown>>,
   context: InputContext,
 ): ValidationError[] {
-  const given = Array.isArray(stores) ? (stores as unknown[]) : [];
+  const given = listOf(stores);
   return [
     ...validationErrorsOf("backup.directory", directory, () =>
       backupProblem(directory as string | undefined, context, given.length > 0),
     ),
-    ...given.flatMap((store, index) => {
-      const storeDirectory = directoryOf(store);
-      if (storeDirectory === undefined) return [];
+    ...given.flatMap(({ kind, directory: storeDirectory }, index) => {
+      if (kind !== "folder" || typeof storeDirectory !== "string") return [];
       const directory = backupDirectory(storeDirectory, context);
       const property = `backup.stores[${String(index)}].directory`;
       return validationErrorsOf(
@@ -60,12 +59,6 @@ function validationErrorsOf(
   if (given !== undefined && !path.safeParse(given).success) return [];
   const reason = problem();
   return reason === undefined ? [] : [{ property, reason }];
-}
-
-function directoryOf(store: unknown): string | undefined {
-  if (!isFields(store) || store["kind"] !== "folder") return undefined;
-  const { directory } = store;
-  return typeof directory === "string" ? directory : undefined;
 }
 
 function backupProblem(

@@ -3,6 +3,7 @@ import { groupBy } from "../../model/text";
 import type { PlacedPodFacts } from "../../ports/inspection";
 import type { NodeCapacityFacts, PodTerm, SpreadConstraint } from "../../ports/scheduling";
 import { selectsNode, toleratesNode } from "./node-rules";
+import { getOrCreate } from "../../model/memoize";
 
 export type NodeFilter = (node: NodeCapacityFacts) => boolean;
 
@@ -132,12 +133,8 @@ function selects(term: PodTerm, { namespace, labels }: PlacedPodFacts): boolean 
 /** Replicas have equal terms, so each distinct term is evaluated once. */
 function createPodSelector(pods: readonly PlacedPodFacts[]): Context["selectedBy"] {
   const known = new Map<string, readonly PlacedPodFacts[]>();
-  return (term) => {
-    const key = JSON.stringify(term);
-    const selected = known.get(key) ?? pods.filter((pod) => selects(term, pod));
-    known.set(key, selected);
-    return selected;
-  };
+  return (term) =>
+    getOrCreate(known, JSON.stringify(term), () => pods.filter((pod) => selects(term, pod)));
 }
 
 interface Repellers {

@@ -12,6 +12,7 @@ import {
 } from "../../ports/scheduling";
 import { reachesVolume, selectsNode, toleratesNode } from "./node-rules";
 import { createPodRules, type NodeFilter } from "./pod-rules";
+import { getOrCreate } from "../../model/memoize";
 
 /** Predicts where the replacements of evicted pods can run while their node is cordoned. Pass it the pods of its input, not copies. */
 export interface Scheduler {
@@ -123,11 +124,7 @@ function indexCluster(input: SchedulerInput): Cluster {
       return { ...node, taints: input.takesPods(node) ? taints : [...taints, cordonTaint] };
     }),
     podsOn: (node) => byNode.get(node) ?? [],
-    usage: (priority) => {
-      const usage = usages.get(priority) ?? usageAt(priority);
-      usages.set(priority, usage);
-      return usage;
-    },
+    usage: (priority) => getOrCreate(usages, priority, usageAt),
     volumesOf: ({ namespace, claims }) =>
       claims.flatMap((name) => byClaim.get(nameOf({ namespace, name })) ?? []),
     podRules: createPodRules(pods),
@@ -148,14 +145,12 @@ function startDrain(cluster: Cluster, drained: string) {
   const slotsByPriority = new Map<number, { node: NodeCapacityFacts; used: Capacity }[]>();
   const slotsAt = (priority: number) => {
     const usage = cluster.usage(priority);
-    const slots =
-      slotsByPriority.get(priority) ??
+    return getOrCreate(slotsByPriority, priority, () =>
       others.map((node) => ({
         node,
         used: (arrived.get(node.node) ?? []).reduce(addRequests, usage.get(node.node) ?? unused),
-      }));
-    slotsByPriority.set(priority, slots);
-    return slots;
+      })),
+    );
   };
   const layout = { nodes, moves, willMove };
   return {

@@ -8,8 +8,6 @@ import type { Files } from "../../ports";
 import { type ClusterDirectory, durationsPath } from "../../report/cluster-files";
 import { reportFiles } from "../../report/report";
 
-export type { ClusterDirectory };
-
 const milliseconds = z.number().positive();
 
 const schema = z.object({

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { safeName } from "../../backup/file-names";
-import { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError, hasCode } from "../../errors/upgrade-error";
 import { hasLeader } from "../../model/etcd";
 import { discoverControlPlane } from "../../observe/discovered-members";
-import { type Clock, type Files, PortError, type ServiceFacts, type TalosApi } from "../../ports";
+import { type Clock, type Files, type ServiceFacts, type TalosApi, isPortError } from "../../ports";
 import { lineOf } from "../../model/text";
 import { unreachableAfter } from "../../ports/waiting";
 
@@ -44,7 +44,7 @@ export async function explainUnreachable(
   ports: DiagnosisPorts,
   cluster: Cluster,
 ): Promise<UpgradeError | undefined> {
-  if (!(error instanceof UpgradeError) || error.code !== "CLUSTER_UNREACHABLE") return undefined;
+  if (!hasCode(error, "CLUSTER_UNREACHABLE")) return undefined;
   const members = await readMemberStates(ports, cluster.endpoints);
   if (!isLost(members)) return undefined;
   const states = members.flatMap((member) => (member.kind === "working" ? [] : member.description));
@@ -94,8 +94,7 @@ async function readMemberState(
     return { kind: "no-leader", description: `etcd on ${name} has no leader` };
   }
   if (services.status === "rejected") {
-    const isDown = services.reason instanceof PortError && services.reason.kind === "unreachable";
-    if (!isDown) return { kind: "working" };
+    if (!isPortError(services.reason, "unreachable")) return { kind: "working" };
     return { kind: "unreachable", description: `${name} is unreachable` };
   }
   const etcd = services.value.find(({ id }) => id === "etcd");

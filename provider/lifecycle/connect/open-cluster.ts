@@ -1,4 +1,4 @@
-import { UpgradeError, withValues } from "../../errors/upgrade-error";
+import { UpgradeError, withValues, hasCode } from "../../errors/upgrade-error";
 import { withFailover } from "../../adapters/kubernetes/failover";
 import { KubeconfigError } from "../../adapters/kubernetes/kubeconfig";
 import { kubernetesApi, type KubernetesApiOptions } from "../../adapters/kubernetes/kubernetes-api";
@@ -124,7 +124,7 @@ async function isLockedOutByCordon(
   talos: TalosApi,
   apiOptions: KubernetesApiOptions,
 ): Promise<boolean> {
-  if (!(failure instanceof UpgradeError) || failure.code !== "CLUSTER_UNREACHABLE") return false;
+  if (!hasCode(failure, "CLUSTER_UNREACHABLE")) return false;
   const nodes = await talos
     .kubeconfig()
     .then((own) => kubernetesApi(own, { ...apiOptions, callTimeoutMs: 2_000 }).nodes())
@@ -259,7 +259,7 @@ function withRemedy(
   { proxy = "direct", endpoints }: Pick<TalosAccess, "proxy" | "endpoints">,
   variables: Readonly<Record<string, string>>,
 ): unknown {
-  if (!(error instanceof UpgradeError) || error.code !== "CLUSTER_UNREACHABLE") return error;
+  if (!hasCode(error, "CLUSTER_UNREACHABLE")) return error;
   const remedy =
     error.values["api"] === "Kubernetes API" && URL.canParse(proxy)
       ? `The proxy-url of the talosconfig (${new URL(proxy).protocol}//${new URL(proxy).host}) applies only to Talos. Set proxy-url in the kubeconfig too, or HTTPS_PROXY for both.`

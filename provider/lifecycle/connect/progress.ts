@@ -11,6 +11,7 @@ import {
 } from "../../adapters/system/engine-log";
 import { liveTableWidth } from "../../adapters/system/terminal";
 import type { Progress } from "../dependencies";
+import { parseUrn } from "../../model/urn";
 
 interface ProgressOptions extends EngineLogOptions {
   /** See `liveTableWidth`. Called at most once, and only if there is progress to show. */
@@ -47,7 +48,7 @@ export function openProgress(options: ProgressOptions): Progress {
   let opened: Display | undefined;
   // A narrow terminal shows only the phase.
   const inContext = (line: string): string =>
-    [overview, reporting.size > 1 ? namesIn(urn).resource : "", line]
+    [overview, reporting.size > 1 ? (parseUrn(urn).name ?? "") : "", line]
       .filter((part) => part !== "")
       .join(" · ");
   const display = (): Display => {
@@ -219,18 +220,10 @@ function changeDetector(): (subject: string, text: string) => boolean {
 
 /** Where the Info column starts, unless other resources widen the table (pulumi/pulumi pkg/backend/display/rows.go). */
 function infoColumnOf(urn: string): number {
-  const { stack, resource } = namesIn(urn);
+  const { project = "", stack = "", types = "", name = "" } = parseUrn(urn);
   const widest = ` +   ├─ pulumi-nodejs:dynamic:Talos    creating (100s)...  `;
-  const parents = (urn.split("::")[2] ?? "").split("$").length - 1;
-  return (
-    widest.length +
-    "│  ".length * parents +
-    Math.max(stack.length, resource.length, "→1.13.10".length)
-  );
-}
-
-/** The Name column of the stack's row and of the resource's row. */
-function namesIn(urn: string): { readonly stack: string; readonly resource: string } {
-  const [prefix = "", project = "", , resource = ""] = urn.split("::");
-  return { stack: `${project}-${prefix.replace("urn:pulumi:", "")}`, resource };
+  const parents = types.split("$").length - 1;
+  // The Name column also has the row of the stack, and those of the nodes.
+  const names = [`${project}-${stack}`, name, "→1.13.10"];
+  return widest.length + "│  ".length * parents + Math.max(...names.map(({ length }) => length));
 }

@@ -16,7 +16,7 @@ import type { Finding } from "../../model/plan";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { isOlder, minorOf, type Version } from "../../model/version";
+import { isOlder, minorOf, type Version, minorDistance } from "../../model/version";
 import { installerImage } from "../../plan/images/installer-image";
 import { intermediateMinors } from "../../plan/path/intermediate-minors";
 import { isGoodPatch, patchesOf, withEarlierPatches, withPatches } from "../../plan/path/patches";
@@ -24,9 +24,12 @@ import { pathRequest, requestedNodes } from "../../plan/requested";
 import type { CachedPatches, PatchKey } from "../connect/patch-cache";
 import type { Dependencies } from "../dependencies";
 import { patchDropped, patchesFromData, patchKept, patchOlder } from "./patch-findings";
-import { readPreferredReleases } from "./preferred-patches";
 import { desiredSystem } from "../../model/desired-system";
 import type { UpgradeState } from "../../state/read-state";
+import { readStacks, readStackState } from "../../gate/stack-state";
+import { components } from "../../model/gate";
+import { runningVersions } from "../../model/target-versions";
+import { readReleaseData, type ReleaseData } from "../connect/matrix-file";
 
 /** An upgrade whose intermediate hops need a Talos patch each. */
 interface Upgrade {
@@ -104,6 +107,45 @@ export async function runPatches(
   const { matrix, pinnedMinors } = await readPreferredReleases(upgrade, dependencies);
   const patches = checked.patches.filter((version) => !pinnedMinors.includes(minorOf(version)));
   return { matrix: withPatches(matrix, { talos: patches }), patches };
+}
+
+/**
+ * The release data, in which the intermediate patches that the stacks in `after` took are pinned. The user's own pins,
+ * and patches that this cluster has begun to install, take precedence. Throws SUPPORT_MATRIX_UNUSABLE.
+ */
+async function readPreferredReleases(
+  { snapshot, request, state }: Upgrade,
+  { files, exportStack }: Pick<Dependencies, "files" | "exportStack">,
+): Promise<ReleaseData> {
+  const data = await readReleaseData(request.supportMatrix, files);
+  const changesMinor = components.some((component) =>
+    runningVersions(snapshot, component).some(
+      (version) => minorDistance(version, request[`${component}Version`] ?? version) > 0,
+    ),
+  );
+  if (request.after === undefined || exportStack === undefined || !changesMinor) return data;
+  const states = await readStacks(request.after.stacks, async (stack) =>
+    readStackState(await exportStack(stack, request.programDirectory)),
+  );
+  const taken = [...states.values()]
+    .flatMap((each) => (each.kind === "clusters" ? each.clusters : []))
+    .flatMap(({ history }) => history?.intermediate ?? [])
+    .filter(({ component, version }) => {
+      const isOfMinor = (other: Version): boolean => minorOf(other) === minorOf(version);
+      const isPassed = runningVersions(snapshot, component).some(
+        (running) => isOfMinor(running) && isOlder(version, running),
+      );
+      const isChosen =
+        data.pinnedMinors.includes(minorOf(version)) || state.patches.some(isOfMinor);
+      return !isPassed && !isChosen && (component !== "talos" || isGoodPatch(data.matrix, version));
+    });
+  const [talos = [], kubernetes = []] = components.map((name) =>
+    taken.filter(({ component }) => component === name).map(({ version }) => version),
+  );
+  return {
+    matrix: withPatches(data.matrix, { talos, kubernetes }),
+    pinnedMinors: [...data.pinnedMinors, ...talos.map(minorOf)],
+  };
 }
 
 /** Hosts of the factories that build the requested nodes' installers of a Talos version. */

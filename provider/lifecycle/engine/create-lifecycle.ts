@@ -56,9 +56,8 @@ import {
 } from "./outputs";
 import {
   logBackup,
-  logFallbacks,
+  logFromState,
   logPending,
-  logRevert,
   logUnknownInputs,
   warnUnreachable,
 } from "./log-preview";
@@ -72,7 +71,7 @@ import { currentRebootRequest, newRebootRequest } from "../../model/reboot-reque
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {
   readonly check: (olds: Properties, news: Properties) => Promise<CheckResult>;
-  readonly diff: (id: string, olds: Properties, news: Properties) => Promise<DiffResult>;
+  readonly diff: (id: string, olds: Properties, news: Properties) => Promise<{ changes: boolean }>;
   readonly create: (inputs: Properties) => Promise<{ id: string; outs: Properties }>;
   readonly read: (id: string, outputs: Properties) => Promise<{ id: string; props: Properties }>;
   readonly update: (
@@ -120,9 +119,9 @@ export function createLifecycle(given: Dependencies): Lifecycle {
       const context = contextOf(news);
       const before = context.checked?.olds;
       delete context.checked?.olds;
-      const result = await diff(olds, news, context);
-      if (!result.changes || before === undefined) return result;
-      return given.withDetailedDiff?.(changedInputs(before, news)) ?? result;
+      const changes = await hasChanges(olds, news, context);
+      if (!changes || before === undefined) return { changes };
+      return given.withDetailedDiff?.(changedInputs(before, news)) ?? { changes };
     }),
     create: withRedaction(async (inputs) => {
       const { id, outputs } = await apply({ inputs, id: undefined });
@@ -164,12 +163,8 @@ interface CheckResult {
 }
 
 type CheckOutcome =
-  | {
-      readonly kind: "computed";
-      readonly computed: ComputedInputs;
-      readonly lastRestart?: string | undefined;
-    }
-  | { readonly kind: "failures"; readonly failures: readonly Failure[] };
+  | { readonly computed: ComputedInputs; readonly lastRestart?: string | undefined }
+  | { readonly failures: readonly Failure[] };
 
 /**
  * Validates the inputs and adds what is pending on the cluster as the input `plan`, so that a preview shows it as a
@@ -193,7 +188,7 @@ async function check(
   const reboot = storedUid === undefined ? fulfilledReboot(given, context) : olds["__reboot"];
   if (reboot !== undefined) given = { ...given, __reboot: reboot };
   const outcome = await checkInputs(given, storedUid, context);
-  if (outcome.kind === "failures") return { inputs: news, failures: outcome.failures };
+  if ("failures" in outcome) return { inputs: news, failures: outcome.failures };
   // Pulumi stores new inputs even without an update, so later stacks learn of restarts while the preview stays empty.
   const restarts = timesIn([...timesIn(olds["__restarts"]), outcome.lastRestart]);
   const computed = { ...outcome.computed, ...(restarts.length > 0 && { __restarts: restarts }) };
@@ -215,10 +210,10 @@ async function checkInputs(
   const parsed = parseRequest(given, context.dependencies.inputContext());
   switch (parsed.kind) {
     case "invalid":
-      return { kind: "failures", failures: failuresOfErrors(parsed.validationErrors) };
+      return { failures: failuresOfErrors(parsed.validationErrors) };
     case "unknown":
       await logUnknownInputs(given, context.dependencies);
-      return { kind: "computed", computed: { plan: unknownValue, clusterUid: storedUid } };
+      return { computed: { plan: unknownValue, clusterUid: storedUid } };
     case "request":
       return checkRequest(parsed.request, storedUid, context);
   }
@@ -236,7 +231,7 @@ async function checkRequest(
     const refused = failuresOfBlockers(
       checkAccess(accessFacts(access.certificate), timeOfDay(dependencies.clock)),
     );
-    if (refused.length > 0) return { kind: "failures", failures: refused };
+    if (refused.length > 0) return { failures: refused };
     await checkBackupDirectory(request, dependencies);
     if (request.backupVerification === "restore") await dependencies.restorations.assertReady();
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
@@ -260,9 +255,9 @@ async function checkRequest(
     const error = await withLastBackup(thrown, { request, clusterUid: storedUid }, dependencies);
     if (isUnreachable(error) && request.onUnreachable === "warn") {
       warnUnreachable(progress, error);
-      return { kind: "computed", computed: { plan: [], clusterUid: storedUid } };
+      return { computed: { plan: [], clusterUid: storedUid } };
     }
-    return { kind: "failures", failures: [failureOfError(error)] };
+    return { failures: [failureOfError(error)] };
   } finally {
     await progress.end();
   }
@@ -295,47 +290,35 @@ function checkPreview(
       plan: planned.plan,
       hop: state.unresolved.hop,
     });
-    return { kind: "failures", failures: withAdvice(failures, advice) };
+    return { failures: withAdvice(failures, advice) };
   }
   const lines = planned.plan.lines.map((line) => engineText(line, { multiline: false }));
   const { clusterUid, lastRestart } = snapshot;
   const reboot = currentRebootRequest(request, snapshot.nodes);
   const computed = { plan: lines, clusterUid, ...(reboot && { __reboot: reboot }) };
-  return { kind: "computed", computed, lastRestart };
-}
-
-interface DiffResult {
-  readonly changes: boolean;
+  return { computed, lastRestart };
 }
 
 /**
  * Whether the live cluster differs from the request, or the state does not yet record that it matches. If the cluster
  * is unreachable, the state decides. Never requests a replacement.
  */
-async function diff(
+async function hasChanges(
   olds: Properties,
   news: Properties,
   context: LifecycleContext,
-): Promise<DiffResult> {
+): Promise<boolean> {
   const state = readStoredState(olds);
   const parsed = parseRequest(
     withoutComputed(news),
     takingNoBackup(context.dependencies.inputContext()),
   );
-  if (parsed.kind !== "request") return { changes: true };
-  return { changes: await hasPendingChanges(parsed.request, { state, olds }, context) };
-}
-
-async function hasPendingChanges(
-  request: Request,
-  { state, olds }: { readonly state: StoredState; readonly olds: Properties },
-  context: LifecycleContext,
-): Promise<boolean> {
+  if (parsed.kind !== "request") return true;
+  const { request } = parsed;
   const { dependencies, cache, checked } = context;
   try {
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
-    await logFallbacks(preview, { request, stored: state }, dependencies);
-    await logRevert(preview, { request, stored: state }, dependencies);
+    await logFromState(preview, { request, stored: state }, dependencies);
     const matched = withNodesAtStart(request, preview.snapshot.nodes);
     return (
       isPending(preview, state) ||

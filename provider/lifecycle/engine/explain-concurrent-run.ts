@@ -9,9 +9,6 @@ import { hasHolderEnded, heldSince, inFlightOn, renewedWhen } from "../../lease/
 import { describeRestore, isLeaseFromBackup, restoreAdvice } from "../../lease/restored";
 import { holderOf } from "../../model/holder";
 
-/** Code of the finding that the Lease is held only because a restored backup contained it. */
-const restoredCode = "etcd-restored";
-
 /** Refusals that apply only while a node is down. */
 const transientRefusals: ReadonlySet<string> = new Set([
   "NODE_UNREADABLE",
@@ -82,13 +79,10 @@ export async function explainConcurrentRun<T extends PreviewResult>(
   };
 }
 
+/** The Lease is held only because a restored backup contained it. */
 function describeRestoredCluster(lease: LeaseFacts): Finding {
-  return {
-    code: restoredCode,
-    severity: "warning",
-    message: describeRestore(lease),
-    remedy: restoreAdvice,
-  };
+  const message = describeRestore(lease);
+  return { code: "etcd-restored", severity: "warning", message, remedy: restoreAdvice };
 }
 
 function withoutTransientRefusals(planned: Planned): Planned {

@@ -76,16 +76,8 @@ export function logFindings(
   findings: readonly Finding[],
 ): void {
   for (const finding of mergeFindings(findings)) {
-    switch (finding.severity) {
-      case "blocker":
-        break;
-      case "warning":
-        reporter.warn(describeFinding(finding));
-        break;
-      case "note":
-        reporter.info(describeFinding(finding));
-        break;
-    }
+    if (finding.severity === "warning") reporter.warn(describeFinding(finding));
+    if (finding.severity === "note") reporter.info(describeFinding(finding));
   }
 }
 

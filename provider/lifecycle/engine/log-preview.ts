@@ -63,19 +63,6 @@ export function logPending(
   else progress.info(storedConfigurationsAdvice(kubernetes.to));
 }
 
-/** Warns if something else has taken Kubernetes back, which `check` cannot see without the state. */
-export async function logRevert(
-  { snapshot }: Pick<Preview, "snapshot">,
-  { request, stored }: { readonly request: Request; readonly stored: StoredState },
-  { openProgress }: Pick<Dependencies, "openProgress">,
-): Promise<void> {
-  const revert = describeRevert(snapshot, stored, request);
-  if (revert === undefined) return;
-  const progress = openProgress(request.urn);
-  progress.warn(revert);
-  await progress.end();
-}
-
 /** Empty for a cluster with mixed versions, which no single version describes. */
 function adoptionAdvice(snapshot: Preview["snapshot"]): string {
   const [talos, otherTalos] = new Set(talosVersionsOf(snapshot));
@@ -156,9 +143,10 @@ export async function logBackup(
 
 /**
  * Logs what `check` cannot know without the state: that an update will be refused because of a node that fell back
- * and has lost its annotation, and which `retry-fallback` entries in `allow` have no effect.
+ * and has lost its annotation, which `retry-fallback` entries in `allow` have no effect, and that something else has
+ * taken Kubernetes back.
  */
-export async function logFallbacks(
+export async function logFromState(
   preview: Pick<Preview, "snapshot" | "planned" | "state" | "matrix">,
   { request, stored }: { readonly request: Request; readonly stored: StoredState },
   { files, openProgress }: Pick<Dependencies, "files" | "openProgress">,
@@ -171,10 +159,12 @@ export async function logFallbacks(
   const known = fallbackRefusals(preview.planned);
   const hidden = fallbackRefusals(replanned).filter((message) => !known.includes(message));
   const idle = unusedRetryWarnings(preview.snapshot, state.fallbacks, request);
-  if (hidden.length + idle.length === 0) return;
+  const revert = describeRevert(preview.snapshot, stored, request);
+  if (hidden.length + idle.length === 0 && revert === undefined) return;
   const progress = openProgress(request.urn);
   for (const message of hidden) progress.warn(`pulumi up will be refused. ${message}`);
   for (const line of idle) progress.info(line);
+  if (revert !== undefined) progress.warn(revert);
   await progress.end();
 }
 

@@ -14,7 +14,7 @@ import { storableImage, withoutSecretValues } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { argumentNames } from "../../inputs/arguments-schema";
 import type { unknownValue } from "../../inputs/unknown-values";
-import { textIn } from "../../model/fields";
+import { textIn, listOf } from "../../model/fields";
 import { isDeeperThan } from "../../model/parse-yaml";
 import type { Request } from "../../model/request";
 import { readFallback, type FallbackChanges, fallbacksToStore } from "../../state/fallbacks";
@@ -259,10 +259,8 @@ function validRecord(schema: z.ZodType, value: unknown): unknown {
 }
 
 function fallbacksIn(value: unknown): readonly Fallback[] {
-  const listed: readonly unknown[] = Array.isArray(value) ? value : [];
-  return listed.flatMap((each) => {
-    if (typeof each !== "object" || each === null || isDeeperThan(maxDepth, each)) return [];
-    const node = "node" in each ? textIn(each.node) : undefined;
+  return listOf(value).flatMap((each) => {
+    const node = isDeeperThan(maxDepth, each) ? undefined : textIn(each["node"]);
     return node === undefined ? [] : (readFallback(node, JSON.stringify(each)) ?? []);
   });
 }
@@ -340,15 +338,12 @@ export interface ComputedInputs {
 
 /** The user's inputs and the engine's internal properties. */
 export function withoutComputed(inputs: Properties): Properties {
-  return Object.fromEntries(Object.entries(inputs).filter(([name]) => !isComputed(name)));
-}
-
-function isComputed(name: string): boolean {
-  return name === "plan" || name === "clusterUid" || name === "__restarts";
+  const { plan: _plan, clusterUid: _uid, __restarts: _restarts, ...given } = inputs;
+  return given;
 }
 
 /** Arguments that share their name with an output. Their values are stored under `requested`. */
-const shadowed = ["talosVersion", "kubernetesVersion", "nodes"] as const;
+const shadowed = ["talosVersion", "kubernetesVersion", "nodes"];
 
 export function requestedOf(inputs: Properties): Properties {
   return pick(inputs, shadowed);
@@ -356,16 +351,12 @@ export function requestedOf(inputs: Properties): Properties {
 
 /** Reconstructs the inputs from the outputs, which are all that `read` and `delete` receive. */
 export function inputsOf(outputs: Properties): Properties {
-  const names = (argumentNames[""] ?? []).filter((name) => !isShadowed(name));
+  const names = (argumentNames[""] ?? []).filter((name) => !shadowed.includes(name));
   const requested = outputs["requested"];
   return {
     ...pick(outputs, [...names, "__urn", "__reboot"]),
     ...(typeof requested === "object" ? requested : {}),
   };
-}
-
-function isShadowed(name: string): boolean {
-  return shadowed.some((each) => each === name);
 }
 
 function pick(properties: Properties, names: readonly string[]): Properties {

@@ -1,4 +1,4 @@
-import { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError, hasCode } from "../../errors/upgrade-error";
 import type { VersionHistory } from "../../model/gate";
 import type { Planned } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
@@ -69,17 +69,13 @@ export async function planWhenIdle(
     try {
       if (!(await waitForActiveRun(planning, dependencies))) return initial;
     } catch (error) {
-      if (!isTakeoverUnsafe(error)) throw error;
+      if (!hasCode(error, "LEASE_TAKEOVER_UNSAFE")) throw error;
       // If a node stays down long after the other run died, report the plan's refusal instead.
       const last = await observeAndPlan(planning, dependencies);
       if (!isRefusedForConcurrentRun(last.planned)) throw error;
       return last;
     }
   }
-}
-
-function isTakeoverUnsafe(error: unknown): boolean {
-  return error instanceof UpgradeError && error.code === "LEASE_TAKEOVER_UNSAFE";
 }
 
 async function observeAndPlan(
@@ -99,15 +95,8 @@ async function observeAndPlan(
   const stored = ifSameCluster(planning.stored, snapshot);
   const { matrix, patches } = await runPatches({ snapshot, request, state }, dependencies);
   const planned = await planUpgrade({ snapshot, request, state, matrix }, files);
-  return {
-    snapshot,
-    state,
-    stored,
-    history: planning.stored?.versionHistory,
-    planned,
-    matrix,
-    patches,
-  };
+  const history = planning.stored?.versionHistory;
+  return { snapshot, state, stored, history, planned, matrix, patches };
 }
 
 /** Returns false if no other run was active, or the Lease may not be read. */

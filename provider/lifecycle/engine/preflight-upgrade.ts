@@ -87,26 +87,24 @@ async function checkWithTalosctl(
   input: PreflightRequest,
   dependencies: PreflightDependencies,
 ): Promise<readonly Finding[]> {
-  let provide: (client: Client) => void = () => undefined;
-  const client = new Promise<Client>((resolve) => (provide = resolve));
+  let provide: (talosctl: Talosctl | undefined) => void = () => undefined;
+  const client = new Promise<Talosctl | undefined>((resolve) => (provide = resolve));
   const checking = checkCluster(input, dependencies, validatorFor(client));
   const providing = dependencies.withTalosctl(input, async (talosctl) => {
-    provide({ kind: "found", talosctl });
+    provide(talosctl);
     await checking;
   });
   // Unblocks the rules that wait for talosctl.
-  providing.catch((error: unknown) => {
-    provide({ kind: "missing", error });
-  });
-  const [findings, lookup] = await Promise.all([checking, client]);
-  if (lookup.kind === "missing") return [clientWarning(lookup.error), ...findings];
-  await providing;
-  return findings;
+  providing.catch(() => provide(undefined));
+  const [findings, talosctl] = await Promise.all([checking, client]);
+  try {
+    await providing;
+    return findings;
+  } catch (error) {
+    if (talosctl !== undefined) throw error;
+    return [clientWarning(error), ...findings];
+  }
 }
-
-type Client =
-  | { readonly kind: "found"; readonly talosctl: Talosctl }
-  | { readonly kind: "missing"; readonly error: unknown };
 
 async function checkCluster(
   { cluster, snapshot, plan, request, matrix }: PreflightRequest,
@@ -141,12 +139,12 @@ async function checkCluster(
   });
 }
 
-function validatorFor(client: Promise<Client>): ValidateConfiguration {
+function validatorFor(client: Promise<Talosctl | undefined>): ValidateConfiguration {
   return async (configuration, mode) => {
-    const lookup = await client;
-    if (lookup.kind === "missing") return undefined;
+    const talosctl = await client;
+    if (talosctl === undefined) return undefined;
     const options = { deadlineMs: validationMs };
-    const { exitCode, stderr } = await lookup.talosctl.validateConfiguration(
+    const { exitCode, stderr } = await talosctl.validateConfiguration(
       configuration,
       { mode },
       options,

@@ -184,7 +184,7 @@ export function previewCache(clock: Pick<Clock, "now">): PreviewCache {
   >();
   return {
     get: (request, take) => {
-      const key = keyOf(request);
+      const key = createHash("sha256").update(JSON.stringify(request)).digest("hex");
       const cached = previews.get(key);
       if (cached !== undefined && clock.now() - cached.takenAt <= maxAgeMs) return cached.preview;
       const preview = take();
@@ -198,23 +198,14 @@ export function previewCache(clock: Pick<Clock, "now">): PreviewCache {
   };
 }
 
-function keyOf(request: Request): string {
-  return createHash("sha256").update(JSON.stringify(request)).digest("hex");
-}
-
-/** Prefetches the one request that preflight checks send to every node, while the cluster is being observed. */
-export interface VolumePrefetch {
-  /** Starts the requests. Only preflight checks see their failures. */
-  readonly begin: (addresses: readonly string[]) => void;
-  /** The inspection, using the prefetched responses. */
-  readonly talos: TalosInspection;
-}
-
-/** An unused response costs only its request. */
-export function volumePrefetch(talos: TalosInspection): VolumePrefetch {
+/**
+ * Prefetches the one request that preflight checks send to every node, while the cluster is being observed. `talos`
+ * uses the responses to the requests that `begin` starts. An unused response costs only its request.
+ */
+export function volumePrefetch(talos: TalosInspection) {
   const requests = new Map<string, Promise<readonly VolumeFacts[]>>();
   return {
-    begin: (addresses) => {
+    begin: (addresses: readonly string[]): void => {
       for (const address of addresses) {
         const response = talos.volumes(address);
         // A failure surfaces when a preflight check uses the response.
@@ -222,6 +213,9 @@ export function volumePrefetch(talos: TalosInspection): VolumePrefetch {
         requests.set(address, response);
       }
     },
-    talos: { ...talos, volumes: (address) => requests.get(address) ?? talos.volumes(address) },
+    talos: {
+      ...talos,
+      volumes: (address: string) => requests.get(address) ?? talos.volumes(address),
+    },
   };
 }

@@ -164,10 +164,10 @@ export function gateError(
 
 /** A warning if the gate is closed, since a preview must still show the plan, or the notes of an open one. */
 export function gateFindings(gate: Gate | undefined, pending: PendingUpgrade): readonly Finding[] {
-  const warning = { severity: "warning", node: undefined } as const;
+  const severity = "warning" as const;
   const notes = (gate?.notes ?? []).map((message) => ({
-    ...warning,
     code: "gate-note",
+    severity,
     message,
     remedy: "To install only what has soaked, request the versions that the earlier stacks run.",
   }));
@@ -176,12 +176,12 @@ export function gateFindings(gate: Gate | undefined, pending: PendingUpgrade): r
   if (gate.pause !== undefined) {
     const remedy =
       "pulumi up succeeds without changing the cluster until you run: npx --no-install pulumi-talos-upgrade resume";
-    return [{ ...warning, code: paused, message, remedy }];
+    return [{ code: paused, severity, message, remedy }];
   }
   const error = gateError(gate, pending);
   const remedy =
     error === undefined
       ? "Until the gate opens, pulumi up installs no newer version; for an urgent upgrade, remove after."
       : `Until the gate opens, pulumi up fails with ${error.code}.`;
-  return [{ ...warning, code: gateClosed, message, remedy }];
+  return [{ code: gateClosed, severity, message, remedy }];
 }

@@ -59,13 +59,8 @@ export async function outputsWithoutRun(
   );
   const pending = pendingLines(planned.plan, unresolved.isUnverified);
   const kept = { lastUpgrade, talosctl, fallbacks, report };
-  return outputsFor(inputs, {
-    ...kept,
-    snapshot,
-    plan: isHeld ? pending : [],
-    versionHistory,
-    gate,
-  });
+  const plan = isHeld ? pending : [];
+  return outputsFor(inputs, { ...kept, snapshot, plan, versionHistory, gate });
 }
 
 function toObservation(

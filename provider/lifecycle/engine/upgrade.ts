@@ -252,7 +252,7 @@ async function runUnderLease(
       if (changeStopping.reason() === undefined)
         await dependencies.publishSchematic({ plan, request, snapshot });
       let overview = "";
-      const { notifyChanged } = publishProgress(() => {
+      const notifyChanged = publishProgress(() => {
         const { headline, rows } = activity.current();
         return { overview, doing: headline, rows };
       });

@@ -12,46 +12,22 @@ const dayMs = 24 * 3_600_000;
 const soonMs = 7 * dayMs;
 
 /**
- * Client certificates that expire during the upgrade or within a week. A talosconfig certificate is valid for a year by
+ * A client certificate that expires during the upgrade or within a week. A talosconfig certificate is valid for a year by
  * default (Talos v1.14.0-rc.1 pkg/machinery/config/generate/secrets/ca.go), and Talos does not renew it.
  */
-export function expiringCertificates(facts: CertificateFacts): readonly Finding[] {
-  return [
-    ...checkExpiry(facts, {
-      file: "talosconfig",
-      expiresAt: facts.access?.expiresAt,
-      remedy:
-        "Generate a new one before it expires: talosctl config new <file> -n <control-plane node>. Then set it as talosconfig.",
-    }),
-    ...checkExpiry(facts, {
-      file: "kubeconfig",
-      expiresAt: facts.kubeconfigExpiresAt,
-      remedy: "Fetch a new one with talosctl kubeconfig, or omit kubeconfig.",
-    }),
-  ];
-}
-
-type CertificateFacts = Pick<Facts, "access" | "estimatedMs" | "kubeconfigExpiresAt" | "now">;
-
-interface Certificate {
-  readonly file: string;
-  readonly expiresAt: number | undefined;
-  readonly remedy: string;
-}
-
-function checkExpiry(
-  { now, estimatedMs = 0 }: CertificateFacts,
-  { file, expiresAt, remedy }: Certificate,
-): Finding[] {
-  if (expiresAt === undefined) return [];
-  const leftMs = expiresAt - now;
+export function expiringCertificates(
+  facts: Pick<Facts, "access" | "estimatedMs" | "now">,
+): readonly Finding[] {
+  const { access, now, estimatedMs = 0 } = facts;
+  const leftMs = (access?.expiresAt ?? Infinity) - now;
   if (leftMs >= Math.max(soonMs, estimatedMs)) return [];
   return [
     {
       code: "certificate-expires",
       severity: leftMs <= estimatedMs ? "blocker" : "warning",
-      message: `The client certificate of the ${file} ${describeExpiry(leftMs, estimatedMs)}.`,
-      remedy,
+      message: `The client certificate of the talosconfig ${describeExpiry(leftMs, estimatedMs)}.`,
+      remedy:
+        "Generate a new one before it expires: talosctl config new <file> -n <control-plane node>. Then set it as talosconfig.",
     },
   ];
 }

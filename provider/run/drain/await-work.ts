@@ -7,6 +7,7 @@ import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import type { Node } from "../../model/node";
 import type { Condition, Verdict } from "../conditions/await-conditions";
+import { getOrCreate } from "../../model/memoize";
 
 const intervalMs = 10_000;
 
@@ -95,14 +96,8 @@ export function workHasFinished(
     const upToMs = Math.max(...awaited.map((each) => remainingMs(run, each)));
     return { kind: "waiting", reason, upToMs };
   };
-  const key = `${name} ${bootId}`;
-  const condition = nodeWaits(run).get(key) ?? {
-    what: "running work to finish",
-    intervalMs,
-    probe,
-  };
-  nodeWaits(run).set(key, condition);
-  return condition;
+  const create = () => ({ what: "running work to finish", intervalMs, probe });
+  return getOrCreate(nodeWaits(run), `${name} ${bootId}`, create);
 }
 
 /**

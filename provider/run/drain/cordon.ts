@@ -1,8 +1,13 @@
 import { UpgradeError, withoutChanges } from "../../errors/upgrade-error";
 import { cordonAnnotation, talosCordonAnnotation } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
-import { type KubernetesApi, type KubernetesNodeFacts, PortError, type Ports } from "../../ports";
-import { withRetry, waitFor } from "../../verify/wait-for";
+import {
+  type KubernetesApi,
+  type KubernetesNodeFacts,
+  type Ports,
+  unlessPortError,
+} from "../../ports";
+import { withRetry } from "../../verify/wait-for";
 import { scaleDownProtection, withoutScaleDownProtection } from "./autoscalers";
 import { isSingleNode } from "../../disruption/assess-node";
 
@@ -32,7 +37,10 @@ export async function withCordon<T>(
     await cordon(ports, node);
     result = await body();
   } catch (error) {
-    await restoreAfterFailure(ports, node);
+    await restoreCordon(ports, node).catch((failure: unknown) => {
+      if (!(failure instanceof UpgradeError)) throw failure;
+      ports.reporter.warn(`${node}: ${withoutChanges(failure)}`);
+    });
     throw error;
   }
   await restoreCordon(ports, node, Math.max(restoreDeadlineMs, apiTimeoutMs), staysProtected?.());
@@ -51,18 +59,14 @@ export async function restoreCordon(
   deadlineMs = restoreDeadlineMs,
   staysProtected = false,
 ): Promise<void> {
-  const result = await waitFor(ports, {
+  await withRetry(ports, {
     node,
     what: "its cordon to be restored",
     deadlineMs,
     intervalMs,
-    poll: async () => {
-      await restoreOnce(ports, node, staysProtected);
-      return { kind: "passed", value: undefined };
-    },
+    request: () => restoreOnce(ports, node, staysProtected),
+    error: (reason) => new UpgradeError("CORDON_NOT_RESTORED", { values: { node, reason } }),
   });
-  if (result.kind === "passed") return;
-  throw new UpgradeError("CORDON_NOT_RESTORED", { values: { node, reason: result.lastReason } });
 }
 
 /** The patch is idempotent, so it is retried if a response is lost. */
@@ -109,15 +113,6 @@ async function restoreOnce(ports: Ports, node: string, staysProtected: boolean):
   ports.reporter.status(`${node}: ${state}`);
 }
 
-async function restoreAfterFailure(ports: Ports, node: string): Promise<void> {
-  try {
-    await restoreCordon(ports, node);
-  } catch (error) {
-    if (!(error instanceof UpgradeError)) throw error;
-    ports.reporter.warn(`${node}: ${withoutChanges(error)}`);
-  }
-}
-
 /** Reads a Node. Throws UpgradeError NODE_LEFT_KUBERNETES if it was deleted, PortError if the request fails. */
 export async function readNode(
   kubernetes: Pick<KubernetesApi, "nodes">,
@@ -141,12 +136,8 @@ export async function isDeleted(
   kubernetes: Pick<KubernetesApi, "nodes">,
   name: string,
 ): Promise<boolean> {
-  try {
-    return (await findNode(kubernetes, name)) === undefined;
-  } catch (error) {
-    if (error instanceof PortError) return false;
-    throw error;
-  }
+  const nodes = await unlessPortError(kubernetes.nodes());
+  return nodes?.every((node) => node.name !== name) ?? false;
 }
 
 /**

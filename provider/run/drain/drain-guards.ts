@@ -1,13 +1,7 @@
 import { evictablePods, isReplacement, type ReplacedPods } from "./pods";
 import type { KubernetesApi, Ports } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
-import {
-  coveringPdbName,
-  noPlaceError,
-  overlapError,
-  overruledError,
-  refusedError,
-} from "./obstacles";
+import { noPlaceError, overlapError, overruledError, refusedError, pdbsOf } from "./obstacles";
 import { assessLive, namespacesOf, strandedAmong, viewOfNodes } from "./assess";
 import { isSingleNode, obstaclesOfKind } from "../../disruption/assess-node";
 import { nameOf } from "../../model/text";
@@ -118,9 +112,10 @@ async function refusalOf(
   const pdbs = await kubernetes.pdbs(namespacesOf(pods));
   for (const pod of pods) {
     if (isReplacement(pod, replaced)) continue;
-    const pdb = coveringPdbName(pod, pdbs);
+    const [pdb] = pdbsOf(pod, pdbs);
     if (pdb === undefined) continue;
-    return new UpgradeError("GUARDED_POD_LEFT", { values: { node, pod: nameOf(pod), pdb } });
+    const values = { node, pod: nameOf(pod), pdb: nameOf(pdb) };
+    return new UpgradeError("GUARDED_POD_LEFT", { values });
   }
   return undefined;
 }

@@ -191,13 +191,9 @@ function assess(
   kubernetes: KubernetesApi,
   drain: DrainTask,
   pods: readonly PodFacts[],
-  view: Pick<LiveView, "nodes"> = {},
+  nodes?: LiveView["nodes"],
 ): Promise<Assessment<PodFacts>> {
-  return assessLive(
-    kubernetes,
-    { node: drain.node, pods },
-    { ...view, request: settingsOf(drain) },
-  );
+  return assessLive(kubernetes, { node: drain.node, pods }, { nodes, request: settingsOf(drain) });
 }
 
 export function settingsOf(
@@ -233,7 +229,7 @@ async function drainInTime(ports: Ports, drain: DrainTask, state: DrainState): P
     what: "its pods to leave",
     deadlineMs: settings.timeoutMs,
     intervalMs,
-    ...(drain.interruption === undefined ? {} : { interruption: drain.interruption }),
+    interruption: drain.interruption,
     poll: async (): Promise<PollResult<Outcome>> => {
       const isLastPoll = clock.now() - started >= settings.timeoutMs;
       if (blockedStatus !== undefined && clock.now() < idleUntil && !isLastPoll)
@@ -302,7 +298,11 @@ interface EvictionState extends DrainTask {
 async function evictOnce(ports: Ports, pod: PodFacts, state: EvictionState): Promise<void> {
   const backoff = state.backoffs.get(pod.uid);
   const now = ports.clock.now();
-  const result = await requestEviction(ports.kubernetes, pod);
+  const result = await ports.kubernetes.evict(pod).catch((error: unknown): EvictionResult => {
+    if (!(error instanceof PortError)) throw error;
+    // An API error, such as from an unreachable webhook, counts as a refusal, so that one pod does not delay the others.
+    return { kind: "refused", reason: error.message };
+  });
   if (result.kind !== "refused") {
     state.backoffs.delete(pod.uid);
     if (result.kind === "accepted" && !state.evicted.has(pod.uid))
@@ -329,21 +329,6 @@ function countEviction(reporter: Ports["reporter"], drain: DrainTask, pod: PodFa
   else reporter.warn(`${evicted} before it had finished (pod ${pod.name})`);
 }
 
-/**
- * An API error, such as from an unreachable webhook, counts as a refusal, so that one pod does not delay the others.
- */
-async function requestEviction(
-  kubernetes: Pick<KubernetesApi, "evict">,
-  pod: PodFacts,
-): Promise<EvictionResult> {
-  try {
-    return await kubernetes.evict(pod);
-  } catch (error) {
-    if (!(error instanceof PortError)) throw error;
-    return { kind: "refused", reason: error.message };
-  }
-}
-
 /** Returns a function that decides whether to keep waiting for the pods whose eviction was refused. */
 function createBlockedEvaluator(
   ports: Ports,
@@ -355,13 +340,12 @@ function createBlockedEvaluator(
   let overlapSince: number | undefined;
   let futileSince: number | undefined;
   // Read once per timeout: only whether any other node takes pods matters.
-  let others: { facts: readonly KubernetesNodeFacts[]; view: Pick<LiveView, "nodes"> } | undefined;
+  let nodes: readonly KubernetesNodeFacts[] | undefined;
+  let view: LiveView["nodes"];
   return async (blocked) => {
-    if (others === undefined) {
-      const facts = await kubernetes.nodes();
-      others = { facts, view: { nodes: viewOfNodes(facts, drain.inFlight) } };
-    }
-    const assessment = await assess(kubernetes, drain, blocked, others.view);
+    nodes ??= await kubernetes.nodes();
+    view ??= viewOfNodes(nodes, drain.inFlight);
+    const assessment = await assess(kubernetes, drain, blocked, view);
     const [overlap] = obstaclesOfKind(assessment, "overlapping-pdbs");
     overlapSince = overlap && (overlapSince ?? clock.now());
     const isLasting = overlapSince !== undefined && clock.now() - overlapSince >= overlapMs;
@@ -370,7 +354,7 @@ function createBlockedEvaluator(
       const reason = `multiple PodDisruptionBudgets cover ${listed(overlap.pods.map(nameOf))}: ${overlap.pdbs}`;
       return { kind: "waiting", reason };
     }
-    const isPermanent = isForced(drain) && isFutile(drain, assessment, others.facts);
+    const isPermanent = isForced(drain) && isFutile(drain, assessment, nodes);
     futileSince = isPermanent ? (futileSince ?? clock.now()) : undefined;
     if (futileSince !== undefined && clock.now() - futileSince >= statusLagMs)
       return { kind: "passed", value: "futile" };
@@ -452,7 +436,7 @@ async function forceInTime(ports: Ports, drain: DrainTask, state: DrainState): P
     what: "its last pods to leave",
     deadlineMs: settings.timeoutMs,
     intervalMs,
-    ...(drain.interruption === undefined ? {} : { interruption: drain.interruption }),
+    interruption: drain.interruption,
     poll: async () => {
       const error = overruledError(await kubernetes.nodes(node), node);
       if (error !== undefined) return { kind: "failed", error };

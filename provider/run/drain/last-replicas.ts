@@ -7,6 +7,7 @@ import { hasFinished, workloadOf } from "../../ports/inspection";
 import { perRun, type RunState } from "../run-state";
 import { withRetry, waitFor } from "../../verify/wait-for";
 import { stopError } from "../stopping";
+import { groupBy } from "../../model/text";
 
 const intervalMs = 5_000;
 
@@ -102,45 +103,36 @@ export async function findLastReplicas(
   node: string,
   down: readonly string[],
 ): Promise<readonly LastReplica[]> {
-  const here = countByWorkload(await disruptedPods(kubernetes, node));
+  const here = byWorkload(await disruptedPods(kubernetes, node));
   const there = await Promise.all(down.map((name) => disruptedPods(kubernetes, name)));
-  const leaving = countByWorkload(there.flat());
+  const leaving = byWorkload(there.flat());
   const last: LastReplica[] = [];
-  for (const [name, { workload, ready, all }] of here) {
-    if (ready === 0) continue;
-    const found = await readWorkload(kubernetes, workload);
+  for (const [name, replicas] of here) {
+    const [{ workload }] = replicas;
+    if (countReady(replicas) === 0) continue;
+    const found = await kubernetes.workload(workload.kind, workload.namespace, workload.name);
     if (found === undefined) continue;
-    const staying = found.ready - ready - (leaving.get(name)?.ready ?? 0);
-    if (staying <= 0) last.push({ ...workload, hasMore: found.desired > all });
+    const staying = found.ready - countReady(replicas) - countReady(leaving.get(name));
+    if (staying <= 0) last.push({ ...workload, hasMore: found.desired > replicas.length });
   }
   return last;
 }
 
-function readWorkload({ workload }: WorkloadReads, { kind, namespace, name }: Workload) {
-  return workload(kind, namespace, name);
-}
-
-interface Counted {
-  readonly workload: Workload;
-  readonly ready: number;
-  readonly all: number;
-}
-
-/** Keyed by `namesOf([workload])`. */
-function countByWorkload(pods: readonly PodFacts[]): ReadonlyMap<string, Counted> {
-  const counts = new Map<string, Counted>();
-  for (const pod of pods) {
+/** The replicas among the pods, keyed by `namesOf([workload])`. */
+function byWorkload(pods: readonly PodFacts[]) {
+  const replicas = pods.flatMap((pod) => {
     const { namespace, ready, terminating } = pod;
     const { kind, name = "" } = workloadOf(pod) ?? {};
-    if (kind !== "Deployment" && kind !== "ReplicaSet" && kind !== "StatefulSet") continue;
+    if (kind !== "Deployment" && kind !== "ReplicaSet" && kind !== "StatefulSet") return [];
     // A StatefulSet counts a terminating pod that is still Ready as a ready replica. A ReplicaSet does not.
-    if (terminating && kind !== "StatefulSet") continue;
-    const workload: Workload = { kind, namespace, name };
-    const before = counts.get(namesOf([workload])) ?? { ready: 0, all: 0 };
-    const counted = { workload, ready: before.ready + Number(ready), all: before.all + 1 };
-    counts.set(namesOf([workload]), counted);
-  }
-  return counts;
+    if (terminating && kind !== "StatefulSet") return [];
+    return { workload: { kind, namespace, name } satisfies Workload, ready };
+  });
+  return groupBy(replicas, ({ workload }) => namesOf([workload]));
+}
+
+function countReady(replicas: readonly { readonly ready: boolean }[] = []): number {
+  return replicas.filter(({ ready }) => ready).length;
 }
 
 /** `Deployment default/web, StatefulSet data/db`. */

@@ -75,12 +75,6 @@ function namesIn({ pdb, pods }: PdbCoverage) {
   return { pdb: nameOf(pdb), pods: listed(pods.map(nameOf)) };
 }
 
-/** `namespace/name` of a PDB that covers the pod, regardless of its status. */
-export function coveringPdbName(pod: PodFacts, pdbs: readonly PdbFacts[]): string | undefined {
-  const [pdb] = pdbsOf(pod, pdbs);
-  return pdb && nameOf(pdb);
-}
-
 /** The PDBs that can block the pod's eviction, regardless of their status. */
 export function pdbsOf(pod: PodFacts, pdbs: readonly PdbFacts[]): readonly PdbFacts[] {
   return pdbs.filter((pdb) => canBeBlockedBy(pod, pdb));
@@ -97,15 +91,10 @@ export function overruledError(
   const facts = nodes.find(({ name }) => name === node);
   if (facts === undefined) return new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node } });
   const lock = facts.annotations[lockAnnotation];
-  if (lock !== undefined) return overruled(node, `someone locked it: ${lock || "no reason given"}`);
+  const overruled = (reason: string) =>
+    new UpgradeError("DRAIN_OVERRULED", { values: { node, reason } });
+  if (lock !== undefined) return overruled(`someone locked it: ${lock || "no reason given"}`);
   if (facts.unschedulable) return undefined;
-  const isOurs = facts.annotations[cordonAnnotation] !== undefined;
-  return overruled(
-    node,
-    isOurs ? "someone uncordoned it" : "its cordon and the cordon annotation were removed",
-  );
-}
-
-function overruled(node: string, reason: string): UpgradeError {
-  return new UpgradeError("DRAIN_OVERRULED", { values: { node, reason } });
+  if (cordonAnnotation in facts.annotations) return overruled("someone uncordoned it");
+  return overruled("its cordon and the cordon annotation were removed");
 }

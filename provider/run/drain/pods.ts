@@ -1,7 +1,6 @@
-import type { PdbFacts, KubernetesApi, PodFacts } from "../../ports";
-import { needsEviction } from "../../ports/inspection";
+import type { KubernetesApi, PodFacts } from "../../ports";
+import { needsEviction, canBeBlockedBy } from "../../ports/inspection";
 import { namespacesOf } from "./assess";
-import { pdbsOf } from "./obstacles";
 import type { Request } from "../../model/request";
 import { isSelected } from "../../model/kubernetes-objects";
 
@@ -74,18 +73,12 @@ export async function podsToEvict(
   const serving = pods.filter(
     (pod) => pod.ready && !pod.terminating && isReplacement(pod, replaced),
   );
-  const pdbs =
-    serving.length === 0 ? [] : exceededPdbs(await kubernetes.pdbs(namespacesOf(serving)), serving);
-  const isNeeded = (pod: PodFacts) => serving.includes(pod) && pdbsOf(pod, pdbs).length > 0;
-  return pods.filter((pod) => !isReplacement(pod, replaced) || isNeeded(pod));
-}
-
-/** The PDBs that cannot tolerate the loss of all these pods. */
-function exceededPdbs(pdbs: readonly PdbFacts[], pods: readonly PodFacts[]): readonly PdbFacts[] {
-  return pdbs.filter((pdb) => {
-    const covered = pods.filter((pod) => pdbsOf(pod, [pdb]).length > 0);
-    return covered.length > pdb.disruptionsAllowed;
+  const pdbs = serving.length === 0 ? [] : await kubernetes.pdbs(namespacesOf(serving));
+  const needed = pdbs.flatMap((pdb) => {
+    const covered = serving.filter((pod) => canBeBlockedBy(pod, pdb));
+    return covered.length > pdb.disruptionsAllowed ? covered : [];
   });
+  return pods.filter((pod) => !isReplacement(pod, replaced) || needed.includes(pod));
 }
 
 function controllerOf({ namespace, controller }: PodFacts): string | undefined {

@@ -38,10 +38,11 @@ export function watchPauses(
   };
 }
 
-function replicaSource({ kubernetes }: WatchPorts, workload: Workload): Source {
-  const { kind, namespace, name } = workload;
+function replicaSource({ kubernetes }: WatchPorts, { kind, namespace, name }: Workload): Source {
+  // Deployments name their ReplicaSets after themselves and the template's hash.
+  const shown = kind === "ReplicaSet" ? name.replace(/-[a-z0-9]{5,10}$/, "") : name;
   return {
-    names: [nameOf(displayName(workload))],
+    names: [nameOf({ namespace, name: shown })],
     read: async () => [(await kubernetes.workload(kind, namespace, name))?.ready],
   };
 }
@@ -116,9 +117,4 @@ async function watchSource(
 
 function report({ reporter }: WatchPorts, name: string, does: string | undefined): void {
   reporter.phaseStarted?.({ of: "workload", name, does });
-}
-
-/** Deployments name their ReplicaSets after themselves and the template's hash. */
-function displayName({ kind, namespace, name }: Workload) {
-  return { namespace, name: kind === "ReplicaSet" ? name.replace(/-[a-z0-9]{5,10}$/, "") : name };
 }

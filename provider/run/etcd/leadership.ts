@@ -3,7 +3,7 @@ import { hasLeader } from "../../model/etcd";
 import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import type { EtcdView } from "../../model/snapshot";
-import { type CommandResult, type Ports, type TalosApi, unlessPortError } from "../../ports";
+import { type Ports, type TalosApi, unlessPortError } from "../../ports";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { describeOutcome } from "../talosctl-command";
 
@@ -41,25 +41,17 @@ export async function handOffLeadership(ports: HandOffPorts, handOff: HandOff): 
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
     ports.reporter.status(`${name}: is the etcd leader; transferring leadership to another member`);
     const outcome = await ports.talosctl.forfeitLeadership(address, { deadlineMs: commandMs });
-    const missing = await waitForNewLeader(ports, handOff);
-    if (missing === undefined) return;
-    reason = describeFailure(outcome, missing);
+    const result = await waitFor(ports, {
+      node: name,
+      what: "every member to follow a new leader",
+      deadlineMs: transferTimeoutMs,
+      intervalMs,
+      poll: async () => checkNewLeader(await readEtcd(ports.talos, handOff.controlPlane), name),
+    });
+    if (result.kind === "passed") return;
+    reason = result.lastReason + (outcome.exitCode === 0 ? "" : `; ${describeOutcome(outcome)}`);
   }
   throw new UpgradeError("LEADER_NOT_HANDED_OFF", { values: { node: name, reason } });
-}
-
-async function waitForNewLeader(
-  ports: HandOffPorts,
-  { node, controlPlane }: HandOff,
-): Promise<string | undefined> {
-  const result = await waitFor(ports, {
-    node: node.name,
-    what: "every member to follow a new leader",
-    deadlineMs: transferTimeoutMs,
-    intervalMs,
-    poll: async () => checkNewLeader(await readEtcd(ports.talos, controlPlane), node.name),
-  });
-  return result.kind === "passed" ? undefined : result.lastReason;
 }
 
 function checkNewLeader(views: readonly EtcdView[], node: string): PollResult<undefined> {
@@ -70,10 +62,6 @@ function checkNewLeader(views: readonly EtcdView[], node: string): PollResult<un
   }
   if (leads(views, node)) return { kind: "waiting", reason: "it is still the leader" };
   return { kind: "passed", value: undefined };
-}
-
-function describeFailure(outcome: CommandResult, missing: string): string {
-  return outcome.exitCode === 0 ? missing : `${missing}; ${describeOutcome(outcome)}`;
 }
 
 /**

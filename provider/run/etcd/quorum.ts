@@ -37,7 +37,10 @@ export function keepsQuorum(run: RunState, node: Node): Condition {
     obstacles: (seen) => obstaclesTo(run, seen),
     prepare: async ({ etcd, nodes }) => {
       if (!leads(etcd, node.name)) return false;
-      if (handOffs === maxHandOffs) throw reelectedError(node);
+      if (handOffs === maxHandOffs) {
+        const reason = `it was elected again after each of ${maxHandOffs} hand-offs`;
+        throw new UpgradeError("LEADER_NOT_HANDED_OFF", { values: { node: node.name, reason } });
+      }
       handOffs += 1;
       const leader = nodes.find(({ name }) => name === node.name) ?? node;
       await handOffLeadership(run.ports, { node: leader, controlPlane: nodes });
@@ -50,11 +53,6 @@ export function keepsQuorum(run: RunState, node: Node): Condition {
 export async function guardQuorum(run: RunState, node: Node): Promise<void> {
   const before = `before ${node.name} went down`;
   await requireConditions(run, [keepsQuorum(run, node)], { node: node.name, before });
-}
-
-function reelectedError({ name }: Node): UpgradeError {
-  const reason = `it was elected again after each of ${maxHandOffs} hand-offs`;
-  return new UpgradeError("LEADER_NOT_HANDED_OFF", { values: { node: name, reason } });
 }
 
 /**

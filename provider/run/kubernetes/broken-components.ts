@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { imagePatch } from "../../model/configuration-patch";
 import { defaultRepositories, installerContents } from "../../model/images";
-import type { ControlPlaneComponent, Node } from "../../model/node";
+import { type ControlPlaneComponent, type Node, controlPlaneNames } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 import { configurationReader } from "../../observe/configuration-reader";
@@ -111,16 +111,14 @@ async function isBroken(
   return now !== undefined && !(pod?.version === version && pod.ready);
 }
 
-/** In the order of their upgrade. The later ones depend on the first. */
-const order = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"] as const;
-
 async function explain(
   { ports }: RunState,
   broken: readonly Changed[],
   version: Version,
 ): Promise<UpgradeError> {
   const component =
-    order.find((name) => broken.some((each) => each.component.name === name)) ?? order[0];
+    controlPlaneNames.find((name) => broken.some((each) => each.component.name === name)) ??
+    controlPlaneNames[0];
   const affected = broken.filter((each) => each.component.name === component);
   const { name = "", address = "" } = affected[0]?.node ?? {};
   const { lines, command } = await readErrors(ports.talos, { address, component, version });

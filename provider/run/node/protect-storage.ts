@@ -5,13 +5,7 @@ import {
   unlessForbidden,
 } from "../../storage/attached-volumes";
 import type { RunState } from "../run-state";
-import {
-  describeRisks,
-  isRebuilding,
-  listingOnce,
-  outcomeOf,
-  storageRisks,
-} from "../../storage/storage-risks";
+import { describeRisks, isRebuilding, outcomeOf, storageRisks } from "../../storage/storage-risks";
 import { readUncheckedStorage } from "../../storage/unchecked-storage";
 import { PortError, timeOfDay, unlessPortError } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
@@ -21,6 +15,7 @@ import { requireConditions } from "../conditions/require-conditions";
 import type { Poll } from "./workload-recovery";
 import { configSetCommand } from "../../errors/config-command";
 import { groupBy } from "../../model/text";
+import { listingOnce } from "../../ports/requests";
 
 const storageIntervalMs = 10_000;
 // Kubernetes force-detaches after 6 min (kube-controller-manager: maxWaitForUnmountDuration).

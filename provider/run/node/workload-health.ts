@@ -19,7 +19,6 @@ import { type Fields, fieldsOf } from "../../model/fields";
 import { groupBy, listed, nameOf } from "../../model/text";
 import { PortError } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
-import { listingOnce } from "../../storage/storage-risks";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import {
@@ -35,6 +34,7 @@ import {
   podIdentity,
 } from "./workload-owners";
 import { isActive, isBroken, type Poll, type UnhealthyResource } from "./workload-recovery";
+import { listingOnce } from "../../ports/requests";
 
 /** In a baseline, stands for the `safe` expression of the resource's add-on. */
 const safeSignal = "safe";

@@ -67,7 +67,7 @@ function waitUntilHealthy(
   run: RunState,
   deadlineMs: number,
   checks: readonly Check[],
-): Promise<void> {
+): Promise<unknown> {
   return waitForChecks(run, {
     what: "the cluster to be healthy before the first change",
     checks,

@@ -18,7 +18,7 @@ import {
 } from "../../model/plan";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { isRepairing } from "../begun-hop";
-import { requireHealthChecks, waitForChecks, waitForResults } from "../checks";
+import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../node/stored-baselines";
 import { requireRecovery } from "../node/workload-baseline";
 import { pendingHop } from "../progress";
@@ -41,7 +41,7 @@ export const verifyCluster: Step = {
 
 async function passAll(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check";
-  const results = await waitForResults(run, { what, checks, deadlineMs, isRepeated: true });
+  const results = await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
   run.progress.checks = results.map(({ name, result }) =>
     result.kind === "skipped" ? { name, skipped: result.reason } : { name },
   );

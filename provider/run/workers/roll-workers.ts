@@ -1,4 +1,4 @@
-import { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError, hasCode } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import { recordAdded, replan } from "../replan";
@@ -14,13 +14,12 @@ import { isStop, throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
 import { dueSoak, soak } from "./soak";
 import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
+import type { Workload } from "../drain/last-replicas";
 
 /** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
 const minPauseMs = 1_000;
 
 const maxPauseMs = 10_000;
-
-const recoveryCodes: readonly string[] = ["NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK"];
 
 /** The state of a rolling upgrade of the workers. */
 interface Roll {
@@ -198,32 +197,37 @@ function refuseRepeat({ run, done, gone }: Roll, next: UpgradeNode): void {
   });
 }
 
-function start(
-  roll: Roll,
-  change: UpgradeNode,
-  last: Parameters<typeof upgradeAndAwaitReplicas>[2]["last"],
-): void {
-  const { run, deadlineMs } = roll;
-  const lane = startLane(change, {
+function start(roll: Roll, change: UpgradeNode, last: readonly Workload[]): void {
+  const lane: Lane = {
+    change,
     isLast: last.length > 0,
-    upgrade: () =>
-      upgradeAndAwaitReplicas(run, change, { last, deadlineMs }).catch(async (error: unknown) => {
-        if (isStop(error) || !(await isDeleted(run.ports.kubernetes, change.node))) throw error;
-        // The applications that its drain disrupted must recover all the same.
-        const isWaitedFor = error instanceof UpgradeError && recoveryCodes.includes(error.code);
-        if (hasStoredBaseline(run, change.node)) {
-          if (isWaitedFor) throw error;
-          await requireRecovery(run, [change.node]);
-          await releaseBaseline(run, change.node);
-        }
-        throw new UpgradeError("NODE_LEFT_KUBERNETES", {
-          values: { node: change.node },
-          cause: error,
-        });
-      }),
-  });
+    over: upgradeWorker(roll, change, last).then(
+      () => (lane.end = {}),
+      (error: unknown) => (lane.end = { failure: { node: change.node, error } }),
+    ),
+  };
   roll.lanes = [...roll.lanes, lane];
   roll.pauseMs = minPauseMs;
+}
+
+async function upgradeWorker(
+  { run, deadlineMs }: Roll,
+  change: UpgradeNode,
+  last: readonly Workload[],
+): Promise<void> {
+  const { node } = change;
+  try {
+    await upgradeAndAwaitReplicas(run, change, { last, deadlineMs });
+  } catch (error) {
+    if (isStop(error) || !(await isDeleted(run.ports.kubernetes, node))) throw error;
+    // The applications that its drain disrupted must recover all the same.
+    if (hasStoredBaseline(run, node)) {
+      if (hasCode(error, "NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK")) throw error;
+      await requireRecovery(run, [node]);
+      await releaseBaseline(run, node);
+    }
+    throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node }, cause: error });
+  }
 }
 
 async function waitForChange(roll: Roll, isBlocked: boolean): Promise<void> {
@@ -238,21 +242,18 @@ async function waitForChange(roll: Roll, isBlocked: boolean): Promise<void> {
  * until after it, because that plan may predate its end.
  */
 function takeEnded(roll: Roll): boolean {
-  const ended = roll.lanes.filter(({ isOver }) => isOver());
+  const ended = roll.lanes.filter(({ end }) => end !== undefined);
   roll.lanes = roll.lanes.filter((lane) => !ended.includes(lane));
   if (ended.length > 0) roll.pauseMs = minPauseMs;
-  for (const { change, failure } of ended) {
-    const found = failure();
-    if (isGone(found) && !isImageSuspect(roll, change)) {
-      roll.gone.add(change.node);
-      continue;
+  for (const { change, end: { failure } = {} } of ended) {
+    // The next plan shows whether the machine has gone along with its Node.
+    const isGone = hasCode(failure?.error, "NODE_LEFT_KUBERNETES");
+    if (isGone && !isImageSuspect(roll, change)) roll.gone.add(change.node);
+    else if (failure !== undefined) roll.failures.push(failure);
+    else {
+      roll.booted.add(change.image);
+      roll.done.set(change.node, uuidOf(roll.run, change.node));
     }
-    if (found !== undefined) {
-      roll.failures.push(found);
-      continue;
-    }
-    roll.booted.add(change.image);
-    roll.done.set(change.node, uuidOf(roll.run, change.node));
   }
   return ended.length > 0;
 }
@@ -270,12 +271,6 @@ function isImageSuspect({ run, booted, lost }: Roll, change: UpgradeNode): boole
   return isSecond;
 }
 
-/** Its Node was deleted. The next plan shows whether the machine has gone as well. */
-function isGone(failure: RollFailure | undefined): boolean {
-  const { error } = failure ?? {};
-  return error instanceof UpgradeError && error.code === "NODE_LEFT_KUBERNETES";
-}
-
 function uuidOf({ snapshot }: RunState, name: string): string {
   return snapshot.nodes.find((node) => node.name === name)?.systemUuid ?? "";
 }
@@ -285,31 +280,14 @@ interface Lane {
   readonly change: UpgradeNode;
   /** The node runs a workload's last ready replica, so no other node starts until the workload has recovered. */
   readonly isLast: boolean;
-  readonly isOver: () => boolean;
-  /** Undefined unless the upgrade has failed. */
-  readonly failure: () => RollFailure | undefined;
+  /** Set when the upgrade has ended. */
+  end?: { readonly failure?: RollFailure };
   /** Resolves when the upgrade has ended. Never rejects. */
-  readonly over: Promise<void>;
+  readonly over: Promise<unknown>;
 }
 
 /** An error, and the node that it concerns, if any. */
 export interface RollFailure {
   readonly node: string | undefined;
   readonly error: unknown;
-}
-
-export function startLane(
-  change: UpgradeNode,
-  { isLast, upgrade }: { isLast: boolean; upgrade: () => Promise<void> },
-): Lane {
-  let isOver = false;
-  let failure: RollFailure | undefined;
-  const over = upgrade()
-    .catch((error: unknown) => {
-      failure = { node: change.node, error };
-    })
-    .finally(() => {
-      isOver = true;
-    });
-  return { change, isLast, isOver: () => isOver, failure: () => failure, over };
 }

@@ -80,7 +80,7 @@ function readRestarts({ ports }: RunState): Promise<ReadonlyMap<string, number>>
     node: "cluster",
     what: "Kubernetes to list its pods",
     request: async () => {
-      const all = { apiVersion: "v1", kind: "Pod", namespace: undefined };
+      const all = { apiVersion: "v1", kind: "Pod" };
       const pods = (await ports.kubernetes.objects(all)) ?? [];
       return new Map(pods.map((pod) => [podName(pod), restartsOf(pod)]));
     },

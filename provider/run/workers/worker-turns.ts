@@ -1,5 +1,5 @@
 import { runsImage } from "../../model/images";
-import type { Node } from "../../model/node";
+import { type Node, takesPods } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import type { Parallelism } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
@@ -8,11 +8,11 @@ import { nameOf } from "../../model/text";
 import type { PdbFacts, KubernetesApi, PodFacts } from "../../ports";
 import { disruptedPods } from "../drain/pods";
 import { lastReplicas, awaitOtherReplicas, namesOf, type Workload } from "../drain/last-replicas";
-import { pdbsOf } from "../drain/obstacles";
 import { sharedResource } from "../node/workload-health";
 import { parallelStorageRisks } from "../node/protect-storage";
 import { withRetry } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
+import { canBeBlockedBy } from "../../ports/inspection";
 
 /** The inputs for choosing the next worker. */
 export interface Turns {
@@ -83,19 +83,12 @@ export function workerLimit(
   nodes: readonly Pick<Node, "role" | "unschedulable" | "cordonState">[],
 ): number {
   const workers = nodes.filter(({ role }) => role === "worker");
-  const schedulable = workers.filter((worker) => !staysCordoned(worker)).length;
+  const schedulable = workers.filter(takesPods).length;
   const requested =
     parallelism.kind === "count"
       ? parallelism.count
       : Math.floor((workers.length * parallelism.percent) / 100);
   return Math.max(1, Math.min(requested, schedulable - 1));
-}
-
-function staysCordoned({
-  unschedulable,
-  cordonState,
-}: Pick<Node, "unschedulable" | "cordonState">): boolean {
-  return unschedulable && cordonState !== "false";
 }
 
 type WorkerTurn =
@@ -163,6 +156,5 @@ export async function parallelPdbObstacle(
 }
 
 function pdbsCovering(pods: readonly PodFacts[], pdbs: readonly PdbFacts[]): readonly PdbFacts[] {
-  const names = new Set(pods.flatMap((pod) => pdbsOf(pod, pdbs).map(nameOf)));
-  return pdbs.filter((pdb) => names.has(nameOf(pdb)));
+  return pdbs.filter((pdb) => pods.some((pod) => canBeBlockedBy(pod, pdb)));
 }

@@ -11,7 +11,7 @@ import { assertLike } from "../../../support/assert-like";
 const problemOf = (expression: string, object: Fields): string | undefined => {
   const compiled = compileExpression(expression);
   if (compiled.kind === "invalid") return assert.fail(compiled.reason);
-  return compiled.expression.problemWith(object);
+  return compiled.problemWith(object);
 };
 
 const condition = (type: string, status: string) => ({ type, status });
@@ -229,8 +229,8 @@ describe("docs/health-checks.md", () => {
       const compiled = compileExpression(check.expression);
       assert.ok(compiled.kind === "expression");
       const [good, bad] = objects[check.objectKind] ?? [{}, {}];
-      assert.equal(compiled.expression.problemWith(good), undefined, check.objectKind);
-      assert.notEqual(compiled.expression.problemWith(bad), undefined, check.objectKind);
+      assert.equal(compiled.problemWith(good), undefined, check.objectKind);
+      assert.notEqual(compiled.problemWith(bad), undefined, check.objectKind);
       return check.objectKind;
     });
     assert.deepEqual(kinds, Object.keys(objects));

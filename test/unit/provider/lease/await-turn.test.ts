@@ -180,7 +180,7 @@ async function wait(snapshots: readonly ClusterSnapshot[], stopAt = Infinity): P
         return Promise.resolve(snapshots[Math.min(times.length, snapshots.length) - 1] ?? stable);
       },
       holder: "alice",
-      deadlineMs: 600_000,
+      stabilizeMs: 600_000,
       interruption: () => (now >= stopAt ? new UpgradeError("RUN_STOPPED") : undefined),
     },
   );

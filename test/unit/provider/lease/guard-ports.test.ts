@@ -28,7 +28,7 @@ function guarded(verify: () => Promise<void> = () => Promise.resolve()) {
       return verify();
     },
     setRecord: () => undefined,
-    publishProgress: () => ({ notifyChanged: () => undefined }),
+    publishProgress: () => () => undefined,
     release: () => Promise.resolve(),
     leave: () => Promise.resolve(undefined),
   };

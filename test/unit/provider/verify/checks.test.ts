@@ -220,32 +220,34 @@ describe("queryNodes", () => {
   const { nodes } = before;
   const failingAt =
     (index: number, kind: "unsupported" | "unreachable") =>
-    (address: string): Promise<string> =>
+    ({ address }: { address: string }): Promise<string[]> =>
       address === nodes[index]?.address
         ? Promise.reject(new PortError({ kind, message: "no" }))
-        : Promise.resolve(address);
+        : Promise.resolve([address]);
 
   it("queries all nodes concurrently and returns each response", async () => {
     let calls = 0;
-    const result = await queryNodes(nodes, async (address) => {
+    const result = await queryNodes(nodes, "services", async ({ address }) => {
       calls += 1;
       await Promise.resolve();
       assert.equal(calls, nodes.length);
-      return address;
+      return [address];
     });
-    assert.ok(result.kind === "responded");
-    assert.deepEqual(
-      result.responses.map(({ node, value }) => [node.name, value]),
-      nodes.map(({ name, address }) => [name, address]),
-    );
+    assert.deepEqual(result, {
+      kind: "failed",
+      reason: nodes.map(({ address }) => address).join("; "),
+    });
   });
 
   it("names a node that does not support the request", async () => {
-    const result = await queryNodes(nodes, failingAt(1, "unsupported"));
-    assert.deepEqual(result, { kind: "unavailable", node: nodes[1]?.name });
+    const result = await queryNodes(nodes, "services", failingAt(1, "unsupported"));
+    assert.deepEqual(result, {
+      kind: "skipped",
+      reason: `${nodes[1]?.name ?? ""} does not report its services`,
+    });
   });
 
   it("throws if a node is unreachable", async () => {
-    await assert.rejects(queryNodes(nodes, failingAt(2, "unreachable")), PortError);
+    await assert.rejects(queryNodes(nodes, "services", failingAt(2, "unreachable")), PortError);
   });
 });

@@ -35,14 +35,6 @@ describe("rule expiring-certificates", () => {
     assert.equal(found(10 * dayMs, 11 * dayMs)[0]?.[0], "blocker");
     assertLike(found(0, 0), [["blocker", "… talosconfig has expired."]]);
   });
-
-  it("checks the kubeconfig too if its expiry is known", () => {
-    const facts = buildFacts({ kubeconfigExpiresAt: now - 1, estimatedMs: undefined });
-    assertLike(
-      expiringCertificates(facts).map(({ severity, message }) => [severity, message]),
-      [["blocker", "… kubeconfig has expired."]],
-    );
-  });
 });
 
 describe("rule weak-role", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { lockAnnotation } from "../../../../../provider/model/node";
 import type { Request } from "../../../../../provider/model/request";
 import type { RunState } from "../../../../../provider/run/run-state";
-import { rollWorkers, startLane } from "../../../../../provider/run/workers/roll-workers";
+import { rollWorkers } from "../../../../../provider/run/workers/roll-workers";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { WorkloadOptions, SimulatedCluster } from "../../../../../simulator/cluster/types";
@@ -319,33 +319,3 @@ function annotate(
   node.metadata.annotations = { ...node.metadata.annotations, ...annotations };
   sim.kubernetes.update(node);
 }
-
-const change = {
-  kind: "upgrade-worker",
-  node: "w-1",
-  address: "10.5.1.2",
-  from: "1.12.0",
-  to: "1.13.0",
-  image: "ghcr.io/siderolabs/installer:v1.13.0",
-  legacy: false,
-} as const;
-
-describe("startLane", () => {
-  it("ends without a failure when the upgrade succeeds", async () => {
-    let finish = (): void => undefined;
-    const upgrade = () => new Promise<void>((resolve) => (finish = resolve));
-    const lane = startLane(change, { isLast: false, upgrade });
-    assert.equal(lane.isOver(), false);
-    finish();
-    await lane.over;
-    assert.equal(lane.isOver(), true);
-    assert.equal(lane.failure(), undefined);
-  });
-
-  it("stores the failure with the node's name, and never rejects", async () => {
-    const error = new Error("fell back");
-    const lane = startLane(change, { isLast: true, upgrade: () => Promise.reject(error) });
-    await lane.over;
-    assert.deepEqual(lane.failure(), { node: "w-1", error });
-  });
-});
