@@ -48,6 +48,8 @@ describe("buildTimeline", () => {
     ["a pause before the oldest of too many restarts", "1 9", restarts(...many), "1-9"],
     ["a pause after them", "30 39", restarts(...many), ""],
     ["a run that failed after its checks", "1 2-3! 4", left(2.1), "2.1-4"],
+    ["a failed run before a later record", "1 2! 3", left(3.5), "2-3"],
+    ["a pause among too many restarts", "20.01 23", restarts(...many, 24), "20.01-20.49"],
     ["a killed run", "1 4", { ...left(2), ...restarts(2, 2.5) }, "2-2.5"],
   ];
   for (const [what, jobs, history, expected] of gaps)

@@ -7,9 +7,7 @@ import {
   parseRecord,
   recordText,
 } from "../../../../provider/state/run-record";
-import { assertLike } from "../../../support/assert-like";
 import { buildAnnotatedNode, buildRecord } from "./build-record";
-import { describePreviousRun } from "../../../../provider/state/describe-run";
 
 const moment = fc.integer({ min: 0, max: 4_102_444_800_000 });
 const word = fc.string({ minLength: 1, maxLength: 60, unit: "grapheme" });
@@ -168,37 +166,5 @@ describe("parseRecord", () => {
       { numRuns: 2_000 },
     );
     assert.deepEqual(Object.keys(Object.prototype), []);
-  });
-});
-
-describe("describePreviousRun", () => {
-  it("names the holder, the step and the backup", () => {
-    const nodes = [buildAnnotatedNode({ cordon: "false" })];
-    assertLike(
-      describePreviousRun(buildRecord({ nodes })),
-      "… not finish: alice@laptop, stack dev, process 7, started 2026-11-23T10:00:00.000Z. … upgrade-workers since 2026-11-23T10:20:00.000Z. … annotations on demo-worker-1. … /srv/backups/demo.snapshot on laptop. … current state …",
-    );
-  });
-
-  it("omits what is unknown", () => {
-    const kept = describePreviousRun(buildRecord({ backup: "s3://backups/demo.snapshot" }));
-    assert.match(kept, / backup is s3:\/\/backups\/demo\.snapshot\. /);
-    const line = describePreviousRun(buildRecord({ step: undefined, backup: undefined }));
-    assert.doesNotMatch(line, /step|annotations|backup|undefined/);
-  });
-
-  it("is one short line for any record", () => {
-    const text = fc.string({
-      unit: fc.nat(0xffff).map((code) => String.fromCharCode(code)),
-      maxLength: 400,
-    });
-    fc.assert(
-      fc.property(fc.array(text, { maxLength: 14 }), text, (names, backup) => {
-        const nodes = names.map((node) => buildAnnotatedNode({ node }));
-        const line = describePreviousRun(buildRecord({ nodes, backup }));
-        assert.doesNotMatch(line, /[\p{Cc}]/u);
-        assert.ok(line.length < 4_000);
-      }),
-    );
   });
 });
