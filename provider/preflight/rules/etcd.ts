@@ -1,8 +1,10 @@
 import { type EtcdFact, findEtcdProblems } from "../../model/etcd-health";
 import type { Finding, Plan } from "../../model/plan";
 import type { Node } from "../../model/node";
-import { isAtLeastMinor, type Version } from "../../model/version";
+import type { SupportMatrix } from "../../model/releases";
+import { isAtLeastMinor, minorOf, type Version } from "../../model/version";
 import { etcdVersionIn } from "../../releases/etcd-versions";
+import { talosMinorOf } from "../../releases/matrix";
 import { type Facts, nodeMoves } from "../facts";
 import { listed } from "../../model/text";
 import { fateOfStaged } from "../../plan/reboot-refusals";
@@ -38,7 +40,7 @@ export function etcdHealth({ snapshot, plan }: Facts): readonly Finding[] {
  * Talos 1.14 passes flags that etcd 3.6 added (v1.13.9 and v1.14.0-rc.1
  * internal/app/machined/pkg/system/services/etcd.go; etcd CHANGELOG-3.7). A member that rejects its flags never starts.
  */
-export function pinnedEtcd({ snapshot, plan }: Facts): readonly Finding[] {
+export function pinnedEtcd({ snapshot, plan, matrix }: Facts): readonly Finding[] {
   const moves = nodeMoves(plan);
   const pinned = snapshot.nodes.flatMap((node) => {
     const image = node.role === "controlplane" ? nextImage(node, plan) : undefined;
@@ -46,7 +48,7 @@ export function pinnedEtcd({ snapshot, plan }: Facts): readonly Finding[] {
     return image === undefined || reached.length === 0 ? [] : [{ node, image, reached }];
   });
   const refusing = pinned.flatMap(({ node, image, reached }) => {
-    const to = reached.find((version) => refusesFlags(etcdVersionIn(image), version));
+    const to = reached.find((version) => refusesFlags(etcdVersionIn(image), version, matrix));
     return to === undefined ? [] : [refusal(node, image, to)];
   });
   if (refusing.length > 0 || pinned.length === 0) return refusing;
@@ -74,8 +76,9 @@ function nextImage(
   return isStaged ? stagedEtcd.image : configuration?.etcdImage;
 }
 
-function refusesFlags(etcd: Version | undefined, talos: Version): boolean {
-  if (etcd === undefined) return false;
+function refusesFlags(etcd: Version | undefined, talos: Version, matrix: SupportMatrix): boolean {
+  // A release starts the etcd that it ships, whatever its own minor.
+  if (etcd === undefined || minorOf(etcd) === talosMinorOf(matrix, talos)?.etcd) return false;
   const [major = 0, minor = 0] = etcd.split(".").map(Number);
   const generation = major * 100 + minor;
   return isAtLeastMinor(talos, 14) ? generation < 306 : generation > 306;

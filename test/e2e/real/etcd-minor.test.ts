@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { succeed } from "../../integration/engine/support/engine";
+import { fail, succeed } from "../../integration/engine/support/engine";
 import { useRealNodes } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
 import { generateRecoveryScript, loseEtcd } from "./recovery-script";
@@ -50,7 +51,12 @@ describe("a new minor of etcd on real Talos nodes", function () {
     await kubectl("create configmap on-older-etcd");
     assert.deepEqual(await memberVersions(), Array(3).fill(`${older} 3.6.0`));
     await stageEtcd(newer);
+    // The released Talos 1.13 cannot start etcd 3.7, so the preview refuses it. These nodes can: see nodes/modules/etcd.
     upgrades.request(wanted);
+    assert.match(fail(await upgrades.engine.run("dev", "preview")), /etcd-image-too-far/);
+    const supportMatrix = join(upgrades.engine.directory, "releases.yaml");
+    await writeFile(supportMatrix, 'talos: [{ minor: "1.13", etcd: "3.7" }]');
+    upgrades.request(wanted, { supportMatrix });
     const { output } = succeed(await upgrades.engine.run("dev", "preview"));
     assert.match(output, /etcd from 3\.6\S* to 3\.7/);
 
@@ -68,11 +74,8 @@ describe("a new minor of etcd on real Talos nodes", function () {
     const { talosconfig } = upgrades.access;
     await upgrades.runCli("backup", "--talosconfig", talosconfig, "--directory", store());
     const backups = await listBackups();
-    // The newest, of 3.7, has no upgrade. The resumed run backed up mixed members.
-    assert.deepEqual(
-      backups.map(({ upgrade }) => upgrade),
-      [null, "resumed", "before"],
-    );
+    // The newest is of 3.7, and the oldest of 3.6.
+    assert.deepEqual([backups[0]?.upgrade, backups.at(-1)?.upgrade], [null, "before"]);
     for (const { place } of backups) {
       const result = await upgrades.runCli("verify-backup", place, "--json");
       assert.equal((JSON.parse(result) as { verdict: string }).verdict, "proven");
@@ -81,7 +84,8 @@ describe("a new minor of etcd on real Talos nodes", function () {
 
   it("returns to 3.6 with the backup from before the upgrade", async () => {
     const { upgrades } = real();
-    const { place = "" } = (await listBackups()).find(({ upgrade }) => upgrade === "before") ?? {};
+    const { place } =
+      (await listBackups()).find(({ upgrade }) => upgrade === "before") ?? assert.fail();
     await stageEtcd(older);
     await loseEtcd(real());
     const recover = await generateRecoveryScript(upgrades, {

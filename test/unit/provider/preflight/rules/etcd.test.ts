@@ -52,7 +52,7 @@ describe("rule pinned-etcd", () => {
   const node = "demo-control-plane-2";
 
   /** The findings for upgrading a node with this etcd image to a Talos version. */
-  function found(etcdImage: string | undefined, to: string): string[] {
+  function found(etcdImage: string | undefined, to: string, shipped?: string): string[] {
     const configuration = {
       ...{ images: {}, documentKinds: [], settings: [] },
       ...{ installsExtensions: false, shape: "a" },
@@ -62,7 +62,9 @@ describe("rule pinned-etcd", () => {
     const changes = facts.plan.changes.map((change) =>
       change.kind === "upgrade-kubernetes" ? change : { ...change, to },
     );
-    const findings = pinnedEtcd({ ...facts, plan: { ...facts.plan, changes } });
+    const talos = facts.matrix.talos.map((entry) => ({ ...entry, etcd: shipped ?? entry.etcd }));
+    const matrix = { ...facts.matrix, talos };
+    const findings = pinnedEtcd({ ...facts, matrix, plan: { ...facts.plan, changes } });
     return findings.map(({ code, severity, node: at = "-" }) => `${severity} ${at} ${code}`);
   }
 
@@ -90,6 +92,10 @@ describe("rule pinned-etcd", () => {
       const changes = [...(first === "kubernetes" ? kubernetesMoves(facts.plan) : []), ...reboots];
       assert.equal(pinnedEtcd({ ...facts, plan: { ...facts.plan, changes } })[0]?.code, expected);
     });
+
+  it("accepts the minor that the release data lists for that Talos", () => {
+    assert.deepEqual(found(etcd("v3.7.1"), "1.13.0", "3.7"), ["note - etcd-image-pinned"]);
+  });
 
   it("otherwise notes that etcd is not upgraded", () => {
     const noted = ["note - etcd-image-pinned"];
