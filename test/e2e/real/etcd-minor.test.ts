@@ -55,7 +55,7 @@ describe("a new minor of etcd on real Talos nodes", function () {
     upgrades.request(wanted);
     assert.match(fail(await upgrades.engine.run("dev", "preview")), /etcd-image-too-far/);
     const supportMatrix = join(upgrades.engine.directory, "releases.yaml");
-    await writeFile(supportMatrix, 'talos: [{ minor: "1.13", etcd: "3.7" }]');
+    await writeFile(supportMatrix, 'talos: [{ minor: "1.13", latest: 1.13.4, etcd: "3.7" }]');
     upgrades.request(wanted, { supportMatrix });
     const { output } = succeed(await upgrades.engine.run("dev", "preview"));
     assert.match(output, /etcd from 3\.6\S* to 3\.7/);
