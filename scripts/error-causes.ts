@@ -270,6 +270,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     ["The file cannot be read.", { cause: "file" }],
     ["It is not valid YAML.", { cause: "syntax" }],
     ["A version is a variable.", { cause: "variable" }],
+    ["Nodes in `topf.yaml` have their own schematic.", { cause: "node-schematic" }],
     "It lacks a full version.",
   ],
   QUORUM_AT_RISK: ["etcd was degraded when a control-plane node was about to go down."],

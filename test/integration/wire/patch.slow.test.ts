@@ -147,6 +147,21 @@ describe("the recipes on Talos 1.14", () => {
     assert.deepEqual(written("w-1"), ["KubeletConfig v1.36.4"]);
   });
 
+  it("give runningVersions the layout of its configurations", async () => {
+    const args = {
+      talosconfigPath: "talosconfig",
+      nodes: ["10.5.0.2"],
+      configurations: { "10.5.0.2": migrated() },
+      initial: { talosVersion: "1.14.0", kubernetesVersion: "1.35.1" },
+    };
+    // In a process of its own, because the call changes the warnings of later resources.
+    const program = `require(${JSON.stringify(join(__dirname, "../../../provider"))})
+      .runningVersions(${JSON.stringify(args)})
+      .apply(({ nodes }) => console.log(nodes["10.5.0.2"].patches[0]))`;
+    const { stdout } = await execa("node", { cwd, input: program });
+    assert.deepEqual(summary(stdout), expected);
+  });
+
   it("give a Python or Go program the patch as JSON", async () => {
     const [, script = ""] = recipe("Pulumi in Python or Go").split('"""');
     const env = {
