@@ -144,7 +144,7 @@ function mergeFindings(similar: readonly [Finding, ...Finding[]]): readonly Find
   const [first] = similar;
   if (similar.length === 1) return similar;
   const nodes = listed(similar.map(({ node }) => String(node)));
-  return [{ ...first, message: `${nodes}: ${first.message}` }];
+  return [{ ...first, node: undefined, message: `${nodes}: ${first.message}` }];
 }
 
 /** Only a missing permission can be a blocker, since other errors may be gone by the time of the run. */
