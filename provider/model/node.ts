@@ -104,7 +104,7 @@ export interface ConfigurationFacts {
 }
 
 /** A machine configuration that differs from the active one, and that the next boot activates. Contains no secrets. */
-export interface StagedConfiguration extends Pick<ConfigurationFacts, "images"> {
+interface StagedConfiguration extends Pick<ConfigurationFacts, "images"> {
   /** What differs: paths in the main document, such as `cluster.etcd.image`, and the kinds of other documents. */
   readonly fields: readonly string[];
 }

@@ -27,13 +27,15 @@ describe("a rolling reboot of real Talos nodes", function () {
     succeed(await upgrades.up().ended);
     await stage(all, { machine: { env: { STAGED: secret } } });
     upgrades.request(running, { rebootIfStaged: true, rebootRequest: "first" });
+    const { output } = succeed(await upgrades.engine.run("dev", "preview", "--diff"));
+    console.error(output);
+    assert.match(output, /It changes .*machine\.env/);
+    assert.ok(!output.includes(secret));
     const reboots = await countReboots(upgrades.access, () =>
       upgrades.checked(running, async () => {
         // Not the first node, which is the Kubernetes endpoint.
         await upgrades.killUpAt(/controlplane-[23]: Rebooting,/);
-        const { output } = succeed(await upgrades.up().ended);
-        assert.match(output, /It changes machine\.env/);
-        assert.ok(!output.includes(secret));
+        assert.ok(!succeed(await upgrades.up().ended).output.includes(secret));
       }),
     );
     assert.deepEqual(Object.values(reboots), [1, 1, 1, 1]);

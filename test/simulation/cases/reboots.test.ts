@@ -78,7 +78,7 @@ type Stack = Awaited<ReturnType<typeof existingStack>>;
 const first = { rebootRequest: "first" };
 const ifStaged = { rebootIfStaged: true };
 
-/** Kills the run when the second node has been told to reboot, and lets that node come back. */
+/** Kills the run when the second reboot has been requested, and lets that node come back. */
 async function killHalfWay({ at, kill, up, wait }: Stack, request: Properties): Promise<void> {
   at("reboot", 2, kill);
   assert.equal((await up(request)).code, "killed");
