@@ -1,4 +1,4 @@
-import { type KubernetesApi, PortError, isPortError } from "../ports";
+import { type KubernetesApi, type PortError, isPortError } from "../ports";
 import type { External, ExternalRequest, ExternalResponse } from "./external";
 
 /** The API server's proxy to Services, whose names resolve only inside the cluster. */

@@ -6,6 +6,7 @@ import type { Files } from "../ports";
 import { FileError } from "../ports/file-error";
 import { fileLimits } from "../ports/file-limits";
 import { isReportName, rehearsalPath } from "./cluster-files";
+import { errorCodeOf } from "./error-code";
 
 const time = z.string().refine((text) => !Number.isNaN(Date.parse(text)));
 const system = z.looseObject({
@@ -188,9 +189,4 @@ function summaryOf(problem: string, code: string | undefined): string {
 export function isDone({ runs }: Pick<UpgradeReport, "runs">): boolean {
   const last = runs.at(-1);
   return last?.ended !== undefined && last.problem === undefined;
-}
-
-/** The code of the error that ended the run. Earlier releases stored it only in the text. */
-export function errorCodeOf({ code, problem = "" }: ReportedRun): string | undefined {
-  return code ?? /\nCode: (\w+)\s*$/.exec(problem)?.[1];
 }

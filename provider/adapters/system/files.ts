@@ -183,9 +183,11 @@ async function hashPrefix(path: string, length: number): Promise<string> {
 /** Small files are written quickly, so a partial file of this age was left by a killed writer. */
 const abandonedMs = 600_000;
 
+const suffix = ".part";
+
 /** A unique temporary path next to the destination. */
 export function partialFilePath(path: string): string {
-  return join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.part`);
+  return join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}${suffix}`);
 }
 
 /** Removes partial files that killed writers left next to `path`. Never throws. */

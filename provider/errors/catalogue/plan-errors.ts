@@ -283,7 +283,7 @@ export const planErrors = {
     why: ({ node = unknownNode, moves = "an image" }) =>
       `The reboot of ${node} would activate it: ${moves}.`,
     next: () =>
-      "Stage it again with the running versions, which npx --no-install pulumi-talos-upgrade patch prints. To upgrade Kubernetes, set kubernetesVersion.",
+      "Stage it again with the running versions, as docs/machine-configuration.md in the package shows. To upgrade Kubernetes, set kubernetesVersion.",
   },
   ETCD_NOT_WHOLE: {
     title: "etcd cannot tolerate the loss of a control-plane node.",

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { manifestSuffix } from "../../backup/file-names";
 import { type BackupManifest, maxManifestLength, parseManifest } from "../../backup/manifest";
-import { UpgradeError, withValues } from "../../errors/upgrade-error";
+import { type UpgradeError, withValues } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { Files } from "../../ports";
 import type { Dependencies } from "../dependencies";

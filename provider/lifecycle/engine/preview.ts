@@ -128,14 +128,18 @@ async function previewOn(
 
 /** `rollback` is the advice that the error printed. */
 function failureFindings(
-  { failure, failedChecks }: Unresolved,
+  { failure, failedChecks, hop }: Unresolved,
   repair: Repair | undefined,
   rollback: string | undefined,
 ): readonly Finding[] {
   if (failure === undefined) return [];
+  const otherVersion =
+    hop?.kind === "reboot"
+      ? ""
+      : " If the new version is the cause, request another one or roll back.";
   const remedy =
     repair === undefined
-      ? `Retries fail for as long as the cause persists. If the new version is the cause, request another one or roll back. ${rollback ?? ""}`.trim()
+      ? `Retries fail for as long as the cause persists.${otherVersion} ${rollback ?? ""}`.trim()
       : `This ${repair.kind} does not wait for the pods that the failed upgrade broke. They must recover by its end.`;
   const message = `The previous run ${describeFailure(failure, failedChecks)}.`;
   return [{ code: "last-run-failed", severity: "warning", message, remedy }];

@@ -238,6 +238,10 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   GATE_UNREADABLE: "the argument after",
   GATE_CLOSED: "the argument after: test/simulation/fleet",
   STATE_TOO_NEW: "the state of a newer version",
+  // Scenarios stage only a variable, and never undo it: test/unit/provider/plan/reboots.test.ts.
+  STAGED_KUBERNETES_VERSION: "a staged Kubernetes image",
+  STAGED_CHANGE_REVERTED: "a staged change that was undone",
+  ETCD_MINOR_NOT_NEXT: "a staged etcd image",
   // The user's own programs: test/unit/provider/run/hooks.test.ts covers them.
   HOOK_FAILED: "a hook that fails",
   NODE_RENAMED: "a new host name: test/unit/provider/run/node/wait-for-reboot.test.ts",

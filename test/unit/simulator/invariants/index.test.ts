@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { attachChecker, invariants, watchInvariants } from "../../../../simulator/invariants";
 import type { Invariant } from "../../../../simulator/invariants/invariant";
+import { noUnrequestedReboot, oncePerRequest } from "../../../../simulator/invariants/reboots";
 import { notifyListeners } from "../../../../simulator/cluster/record";
 import { exportsOf } from "../../../support/exports-of";
 import { smallCluster } from "../cluster/fixtures/small-cluster";
@@ -11,7 +12,9 @@ describe("the list of invariants", () => {
     const declared = all.filter(
       (value) => typeof (value as Invariant | undefined)?.watch === "function",
     );
-    assert.deepEqual(new Set(declared), new Set(invariants));
+    // A scenario watches one of these, depending on whether it requests a reboot.
+    const byRequest = [oncePerRequest, noUnrequestedReboot];
+    assert.deepEqual(new Set(declared), new Set([...invariants, ...byRequest]));
   });
 
   it("finds no violations in an idle cluster", () => {
