@@ -20,7 +20,7 @@ export function scheduleIncident(ring: Ring, incident: Incident): void {
   let count = 0;
   if (after === undefined) {
     arm();
-    // Only hourly jobs can tell a blip from a long outage.
+    // Only hourly jobs can distinguish a short outage from a long one.
     clock.after(delayMs - hour, () => {
       ring.lastEventAt = clock.now();
     });

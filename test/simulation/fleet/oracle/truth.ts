@@ -74,7 +74,7 @@ export interface RingTruth {
   readonly violations: SimulatedCluster["violations"][];
   readonly jobs: Job[];
   readonly changes: Change[];
-  /** A machine runs an older version than before, whoever asked for it. */
+  /** A machine runs an older version than before, regardless of who requested it. */
   readonly rollbacks: Change[];
   readonly manualWork: ManualWork[];
   readonly tenures: Tenure[];
