@@ -3,6 +3,7 @@ import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { isSupportedPair } from "../../../simulator/invariants/versions";
+import { bundledPatch } from "../../support/releases";
 import { happens, oneOf } from "./choose";
 
 // Keeps these random numbers apart from those of the rest of a scenario.
@@ -50,7 +51,7 @@ export function withOverrides(
     const setting = oneOf<DrawnOverride>(random, [
       { rebootMode: "powercycle" },
       // The first patches of 1.13 are known to be bad.
-      { talosVersion: `1.${semver.minor(to)}.${semver.patch(to) + 4}` },
+      { talosVersion: laterPatch(to) },
       ...(canStay ? [{ talosVersion: from }] : []),
       ...(isPlain
         ? [{ schematic: { customization: { systemExtensions: { officialExtensions } } } }]
@@ -62,6 +63,14 @@ export function withOverrides(
     };
   });
   return { ...request, overrides };
+}
+
+/** Four patches later, unless the minor has no such release yet. */
+function laterPatch(version: string): string {
+  const minor = `1.${semver.minor(version)}`;
+  const later = `${minor}.${semver.patch(version) + 4}`;
+  const newest = bundledPatch("talos", minor);
+  return semver.gt(later, newest) ? newest : later;
 }
 
 /** The override that `withOverrides` drew for a node. Independent of the code under test. */
