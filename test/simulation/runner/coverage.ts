@@ -92,5 +92,6 @@ export const rare: readonly string[] = [
   // Faults that fire only while a node is being drained.
   "operator-uncordons",
   // Faults that fire only while a particular node is being upgraded.
+  "another-schematic",
   "etcd-leader-moves",
 ];

@@ -1,7 +1,7 @@
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { isAtLeastMinor } from "../../../provider/model/version";
-import { happens } from "./choose";
-import type { Scenario } from "./scenario";
+import { happens, oneOf } from "./choose";
+import type { PlannedFault, Scenario } from "./scenario";
 
 // Keeps these random numbers apart from the others. With this value, no regression seed in seeds.test.ts gets a reboot.
 const streamOffset = 17_000_000;
@@ -14,16 +14,23 @@ export function withReboots(scenario: Scenario, nodes: readonly string[]): Scena
   const isStaging = happens(random, 50) && isAtLeastMinor(talosVersion, 10);
   const isRequested = !isStaging || happens(random, 40);
   const { overrides: _overrides, schematic: _schematic, ...others } = scenario.request;
-  const request = happens(random, 50)
-    ? scenario.request
-    : { ...others, talosVersion, kubernetesVersion };
+  const upgrades = happens(random, 50);
+  const request = upgrades ? scenario.request : { ...others, talosVersion, kubernetesVersion };
+  const staged = isStaging ? nodes.filter(() => happens(random, 70)) : undefined;
+  // Without an upgrade, the faults of images and installers cannot fire, so one of the boot takes their place.
+  const node = oneOf(random, isRequested || !staged?.length ? nodes : staged);
+  const slowBoot: PlannedFault = {
+    fault: { kind: "boot-slow", node, ms: 60_000 * (1 + random.integer(20)) },
+    begins: { kind: "time", ms: 0 },
+  };
   return {
     ...scenario,
+    faults: upgrades ? scenario.faults : [...scenario.faults, slowBoot],
     request: {
       ...request,
       ...(isRequested && { rebootRequest: "first" }),
       ...(isStaging && { rebootIfStaged: true }),
     },
-    ...(isStaging && { staged: nodes.filter(() => happens(random, 70)) }),
+    ...(staged && { staged }),
   };
 }
