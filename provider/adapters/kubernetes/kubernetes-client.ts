@@ -118,22 +118,24 @@ interface List<Item> {
   readonly metadata?: { readonly continue?: string };
 }
 
-export interface ListOptions {
+export interface ListOptions<Item, Result> {
   /** Such as `spec.nodeName=worker-1`. */
   readonly fieldSelector?: string;
   readonly accept?: string;
+  /** Applied as each page arrives, so that only one page of full objects is in memory. */
+  readonly convert?: (item: Item) => Result;
 }
 
 /** The same as kubectl's. */
 const pageSize = 500;
 
 /** Lists all objects, following pagination. `path` must have no query. */
-export async function listAll<Item>(
+export async function listAll<Item, Result = Item>(
   { get }: Pick<KubernetesClient, "get">,
   path: string,
-  { fieldSelector, accept }: ListOptions = {},
-): Promise<Item[]> {
-  const items: Item[] = [];
+  { fieldSelector, accept, convert }: ListOptions<Item, Result> = {},
+): Promise<Result[]> {
+  const items: Result[] = [];
   let next: string | undefined;
   do {
     const query = new URLSearchParams({ limit: String(pageSize) });
@@ -141,7 +143,8 @@ export async function listAll<Item>(
     if (next !== undefined) query.set("continue", next);
     const page = (await get(`${path}?${query.toString()}`, accept)) as List<Item>;
     // No spread: a server that ignores `limit` can return more items than a call accepts as arguments.
-    for (const item of page.items ?? []) items.push(item);
+    for (const item of page.items ?? [])
+      items.push(convert ? convert(item) : (item as unknown as Result));
     next = page.metadata?.continue;
   } while (next !== undefined && next !== "");
   return items;

@@ -33,18 +33,15 @@ export function kubernetesInspection(
   const list = <Item, Facts>(
     what: string,
     path: string,
-    make: (item: Item) => Facts | Facts[],
+    convert: (item: Item) => Facts,
     accept?: string,
-  ) =>
-    read(`list ${what}`, async (client) =>
-      (await listAll<Item>(client, path, { accept })).flatMap(make),
-    );
+  ) => read(`list ${what}`, (client) => listAll(client, path, { accept, convert }));
   return {
     pods: () => list("all pods", "/api/v1/pods", placedPodFacts),
     capacities: () => list("nodes", "/api/v1/nodes", nodeCapacityFacts),
     persistentVolumes: () =>
       list("persistent volumes", "/api/v1/persistentvolumes", persistentVolumeFacts),
-    nodeLeases: () => list("node leases", leases, leaseFacts),
+    nodeLeases: async () => (await list("node leases", leases, leaseFacts)).flat(),
     deprecatedCalls: () =>
       read("read metrics", async ({ getText }) => deprecatedCalls(await getText("/metrics"))),
     featureStages: () =>

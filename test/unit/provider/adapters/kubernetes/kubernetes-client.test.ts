@@ -210,6 +210,23 @@ describe("listAll", () => {
     ]);
   });
 
+  it("converts each page before it requests the next", async () => {
+    const events: string[] = [];
+    const get = (path: string): Promise<unknown> => {
+      events.push("request");
+      const isFirst = !path.includes("continue");
+      return Promise.resolve(
+        isFirst ? { items: [1], metadata: { continue: "2" } } : { items: [2] },
+      );
+    };
+    const convert = (item: number): number => {
+      events.push("convert");
+      return item * 10;
+    };
+    assert.deepEqual(await listAll({ get }, "/api/v1/pods", { convert }), [10, 20]);
+    assert.deepEqual(events, ["request", "convert", "request", "convert"]);
+  });
+
   it("handles a page with more items than a call accepts as arguments", async () => {
     const get = () => Promise.resolve({ items: Array.from({ length: 200_000 }, () => 1) });
     assert.equal((await listAll({ get }, "/api/v1/pods")).length, 200_000);
