@@ -10,6 +10,7 @@ import {
   type Owner,
   type OwnerLookup,
   ownerLookup,
+  scopeFor,
 } from "../run/node/workload-owners";
 
 /** What the resources that own a pod, directly or not, say about it. */
@@ -25,8 +26,8 @@ export interface PodOwners {
 export type OwnersByPod = ReadonlyMap<string, PodOwners>;
 
 /**
- * Reads the owners of the pods that run to completion, and of those whose add-on says what an eviction does. Sends one
- * request per kind and namespace, and none for other pods. Throws PortError if the API server is unreachable.
+ * Reads the owners of the pods that run to completion, and of those whose add-on says what an eviction does. Sends no
+ * request for other pods. Throws PortError if the API server is unreachable.
  */
 export async function readPodOwners(
   kubernetes: Pick<KubernetesApi, "objects">,
@@ -34,7 +35,7 @@ export async function readPodOwners(
   pods: readonly PodFacts[],
 ): Promise<OwnersByPod> {
   const addOns = knownAddOns(request);
-  const lookup = ownerLookup(kubernetes, addOns);
+  const lookup = ownerLookup(kubernetes, addOns, scopeFor(pods.map(({ node }) => node)));
   const relevant = pods
     .filter(needsEviction)
     .filter(
@@ -68,12 +69,12 @@ async function readAncestry(
 }
 
 async function evaluateOwners(
-  { addOns, listedObject }: OwnerLookup,
+  { addOns, objectOf }: OwnerLookup,
   ancestry: readonly Owner[],
 ): Promise<PodOwners | undefined> {
   const top = ancestry.at(-1);
   if (top === undefined) return undefined;
-  const objects = await Promise.all(ancestry.map(listedObject));
+  const objects = await Promise.all(ancestry.map(objectOf));
   const holds = (expression: (rule: ResourceRule) => string | undefined): boolean =>
     ancestry.some((owner, index) => {
       const rule = findResourceRule(addOns, owner)?.rule;

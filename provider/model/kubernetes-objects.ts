@@ -1,3 +1,5 @@
+import { type Fields, fieldsOf } from "./fields";
+
 /** Powers of ten and of two that a suffix stands for (Kubernetes: apimachinery pkg/api/resource/suffix.go). */
 const tens: ReadonlyMap<string, number> = new Map([
   ["n", -9],
@@ -175,4 +177,17 @@ export function claimsOf(pod: string, volumes: readonly PodVolume[]): string[] {
   return volumes.flatMap(({ name, ephemeral, persistentVolumeClaim }) =>
     ephemeral === undefined ? (persistentVolumeClaim?.claimName ?? []) : `${pod}-${name}`,
   );
+}
+
+export interface Replicas {
+  readonly desired: number;
+  readonly ready: number;
+}
+
+/** For a workload of `apps/v1`. */
+export function replicaCounts(kind: string, { spec, status }: Fields): Replicas {
+  const { desiredNumberScheduled = 0, numberReady = 0, readyReplicas = 0 } = fieldsOf(status);
+  return kind === "DaemonSet"
+    ? { desired: Number(desiredNumberScheduled), ready: Number(numberReady) }
+    : { desired: Number(fieldsOf(spec)["replicas"] ?? 1), ready: Number(readyReplicas) };
 }

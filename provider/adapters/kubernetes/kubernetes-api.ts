@@ -1,14 +1,12 @@
 import type {
-  V1DaemonSet,
-  V1Deployment,
   V1Namespace,
   V1Node,
   V1PersistentVolume,
   V1Pod,
   V1PodDisruptionBudget,
-  V1ReplicaSet,
-  V1StatefulSet,
 } from "@kubernetes/client-node";
+import type { Fields } from "../../model/fields";
+import { replicaCounts } from "../../model/kubernetes-objects";
 import {
   type EvictionResult,
   type KubernetesApi,
@@ -77,9 +75,8 @@ export function kubernetesApi(
     workload: (kind, namespace, name) => {
       const path = `/apis/apps/v1/namespaces/${segment(namespace)}/${kind.toLowerCase()}s/${segment(name)}`;
       const call = `read ${kind} ${namespace}/${name}`;
-      const count = kind === "DaemonSet" ? daemonSetCount : replicaCount;
       return unlessAbsent(
-        read(call, async ({ get }) => count((await get(path)) as V1DaemonSet & Replicated)),
+        read(call, async ({ get }) => replicaCounts(kind, (await get(path)) as Fields)),
       );
     },
   };
@@ -242,16 +239,6 @@ function namespaceOf({ metadata }: V1PodDisruptionBudget): string {
 }
 
 const listPdbs = "list PodDisruptionBudgets";
-
-type Replicated = V1Deployment | V1ReplicaSet | V1StatefulSet;
-
-function replicaCount({ spec, status }: Replicated) {
-  return { desired: spec?.replicas ?? 1, ready: status?.readyReplicas ?? 0 };
-}
-
-function daemonSetCount({ status }: V1DaemonSet) {
-  return { desired: status?.desiredNumberScheduled ?? 0, ready: status?.numberReady ?? 0 };
-}
 
 const workloads: readonly CountedResource[] = ["deployments", "daemonsets", "statefulsets"];
 

@@ -122,23 +122,22 @@ export interface ListOptions<Item, Result> {
   /** Such as `spec.nodeName=worker-1`. */
   readonly fieldSelector?: string;
   readonly accept?: string;
+  /** Objects per request. The default is the same as kubectl's. */
+  readonly limit?: number | undefined;
   /** Applied as each page arrives, so that only one page of full objects is in memory. */
   readonly convert?: (item: Item) => Result;
 }
-
-/** The same as kubectl's. */
-const pageSize = 500;
 
 /** Lists all objects, following pagination. `path` must have no query. */
 export async function listAll<Item, Result = Item>(
   { get }: Pick<KubernetesClient, "get">,
   path: string,
-  { fieldSelector, accept, convert }: ListOptions<Item, Result> = {},
+  { fieldSelector, accept, convert, limit = 500 }: ListOptions<Item, Result> = {},
 ): Promise<Result[]> {
   const items: Result[] = [];
   let next: string | undefined;
   do {
-    const query = new URLSearchParams({ limit: String(pageSize) });
+    const query = new URLSearchParams({ limit: String(limit) });
     if (fieldSelector !== undefined) query.set("fieldSelector", fieldSelector);
     if (next !== undefined) query.set("continue", next);
     const page = (await get(`${path}?${query.toString()}`, accept)) as List<Item>;

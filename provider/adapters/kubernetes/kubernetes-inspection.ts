@@ -229,8 +229,10 @@ export function objectLister(read: ReadCluster): KubernetesApi["objects"] {
       ...(name === undefined ? [] : [`metadata.name=${name}`]),
     ];
     const options = fields.length === 0 ? {} : { fieldSelector: fields.join(",") };
+    // Pods are the most numerous kind, and much smaller than a Secret or a custom resource can be.
+    const limit = kind === "Pod" ? 1_000 : undefined;
     return read(`list ${resource.name} of ${apiVersion}`, (client) =>
-      listAll<Fields>(client, path, options),
+      listAll<Fields>(client, path, { ...options, limit }),
     );
   };
 }

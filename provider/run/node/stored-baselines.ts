@@ -40,7 +40,14 @@ export function inheritedBaseline(run: RunState): WorkloadBaseline {
   return statefulPart([...annotations(run).inherited.values()].reduce(merge, emptyBaseline));
 }
 
-/** The baseline in a Node's annotation. It includes the copies for Nodes that have since been deleted or replaced. */
+export function holdsCopies(node: Fields): boolean {
+  return "copies" in fieldsOf(parseJson(annotationText(node) ?? "{}"));
+}
+
+/**
+ * The baseline in a Node's annotation. It includes the copies for Nodes that have since been deleted or replaced, so
+ * a Node that `holdsCopies` needs `allNodes`.
+ */
 export function loadBaseline(
   run: RunState,
   node: Fields,

@@ -10,7 +10,7 @@ import { isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
-import { emptyBaseline, loadBaseline, merge, parseAmounts } from "./stored-baselines";
+import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
 import {
   findUnhealthyResources,
@@ -26,6 +26,7 @@ import {
   ownerKey,
   parseOwnerKey,
   podIdentity,
+  scopeFor,
 } from "./workload-owners";
 import {
   daemonSetShortfall,
@@ -72,9 +73,10 @@ export async function recordBaseline(
     node: nodes.length === 1 ? listed(nodes) : "cluster",
     what: "Kubernetes to report what is ready",
     request: async () => {
-      const poll = unused ?? newPoll(run);
+      const poll = unused ?? newPoll(run, scopeFor(nodes));
       unused = undefined;
-      const [found, all = []] = await Promise.all([readNodes(poll, nodes), listNodes(poll)]);
+      const found = await readNodes(poll, nodes);
+      const all = found.some(({ object }) => holdsCopies(object)) ? await listNodes(poll) : [];
       const read = await Promise.all(
         found.map(async (node) => {
           const pods = node.pods.filter((pod) => isServing(pod) && !isBroken(poll, pod));
@@ -268,7 +270,7 @@ async function findLosses(
   names: readonly string[],
   only?: string,
 ): Promise<readonly Loss[]> {
-  const poll = newPoll(run);
+  const poll = newPoll(run, scopeFor(names));
   const found = await readNodes(poll, names);
   const changes = isRepairing(run) ? (pendingHop(run.planned.plan)?.changes ?? []) : [];
   const unrepaired = changes
@@ -314,8 +316,10 @@ async function lostWorkloads(
   baseline: Amounts,
   { node, maxRequired, toleratesRollout }: Expectation,
 ): Promise<readonly Shortfall[]> {
-  const serving = node?.pods.filter(isServing).flatMap((pod) => poll.owners.directOwner(pod) ?? []);
-  const here = new Set(serving?.map(ownerKey));
+  const podsByOwner = groupBy(node?.pods ?? [], (pod) => {
+    const owner = poll.owners.directOwner(pod);
+    return owner === undefined ? "" : ownerKey(owner);
+  });
   const shortfalls = await Promise.all(
     Object.entries(baseline).map(async ([key, count]) => {
       // An earlier release stored ReplicaSets, which a rollout may have replaced since.
@@ -323,10 +327,10 @@ async function lostWorkloads(
       // The stateless replicas of a deleted node may not all fit elsewhere.
       const required = node === undefined && !isStateful(owner) ? 1 : Math.min(count, maxRequired);
       if (!isNodeBound(owner)) return replicaShortfall(poll, owner, required);
-      if (node === undefined || here.has(key)) return undefined;
-      return owner.kind === "Pod"
-        ? podShortfall(poll, owner)
-        : daemonSetShortfall(poll, owner, { node: node.name, toleratesRollout });
+      const here = podsByOwner.get(key) ?? [];
+      if (node === undefined || here.some(isServing)) return undefined;
+      const shortfall = owner.kind === "Pod" ? podShortfall : daemonSetShortfall;
+      return shortfall(poll, owner, { node: node.name, here, toleratesRollout });
     }),
   );
   return shortfalls.filter((shortfall) => shortfall !== undefined);
@@ -352,12 +356,13 @@ interface LiveNode {
   readonly object: Fields;
 }
 
-function listNodes({ kubernetes }: Poll): Promise<readonly Fields[] | undefined> {
-  return kubernetes.objects({ apiVersion: "v1", kind: "Node", namespace: undefined });
+async function listNodes({ kubernetes }: Poll, name?: string): Promise<readonly Fields[]> {
+  return (await kubernetes.objects({ apiVersion: "v1", kind: "Node", name })) ?? [];
 }
 
 async function readNodes(poll: Poll, names: readonly string[]): Promise<LiveNode[]> {
-  const [nodes = [], pods] = await Promise.all([listNodes(poll), listPods(poll, names)]);
+  const only = names.length === 1 ? names[0] : undefined;
+  const [nodes, pods] = await Promise.all([listNodes(poll, only), listPods(poll, names)]);
   const podsByNode = groupBy(pods, (pod) => podIdentity(pod).node);
   return nodes.flatMap((object) => {
     const name = metadataOf(object, "name");

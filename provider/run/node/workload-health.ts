@@ -16,8 +16,10 @@ import {
 } from "../../disruption/resource-health";
 import type { ResourceHealth } from "../../model/fallback";
 import { type Fields, fieldsOf } from "../../model/fields";
+import { replicaCounts } from "../../model/kubernetes-objects";
+import { memoize } from "../../model/memoize";
 import { groupBy, listed, nameOf } from "../../model/text";
-import { PortError } from "../../ports";
+import { PortError, type WorkloadKind } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
@@ -32,6 +34,8 @@ import {
   type OwnerLookup,
   parseOwnerKey,
   podIdentity,
+  type PodKeys,
+  type Scope,
 } from "./workload-owners";
 import { isActive, isBroken, type Poll, type UnhealthyResource } from "./workload-recovery";
 import { listingOnce } from "../../ports/requests";
@@ -86,7 +90,7 @@ export async function readResourceHealth(
   const { owners, kubernetes } = poll;
   const entries = (await owningResources(poll, pods)).map(async (owner) => {
     const key = ownerKey(owner);
-    const object = await owners.listedObject(owner);
+    const object = await owners.objectOf(owner);
     if (object === undefined || isHealthIgnored(object)) return [];
     const rule = findResourceRule(owners.addOns, owner)?.rule;
     if (rule?.safe !== undefined && !unsafeReason({ rule, object }))
@@ -125,7 +129,7 @@ export function expectsHealthy(baseline: ResourceHealth, owner: Owner): boolean 
 async function readEntry({ kubernetes, owners }: Poll, key: string, signals: readonly string[]) {
   const owner = parseOwnerKey(key);
   if (key !== kindKey(owner)) {
-    const object = await owners.listedObject(owner);
+    const object = await owners.objectOf(owner);
     return object === undefined ? [] : [{ owner, object }];
   }
   const { apiVersion = "", kind } = owner;
@@ -200,16 +204,16 @@ async function podsBelow(
   known: Pick<AddOnResource, "addOn" | "rule"> | undefined,
 ): Promise<readonly Fields[]> {
   if (owner.namespace === "") return [];
-  const pods = ((await owners.podsIn(owner.namespace)) ?? []).filter(isActive);
-  const above = await Promise.all(
-    pods.map((pod) => resourcesAbove(owners, pod).catch(unlessUnreadable)),
-  );
-  return pods.filter(
-    (pod, index) =>
-      above[index]?.some((each) => ownerKey(each) === ownerKey(owner)) === true ||
-      (known !== undefined && dependsOn({ ...known, ...owner }, podIdentity(pod))),
-  );
+  const owned = await owners.podsBy(resourceKeys, owner.namespace, ownerKey(owner));
+  const all = known ? await owners.podsBy(anyPod, owner.namespace, "") : [];
+  const linked = all.filter((pod) => known && dependsOn({ ...known, ...owner }, podIdentity(pod)));
+  return [...owned, ...linked].filter(isActive);
 }
+
+const anyPod: PodKeys = () => Promise.resolve([""]);
+
+const resourceKeys: PodKeys = async (owners, pod) =>
+  (await resourcesAbove(owners, pod).catch(unlessUnreadable)).map(ownerKey);
 
 /**
  * A custom resource or an unchecked application that has a stateful pod on the node, and that one of the running
@@ -260,9 +264,18 @@ async function readStateful(poll: Poll, node: string) {
   return { pods, linked, unchecked, resources: [...above, ...linked] };
 }
 
-/** Sends each list request once. */
-export function newPoll({ ports, request }: RunState): Poll {
+/** Sends each request once. */
+export function newPoll({ ports, request }: RunState, scope: Scope = "node"): Poll {
   const kubernetes = { ...ports.kubernetes, ...listingOnce(ports.kubernetes) };
-  const owners = ownerLookup(kubernetes, knownAddOns(request));
-  return { kubernetes, brokenPods: request.brokenPods, owners };
+  const owners = ownerLookup(kubernetes, knownAddOns(request), scope);
+  const replicas = memoize(Infinity, async (key) => {
+    const owner = parseOwnerKey(key);
+    const kind = owner.kind as WorkloadKind;
+    const object = scope === "cluster" ? await owners.objectOf(owner) : undefined;
+    // The kubeconfig may be permitted to get what it may not list.
+    return object
+      ? replicaCounts(kind, object)
+      : kubernetes.workload(kind, owner.namespace, owner.name);
+  });
+  return { kubernetes, brokenPods: request.brokenPods, owners, replicas };
 }

@@ -1,8 +1,9 @@
 import { isLongLived, type NamedPod } from "../../add-ons/match";
 import type { AddOn } from "../../model/add-on";
 import { type Fields, fieldsOf, isReady, listOf, textIn } from "../../model/fields";
-import { memoize } from "../../model/memoize";
-import { type KubernetesApi, type ObjectSelection, PortError } from "../../ports";
+import { getOrCreate, memoize } from "../../model/memoize";
+import { groupBy } from "../../model/text";
+import { isPortError, type KubernetesApi, type ObjectSelection, PortError } from "../../ports";
 
 /** What a pod is counted under: its controller, or the pod itself if it is static or bare. */
 export interface Owner {
@@ -92,7 +93,14 @@ export function isServing(pod: Fields): boolean {
   return !isTerminating(pod) && isReady(pod);
 }
 
-/** Looks up owners and their pods. It caches what it lists, so each poll needs a new one. */
+/** For one node, objects are read by name. For several, each kind is listed once for the whole cluster. */
+export type Scope = "node" | "cluster";
+
+export function scopeFor(nodes: readonly string[]): Scope {
+  return new Set(nodes).size > 1 ? "cluster" : "node";
+}
+
+/** Looks up owners and their pods. It caches what it reads, so each poll needs a new one. */
 export interface OwnerLookup {
   readonly addOns: readonly AddOn[];
   /** The kinds that could not be listed so far. */
@@ -104,12 +112,13 @@ export interface OwnerLookup {
   readonly podsOf: (owner: Owner) => Promise<readonly Fields[]>;
   /** Undefined if it is gone or may not be read. */
   readonly objectOf: (owner: Owner) => Promise<Fields | undefined>;
-  /** Like `objectOf`, with one request for all objects of a kind in a namespace. */
-  readonly listedObject: (owner: Owner) => Promise<Fields | undefined>;
   /** The owner, its own owner and so on, up to the first that is gone or may not be read. */
   readonly ancestry: (owner: Owner) => Promise<readonly Owner[]>;
-  readonly podsIn: (namespace: string) => Promise<readonly Fields[] | undefined>;
+  /** The pods of a namespace by key. Each function `keysOf` is applied to them only once. */
+  readonly podsBy: (keysOf: PodKeys, namespace: string, key: string) => Promise<readonly Fields[]>;
 }
+
+export type PodKeys = (owners: OwnerLookup, pod: Fields) => Promise<readonly string[]>;
 
 /** Owner references can form a cycle. */
 const maxAncestors = 6;
@@ -117,67 +126,83 @@ const maxAncestors = 6;
 export function ownerLookup(
   kubernetes: Pick<KubernetesApi, "objects">,
   addOns: readonly AddOn[],
+  scope: Scope,
 ): OwnerLookup {
   const unreadable: OwnerLookup["unreadable"] = [];
-  const directOwner = (pod: Fields): Owner | undefined => directOwnerOf(addOns, pod);
-  // The kubeconfig need not cover every operator's resources: the pods alone say most of it.
-  const listIfPermitted = async (selection: ObjectSelection): Promise<readonly Fields[]> => {
-    try {
-      return (await kubernetes.objects(selection)) ?? [];
-    } catch (error) {
+  const list = scope === "cluster" ? listingClusterWide(kubernetes) : kubernetes.objects;
+  const readByName = memoize(Infinity, async (key) => {
+    const { apiVersion = "apps/v1", kind, namespace, name } = parseOwnerKey(key);
+    const selection = { apiVersion, kind, namespace, ...(name !== "" && { name }) };
+    const found = await list(selection).catch((error: unknown) => {
       if (!(error instanceof PortError)) throw error;
-      unreadable.push({ kind: selection.kind, error });
-      if (error.kind === "not-permitted") return [];
-      throw error;
-    }
-  };
-  const podsIn = memoize(Infinity, (namespace) =>
-    kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace }),
-  );
-  const replicaSetOwners = memoize(Infinity, async (namespace) => {
-    const sets = await listIfPermitted({ apiVersion: "apps/v1", kind: "ReplicaSet", namespace });
-    return new Map(sets.map((set) => [metadataOf(set, "name"), controllerOf(set)]));
+      unreadable.push({ kind, error });
+      // The kubeconfig need not cover every operator's resources: the pods alone say most of it.
+      if (error.kind !== "not-permitted") throw error;
+    });
+    return groupBy(found ?? [], (object) => metadataOf(object, "name"));
   });
-  const topOwner = async (owner: Owner): Promise<Owner> =>
-    isKind(owner, "ReplicaSet")
-      ? ((await replicaSetOwners(owner.namespace)).get(owner.name) ?? owner)
-      : owner;
-  const belongsTo = async (pod: Fields, owner: Owner): Promise<boolean> => {
-    const direct = directOwner(pod);
-    if (direct === undefined) return false;
-    if (isKind(owner, "Pod")) return metadataOf(pod, "name") === owner.name;
-    const top = isKind(owner, "DaemonSet", "StatefulSet") ? direct : await topOwner(direct);
-    return describeOwner(top) === describeOwner(owner);
+  const indexes = new Map<PodKeys, (namespace: string) => ReturnType<typeof indexPods>>();
+  const indexed = new Set<string>();
+  const indexPods = async (keysOf: PodKeys, namespace: string) => {
+    indexed.add(namespace);
+    const pods = (await list({ apiVersion: "v1", kind: "Pod", namespace })) ?? [];
+    const keyed = pods.map(async (pod) => (await keysOf(owners, pod)).map((key) => ({ key, pod })));
+    return groupBy((await Promise.all(keyed)).flat(), ({ key }) => key);
   };
-  const listKind = memoize(Infinity, (key) => {
-    const { apiVersion = "apps/v1", kind, namespace } = parseOwnerKey(key);
-    return listIfPermitted({ apiVersion, kind, namespace });
-  });
-  const listedObject = async (owner: Owner): Promise<Fields | undefined> => {
-    const objects = await listKind(ownerKey({ ...owner, name: "" }));
-    return objects.find((each) => metadataOf(each, "name") === owner.name);
-  };
-  return {
+  const owners: OwnerLookup = {
     addOns,
     unreadable,
-    directOwner,
-    topOwner,
-    podsIn,
-    listedObject,
-    ancestry: (owner) => readAncestry(listedObject, owner),
-    podsOf: async (owner) => {
-      const pods = (await podsIn(owner.namespace)) ?? [];
-      const belongs = await Promise.all(pods.map((pod) => belongsTo(pod, owner)));
-      return pods.filter((_, index) => belongs[index]);
+    directOwner: (pod) => directOwnerOf(addOns, pod),
+    topOwner: async (owner) =>
+      (isKind(owner, "ReplicaSet") && controllerOf((await owners.objectOf(owner)) ?? {})) || owner,
+    ancestry: (owner) => readAncestry(owners.objectOf, owner),
+    objectOf: async (owner) => {
+      // An index needs the owners of all pods in its namespace.
+      const name = scope === "cluster" || indexed.has(owner.namespace) ? "" : owner.name;
+      return (await readByName(ownerKey({ ...owner, name }))).get(owner.name)?.[0];
     },
-    objectOf: async ({ apiVersion = "apps/v1", kind, namespace, name }) => {
-      const found = await listIfPermitted({ apiVersion, kind, namespace, name });
-      return found.find((each) => metadataOf(each, "name") === name);
+    podsOf: (owner) => {
+      const isDirect = isKind(owner, "Pod", "DaemonSet", "StatefulSet");
+      return owners.podsBy(isDirect ? directKeys : topKeys, owner.namespace, describeOwner(owner));
+    },
+    podsBy: async (keysOf, namespace, key) => {
+      const index = getOrCreate(indexes, keysOf, () =>
+        memoize(Infinity, (each) => indexPods(keysOf, each)),
+      );
+      return (await index(namespace)).get(key)?.map(({ pod }) => pod) ?? [];
     },
   };
+  return owners;
 }
 
-async function readAncestry(read: OwnerLookup["listedObject"], first: Owner): Promise<Owner[]> {
+const directKeys: PodKeys = ({ directOwner }, pod) => {
+  const direct = directOwner(pod);
+  const itself = { ...podIdentity(pod), kind: "Pod" };
+  return Promise.resolve(direct ? [...new Set([direct, itself].map(describeOwner))] : []);
+};
+
+const topKeys: PodKeys = async ({ directOwner, topOwner }, pod) => {
+  const direct = directOwner(pod);
+  return direct ? [describeOwner(await topOwner(direct))] : [];
+};
+
+/** Takes a namespace's objects from one list per kind. If that fails, the namespace alone may still be readable. */
+function listingClusterWide(kubernetes: Pick<KubernetesApi, "objects">) {
+  const listKind = memoize(Infinity, async (key) => {
+    const all = await kubernetes.objects(JSON.parse(key) as ObjectSelection);
+    return groupBy(all ?? [], (object) => metadataOf(object, "namespace"));
+  });
+  return ({ namespace = "", ...kind }: ObjectSelection) =>
+    listKind(JSON.stringify(kind)).then(
+      (all) => all.get(namespace) ?? all.get(""),
+      (error: unknown) => {
+        if (isPortError(error, "unreachable")) throw error;
+        return kubernetes.objects({ ...kind, namespace });
+      },
+    );
+}
+
+async function readAncestry(read: OwnerLookup["objectOf"], first: Owner): Promise<Owner[]> {
   const ancestry: Owner[] = [];
   let owner: Owner | undefined = first;
   // Core objects, such as a Secret, are never listed.

@@ -1,8 +1,8 @@
 import { findResourceRule, isTrue } from "../../add-ons/resources";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
-import { isSelected, type LabelSelector } from "../../model/kubernetes-objects";
+import { isSelected, type LabelSelector, type Replicas } from "../../model/kubernetes-objects";
 import { listed } from "../../model/text";
-import type { KubernetesApi, WorkloadKind } from "../../ports";
+import type { KubernetesApi } from "../../ports";
 import {
   describeOwner,
   controllerOf,
@@ -11,13 +11,17 @@ import {
   isTerminating,
   metadataOf,
   type Owner,
+  ownerKey,
   type OwnerLookup,
+  type PodKeys,
 } from "./workload-owners";
 
 /** What one poll of the workloads needs. */
 export interface Poll {
-  readonly kubernetes: Pick<KubernetesApi, "workload" | "objects">;
+  readonly kubernetes: Pick<KubernetesApi, "objects">;
   readonly owners: OwnerLookup;
+  /** By the key of a workload; undefined if it does not exist. */
+  readonly replicas: (key: string) => Promise<Replicas | undefined>;
   readonly brokenPods: LabelSelector | undefined;
 }
 
@@ -59,17 +63,8 @@ export function isReplicated(owner: Owner): boolean {
 /** The replicas that are ready, without the surge pods of a rollout. */
 export async function readyReplicas(poll: Poll, owner: Owner): Promise<number> {
   if (!isReplicated(owner)) return (await poll.owners.podsOf(owner)).filter(isServing).length;
-  const { ready = 0, desired = 0 } = (await statusOf(poll, owner)) ?? {};
+  const { ready = 0, desired = 0 } = (await poll.replicas(ownerKey(owner))) ?? {};
   return Math.min(ready, desired);
-}
-
-interface Replicas {
-  readonly desired: number;
-  readonly ready: number;
-}
-
-function statusOf(poll: Poll, { kind, namespace, name }: Owner): Promise<Replicas | undefined> {
-  return poll.kubernetes.workload(kind as WorkloadKind, namespace, name);
 }
 
 /**
@@ -82,7 +77,7 @@ export async function replicaShortfall(
   expected: number,
 ): Promise<Shortfall | undefined> {
   const replicas = isReplicated(owner)
-    ? await statusOf(poll, owner)
+    ? await poll.replicas(ownerKey(owner))
     : await operatorReplicas(poll, owner, expected);
   if (replicas === undefined) return undefined;
   const { desired, ready } = replicas;
@@ -97,21 +92,16 @@ export async function replicaShortfall(
   }
   const left = isDown ? "no ready replica" : `${ready} of ${desired} replicas are ready`;
   const text = `${describeOwner(owner)}: ${listed([left, ...unreadyPods.map(describePod)])}`;
-  const jobPods = isReplicated(owner) ? [] : await jobPodsOf(poll, owner);
+  const jobPods = isReplicated(owner)
+    ? []
+    : await poll.owners.podsBy(jobKeys, owner.namespace, describeOwner(owner));
   return { text, unreadyPods, isDown, jobPods };
 }
 
-async function jobPodsOf({ owners }: Poll, owner: Owner): Promise<readonly Fields[]> {
-  const pods = ((await owners.podsIn(owner.namespace)) ?? []).filter(isActive);
-  const found = await Promise.all(
-    pods.map(async (pod) => {
-      const job = controllerOf(pod);
-      const ancestry = job?.kind === "Job" ? await owners.ancestry(job) : [];
-      return ancestry.some((each) => describeOwner(each) === describeOwner(owner)) ? [pod] : [];
-    }),
-  );
-  return found.flat();
-}
+const jobKeys: PodKeys = async ({ ancestry }, pod) => {
+  const job = controllerOf(pod);
+  return job?.kind === "Job" && isActive(pod) ? (await ancestry(job)).map(describeOwner) : [];
+};
 
 /** Where the operator's object does not say how many pods it wants, it wants those that exist. */
 async function operatorReplicas(poll: Poll, owner: Owner, expected: number): Promise<Replicas> {
@@ -161,26 +151,36 @@ function scaled(value: unknown, total: number): number {
 }
 
 /** For a static or bare pod. One that was evicted or has ended does not come back. */
-export async function podShortfall(poll: Poll, owner: Owner): Promise<Shortfall | undefined> {
-  const pods = await poll.owners.podsOf(owner);
+export async function podShortfall(
+  poll: Poll,
+  owner: Owner,
+  { here }: OnNode,
+): Promise<Shortfall | undefined> {
+  const pods = here.some(isActive) ? here : await poll.owners.podsOf(owner);
   const unready = pods.filter((pod) => isActive(pod) && !isServing(pod));
   return unreadyOnNode(poll, owner, unready);
 }
 
-/**
- * For a DaemonSet without a ready pod on `node`. Set `toleratesRollout` when many nodes are checked at once: during a
- * rolling update some node always lacks its pod.
- */
+interface OnNode {
+  readonly node: string;
+  /** The owner's pods on the node. If one is active, the namespace is not listed: kube-system grows with the cluster. */
+  readonly here: readonly Fields[];
+  /** For when many nodes are checked at once: during a rolling update some node always lacks its pod. */
+  readonly toleratesRollout: boolean;
+}
+
+/** For a DaemonSet without a ready pod on the node. */
 export async function daemonSetShortfall(
   poll: Poll,
   owner: Owner,
-  { node, toleratesRollout }: { readonly node: string; readonly toleratesRollout: boolean },
+  { node, here, toleratesRollout }: OnNode,
 ): Promise<Shortfall | undefined> {
-  const replicas = await statusOf(poll, owner);
+  const replicas = await poll.replicas(ownerKey(owner));
   if (replicas === undefined || replicas.ready >= replicas.desired) return undefined;
   const set = (await poll.owners.objectOf(owner)) ?? {};
   if (toleratesRollout && isRollingWithinLimit(set, replicas)) return undefined;
-  const pods = (await poll.owners.podsOf(owner)).filter((pod) => isFor(pod, node));
+  const all = here.some(isActive) ? here : await poll.owners.podsOf(owner);
+  const pods = all.filter((pod) => isFor(pod, node));
   if (pods.some(isServing)) return undefined;
   if (pods.length > 0) return unreadyOnNode(poll, owner, pods);
   const { currentNumberScheduled, desiredNumberScheduled } = fieldsOf(set["status"]);
@@ -269,7 +269,7 @@ export function recoveryWatch(): (losses: readonly Loss[]) => boolean {
   };
 }
 
-function restartCount({ status }: Fields): number {
+export function restartCount({ status }: Fields): number {
   const { initContainerStatuses, containerStatuses } = fieldsOf(status);
   const containers = [...listOf(initContainerStatuses), ...listOf(containerStatuses)];
   return containers.reduce((sum, each) => sum + (Number(each["restartCount"]) || 0), 0);

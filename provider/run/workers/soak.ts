@@ -1,5 +1,4 @@
-import { type Fields, fieldsOf, listOf } from "../../model/fields";
-import { describeDuration, listed } from "../../model/text";
+import { describeDuration, listed, nameOf } from "../../model/text";
 import type { BegunHop } from "../../model/unresolved";
 import { timeOfDay } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
@@ -8,6 +7,9 @@ import { requireHealthChecks } from "../checks";
 import { removeTaints } from "../drain/taints";
 import { clearBaselines, storeBaselines } from "../node/stored-baselines";
 import { recordBaseline, requireRecovery } from "../node/workload-baseline";
+import { newPoll } from "../node/workload-health";
+import { podIdentity, scopeFor } from "../node/workload-owners";
+import { restartCount } from "../node/workload-recovery";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
@@ -43,9 +45,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   const nodes = snapshot.nodes.map(({ name }) => name).filter((name) => !skipped.has(name));
   // Otherwise every pod that is created during the soak would go to the node that is not yet trusted.
   await removeTaints(run);
-  await recordBaseline(run, nodes, { withReplicas: true });
-  await storeBaselines(run, nodes);
-  const before = await readRestarts(run);
+  const before = await recordStart(run, nodes);
   const now = Math.round(timeOfDay(clock));
   const passedMs = Math.max(0, now - (since ?? now));
   recordSoak(run, { node: after, since: now - passedMs });
@@ -65,7 +65,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   await requireRecovery(run, nodes, "SOAK_FAILED");
   recordSoak(run, undefined);
   await clearBaselines(run, nodes);
-  const restarted = [...(await readRestarts(run))].filter(
+  const restarted = [...(await readRestarts(run, nodes)).restarts].filter(
     ([pod, restarts]) => restarts > (before.get(pod) ?? 0),
   );
   if (restarted.length > 0)
@@ -74,25 +74,24 @@ export async function soak(run: RunState, after: string, since?: number): Promis
     );
 }
 
-/** The container restart count of each pod. */
-function readRestarts({ ports }: RunState): Promise<ReadonlyMap<string, number>> {
-  return withRetry(ports, {
+/** Stores the baselines, and returns the restart counts from the same list of pods. */
+async function recordStart(run: RunState, nodes: readonly string[]) {
+  const { restarts, reads } = await readRestarts(run, nodes);
+  await recordBaseline(run, nodes, { withReplicas: true, reads });
+  await storeBaselines(run, nodes);
+  return restarts;
+}
+
+/** The container restart count of each pod, and the poll that has read them. */
+function readRestarts(run: RunState, nodes: readonly string[]) {
+  return withRetry(run.ports, {
     node: "cluster",
     what: "Kubernetes to list its pods",
     request: async () => {
-      const all = { apiVersion: "v1", kind: "Pod" };
-      const pods = (await ports.kubernetes.objects(all)) ?? [];
-      return new Map(pods.map((pod) => [podName(pod), restartsOf(pod)]));
+      const reads = newPoll(run, scopeFor(nodes));
+      const pods = (await reads.kubernetes.objects({ apiVersion: "v1", kind: "Pod" })) ?? [];
+      const restarts = new Map(pods.map((pod) => [nameOf(podIdentity(pod)), restartCount(pod)]));
+      return { reads, restarts };
     },
   });
-}
-
-function podName({ metadata }: Fields): string {
-  const { namespace, name } = fieldsOf(metadata);
-  return `${String(namespace)}/${String(name)}`;
-}
-
-function restartsOf({ status }: Fields): number {
-  const containers = listOf(fieldsOf(status)["containerStatuses"]);
-  return containers.reduce((sum, { restartCount }) => sum + (Number(restartCount) || 0), 0);
 }

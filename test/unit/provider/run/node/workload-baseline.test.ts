@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { baselineAnnotation } from "../../../../../provider/model/fallback";
 import { type Fields, fieldsOf } from "../../../../../provider/model/fields";
+import { replicaCounts } from "../../../../../provider/model/kubernetes-objects";
 import type { Plan } from "../../../../../provider/model/plan";
 import type { Request } from "../../../../../provider/model/request";
 import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
@@ -12,6 +13,7 @@ import {
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 import { simulate } from "../../../../simulation/simulate";
+import { countWorkloadReads } from "../../../../simulation/workload-reads";
 import { assertLike } from "../../../../support/assert-like";
 
 const small = { controlPlanes: 3, workers: 2, kubernetesVersion: "1.35.1" } as const;
@@ -267,8 +269,18 @@ describe("workloads across rollouts and operators", () => {
 
   const replicaSets = (owner: string): Objects =>
     ["old", "new"].map((name) => object("ReplicaSet", name, {}, { metadata: owned(owner) }));
-  const workload = (kind: string, replicas: number, ready: number, more: Fields = {}): Fields =>
-    object(kind, "web", { replicas, ...more }, { status: { ready, ...fieldsOf(more["status"]) } });
+  const workload = (kind: string, replicas: number, ready: number, more: Fields = {}): Fields => {
+    const counts =
+      kind === "DaemonSet"
+        ? { desiredNumberScheduled: replicas, numberReady: ready }
+        : { readyReplicas: ready };
+    return object(
+      kind,
+      "web",
+      { replicas, ...more },
+      { status: { ...counts, ...fieldsOf(more["status"]) } },
+    );
+  };
   const deployment = (replicas: number, ready: number, more: Fields = {}): Objects => [
     workload("Deployment", replicas, ready, more),
     ...replicaSets("Deployment web"),
@@ -315,9 +327,7 @@ describe("workloads across rollouts and operators", () => {
           : Promise.resolve(kind === "Node" && list(kind).length === 0 ? [nodeWith()] : list(kind)),
       workload: (kind, _, name) => {
         const found = list(kind).find(({ metadata }) => fieldsOf(metadata)["name"] === name);
-        const desired = Number(fieldsOf(found?.["spec"])["replicas"] ?? 0);
-        const ready = Number(fieldsOf(found?.["status"])["ready"] ?? 0);
-        return Promise.resolve(found && { desired, ready });
+        return Promise.resolve(found && replicaCounts(kind, found));
       },
     };
     const changed = { ...run, ports: { ...run.ports, kubernetes } };
@@ -626,4 +636,33 @@ describe("workloads across rollouts and operators", () => {
       assert.equal(await outcome(before, after, options), code);
     });
   }
+});
+
+describe("the reads of baselines and recovery", () => {
+  const few = { nodes: 4, deployments: 4, namespaces: 1 };
+  const many = { nodes: 40, deployments: 40, namespaces: 20 };
+
+  it("lists each kind once for many nodes, whatever the number of workloads and namespaces", async () => {
+    for (const size of [few, many]) {
+      const { baselines, poll, degradedPoll, outcome } = await countWorkloadReads(size);
+      // Nodes, pods, Deployments and their custom resources; ReplicaSets only to find the owners of pods.
+      assert.deepEqual([baselines.requests, poll.requests, degradedPoll.requests], [5, 4, 5]);
+      assert.equal(outcome, "SOAK_FAILED");
+    }
+  });
+
+  it("reads the same for one node, whatever the size of the cluster", async () => {
+    const { oneNode } = await countWorkloadReads({ nodes: 10, deployments: 10, namespaces: 1 });
+    assert.deepEqual((await countWorkloadReads({ ...many, namespaces: 1 })).oneNode, oneNode);
+  });
+
+  const forbidden = {
+    "in the whole cluster": /^\/apis\/[^/]+\/v1\/\w+$/,
+    "at all": /\/deployments$/,
+  };
+  for (const [where, path] of Object.entries(forbidden))
+    it(`finds missing replicas if Deployments may not be listed ${where}`, async () => {
+      const { outcome } = await countWorkloadReads(few, (each) => path.test(each));
+      assert.equal(outcome, "SOAK_FAILED");
+    });
 });
