@@ -1,9 +1,9 @@
-import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
-import { text as readStream } from "node:stream/consumers";
+import type { Readable } from "node:stream";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { expandHome } from "../../provider/model/home-directory";
 import type { StoredConfiguration } from "../../provider/plan/running-versions";
+import { describeLimit, fileLimits, readUpTo } from "../../provider/ports/file-limits";
 import type { Command, CommandResult, ParsedArguments } from "../command-line/command";
 
 interface PatchRequest {
@@ -14,6 +14,8 @@ interface PatchRequest {
   readonly waitMs: number;
   readonly isJson: boolean;
 }
+
+const maxBytes = fileLimits.machineConfiguration;
 
 /** For the tools that own machine configurations outside Pulumi. It needs no stack. */
 export const patchCommand: Command = {
@@ -51,10 +53,10 @@ export const patchCommand: Command = {
     const { texts, switches } = given;
     const validationErrors: ValidationError[] = ["talosconfig", "node"]
       .filter((name) => !texts.has(name))
-      .map((name) => ({ property: `--${name}`, reason: `--${name} is missing.` }));
+      .map((name) => ({ property: `--${name}`, reason: "is missing" }));
     const wait = texts.get("wait") ?? "0";
     if (!/^\d+$/.test(wait))
-      validationErrors.push({ property: "--wait", reason: "--wait must be a number of seconds." });
+      validationErrors.push({ property: "--wait", reason: "must be a number of seconds" });
     const stored = await readStored(given, directory);
     if (stored && "reason" in stored)
       return { kind: "invalid", validationErrors: [...validationErrors, stored] };
@@ -79,23 +81,27 @@ async function readStored(
     text = await (switches.has("terraform") ? readQuery() : readText(texts.get("for"), directory));
   } catch (error) {
     const { code = "invalid query" } = error as NodeJS.ErrnoException;
-    return { property, reason: `${property} cannot read the configuration: ${code}.` };
+    const problem = code === "EFBIG" ? `it is larger than ${describeLimit(maxBytes)}` : code;
+    return { property, reason: `cannot read the configuration: ${problem}` };
   }
   if (text === undefined) return undefined;
   const { readStoredConfiguration } =
     await import("../../provider/observe/configuration-reader.js");
-  const reason = `${property} needs a complete machine configuration, as YAML with machine.type.`;
+  const reason = "needs a complete machine configuration, as YAML with machine.type";
   return readStoredConfiguration(text) ?? { property, reason };
 }
 
 async function readText(file: string | undefined, directory: string): Promise<string | undefined> {
-  if (file === "-") return readStream(process.stdin);
-  return file && readFile(resolve(directory, expandHome(file)), "utf8");
+  return file && readLimited(file === "-" ? process.stdin : resolve(directory, expandHome(file)));
+}
+
+async function readLimited(source: string | Readable): Promise<string> {
+  return new TextDecoder().decode(await readUpTo(source, maxBytes));
 }
 
 /** The data source `external` writes its `query` to stdin as a JSON object of strings. A misspelt key gives invalid text. */
 async function readQuery(): Promise<string | undefined> {
-  const query = JSON.parse((await readStream(process.stdin)) || "{}") as Record<string, string>;
+  const query = JSON.parse((await readLimited(process.stdin)) || "{}") as Record<string, string>;
   return Object.keys(query).length === 0 ? undefined : (query["configuration"] ?? "");
 }
 

@@ -1,5 +1,6 @@
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
+import type { Readable } from "node:stream";
 
 const mebibyte = 1024 * 1024;
 
@@ -8,6 +9,7 @@ export const fileLimits = {
   /** Credentials, keys, settings and every other file that has no limit of its own. */
   default: 4 * mebibyte,
   savedCluster: 8 * mebibyte,
+  machineConfiguration: 8 * mebibyte,
   report: 16 * mebibyte,
   /** Holds every resource of a stack, not only ours. */
   stateExport: 64 * mebibyte,
@@ -22,15 +24,18 @@ export function describeLimit(bytes: number): string {
  * Throws an error with the code EFBIG for a file above the limit. Pipes and devices report no size, and a file may
  * grow, so the bytes are also counted as they arrive.
  */
-export async function readUpTo(path: string, maxBytes: number): Promise<Buffer> {
+export async function readUpTo(source: string | Readable, maxBytes: number): Promise<Buffer> {
   const tooLarge = (): Error =>
     Object.assign(new Error(`it is larger than the limit of ${describeLimit(maxBytes)}`), {
       code: "EFBIG",
     });
-  if ((await stat(path)).size > maxBytes) throw tooLarge();
+  const isPath = typeof source === "string";
+  if (isPath && (await stat(source)).size > maxBytes) throw tooLarge();
   const chunks: Uint8Array[] = [];
   let size = 0;
-  for await (const chunk of createReadStream(path) as AsyncIterable<Uint8Array>) {
+  for await (const chunk of (isPath
+    ? createReadStream(source)
+    : source) as AsyncIterable<Uint8Array>) {
     size += chunk.length;
     if (size > maxBytes) throw tooLarge();
     chunks.push(chunk);
