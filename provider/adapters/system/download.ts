@@ -53,11 +53,9 @@ export async function downloadChecked(
 
 async function downloadText(url: string, limits: DownloadLimits): Promise<string> {
   const { response, idleTimeout } = await request(url, {}, limits);
-  expectSuccess(url, response);
   try {
-    return await response.text();
-  } catch (error) {
-    throw interrupted(url, error);
+    expectSuccess(url, response);
+    return await response.text().catch((error: unknown) => Promise.reject(interrupted(url, error)));
   } finally {
     idleTimeout.end();
   }

@@ -1,3 +1,4 @@
+import { UpgradeError } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { highestVersion, isOlder, minorOf, type Version } from "../../model/version";
@@ -21,6 +22,7 @@ interface TalosctlPorts {
   readonly files: Files;
   readonly clock: Clock;
   readonly environment: () => Environment;
+  readonly log?: (line: string) => void;
 }
 
 /** What determines the talosctl to use. */
@@ -31,7 +33,7 @@ export interface TalosctlSelection {
   readonly snapshot: ClusterSnapshot | Parameters<typeof talosVersionsOf>[0];
   /** The versions that `prepareTalosctl` prefetched. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
-  /** For a run, in which the nodes' versions change. */
+  /** For a run, in which the nodes' versions change. Only a run gets the older clients that are optional. */
   readonly talos?: Pick<TalosApi, "version">;
 }
 
@@ -45,7 +47,8 @@ export async function withTalosctl<T>(
   work: (talosctl: Talosctl) => Promise<T>,
   ports: TalosctlPorts,
 ): Promise<T> {
-  const { request, snapshot, ahead } = options;
+  const { request, snapshot, ahead, talos } = options;
+  const { log = printLine } = ports;
   // Loaded lazily: these modules are large, and a preview with nothing pending starts no process.
   const { getTalosctl } = await import("./get-talosctl.js");
   const { talosctl } = await import("../../adapters/talosctl/talosctl.js");
@@ -54,18 +57,21 @@ export async function withTalosctl<T>(
   const running = talosVersionsOf(snapshot);
   const defective = await defectiveClients(options, ports);
   const get = (wanted: TalosctlRequest): Promise<FoundTalosctl> =>
-    getTalosctl({ ...wanted, ahead, defective }, talosctlLocations(environment), printLine);
+    getTalosctl({ ...wanted, ahead, defective }, talosctlLocations(environment), log);
   const newest = await get({ target, running });
   const pathsByMinor = new Map<string, string>();
   // A backup's only command works with every client.
   if ("kubeProxy" in snapshot) {
     const upgrade = { client: newest.version, target, running };
-    for (const hop of chooseHopClients(
-      upgrade,
-      await readMatrix(request.supportMatrix, ports.files),
-    )) {
-      const older = get(hop.request);
-      const { path } = await (hop.isRequired ? older : older.catch(() => newest));
+    const hops = chooseHopClients(upgrade, await readMatrix(request.supportMatrix, ports.files));
+    for (const hop of hops.filter(({ isRequired }) => isRequired || talos !== undefined)) {
+      const { path } = await get(hop.request).catch((error: unknown) => {
+        if (hop.isRequired) throw error;
+        const failed = error instanceof UpgradeError && error.values["failed"];
+        const fallback = `Nodes on Talos ${hop.minor} are upgraded with talosctl ${newest.version}`;
+        if (failed) log(`${fallback}, because an older one could not be downloaded: ${failed}.`);
+        return newest;
+      });
       if (path !== newest.path) pathsByMinor.set(hop.minor, path);
     }
   }

@@ -194,6 +194,39 @@ describe("withTalosctl", () => {
       });
   });
 
+  describe("if an optional older client cannot be downloaded", () => {
+    for (const [title, isRun] of [
+      ["a run reports it, and uses the newest", true],
+      ["a preview does not try", false],
+    ] as const)
+      it(title, async () => {
+        const server = await startReleaseServer({});
+        const request = buildRequest({
+          talosVersion: "1.10.0",
+          talosconfig: { kind: "content", content: talosconfig },
+        });
+        const selection = { request, snapshot: buildSnapshot({ talosVersion: "1.9.5" }) };
+        const talos = { version: () => Promise.reject(new Error("not needed")) };
+        const environment = () => ({
+          ...{ talosctl: undefined, etcd: undefined, etcdutl: undefined, searchPath: [directory] },
+          ...{ talosReleases: server.address, cacheDirectory: tempDirectory(), variables: {} },
+        });
+        const timers = () => process.getActiveResourcesInfo().filter((each) => each === "Timeout");
+        const timersBefore = timers().length;
+        const lines: string[] = [];
+        const log = (line: string): void => void lines.push(line);
+        const version = await withTalosctl(
+          isRun ? { ...selection, talos } : selection,
+          (talosctl) => talosctl.version(),
+          { clock: systemClock, files: systemFiles, environment, log },
+        ).finally(() => server.close());
+        assert.equal(version, "1.13.0");
+        assert.ok(timers().length <= timersBefore, "a timer keeps the process alive");
+        assert.equal(server.requests.length > 0, isRun);
+        assert.equal(/Talos 1\.9\b.*404/.test(lines.join("\n")), isRun, lines.join("\n"));
+      });
+  });
+
   it("does not start the work without a talosctl", async () => {
     let hasBegun = false;
     const work = runWith(() => {
