@@ -45,6 +45,10 @@ interface Stack extends StackArguments {
   /** The file name to use in messages. */
   readonly name: string;
   readonly programDirectory: string;
+  /** The namespace from which the arguments were read. */
+  readonly namespace: string;
+  /** The settings of all namespaces, as `<namespace>:<name>`. */
+  readonly keys: readonly string[];
 }
 
 /**
@@ -178,6 +182,8 @@ async function readStack(
   return {
     name,
     programDirectory: project.directory,
+    namespace: read.namespace,
+    keys: [...read.all.keys()],
     ...stack,
     given: {
       ...stack.given,
@@ -222,12 +228,26 @@ function missing(
 ): ValidationError {
   const needed = neededFlags[argument];
   if (needed === undefined) return inFile({ property: argument, reason }, stack);
+  const prefixed = stack && withOtherPrefix(argument, stack);
+  if (prefixed !== undefined) return inFile(prefixed, stack);
   const elsewhere =
     stack === undefined ? "or --stack with a stack that sets it" : `or set it in ${stack.name}`;
   return {
     property: needed.flag,
     reason: `is required${needed.when}: pass ${needed.usage}, ${elsewhere}`,
   };
+}
+
+function withOtherPrefix(
+  argument: string,
+  { namespace, keys }: Stack,
+): ValidationError | undefined {
+  const names = argument === "talosconfig" ? accessSettings : [argument];
+  const property = keys.find(
+    (key) => !key.startsWith(`${namespace}:`) && names.includes(key.replace(/^.*:/, "")),
+  );
+  const reason = `is not read, because settings are read with the prefix "${namespace}:". Give all of the cluster's settings the same prefix: none, unless the program sets a namespace`;
+  return property === undefined ? undefined : { property, reason };
 }
 
 const neededFlags: Readonly<Record<string, { flag: string; when: string; usage: string }>> = {

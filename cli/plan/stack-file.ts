@@ -179,6 +179,8 @@ type StackSettings =
   | {
       readonly kind: "settings";
       readonly settings: ReadonlyMap<string, StackSetting>;
+      /** The namespace of `settings`. */
+      readonly namespace: string;
       /** The values of all namespaces, by `<namespace>:<name>`; undefined for a secret. */
       readonly all: ReadonlyMap<string, unknown>;
     }
@@ -218,6 +220,7 @@ export function readStackSettings(text: string, project: string): StackSettings 
   const ours = settings.filter(({ namespace }) => namespace === chosen);
   return {
     kind: "settings",
+    namespace: chosen,
     settings: new Map(ours.map(({ name, setting }) => [name, setting])),
     all: new Map(
       settings.map(({ name, namespace, setting }) => [

@@ -65,6 +65,18 @@ describe("readRequest", () => {
     assert.equal(request.drain.timeoutMs, 60_000);
   });
 
+  for (const [misspelt, named] of [
+    [/cluster:(?=\w+Version)/g, /cluster:talosconfigPath.*prefix "clutser:"/],
+    [/cluster:(?=talosconfigPath)/g, /clutser:talosconfigPath.*prefix "cluster:"/],
+    [/cluster:(?=talosVersion)/g, /clutser:talosVersion.*prefix "cluster:"/],
+  ] as const)
+    it(`names both prefixes if a required setting has another one: ${misspelt.source}`, async () => {
+      const files = withStack(stack.replace(misspelt, "clutser:"));
+      const [error = "", ...others] = await validationErrorsOf(stackFile, files);
+      assert.match(error, named);
+      assert.deepEqual(others, []);
+    });
+
   it("reports a safety setting under another project's prefix", async () => {
     const pasted = `${stack}  clusters:after: { stacks: [canary], soak: 7d }\n`;
     assert.deepEqual((await requestOf(stackFile, withStack(pasted))).unreadSettings, [
