@@ -25,14 +25,18 @@ const maxTextLength = 2_000;
 
 /** Untrusted text as a code span on one line, with secrets redacted. */
 export function code(text: string): Markdown {
-  // A longer delimiter would not do: parsers give up on long runs of backticks.
+  // Two backticks delimit a span with single ones. Runs are escaped, because parsers give up on long delimiters.
   const escaped = printable(redact(withStack(text)))
-    .replaceAll("`", "\\u0060")
+    .replace(/`{2,}/g, (run) => "\\u0060".repeat(run.length))
     .trim();
   const omitted = escaped.length - maxTextLength;
-  if (omitted <= 0) return `\`${escaped || " "}\`` as Markdown;
+  if (omitted <= 0) return span(escaped || " ") as Markdown;
   const kept = escaped.slice(0, maxTextLength).replace(/\p{Cs}$/u, "");
-  return `\`${kept}…\` (${omitted} characters omitted)` as Markdown;
+  return `${span(`${kept}…`)} (${omitted} characters omitted)` as Markdown;
+}
+
+function span(text: string): string {
+  return text.includes("`") ? `\`\` ${text} \`\`` : `\`${text}\``;
 }
 
 /** Text that is normally a version, a duration, a time or a few of our words. Anything else becomes a code span. */
@@ -117,7 +121,9 @@ export function fitDocument(render: (limit: number) => Markdown, whereAll: Markd
   const note = gfm`_Shortened to fit in a comment. ${whereAll}_`;
   for (let limit = 1_000; ; limit = Math.floor(limit * 0.7)) {
     const body = render(limit);
-    const isShortened = /(?:not shown|characters omitted\))/.test(body.replace(/`[^`]*`/g, ""));
+    const isShortened = /(?:not shown|characters omitted\))/.test(
+      body.replace(/``.*?``|`[^`]*`/g, ""),
+    );
     const text = `${blocks(body, isShortened && note)}\n`;
     if (limit === 0 || Buffer.byteLength(text) <= maxDocumentBytes) return text;
   }

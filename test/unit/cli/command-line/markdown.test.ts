@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { code, link, gfm, plain, codeLines, table } from "../../../../cli/command-line/markdown";
-import { assertInert, hostile } from "./parse-markdown";
+import { assertInert, hostile, nodesOf } from "./parse-markdown";
 
 describe("Markdown", () => {
   it("keeps untrusted text in code spans", async () => {
@@ -12,6 +12,20 @@ describe("Markdown", () => {
       table([gfm`A`, gfm`B`], [[code(hostile), code(hostile)]]),
     ])
       await assertInert(markdown);
+  });
+
+  it("shows single backticks as they are", async () => {
+    for (const text of [
+      "Node w-1: `status.ready` is false",
+      "`up` is 0",
+      "run `a`",
+      "`",
+      "a ` b",
+    ]) {
+      const nodes = await nodesOf(gfm`Failed: ${code(text)}, ${code(text)}`);
+      const spans = nodes.flatMap(({ type, value }) => (type === "inlineCode" ? value : []));
+      assert.deepEqual(spans, [text, text]);
+    }
   });
 
   it("leaves only versions, times and words unquoted", () => {
