@@ -98,10 +98,7 @@ export function createLifecycle(given: Dependencies): Lifecycle {
     const versionHistory = history && withRestarts(history, call.inputs["__restarts"]);
     const stored = state && { ...state, versionHistory };
     cache.clear();
-    return upgrade(
-      { ...call, stored, closedGate: last?.closedGate, owner: last?.owner },
-      dependencies,
-    );
+    return upgrade({ ...call, stored, closedGate: last?.closedGate }, dependencies);
   };
   return {
     check: withRedaction((olds, { __run: run, __secretSettings: _notStored, ...news }) => {

@@ -65,8 +65,6 @@ export interface UpgradeCall {
   readonly id: string | undefined;
   /** A gate that `check` found closed, and that is not read again. */
   readonly closedGate?: Gate | undefined;
-  /** The program's `ConfigurationOwner`. */
-  readonly owner?: string | undefined;
 }
 
 interface Upgraded {
@@ -223,7 +221,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   const refusal = gateCheck.error();
   if (refusal !== undefined) throw fail(refusal.withChanged(result.changed), outputs);
   if (result.kind === "done" && (result.changed.length > 0 || state.unresolved.isUnverified))
-    progress.info(describeSuccess(result, open.owner));
+    progress.info(describeSuccess(result));
   if (gate !== undefined) progress.info(describeGate(gate));
   return { id, outputs };
 }

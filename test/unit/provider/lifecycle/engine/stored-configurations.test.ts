@@ -21,6 +21,14 @@ describe("stored machine configurations", () => {
     assert.equal(sim.logs.filter((line) => /configurations.*1\.35\.1/.test(line)).length, 1);
   });
 
+  it("are mentioned once in an update", async () => {
+    const lifecycle = createLifecycle(sim.dependencies);
+    const inputs = { ...sim.inputs, kubernetesVersion: "1.35.1" };
+    await lifecycle.check({}, inputs);
+    await lifecycle.create(inputs);
+    assert.equal(sim.logs.filter((line) => /configurations.*1\.35\.1/.test(line)).length, 1);
+  });
+
   // The cluster runs 1.34.1.
   for (const [title, stored, requested, isReported] of [
     ["is older than the state", { kubernetesVersion: "1.35.1" }, "1.35.1", true],

@@ -14,20 +14,10 @@ describe("describeSuccess", () => {
       { path: "/b/2", beforeUpgrade: false },
     ];
     const text = describeSuccess({
-      ...{ before: base, snapshot: { ...base, nodes }, started: 0, finished: 173_000 },
+      ...{ snapshot: { ...base, nodes }, started: 0, finished: 173_000 },
       report: { runs: [run, run], backups },
     });
     assert.match(text, /2 min 53 s \(run 2 .*1\.13\.0 on 2 nodes, Talos 1\.12\.0 on 1 node,/);
     assert.match(text, /before the upgrade: \/b\/1\n.*during the upgrade: \/b\/2\n/);
-  });
-
-  it("mentions stored machine configurations only if Kubernetes has changed", () => {
-    const before = buildSnapshot();
-    const isMentioned = [before, buildSnapshot({ kubernetesVersion: "1.35.1" })].map((snapshot) =>
-      /stored machine configurations/.test(
-        describeSuccess({ before, snapshot, started: 0, finished: 1, report: undefined }),
-      ),
-    );
-    assert.deepEqual(isMentioned, [false, true]);
   });
 });
