@@ -32,7 +32,10 @@ export type { ErrorCode } from "./errors/catalogue";
 export type { Hazard } from "./model/request";
 export type { Role } from "./model/node";
 export type { DrainPolicy, RebootMode, UpgradeType, Weekday } from "./model/request";
-export type { AwaitedStack, Gate, Outage, Pause, VersionHistory } from "./model/gate";
+export type { AwaitedStack, Gate, LastRun, Outage, Pause, Stops } from "./model/gate";
+export type { ComponentVersion, RejectedVersion, VersionHistory, VersionSince } from "./model/gate";
+export type { Evictions, Switchovers, Track } from "./model/timeline";
+export type { Version } from "./model/version";
 export type {
   AddOn,
   AddOnReleases,
@@ -52,6 +55,10 @@ export type {
   FallbackState,
   LastUpgrade,
   NodeState,
+  ReportedCheck,
+  ReportedNode,
+  ReportedRun,
+  StepDurations,
   TalosctlState,
   UpgradeBackup,
   UpgradeReport,

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { isSecret, type Output } from "@pulumi/pulumi";
 import {
@@ -7,6 +9,8 @@ import {
   describeOlderDeclarations,
   readClusterStack,
 } from "../../../components/cluster-upgrade";
+import { projectRoot } from "../../../scripts/project-root";
+import { readDeclaration } from "../../../scripts/read-declaration";
 import { recordResources, type Registered, valueOf } from "./support/record-resources";
 
 const clusterStack = "org/provisioning/prod";
@@ -38,6 +42,26 @@ describe("ClusterUpgrade", () => {
     assert.ok(registered.some(({ type }) => type === "talos:index:ClusterUpgrade"));
     assert.ok(!registered.some(({ type }) => type === "pulumi:pulumi:StackReference"));
   });
+
+  it("has every output of TalosClusterVersion", async () => {
+    const { upgrade } = await make({});
+    const source = readFileSync(join(projectRoot(), "provider/resource.ts"), "utf8");
+    for (const { name } of readDeclaration(source, "TalosClusterVersion").members)
+      assert.ok(pulumi.Output.isInstance(Reflect.get(upgrade, name)), name);
+  });
+
+  // Programs read `gate.state` of the one, and test whether the `gate` of the other is undefined.
+  const closed = { state: "waiting", opensAt: null, waitingFor: [] };
+  for (const [gate, expected] of [
+    [closed, closed],
+    [undefined, { ...closed, state: "open" }],
+  ] as const)
+    it(`keeps the released values of both outputs for a gate that is ${expected.state}`, async () => {
+      recordResources(stack, { ...live, gate });
+      const { upgrade } = await make({});
+      assert.deepEqual(await valueOf(upgrade.gate), expected);
+      assert.deepEqual(await valueOf(upgrade.cluster.gate), gate);
+    });
 
   it("reads secret credentials from the provisioning stack", async () => {
     const { upgrade, inputs } = await make({ clusterStack });
