@@ -194,7 +194,7 @@ const settings = `## Stack settings
 - To set a list item or a field of an object, run \`pulumi config set --path 'maintenanceWindows[0].start' 22:00\`.
 - An object in the stack replaces the object of the same name in \`Pulumi.yaml\`; they are not merged, so repeat the keys that you want to keep.
 - A list also accepts a single value (\`pulumi config set allow control-plane-downtime\`) or JSON. To change such a list, set all of it again, because \`--path 'allow[1]'\` discards it.
-- Every setting whose name ends in \`Seconds\` also accepts a duration: \`90s\`, \`1h30m\`, \`48 h\`, \`1.5d\` or \`1w\`.
+- Write any duration with a unit: \`90s\`, \`1h30m\`, \`48 h\`, \`1.5d\` or \`1w\`. A setting whose name ends in \`Seconds\` also accepts a bare number.
 - A label selector is a string as for \`kubectl -l\`, a map of labels (\`Labels\`) as in a pod's \`nodeSelector\`, or an object with \`matchLabels\` and \`matchExpressions\`.
 - Integers and booleans are accepted as strings, and the reverse.
 - In every path, \`~/\` is the home directory.
@@ -218,7 +218,7 @@ function argumentsPage(): string {
     "`pulumi up --plan` rejects an export that differs from the saved plan. `lastUpgrade` is safe to export, because it is unknown in the preview of an upgrade. The template's `index.js` shows how to export the others.",
     "Pulumi accepts only about 48 kB of outputs from a failed run. On a large cluster, `report` is then omitted, and `nodes` is truncated until the next update or refresh.",
     "## TalosClusterVersion",
-    "The resource inside `ClusterUpgrade`, from `pulumi-talos-upgrade`. Pulumi shows it as `Talos`. It has the same arguments except `clusterStack` and `clusterStackOutputs`, and the same outputs except `cluster`. Its `gate` is undefined while the gate is open.",
+    'The resource inside `ClusterUpgrade`, from `pulumi-talos-upgrade`. Pulumi shows it as `Talos`. It has the same arguments except `clusterStack` and `clusterStackOutputs`, and the same outputs except `cluster`. Its `gate` is undefined while the gate is open, so read `gate?.state ?? "open"` in code that serves both.',
     "## Types of arguments",
     ...[
       "ClientConfigurationArgs",

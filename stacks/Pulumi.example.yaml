@@ -35,7 +35,7 @@ config:
   #   storesRequired: 1     # default: all of them
   #   encryption:
   #     recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
-  #   maxAgeSeconds: 3600   # default: every run takes a new backup
+  #   maxAgeSeconds: 1h     # default: only the retry of a failed run reuses a backup
   #   retention:            # default: keep all backups
   #     newest: 10
   #     days: 90

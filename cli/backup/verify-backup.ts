@@ -61,7 +61,7 @@ export const verifyBackupCommand: Command = {
   examples: [
     ["verify-backup talos-backups/demo.snapshot", "read every key"],
     [
-      "verify-backup s3://backups/demo.snapshot.age --identity key.txt --level restore",
+      "verify-backup s3://backups/demo.snapshot.age --identity identity.txt --level restore",
       "restore it into a temporary etcd",
     ],
   ],

@@ -51,7 +51,7 @@ export interface BackupState {
 }
 
 /**
- * One of the etcd backups of an upgrade: each run takes one. It has the fields of `BackupState`, unless its run left no
+ * One of the etcd backups of an upgrade and its retries. It has the fields of `BackupState`, unless its run left no
  * report on this machine.
  */
 export interface UpgradeBackup extends Partial<BackupState> {

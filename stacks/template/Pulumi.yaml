@@ -13,7 +13,7 @@ config:
   #     stores:
   #       - { kind: s3, bucket: talos-backups, region: eu-central-1 }
   #     encryption:
-  #       recipients: [age1…] # printed by age-keygen -o key.txt; keep that file safe
+  #       recipients: [age1…] # printed by age-keygen -o identity.txt; keep that file safe
 
   # Otherwise the preview of an unreachable cluster succeeds.
   onUnreachable: fail
@@ -22,11 +22,11 @@ config:
   # Outlasts the Lease of a run that was killed.
   lease:
     value:
-      waitSeconds: 900
+      waitSeconds: 15m
   # No node is started after four hours, so that the last one finishes before the CI job times out.
   timeouts:
     value:
-      runSeconds: 14400
+      runSeconds: 4h
 template:
   description: Upgrades of Talos Linux clusters, one stack per cluster
   quickstart: |

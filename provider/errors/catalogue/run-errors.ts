@@ -75,7 +75,7 @@ export const runErrors = {
   },
   BACKUP_MISSING: {
     title: "The run reached its first change without a backup.",
-    why: () => "Every run takes its own etcd backup before its first change; this one has none.",
+    why: () => "A run needs a verified etcd backup before its first change; this one has none.",
     next: () => "Report this: it is a bug in pulumi-talos-upgrade.",
   },
   KUBERNETES_NOT_UPGRADED: {

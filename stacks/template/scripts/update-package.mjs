@@ -14,6 +14,7 @@ const ignored = [
   "talosconfig",
   "talosconfig.new",
   "kubeconfig",
+  "identity.txt",
   "key.txt",
   "/recover.sh",
   "/upgrade*.html",
