@@ -74,7 +74,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     ],
     [
       "An argument is at the top level of a stack or project file, or is set with and without the project's prefix.",
-      { misplaced: "" },
+      { misplaced: "<problem>" },
     ],
   ],
   CLUSTER_UNREACHABLE: [
@@ -313,13 +313,13 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "Its certificate has expired or cannot be used.",
   ],
   TALOSCTL_MISSING: [
-    ["No suitable talosctl is installed, and it could not be downloaded.", { failed: "" }],
+    ["No suitable talosctl is installed, and it could not be downloaded.", { failed: "<reason>" }],
   ],
   TALOSCTL_NOT_STARTED: ["The file is not executable, or is built for another platform."],
   TALOSCTL_TOO_OLD: [
     [
       "talosctl is older than the newest Talos minor that is requested or running, and no newer one could be downloaded.",
-      { failed: "" },
+      { failed: "<reason>" },
     ],
   ],
   TALOS_DOWNGRADE: [

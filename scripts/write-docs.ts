@@ -14,8 +14,8 @@ import {
 import { argumentGroups } from "./argument-groups";
 import { drawTerminal } from "./demo/draw-terminal";
 import { errorCauses } from "./error-causes";
-import { catalogue, type ErrorCode } from "../provider/errors/catalogue";
-import type { ErrorEntry, ErrorValues } from "../provider/errors/error-entry";
+import { catalogue, explain, type ErrorCode } from "../provider/errors/catalogue";
+import type { ErrorValues } from "../provider/errors/error-entry";
 import { safetyArguments } from "../provider/inputs/argument-traits";
 import { type Hazard, hazards } from "../provider/model/request";
 import { hazardMeanings } from "../provider/plan/refusal";
@@ -338,14 +338,13 @@ const commandPlaceholders = {
 };
 
 function describeError(code: ErrorCode): string {
-  const { title, why, next }: ErrorEntry = catalogue[code];
-  const causes = errorCauses[code] ?? [escapeMarkdown(why(placeholders))];
+  const { title, why } = explain(code, placeholders);
+  const causes = errorCauses[code] ?? [escapeMarkdown(why)];
   const items = causes.map((item) => {
     const [cause, values] = typeof item === "string" ? [item, {}] : item;
-    const remedy = escapeMarkdown(next({ ...commandPlaceholders, ...values })).replace(
-      /\n */g,
-      "<br>",
-    );
+    const remedy = escapeMarkdown(
+      explain(code, { ...commandPlaceholders, ...values }).next,
+    ).replace(/\n */g, "<br>");
     return `**Cause:** ${cause}\\\n  **Remedy:** ${remedy}`;
   });
   return [`### ${code}`, title, bulleted(items)].join("\n\n");

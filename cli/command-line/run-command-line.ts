@@ -1,7 +1,6 @@
 import { ownVersion } from "../../provider/adapters/system/environment";
 import { systemClock } from "../../provider/adapters/system/clock";
-import { catalogue } from "../../provider/errors/catalogue";
-import type { ErrorEntry } from "../../provider/errors/error-entry";
+import { explain } from "../../provider/errors/catalogue";
 import { messageOf } from "../../provider/errors/message-of";
 import { redact, redactJson, rememberSecrets } from "../../provider/errors/redact";
 import { setCurrentStack, withStack } from "../../provider/errors/stack-commands";
@@ -210,7 +209,7 @@ function toUpgradeError(error: unknown): UpgradeError {
 }
 
 function failureOf({ code, values }: UpgradeError): { code: string; message: string } {
-  const { title, why }: ErrorEntry = catalogue[code];
-  const message = [title, why(values).trim(), adviceOf(code, values)].join(" ");
+  const { title, why } = explain(code, values);
+  const message = [title, why.trim(), adviceOf(code, values)].join(" ");
   return { code, message: message.replace(/\s*\n\s*/g, "; ") };
 }

@@ -1,5 +1,4 @@
-import { catalogue } from "../../provider/errors/catalogue";
-import type { ErrorEntry } from "../../provider/errors/error-entry";
+import { explain } from "../../provider/errors/catalogue";
 import { type UpgradeError, collapseFullStops } from "../../provider/errors/upgrade-error";
 import { recordReport } from "../../provider/lifecycle/engine/record-report";
 import type { AddOn } from "../../provider/model/add-on";
@@ -114,11 +113,11 @@ function withRookExemptions(
 }
 
 function describeProblem({ code, values }: UpgradeError): ScenarioResult["problem"] {
-  const { title, why, next }: ErrorEntry = catalogue[code];
+  const { title, why, next } = explain(code, values);
   return {
     code,
-    why: collapseFullStops(`${title} ${why(values)}`),
-    next: collapseFullStops(next(values)),
+    why: collapseFullStops(`${title} ${why}`),
+    next: collapseFullStops(next),
   };
 }
 

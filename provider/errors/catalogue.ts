@@ -7,6 +7,7 @@ import { observeErrors } from "./catalogue/observe-errors";
 import { talosctlErrors } from "./catalogue/talosctl-errors";
 import { rebootErrors, rollErrors } from "./catalogue/node-errors";
 import { runErrors } from "./catalogue/run-errors";
+import type { EntryValues, ErrorEntry } from "./error-entry";
 
 /** Every error of this package, by code. Codes never change. */
 export const catalogue = {
@@ -22,6 +23,23 @@ export const catalogue = {
   ...talosctlErrors,
   ...lifecycleErrors,
   ...commandLineErrors,
-} as const;
+} satisfies Record<string, ErrorEntry<never>>;
 
 export type ErrorCode = keyof typeof catalogue;
+
+/** The values that the message of this code takes. */
+export type ValuesOf<Code extends ErrorCode> = EntryValues<(typeof catalogue)[Code]>;
+
+/** One of these codes with its values. */
+export type CodeWithValues<Code extends ErrorCode = ErrorCode> = {
+  [Each in Code]: { readonly code: Each; readonly values: ValuesOf<Each> };
+}[Code];
+
+/** The three parts of an error's message. Not redacted. */
+export function explain(
+  code: ErrorCode,
+  values: object,
+): Readonly<Record<keyof ErrorEntry, string>> {
+  const { title, why, next } = catalogue[code] as ErrorEntry<object>;
+  return { title, why: why(values), next: next(values) };
+}

@@ -1,12 +1,34 @@
 /** The values interpolated into a message. Formatted where the error is thrown. */
 export type ErrorValues = Readonly<Record<string, string | number>>;
 
-/** One kind of failure. */
-export interface ErrorEntry {
+/**
+ * One kind of failure. `why` and `next` declare its values by destructuring them, and each default gives the value's
+ * type. A value is required unless its default is `optional()`. The reference shows the defaults of `next`.
+ */
+export interface ErrorEntry<Values = ErrorValues> {
   /** A short sentence with a full stop: what happened. */
   readonly title: string;
   /** Why it happened. */
-  readonly why: (values: ErrorValues) => string;
+  readonly why: (values: Values) => string;
   /** What the user should do next. */
-  readonly next: (values: ErrorValues) => string;
+  readonly next: (values: Values) => string;
 }
+
+export type OptionalText = string & { readonly isOptional?: true };
+
+/** The default of a value that may be omitted. */
+export function optional(fallback = ""): OptionalText {
+  return fallback;
+}
+
+type RequiredNames<Read> = {
+  [Name in keyof Read]-?: "isOptional" extends keyof NonNullable<Read[Name]> ? never : Name;
+}[keyof Read];
+
+type ValuesReadBy<Text> = Text extends (values: infer Read) => string
+  ? Read & Required<Pick<Read, RequiredNames<Read>>>
+  : never;
+
+/** The values that the message of an entry takes. */
+export type EntryValues<Entry extends ErrorEntry<never>> = ValuesReadBy<Entry["why"]> &
+  ValuesReadBy<Entry["next"]>;

@@ -1,18 +1,25 @@
-import { catalogue, type ErrorCode } from "./catalogue";
+import { type ErrorCode, explain, type ValuesOf } from "./catalogue";
 import { withAllowCommand } from "./config-command";
-import type { ErrorEntry, ErrorValues } from "./error-entry";
+import type { ErrorValues } from "./error-entry";
 import { messageOf } from "./message-of";
 import { redact, redactJson } from "./redact";
 
-export interface UpgradeErrorOptions {
+export interface UpgradeErrorOptions<Values = ErrorValues> {
   /** Not ES2022's ErrorOptions: programs with an older `lib` also compile against these types. */
   readonly cause?: unknown;
-  readonly values?: ErrorValues;
+  readonly values?: Values;
   /** What this run has changed on the cluster so far, one sentence each. */
   readonly changed?: readonly string[];
   /** The cluster's nodes, so that talosctl commands in the advice use their addresses. */
   readonly nodes?: readonly NodeAddress[];
 }
+
+/** Each code with its options, which can be omitted only if its message takes no values. */
+type ErrorArguments = {
+  [Code in ErrorCode]: keyof ValuesOf<Code> extends never
+    ? [code: Code, options?: UpgradeErrorOptions<never>]
+    : [code: Code, options: UpgradeErrorOptions<ValuesOf<Code>> & { readonly values: unknown }];
+}[ErrorCode];
 
 /**
  * The only error that this package throws on purpose. Its message is self-contained, because the Pulumi engine
@@ -24,8 +31,8 @@ export class UpgradeError extends Error {
   declare readonly values: ErrorValues;
   declare readonly changed: readonly string[];
 
-  constructor(code: ErrorCode, options: UpgradeErrorOptions = {}) {
-    const { values = {}, changed = [], nodes = [], cause } = options;
+  constructor(...[code, options = {}]: ErrorArguments) {
+    const { values = {}, changed = [], nodes = [], cause } = options as UpgradeErrorOptions;
     // A reason often comes from a library, server or command, which may quote its input.
     const redacted = redactJson(JSON.stringify(values)) as ErrorValues;
     const text = renderError(code, redacted, changed.map(redact));
@@ -38,17 +45,17 @@ export class UpgradeError extends Error {
 
   /** A copy whose advice, if it names a hazard, includes the command that adds the hazard to `allow`. */
   withAllowed(allow: readonly string[]): UpgradeError {
-    return withValues(this, { allowed: allow.join(" ") });
+    return copy(this, { values: { allowed: allow.join(" ") } });
   }
 
   /** A copy whose advice ends with this text, if there is any. */
   withAdvice(moreAdvice: string | undefined): UpgradeError {
-    return withValues(this, moreAdvice ? { moreAdvice } : {});
+    return copy(this, { values: moreAdvice ? { moreAdvice } : {} });
   }
 
   /** A copy that lists what the run changed before it failed. */
   withChanged(changed: readonly string[], nodes: readonly NodeAddress[] = []): UpgradeError {
-    return new UpgradeError(this.code, { values: this.values, changed, nodes, cause: this.cause });
+    return copy(this, { changed, nodes });
   }
 }
 
@@ -61,9 +68,20 @@ export function hasCode<Code extends ErrorCode>(
 }
 
 /** A copy in which these values are added or replaced. */
-export function withValues(error: UpgradeError, more: ErrorValues): UpgradeError {
-  const { code, values, changed, cause } = error;
-  return new UpgradeError(code, { values: { ...values, ...more }, changed, cause });
+export function withValues<Code extends ErrorCode>(
+  error: UpgradeError & { code: Code },
+  values: Partial<ValuesOf<Code>>,
+  cause = error.cause,
+): UpgradeError {
+  return copy(error, { values: values as ErrorValues, cause });
+}
+
+function copy(
+  { code, values, changed, cause }: UpgradeError,
+  more: UpgradeErrorOptions,
+): UpgradeError {
+  const options = { changed, cause, ...more, values: { ...values, ...more.values } };
+  return new UpgradeError(...([code, options] as unknown as ErrorArguments));
 }
 
 /** Renders the message: title, cause, changes so far, advice and code. */
@@ -72,10 +90,10 @@ export function renderError(
   values: ErrorValues,
   changed: readonly string[],
 ): string {
-  const entry: ErrorEntry = catalogue[code];
+  const { title, why } = explain(code, values);
   return [
-    entry.title,
-    `Why: ${collapseFullStops(entry.why(values))}`,
+    title,
+    `Why: ${collapseFullStops(why)}`,
     `Changed so far: ${changed.length === 0 ? "nothing." : changed.join("; ") + "."}`,
     `Do next: ${adviceOf(code, values)}`,
     `Code: ${code}`,
@@ -84,12 +102,10 @@ export function renderError(
 
 /** What to do next. After `withAllowed`, advice that names a hazard ends with the command that allows it. */
 export function adviceOf(code: ErrorCode, values: ErrorValues): string {
-  const { next }: ErrorEntry = catalogue[code];
+  const { next } = explain(code, values);
   const { allowed, moreAdvice } = values;
   const advice =
-    allowed === undefined
-      ? next(values)
-      : withAllowCommand(next(values), String(allowed).match(/\S+/g) ?? []);
+    allowed === undefined ? next : withAllowCommand(next, String(allowed).match(/\S+/g) ?? []);
   return moreAdvice === undefined ? advice : `${advice}\n${moreAdvice}`;
 }
 
@@ -126,7 +142,9 @@ interface Unreadable {
   readonly cause?: string;
 }
 
-const codes: Readonly<Record<string, ErrorCode>> = {
+type UnreadableCode = "NODE_UNREADABLE" | "NODE_UNREGISTERED" | "WORKER_MISSING";
+
+const codes: Readonly<Record<string, UnreadableCode>> = {
   unregistered: "NODE_UNREGISTERED",
   "never-registers": "NODE_UNREGISTERED",
   away: "WORKER_MISSING",
@@ -135,8 +153,8 @@ const codes: Readonly<Record<string, ErrorCode>> = {
 
 /** The error code and values for an unreadable node. */
 export function unreadableNodeError({ name, address, role = "", reason, cause = "" }: Unreadable): {
-  readonly code: ErrorCode;
-  readonly values: ErrorValues;
+  readonly code: UnreadableCode;
+  readonly values: Required<ValuesOf<"NODE_UNREADABLE">>;
 } {
   return {
     code: codes[cause] ?? "NODE_UNREADABLE",

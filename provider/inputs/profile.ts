@@ -1,6 +1,6 @@
 import { type Document, isAlias, isMap, isScalar, isSeq, type Scalar } from "yaml";
 import { UpgradeError } from "../errors/upgrade-error";
-import type { ErrorValues } from "../errors/error-entry";
+import type { ValuesOf } from "../errors/catalogue";
 import { isSchematicId } from "../model/images";
 import { invisibleInYaml } from "../model/invisible-characters";
 import { fromYaml, maxFileLength, unreadableYaml, yamlDocuments } from "../model/parse-yaml";
@@ -192,6 +192,10 @@ function readWritten(node: Scalar, text: string): WrittenVersion | undefined {
   return { version, start, end, node };
 }
 
-function unusable(path: string, problem: string, advice: ErrorValues): UpgradeError {
+function unusable(
+  path: string,
+  problem: string,
+  advice: Partial<ValuesOf<"PROFILE_UNUSABLE">>,
+): UpgradeError {
   return new UpgradeError("PROFILE_UNUSABLE", { values: { path, problem, ...advice } });
 }

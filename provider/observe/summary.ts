@@ -21,7 +21,9 @@ export function lowestVersions(snapshot: ClusterSnapshot): ClusterVersions {
   const talosVersion = lowestVersion(talosVersionsOf(snapshot));
   const kubernetesVersion = lowestVersion(kubernetesVersionsOf(snapshot));
   if (talosVersion === undefined || kubernetesVersion === undefined) {
-    throw new UpgradeError("CLUSTER_EMPTY");
+    throw new UpgradeError("CLUSTER_EMPTY", {
+      values: { reasons: "neither Talos nor Kubernetes lists a node" },
+    });
   }
   return { talosVersion, kubernetesVersion };
 }

@@ -1,25 +1,23 @@
-import { catalogue, type ErrorCode } from "../errors/catalogue";
+import { type CodeWithValues, explain } from "../errors/catalogue";
 import { allowCommand, inOverride, overrideName } from "../errors/config-command";
-import type { ErrorEntry, ErrorValues } from "../errors/error-entry";
+import type { ErrorValues } from "../errors/error-entry";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Hazard, hazards } from "../model/request";
 import type { Hop, Refusal } from "../model/plan";
 import { describeMove } from "../model/plan";
 
-export interface RefusalParts {
-  readonly code: ErrorCode;
-  readonly values: ErrorValues;
+export type RefusalParts = CodeWithValues & {
   /** The hazard that overrides the refusal if `allow` lists it. */
   readonly hazard?: Hazard;
   /** The node that fell back. `retry-fallback:<node>` in `allow` overrides the refusal. */
   readonly retry?: string;
-}
+};
 
 /** Builds a refusal with a self-contained message: what happened, why, and what to do. */
 export function refuse({ code, values, hazard, retry }: RefusalParts): Refusal {
-  const entry: ErrorEntry = catalogue[code];
-  const message = [entry.title, entry.why(values), entry.next(values)].join(" ");
-  const { node } = values;
+  const { title, why, next } = explain(code, values);
+  const message = [title, why, next].join(" ");
+  const { node } = values as ErrorValues;
   return {
     code,
     message,

@@ -1,5 +1,4 @@
-import { catalogue, type ErrorCode } from "../errors/catalogue";
-import type { ErrorEntry } from "../errors/error-entry";
+import { catalogue, explain, type ErrorCode } from "../errors/catalogue";
 import { redact, withoutSecretValues } from "../errors/redact";
 import { withStack } from "../errors/stack-commands";
 import { UpgradeError, collapseFullStops } from "../errors/upgrade-error";
@@ -58,8 +57,8 @@ const maxTextLength = 2_000;
 export function factsOfEnd(run: RunState, error: UpgradeError | undefined): HookFacts {
   const facts = { moment: "afterRun", ...factsOfRun(run) } as const;
   if (error === undefined) return { ...facts, outcome: "done" };
-  const { title, why, next }: ErrorEntry = catalogue[error.code];
-  const [reason, advice] = [`${title} ${why(error.values)}`, next(error.values)].map((text) =>
+  const { title, why, next } = explain(error.code, error.values);
+  const [reason, advice] = [`${title} ${why}`, next].map((text) =>
     redact(withStack(collapseFullStops(text))).slice(0, maxTextLength),
   );
   return { ...facts, outcome: error.code, reason, next: advice };

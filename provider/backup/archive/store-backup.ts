@@ -82,8 +82,8 @@ export async function storeBackup(
     throw new UpgradeError("BACKUP_NOT_KEPT", {
       values: {
         path: files.snapshot.path,
-        kept: String(places.length),
-        required: String(storage.required),
+        kept: places.length,
+        required: storage.required,
         reasons: failures.join("; "),
       },
     });

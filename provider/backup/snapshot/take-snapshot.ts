@@ -85,7 +85,8 @@ async function saveFrom(
 
 function throwOnFullOrForbidden(result: CommandResult, directory: string): void {
   if (/no space left on device|disk quota exceeded/i.test(result.stderr)) {
-    throw new UpgradeError("DISK_FULL", { values: { directory } });
+    const reason = "talosctl could not write the etcd snapshot";
+    throw new UpgradeError("DISK_FULL", { values: { directory, reason } });
   }
   // These errors concern the local file, not the node.
   const forbidden = /open .+: (permission denied|read-only file system)/i.exec(result.stderr)?.[1];

@@ -1,59 +1,59 @@
-import type { ErrorEntry } from "../error-entry";
+import { optional } from "../error-entry";
 
 const setDirectory = "pulumi config set --path backup.directory <directory>";
 
 export const backupErrors = {
   BACKUP_FOLDER_UNWRITABLE: {
     title: "Cannot write to the backup directory.",
-    why: ({ directory = "", reason = "it cannot be opened" }) => `${directory}: ${reason}.`,
-    next: ({ directory = "the directory", cause }) =>
+    why: ({ directory = "", reason = "" }) => `${directory}: ${reason}.`,
+    next: ({ directory = "the directory", cause = optional() }) =>
       `${cause === "ENODEV" ? "Mount it" : `Make ${directory} writable for the user that runs Pulumi`}, or set backup.directory to another directory (${setDirectory}), then run pulumi up again.`,
   },
   DISK_FULL: {
     title: "The disk of the backup directory is full.",
-    why: ({ directory = "", reason = "talosctl could not write the etcd snapshot" }) =>
+    why: ({ directory = "", reason = "" }) =>
       `The backup does not fit into ${directory}: ${reason}.`,
     next: ({ directory = "the directory" }) =>
       `Free some space (check with: df -h ${directory}), or set backup.directory to a directory on another disk (${setDirectory}), then run pulumi up again.`,
   },
   BACKUP_FAILED: {
     title: "Could not take an etcd snapshot.",
-    why: ({ reason = "no member returned one" }) => `${reason}.`,
+    why: ({ reason = "" }) => `${reason}.`,
     next: () =>
       "Check etcd with: talosctl etcd status -n <control-plane node>, and talosctl service etcd -n <control-plane node>. Repair it, then run pulumi up again.",
   },
   BACKUP_STORE_UNUSABLE: {
     title: "Cannot use a backup store.",
-    why: ({ store = "a store", reason = "it cannot be opened" }) => `${store}: ${reason}.`,
+    why: ({ store = "", reason = "" }) => `${store}: ${reason}.`,
     next: () => "Fix the cause, or choose another backup store, then run pulumi up again.",
   },
   ETCD_PROGRAMS_MISSING: {
     title: "etcd or etcdutl is missing on this machine.",
-    why: ({ missing = "etcd and etcdutl", looked = "PATH", seen = "nothing" }) =>
+    why: ({ missing = "", looked = "", seen = "" }) =>
       `backup.proof: restore needs ${missing}. Searched: ${looked}. Found: ${seen}.`,
     next: () =>
       "Install etcd and etcdutl from https://github.com/etcd-io/etcd/releases, or set PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL to their paths, then run pulumi up again. backup.proof: read needs neither: pulumi config set --path backup.proof read",
   },
   BACKUP_UNPROVEN: {
     title: "The etcd snapshot was taken, but could not be verified.",
-    why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
+    why: ({ path = "", problem = "" }) => `${path}: ${problem}.`,
     next: ({ path = "the file" }) =>
-      `${inspectionAdvice(String(path))} Check the disk and the network, then run pulumi up again: it takes a new snapshot. To continue with an unverified backup, add "unproven-backup" to allow.`,
+      `${inspectionAdvice(path)} Check the disk and the network, then run pulumi up again: it takes a new snapshot. To continue with an unverified backup, add "unproven-backup" to allow.`,
   },
   BACKUP_NOT_SEALED: {
     title: "Cannot encrypt the backup.",
-    why: ({ reason = "its recipients cannot be read" }) => `${reason}.`,
+    why: ({ reason = "" }) => `${reason}.`,
     next: () =>
       "Correct backup.encryption: recipients lists age1… keys as age-keygen prints them; passphrasePath names a file on this machine with the passphrase in its first line. Then run pulumi up again.",
   },
   BACKUP_NOT_KEPT: {
     title: "The backup was saved to too few stores.",
-    why: ({ kept = "0", required = "1", reasons = "no store accepted it" }) =>
+    why: ({ kept = 0, required = 0, reasons = "" }) =>
       `${kept} of ${required} required stores have it. ${reasons}.`,
     next: ({ path = "the backup directory" }) =>
       `Nothing was changed, and the backup stays at ${path}. Correct backup.stores, or lower backup.storesRequired (pulumi config set --path backup.storesRequired <count>), then run pulumi up again.`,
   },
-} as const satisfies Record<string, ErrorEntry>;
+};
 
 function inspectionAdvice(path: string): string {
   const decrypted = path.replace(/\.age$/, "");

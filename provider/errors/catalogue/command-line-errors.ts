@@ -1,19 +1,19 @@
-import type { ErrorEntry } from "../error-entry";
+import { optional } from "../error-entry";
 
 /** Errors of the `pulumi-talos-upgrade` CLI. */
 export const commandLineErrors = {
   COMMAND_LINE_WRONG: {
     title: "Invalid command line.",
-    why: ({ list = "it cannot be read" }) => `\n${list}\n`,
+    why: ({ list = "" }) => `\n${list}\n`,
     next: ({ help = "npx --no-install pulumi-talos-upgrade --help" }) =>
       `Correct it. For help, run: ${help}`,
   },
   STACK_FILE_UNUSABLE: {
     title: "The stack's configuration file cannot be used.",
-    why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
-    next: ({ cause, versions }) => {
+    why: ({ path = "", problem = "" }) => `${path}: ${problem}.`,
+    next: ({ cause = optional(), versions = optional() }) => {
       if (cause === "write")
-        return `Set ${String(versions)} where the stack gets its versions, in an editor or with pulumi config set.`;
+        return `Set ${versions} where the stack gets its versions, in an editor or with pulumi config set.`;
       if (cause === "change")
         return "Log in to Pulumi, set PULUMI_CONFIG_PASSPHRASE if the stack has a passphrase, and run the command again.";
       if (cause === "cluster-stack")
@@ -21,48 +21,46 @@ export const commandLineErrors = {
       if (cause === "all-stacks")
         return "Run the command in a Pulumi project, where pulumi stack ls works without prompts (pulumi login).";
       if (cause === "content") return "Correct the file, or pass the settings as flags.";
-      if (cause === undefined)
+      if (cause === "")
         return "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.";
       return "Make pulumi config work without prompts (log in, set PULUMI_CONFIG_PASSPHRASE), or choose another stack with --stack. To run without pulumi, pass --stack-file, or --talosconfig and the other settings as flags.";
     },
   },
   COMMAND_FILE_UNUSABLE: {
     title: "The command cannot use a file.",
-    why: ({ reason = "it cannot be read" }) => `${reason}.`,
-    next: ({ cause }) =>
+    why: ({ reason = "" }) => `${reason}.`,
+    next: ({ cause = optional() }) =>
       cause === "EFBIG"
         ? "Check that the path is correct. docs/command-line.md lists the size limits."
         : "Check the path, its permissions and the free disk space.",
   },
   BACKUP_UNREADABLE: {
     title: "The backup cannot be read.",
-    why: ({ place = "the file", reason = "it does not exist" }) => `${place}: ${reason}.`,
+    why: ({ place = "", reason = "" }) => `${place}: ${reason}.`,
     next: () =>
       "Check that it exists and that you have permission to read it. An encrypted backup (.age) needs --identity with an age identity file, or --passphrase-file. A bucket may need --endpoint, --region or --path-style.",
   },
   BACKUP_UNTRIED: {
     title: "Could not test the backup.",
-    why: ({ place = "the file", reason = "the test restore failed on this machine" }) =>
-      `${place}: ${reason}.`,
+    why: ({ place = "", reason = "" }) => `${place}: ${reason}.`,
     next: () =>
       "The backup may still be valid. Check that this machine has disk space for the restored database and is not overloaded, then run the command again. --level read skips the test restore.",
   },
   BACKUP_FOREIGN: {
     title: "The backup belongs to another cluster.",
-    why: ({ place = "the file", reason = "its manifest names another one" }) =>
-      `${place}: ${reason}.`,
+    why: ({ place = "", reason = "" }) => `${place}: ${reason}.`,
     next: () =>
       "Nothing was changed. Find a backup of this cluster with npx --no-install pulumi-talos-upgrade list-backups, or pass the other cluster's talosconfig. If the backup does belong to this cluster and the CA has been rotated since, add --other-cluster.",
   },
   BACKUP_BAD: {
     title: "The backup failed verification.",
-    why: ({ place = "the file", problems = "it cannot be verified" }) => `${place}: ${problems}.`,
+    why: ({ place = "", problems = "" }) => `${place}: ${problems}.`,
     next: () =>
       "Do not rely on it. Take another one with npx --no-install pulumi-talos-upgrade backup, and list the others with npx --no-install pulumi-talos-upgrade list-backups.",
   },
   COMMAND_BROKE: {
     title: "The command crashed.",
-    why: ({ reason = "unknown error" }) => `${reason}`,
+    why: ({ reason = "" }) => reason,
     next: () => "Try again. If it crashes again, report it: it is a bug in pulumi-talos-upgrade.",
   },
-} as const satisfies Record<string, ErrorEntry>;
+};

@@ -1,20 +1,20 @@
 import { configSetCommand, shellQuote } from "../config-command";
-import type { ErrorValues } from "../error-entry";
+import { optional } from "../error-entry";
 
 /** `path` is absent where the content was given as an argument. `endpoints` are quoted for a shell. */
 export function talosconfigAdvice({
-  cause,
-  path,
-  context = "<name>",
-  endpoints = "<control-plane addresses>",
-}: ErrorValues): string {
+  cause = optional(),
+  path = optional(),
+  context = optional("<name>"),
+  endpoints = optional("<control-plane addresses>"),
+}): string {
   switch (cause) {
     case "file":
       return `Set the path of a readable talosconfig, with --talosconfig or in the stack. To use talosctl's default, run: ${useTalosconfig("~/.talos/config", path)}`;
     case "other-file":
       return `Set the file that talosctl uses, with --talosconfig or in the stack. To use talosctl's default, run: ${useTalosconfig("~/.talos/config", path)}`;
     case "syntax":
-      return path === undefined
+      return path === ""
         ? "Correct the YAML in a file, then run: pulumi config set --secret talosconfig < <file>"
         : `Correct the YAML in ${path}, or copy the file again from its source.`;
     case "context":
@@ -35,7 +35,11 @@ export function talosconfigAdvice({
 }
 
 /** `path` is absent where the content was given as an argument. */
-export function kubeconfigAdvice({ cause, path, context }: ErrorValues): string {
+export function kubeconfigAdvice({
+  cause = optional(),
+  path = optional(),
+  context = optional(),
+}): string {
   const store = storeAgain("kubeconfig", path);
   switch (cause) {
     case "none":
@@ -43,27 +47,27 @@ export function kubeconfigAdvice({ cause, path, context }: ErrorValues): string 
     case "no-pod":
       return "Give the pod a service account, or set kubeconfigPath instead of inCluster.";
     case "context":
-      return `Select the context of this cluster, for example: kubectl config use-context ${context === undefined ? "<name>" : shellQuote(String(context))} --kubeconfig ${fileArgument(path)}${store}`;
+      return `Select the context of this cluster, for example: kubectl config use-context ${context === "" ? "<name>" : shellQuote(context)} --kubeconfig ${fileArgument(path)}${store}`;
     case "file":
     case "other-file":
-      return `Set the file that kubectl uses (by default ~/.kube/config), or omit it to get a kubeconfig from Talos. To remove it from the stack, run: pulumi config rm ${path === undefined ? "kubeconfig" : "kubeconfigPath"}`;
+      return `Set the file that kubectl uses (by default ~/.kube/config), or omit it to get a kubeconfig from Talos. To remove it from the stack, run: pulumi config rm ${path === "" ? "kubeconfig" : "kubeconfigPath"}`;
     default:
       return "Correct it, or omit it to get a kubeconfig from Talos.";
   }
 }
 
 /** Sets the argument that is in use, because talosconfig and talosconfigPath exclude each other. */
-function useTalosconfig(file: string, path: string | number | undefined): string {
-  return path === undefined
+function useTalosconfig(file: string, path: string): string {
+  return path === ""
     ? `pulumi config set --secret talosconfig < ${file}`
     : configSetCommand("talosconfigPath", file);
 }
 
-function fileArgument(path: string | number | undefined): string {
-  return path === undefined ? "<file>" : shellQuote(String(path));
+function fileArgument(path: string): string {
+  return path === "" ? "<file>" : shellQuote(path);
 }
 
 /** A stack that stores the content does not see a change to the file. */
-function storeAgain(argument: string, path: string | number | undefined): string {
-  return path === undefined ? ` && pulumi config set --secret ${argument} < <file>` : "";
+function storeAgain(argument: string, path: string): string {
+  return path === "" ? ` && pulumi config set --secret ${argument} < <file>` : "";
 }

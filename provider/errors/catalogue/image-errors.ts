@@ -1,21 +1,19 @@
 import { configSetCommand } from "../config-command";
-import type { ErrorEntry } from "../error-entry";
-
-const unknownNode = "a node";
+import { optional } from "../error-entry";
 
 /** Errors about installer images and the Image Factory. */
 export const imageErrors = {
   EXTENSIONS_WOULD_BE_LOST: {
     title: "The upgrade would remove system extensions.",
-    why: ({ node = unknownNode, runs = "some", image = "the new image", holds = "none" }) =>
+    why: ({ node = "", runs = "", image = "", holds = "" }) =>
       `${node} runs: ${runs}. ${image} contains: ${holds}.`,
     next: ({ lost = "them", line = 'allow: ["generic-image"]' }) =>
       `Set schematicId or schematic to one that has ${lost}, or installerImage to an image that has them. To remove them, set: ${line}`,
   },
   INSTALLER_IMAGE_WRONG: {
     title: "The installer image cannot be used.",
-    why: ({ image = "", problem = "it is not an image reference" }) => `${image}: ${problem}.`,
-    next: ({ cause = "", right = "<registry>/<path>:v<talosVersion>" }) => {
+    why: ({ image = "", problem = "" }) => `${image}: ${problem}.`,
+    next: ({ cause = optional(), right = optional("<registry>/<path>:v<talosVersion>") }) => {
       if (cause === "digest-alone") {
         return `Add its tag: installerImage: "${right}" (${configSetCommand("installerImage", right)}). Or omit the digest.`;
       }
@@ -26,29 +24,29 @@ export const imageErrors = {
   },
   INSTALLER_UNKNOWN: {
     title: "Cannot find a signed installer image for Secure Boot.",
-    why: ({ node = unknownNode }) =>
+    why: ({ node = "" }) =>
       `${node} runs an image signed for Secure Boot. It has no Image Factory schematic, and its machine configuration names no signed image. Public images are not signed.`,
     next: ({ to = "<talosVersion>" }) =>
       `Set installerImage: "…" to your signed image for v${to}, or set schematicId: "…". In the stack: pulumi config set installerImage <image>`,
   },
   INSTALLER_UNSIGNED: {
     title: "The installer image would not boot with Secure Boot.",
-    why: ({ node = unknownNode, image = "installerImage" }) =>
+    why: ({ node = "", image = "" }) =>
       `${node} boots with Secure Boot, but ${image} is not signed: the node would not boot again.`,
     next: () =>
       "Set installerImage to the signed image (in the Image Factory: <platform>-installer-secureboot/<schematic>). Or remove it (pulumi config rm installerImage), so that each node keeps its own image.",
   },
   SCHEMATIC_NOT_POSTED: {
     title: "The Image Factory did not accept the schematic.",
-    why: ({ factory = "the factory", reason = "it is unreachable" }) => `${factory}: ${reason}.`,
+    why: ({ factory = "", reason = "" }) => `${factory}: ${reason}.`,
     next: ({ factory = "<factory>" }) =>
       `Try: curl -i https://${factory}/versions. Make the factory reachable from this machine, or upload the schematic manually, then run pulumi up again.`,
   },
   SCHEMATIC_ID_DIFFERS: {
     title: "The Image Factory computed a different schematic ID.",
-    why: ({ factory = "the factory", theirs = "another", ours = "ours" }) =>
+    why: ({ factory = "", theirs = "", ours = "" }) =>
       `${factory} returned ${theirs}, but the preview showed ${ours}. The images would differ.`,
     next: ({ theirs = "<id>" }) =>
       `Set schematicId: "${theirs}" instead of schematic (pulumi config rm schematic && ${configSetCommand("schematicId", theirs)}), and report this: the factory has changed how it serializes schematics.`,
   },
-} as const satisfies Record<string, ErrorEntry>;
+};

@@ -1,21 +1,21 @@
 import { configSetCommand } from "../config-command";
-import type { ErrorEntry } from "../error-entry";
+import { optional } from "../error-entry";
 import { kubeconfigAdvice, talosconfigAdvice } from "./credential-advice";
 
 export const lifecycleErrors = {
   TALOSCONFIG_UNUSABLE: {
     title: "The talosconfig cannot be used.",
-    why: ({ problems = "it cannot be read" }) => `${problems}.`,
+    why: ({ problems = "" }) => `${problems}.`,
     next: talosconfigAdvice,
   },
   KUBECONFIG_UNREADABLE: {
     title: "The kubeconfig cannot be used.",
-    why: ({ reason = "it does not exist" }) => `${reason}.`,
+    why: ({ reason = "" }) => `${reason}.`,
     next: kubeconfigAdvice,
   },
   SUPPORT_MATRIX_UNUSABLE: {
     title: "Cannot use the supportMatrix file.",
-    why: ({ path = "It", problem = "it cannot be read" }) => `${path}: ${problem}.`,
+    why: ({ path = "", problem = "" }) => `${path}: ${problem}.`,
     next: () =>
       "Correct the file (docs/releases.md shows its format), or remove supportMatrix to use the built-in matrix.",
   },
@@ -26,13 +26,13 @@ export const lifecycleErrors = {
   },
   GATE_UNREADABLE: {
     title: "Cannot determine whether the stacks in after.stacks have run the new versions.",
-    why: ({ stacks = "a stack that cannot be read" }) => `The upgrade waits for ${stacks}.`,
+    why: ({ stacks = "" }) => `The upgrade waits for ${stacks}.`,
     next: ({ stack = "<name>" }) =>
       `Correct after.stacks: each must be another stack, in which pulumi up has adopted a cluster. To check that this machine can read it: pulumi stack export --stack ${stack}`,
   },
   GATE_CLOSED: {
     title: "An earlier run is unfinished, and the requested versions may not be installed yet.",
-    why: ({ stacks = "the stacks in after.stacks" }) => `The upgrade waits for ${stacks}.`,
+    why: ({ stacks = "" }) => `The upgrade waits for ${stacks}.`,
     next: ({ begun = "" }) =>
       begun === ""
         ? "Run pulumi up again later. For an urgent upgrade, remove after."
@@ -40,51 +40,45 @@ export const lifecycleErrors = {
   },
   STATE_TOO_NEW: {
     title: "The state was written by a newer version of pulumi-talos-upgrade.",
-    why: ({ found = "a newer one", known = 1 }) =>
+    why: ({ found = 0, known = 1 }) =>
       `The state has schema version ${found}; this version reads up to ${known}.`,
     next: () => "Install the version that wrote the state: npm install <its tarball>",
   },
-} as const satisfies Record<string, ErrorEntry>;
+};
 
 export const leaseErrors = {
   LEASE_HELD: {
     title: "Another run is upgrading this cluster.",
-    why: ({
-      lease = "The Lease",
-      holder = "another run",
-      age = "some time",
-      renewed = "just now",
-      inFlight = "",
-    }) =>
+    why: ({ lease = "", holder = "", age = "", renewed = "", inFlight = "" }) =>
       `${lease} has been held by ${holder} for ${age} and was renewed ${renewed}${inFlight === "" ? "" : `; in progress: ${inFlight}`}.`,
     next: ({ remaining = "its duration" }) =>
       `Wait until that run ends (${configSetCommand("lease.waitSeconds", 3600)} makes pulumi up wait), or stop it: npx --no-install pulumi-talos-upgrade stop --talosconfig <file>. If it has crashed, run pulumi up again in ${remaining}: it watches the Lease for the same time, then takes it over. If you are sure that it is no longer running, release its Lease: npx --no-install pulumi-talos-upgrade unlock --talosconfig <file>`,
   },
   LEASE_LOST: {
     title: "The run stopped because it lost the cluster's Lease.",
-    why: ({ reason = "this run no longer holds the Lease", where = "before its next change" }) =>
+    why: ({ reason = "", where = optional("before its next change") }) =>
       `${reason}. The run stopped ${where}.`,
     next: () =>
       "To see who holds it, run npx --no-install pulumi-talos-upgrade unlock --talosconfig <file> and answer n. When no other upgrade is running, run pulumi up again: it skips what is done.",
   },
   LEASE_UNPROVEN: {
     title: "Cannot rule out that another run is upgrading this cluster.",
-    why: ({ lease = "The Lease", reason = "the Kubernetes API is unreachable" }) =>
+    why: ({ lease = optional("The Lease"), reason = "" }) =>
       `${lease} has expired and cannot be renewed: ${reason}.`,
     next: () =>
       "Restore access to the Kubernetes API, then run pulumi up again: it skips what is done.",
   },
   LEASE_FORBIDDEN: {
     title: "The kubeconfig does not grant access to the cluster's Lease.",
-    why: ({ reason = "Kubernetes denied the request" }) => `${reason}.`,
+    why: ({ reason = "" }) => `${reason}.`,
     next: ({ namespace = "kube-system" }) =>
       `Grant its user the verbs get, create and update on leases.coordination.k8s.io in ${namespace}, or use a namespace where it has them (pulumi config set --path lease.namespace <namespace>), or omit the kubeconfig: the one from Talos has these permissions.`,
   },
   LEASE_TAKEOVER_UNSAFE: {
     title: "Cannot take over an abandoned Lease while the cluster is still changing.",
-    why: ({ holder = "The holder", reason = "nodes are changing" }) =>
+    why: ({ holder = "", reason = "" }) =>
       `${holder} did not release the Lease, and the cluster is still changing: ${reason}.`,
     next: () =>
       "Check the nodes with: talosctl get machinestatus -n <node>. Repair any node that stays down, or remove it from the cluster. When no node is changing, run pulumi up again.",
   },
-} as const satisfies Record<string, ErrorEntry>;
+};

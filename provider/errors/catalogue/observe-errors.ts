@@ -1,4 +1,4 @@
-import type { ErrorEntry } from "../error-entry";
+import { optional } from "../error-entry";
 
 /** Advice for a TLS or authorization failure, chosen by its message. */
 function accessAdvice(reason: string, isKubernetes: boolean): string {
@@ -20,30 +20,29 @@ function accessAdvice(reason: string, isKubernetes: boolean): string {
 export const observeErrors = {
   CLUSTER_UNREACHABLE: {
     title: "The cluster cannot be reached.",
-    why: ({ api = "Talos API", reason = "it does not respond", run = "" }) =>
+    why: ({ api = "", reason = "", run = optional() }) =>
       `The ${api}: ${reason}.${run === "" ? "" : ` ${run}`}`,
-    next: ({ api = "", reason = "", remedy = "" }) => {
-      if (remedy !== "") return String(remedy);
-      if (/\bthe proxy \S+:\/\//.test(String(reason)))
+    next: ({ api = "", reason = "", remedy = optional() }) => {
+      if (remedy !== "") return remedy;
+      if (/\bthe proxy \S+:\/\//.test(reason))
         return "Start the proxy or correct its address. If this machine can reach the cluster without it, add the cluster's addresses to NO_PROXY.";
       if (api !== "Kubernetes API")
         return "If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: talosctl version -n <node>, with the same talosconfig. Check its endpoints and the network from this machine, then run pulumi up again.";
       // How Node.js reports a failed DNS lookup.
-      if (/getaddrinfo|ENOTFOUND|EAI_AGAIN/.test(String(reason)))
+      if (/getaddrinfo|ENOTFOUND|EAI_AGAIN/.test(reason))
         return "This machine cannot resolve the name of the Kubernetes API; perhaps only the nodes can. Add the name to the hosts file of this machine, or set kubeconfigPath to a kubeconfig whose server is an address of the control plane.";
       return "If the only control-plane node is being upgraded, wait until it has booted. Otherwise try: kubectl get nodes, with the same kubeconfig. If this machine reaches the Kubernetes API at another address, set kubeconfigPath to a kubeconfig with that address.";
     },
   },
   ACCESS_REJECTED: {
     title: "The cluster is reachable, but rejected the credentials.",
-    why: ({ api = "Talos API", reason = "it does not accept the certificate" }) =>
-      `The ${api}: ${reason}.`,
+    why: ({ api = "", reason = "" }) => `The ${api}: ${reason}.`,
     next: ({ api = "", reason = "" }) =>
-      `Retrying will not help. ${accessAdvice(String(reason), api === "Kubernetes API")} Then run pulumi up again.`,
+      `Retrying will not help. ${accessAdvice(reason, api === "Kubernetes API")} Then run pulumi up again.`,
   },
   INSTALLER_CUSTOM_BUILD: {
     title: "A node runs a custom build of Talos and would get an official image.",
-    why: ({ node = "A node", runs = "a version with a suffix" }) =>
+    why: ({ node = "", runs = "" }) =>
       `${node} runs ${runs}. An official image may lack the kernel or overlay that it needs to boot.`,
     next: ({
       custom = "pulumi config set installerImage '<registry>/<repository>'",
@@ -55,21 +54,19 @@ export const observeErrors = {
   },
   ETCD_WITHOUT_LEADER: {
     title: "etcd has lost its data or its quorum, so the Kubernetes API is unavailable.",
-    why: ({ states = "no member reports a leader", run = "" }) =>
-      `${states}.${run === "" ? "" : ` ${run}`}`,
-    next: ({ backup = "" }) =>
+    why: ({ states = "", run = optional() }) => `${states}.${run === "" ? "" : ` ${run}`}`,
+    next: ({ backup = optional() }) =>
       `If a control-plane node is booting, wait a few minutes. Start those that are down: etcd recovers on its own once more than half of its members are running. etcd that stays in state Preparing has no data. For other states, see talosctl logs etcd -n <node>. Only if the data or the quorum is lost permanently, restore etcd from a backup${backup === "" ? ": find the newest with npx --no-install pulumi-talos-upgrade list-backups <directory or bucket>, then run npx --no-install pulumi-talos-upgrade restore-help <its snapshot>" : ` (this is the newest in backup.directory): npx --no-install pulumi-talos-upgrade restore-help ${backup}`}`,
   },
   CLUSTER_EMPTY: {
     title: "Cannot read any node of the cluster.",
-    why: ({ reasons = "neither Talos nor Kubernetes lists a node", run = "" }) =>
-      `${reasons}.${run === "" ? "" : ` ${run}`}`,
+    why: ({ reasons = "", run = optional() }) => `${reasons}.${run === "" ? "" : ` ${run}`}`,
     next: () =>
       "If an upgrade is rebooting the only node, wait for it. Otherwise try: talosctl get members -n <control-plane node>, and kubectl get nodes -o wide.",
   },
   NODE_UNKNOWN: {
     title: "The nodes argument lists a node that is not in the cluster.",
-    why: ({ strangers = "a name", known = "none" }) =>
+    why: ({ strangers = "", known = "" }) =>
       `${strangers}: not found in Talos or Kubernetes. Known nodes: ${known}.`,
     next: () => "Correct the nodes argument, or omit it to upgrade every node.",
   },
@@ -82,15 +79,15 @@ export const observeErrors = {
   },
   CLUSTER_MISMATCH: {
     title: "The talosconfig and the kubeconfig belong to different clusters.",
-    why: ({ difference = "their identities differ" }) => `${difference}.`,
+    why: ({ difference = "" }) => `${difference}.`,
     next: () =>
       "Set the kubeconfig of the talosconfig's cluster, or omit kubeconfig to get the right one from Talos.",
   },
   CLUSTER_CHANGED: {
     title: "This is not the cluster in the Pulumi state.",
-    why: ({ stored = "another", live = "this one" }) =>
+    why: ({ stored = "", live = "" }) =>
       `The cluster in the state has kube-system UID ${stored}; the live cluster has ${live}.`,
     next: () =>
       'Set the talosconfig of the cluster in the state. If you rebuilt the cluster on purpose, add "cluster-changed" to allow.',
   },
-} as const satisfies Record<string, ErrorEntry>;
+};

@@ -1,36 +1,36 @@
 import { configSetCommand } from "../config-command";
-import type { ErrorEntry } from "../error-entry";
+import { optional } from "../error-entry";
 
 const onlyTalos = configSetCommand("upgradeType", "os");
 
 /** A full stop after a quoted argument would be pasted with the command. */
-function sentence(advice: string | number): string {
-  return String(advice).endsWith("'") ? String(advice) : `${advice}.`;
+function sentence(advice: string): string {
+  return advice.endsWith("'") ? advice : `${advice}.`;
 }
 
 export const inputsErrors = {
   INPUTS_WRONG: {
     title: "The resource has invalid arguments.",
-    why: ({ list = "they cannot be read" }) => `${list}.`,
+    why: ({ list = "" }) => `${list}.`,
     next: () => "Correct them in the program or in Pulumi.<stack>.yaml, then run pulumi preview.",
   },
   SETTING_NOT_READ: {
     title: "A safety setting of the stack has no effect.",
-    why: ({ key = "the setting", misplaced }) =>
-      misplaced?.toString() ?? `The program does not read ${key}, so the upgrade would ignore it.`,
-    next: ({ key = "<prefix>:<name>", misplaced }) =>
-      misplaced !== undefined
+    why: ({ key = optional(), misplaced = optional() }) =>
+      misplaced || `The program does not read ${key}, so the upgrade would ignore it.`,
+    next: ({ key = optional("<prefix>:<name>"), misplaced = optional() }) =>
+      misplaced !== ""
         ? "Set it once in that file, indented under the existing config: line."
         : `In Pulumi.<stack>.yaml, give it the same prefix as talosVersion, and pass it on in the program, as stackSettings does. If it is meant for something else, name it in the program: stackSettings({ own: ["${key}"] }).`,
   },
   PROFILE_UNUSABLE: {
     title: "The cluster profile cannot be used.",
-    why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
+    why: ({ path = "", problem = "" }) => `${path}: ${problem}.`,
     next: ({
       path = "the file",
-      cause,
-      talosKey = "talos.version",
-      kubernetesKey = "talos.kubernetes_version",
+      cause = optional(),
+      talosKey = optional("talos.version"),
+      kubernetesKey = optional("talos.kubernetes_version"),
     }) => {
       switch (cause) {
         case "file":
@@ -48,13 +48,13 @@ export const inputsErrors = {
       }
     },
   },
-} as const satisfies Record<string, ErrorEntry>;
+};
 
 /** Errors about versions: downgrades, compatibility and upgrade paths. */
 const supportErrors = {
   TALOS_DOWNGRADE: {
     title: "The requested Talos version is older than the running one.",
-    why: ({ to = "", running = "", nodes = "a node" }) =>
+    why: ({ to = "", running = "", nodes = "" }) =>
       `talosVersion ${to} is older than ${running}, which runs on ${nodes}.`,
     next: ({ running = "", advice = "No hazard in allow permits this downgrade" }) =>
       `Set talosVersion: "${running}" or a newer version (${configSetCommand("talosVersion", running || "<version>")}). ${sentence(advice)}`,
@@ -71,21 +71,21 @@ const supportErrors = {
   },
   TALOS_UNKNOWN: {
     title: "This release of pulumi-talos-upgrade does not know that Talos version.",
-    why: ({ version = "", known = "other minors" }) =>
+    why: ({ version = "", known = "" }) =>
       `It does not know which Kubernetes versions Talos ${version} supports. It knows Talos ${known}.`,
-    next: ({ advice = "Set a known talosVersion" }) =>
+    next: ({ advice = optional("Set a known talosVersion") }) =>
       `${advice}. For other versions, update pulumi-talos-upgrade or add the minor with a supportMatrix file.`,
   },
   KUBERNETES_UNKNOWN: {
     title: "This release of pulumi-talos-upgrade does not know that Kubernetes version.",
-    why: ({ version = "", known = "other minors" }) =>
+    why: ({ version = "", known = "" }) =>
       `It does not know the minor of Kubernetes ${version}. It knows Kubernetes ${known}.`,
     next: ({ advice = "Set a known kubernetesVersion" }) =>
       `${advice}. For other versions, update pulumi-talos-upgrade or add the minor with a supportMatrix file.`,
   },
   KUBERNETES_UNSUPPORTED: {
     title: "The running Talos version does not support that Kubernetes version.",
-    why: ({ talos = "", to = "", lowest = "", highest = "", stays = "Talos does not change" }) =>
+    why: ({ talos = "", to = "", lowest = "", highest = "", stays = "" }) =>
       `${stays}, and Talos ${talos} supports Kubernetes ${lowest} to ${highest}, not ${to}.`,
     next: ({ advice = "Set a kubernetesVersion in that range" }) => `${advice}.`,
   },
@@ -97,34 +97,34 @@ const supportErrors = {
   },
   TALOS_RELEASE_BAD: {
     title: "That Talos release must not be installed on this cluster.",
-    why: ({ to = "", means = "It has a known defect" }) => `talosVersion ${to}: ${means}.`,
-    next: ({ remedy = "another release", advice = "Set another talosVersion" }) =>
+    why: ({ to = "", means = "" }) => `talosVersion ${to}: ${means}.`,
+    next: ({ remedy = "another release", advice = optional("Set another talosVersion") }) =>
       `Use ${remedy}. ${advice}.`,
   },
   NODES_LEFT_OUT: {
     title: "Excluded nodes block the upgrade of the others.",
-    why: ({ nodes = "a node", talos = "another version", to = "the requested versions" }) =>
+    why: ({ nodes = "", talos = "", to = "" }) =>
       `nodes, nodeSelector or a lock excludes ${nodes} with Talos ${talos}. The other nodes cannot reach ${to} without them.`,
     next: ({ advice = "Set versions that they support" }) =>
       `${advice}. Or add them to nodes, omit nodes, or unlock them.`,
   },
   OVERRIDES_CONFLICT: {
     title: "Two overrides conflict on a node.",
-    why: ({ first = "One override", second = "another", setting = "setting", nodes = "a node" }) =>
+    why: ({ first = "", second = "", setting = "", nodes = "" }) =>
       `${first} and ${second} each set a different ${setting} for ${nodes}.`,
     next: () =>
       "Narrow the nodes or nodeSelector of one of them, or remove the setting from it, then run pulumi preview.",
   },
   OVERRIDE_NODE_UNKNOWN: {
     title: "An override has a misspelt node name, so it does not hold that node back.",
-    why: ({ path = "An override", unknown = "a name", intended = "a similar one" }) =>
+    why: ({ path = "", unknown = "", intended = "" }) =>
       `${path} is ${unknown}, which is not in the cluster, and ${intended} would be upgraded.`,
     next: ({ command = "pulumi config" }) =>
       `If that node is gone, remove its name from the override. Otherwise correct it: ${command}`,
   },
   OVERRIDE_UNREACHABLE: {
     title: "The requested versions cannot be reached with this override.",
-    why: ({ to = "its version" }) =>
+    why: ({ to = "" }) =>
       `No supported path brings its nodes to Talos ${to} and the others to theirs. Every node must support the running Kubernetes at every hop, and etcd members may be at most one minor apart.`,
     next: () =>
       "Give the override a version closer to talosVersion, or remove it, then run pulumi preview.",
@@ -132,40 +132,27 @@ const supportErrors = {
   CLUSTER_STRANDED: {
     title:
       "The running Talos and Kubernetes versions are incompatible, and no allowed step corrects that.",
-    why: ({
-      talos = "",
-      kubernetes = "",
-      lowest = "",
-      highest = "",
-      because = "no step is supported",
-    }) =>
+    why: ({ talos = "", kubernetes = "", lowest = "", highest = "", because = "" }) =>
       `Talos ${talos} supports Kubernetes ${lowest} to ${highest}, but the cluster runs ${kubernetes}; ${because}.`,
     next: ({ advice = "Move them to supported versions manually" }) => sentence(advice),
   },
   NO_SUPPORTED_PATH: {
     title: "No supported path leads to the requested versions.",
-    why: ({
-      from = "the running versions",
-      to = "the requested versions",
-      because = "a step between them is not supported",
-    }) => `From ${from} to ${to}: ${because}.`,
+    why: ({ from = "", to = "", because = "" }) => `From ${from} to ${to}: ${because}.`,
     next: ({ advice = "Set closer versions" }) => `${advice}.`,
   },
-} as const satisfies Record<string, ErrorEntry>;
-
-const unknownNode = "a node";
+};
 
 export const planErrors = {
   PLAN_REFUSED: {
     title: "The upgrade is refused. Nothing was changed.",
-    why: ({ list = "the plan cannot run" }) => `\n${list}\n`,
+    why: ({ list = "" }) => `\n${list}\n`,
     next: () => "Resolve each problem as described, then run pulumi preview.",
   },
   NODE_UNREADABLE: {
     title: "A node cannot be read.",
-    why: ({ node = unknownNode, address = "no address", reason = "it is unreachable" }) =>
-      `${node} (${address}): ${reason}.`,
-    next: ({ node = "<node>", address = "<address>", cause = "", role = "" }) => {
+    why: ({ node = "", address = "", reason = "" }) => `${node} (${address}): ${reason}.`,
+    next: ({ node = "<node>", address = "<address>", cause = optional(), role = optional() }) => {
       switch (cause) {
         case "unconfigured":
           return `The node lost its machine configuration. Apply it again: talosctl apply-config --insecure -n ${address} -f <its configuration>, then run pulumi preview.`;
@@ -178,7 +165,7 @@ export const planErrors = {
   },
   WORKER_MISSING: {
     title: "A worker is missing.",
-    why: ({ node = unknownNode, address = "no address", reason = "it is unreachable" }) =>
+    why: ({ node = "", address = "", reason = "" }) =>
       `${node} (${address}): ${reason}. Its Node object still exists, and talosctl upgrade-k8s contacts every node.`,
     next: ({ node = "<node>", address = "<address>", cause = "" }) =>
       [
@@ -195,11 +182,8 @@ export const planErrors = {
   },
   NODE_UNREGISTERED: {
     title: "A node is not registered in Kubernetes.",
-    why: ({
-      node = unknownNode,
-      address = "no address",
-      reason = "Kubernetes has no Node for it",
-    }) => `Talos is reachable on ${node} (${address}), but ${reason}.`,
+    why: ({ node = "", address = "", reason = "" }) =>
+      `Talos is reachable on ${node} (${address}), but ${reason}.`,
     next: ({ address = "<address>", cause = "" }) =>
       cause === "never-registers"
         ? `Its machine configuration has skipNodeRegistration: true. Remove that (talosctl edit machineconfig -n ${address}), then run pulumi preview; or upgrade this cluster manually.`
@@ -207,21 +191,21 @@ export const planErrors = {
   },
   NODE_LEFT_BEHIND: {
     title: "Kubernetes has a Node without a machine.",
-    why: ({ node = unknownNode, address = "no address", successor = "another node" }) =>
+    why: ({ node = "", address = "", successor = "" }) =>
       `${node} no longer reports its status, and ${successor} has its address ${address}. The machine was renamed or replaced, and its old Node object remains. talosctl would treat it as a node that is down.`,
     next: ({ node = "<node>" }) =>
       `If it is no longer needed, run: kubectl delete node ${node}. Then run pulumi preview.`,
   },
   NODE_NOT_TALOS: {
     title: "talosctl cannot upgrade Kubernetes while a node runs another operating system.",
-    why: ({ node = unknownNode, address = "no address", system = "another system" }) =>
+    why: ({ node = "", address = "", system = "" }) =>
       `${node} runs ${system}: talosctl upgrade-k8s expects Talos on every node and fails at ${address}.`,
     next: () =>
       `Upgrade only Talos with upgradeType: os (${onlyTalos}), which skips such nodes. Upgrade Kubernetes manually: talosctl upgrade-k8s --upgrade-kubelet=false (with talosctl 1.13 or later, add --manifests-no-prune), then each kubelet, using the other operating system's tools where needed.`,
   },
   NODE_IN_CONTAINER: {
     title: "Talos in a container cannot be upgraded.",
-    why: ({ nodes = unknownNode }) =>
+    why: ({ nodes = "" }) =>
       `${nodes} run in containers (as created by talosctl cluster create docker) and reject Talos upgrades.`,
     next: () =>
       `Upgrade only Kubernetes with upgradeType: k8s (${configSetCommand("upgradeType", "k8s")}). To change the Talos version, recreate the cluster with that version's image.`,
@@ -236,62 +220,60 @@ export const planErrors = {
   },
   HAZARD_NOT_ALLOWED: {
     title: "The plan has a hazard that you have not allowed.",
-    why: ({ hazard = "a hazard", means = "it can cause damage", where = "a hop" }) =>
-      `${hazard}: ${means} (${where}).`,
+    why: ({ hazard = "", means = "", where = "" }) => `${hazard}: ${means} (${where}).`,
     next: ({ needs = "your consent", line = 'allow: ["…"]' }) =>
       `You need ${needs}. If you have that, set: ${line}`,
   },
   NODE_LOCKED: {
     title: "A locked node blocks the Kubernetes upgrade, which always includes every node.",
-    why: ({ node = unknownNode, lock = "" }) =>
-      `${node} is locked (${String(lock).trim() === "" ? "no reason given" : lock}), and talosctl upgrade-k8s would replace its kubelet.`,
+    why: ({ node = "", lock = "" }) =>
+      `${node} is locked (${lock.trim() === "" ? "no reason given" : lock}), and talosctl upgrade-k8s would replace its kubelet.`,
     next: ({ node = "<node>", mark = "<annotation>" }) =>
       `When the lock is no longer needed, remove it: kubectl annotate node ${node} ${mark}-. Or upgrade only Talos: upgradeType: os (${onlyTalos}).`,
   },
   NODE_FELL_BACK_BEFORE: {
     title: "A node previously failed with this image, so it is not retried.",
-    why: ({ node = unknownNode, how = "did not come back from", image = "the image" }) =>
+    why: ({ node = "", how = "", image = "" }) =>
       `${node} ${how} ${image}. It has only one working installation left.`,
     next: ({ address = "<address>", line = 'allow: ["retry-fallback:<node>"]' }) =>
       `Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or, if the cause is fixed or the machine was replaced, set: ${line}`,
   },
   ETCD_TWO_MEMBERS: {
     title: "Talos refuses to upgrade a control-plane node while etcd has two members.",
-    why: ({ nodes = unknownNode }) =>
+    why: ({ nodes = "" }) =>
       `${nodes} would use Talos' legacy upgrade path. Only talosctl upgrade --force skips its etcd check, and this package never passes that flag.`,
-    next: ({ cause = "", third = "<node>", address = "<address>" }) =>
+    next: ({ cause = optional(), third = optional("<node>"), address = optional("<address>") }) =>
       cause === "third-without-etcd"
         ? `${third} is a third control-plane node that has not joined etcd. Check with: talosctl service etcd -n ${address}. Repair it, then run pulumi preview.`
         : "Add a third control-plane node, or remove one, then run pulumi preview. Or upgrade these nodes yourself, one at a time, with talosctl upgrade --force: the Kubernetes API is down during each reboot.",
   },
   ETCD_MINOR_NOT_NEXT: {
     title: "A reboot would downgrade etcd, or skip one of its minor versions.",
-    why: ({ node = unknownNode, from = "", to = "", oldest = "" }) =>
+    why: ({ node = "", from = "", to = "", oldest = "" }) =>
       `The machine configuration of ${node} takes etcd from ${from} to ${to}, and the oldest member runs ${oldest}. etcd upgrades one minor at a time.`,
     next: () =>
       "Stage a machine configuration whose etcd image has the running minor or the next one, then run pulumi preview.",
   },
   STAGED_CHANGE_REVERTED: {
     title: "A configuration change that was undone on one node is still staged on others.",
-    why: ({ node = unknownNode, fields = "the same fields", others = "other nodes" }) =>
+    why: ({ node = "", fields = "", others = "" }) =>
       `${node} is back on its previous machine configuration, and the one staged on ${others} also changes ${fields}.`,
-    next: ({ node = unknownNode }) =>
+    next: ({ node = "a node" }) =>
       `Stage a corrected configuration on all of them, including ${node}. To abandon the change, stage the active one again on the others.`,
   },
   STAGED_KUBERNETES_VERSION: {
     title: "A staged machine configuration changes a Kubernetes version.",
-    why: ({ node = unknownNode, moves = "an image" }) =>
-      `The reboot of ${node} would activate it: ${moves}.`,
+    why: ({ node = "", moves = "" }) => `The reboot of ${node} would activate it: ${moves}.`,
     next: () =>
       "Stage it again with the running versions, as docs/machine-configuration.md in the package shows. To upgrade Kubernetes, set kubernetesVersion.",
   },
   ETCD_NOT_WHOLE: {
     title: "etcd cannot tolerate the loss of a control-plane node.",
-    why: ({ problems = "a member is not healthy", voters = 0, quorum = 0 }) =>
+    why: ({ problems = "", voters = 0, quorum = 0 }) =>
       `${problems}. It has ${voters} voting ${voters === 1 ? "member" : "members"} and needs ${quorum}. All must be healthy before one goes down.`,
     next: ({
       remedy = "Check with: talosctl etcd status -n <control-plane node>, and likewise talosctl etcd members and talosctl etcd alarm list.",
     }) => `${remedy} Then run pulumi preview.`,
   },
   ...supportErrors,
-} as const satisfies Record<string, ErrorEntry>;
+};

@@ -1,11 +1,11 @@
 import { configSetCommand } from "../config-command";
-import type { ErrorEntry } from "../error-entry";
+import { optional } from "../error-entry";
 
 const again = "run pulumi up again: it skips what is done.";
 
 /** Advice for a request that the API server rejected because an admission webhook is down; else undefined. */
-function webhookAdvice(reason: unknown): string | undefined {
-  const name = /failed calling webhook "([^"]+)"/.exec(String(reason))?.[1];
+function webhookAdvice(reason: string): string | undefined {
+  const name = /failed calling webhook "([^"]+)"/.exec(reason)?.[1];
   if (name === undefined) return undefined;
   return `Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore for the upgrade (find it with: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations). Then ${again}`;
 }
@@ -13,7 +13,7 @@ function webhookAdvice(reason: unknown): string | undefined {
 export const runErrors = {
   NODE_LEFT_KUBERNETES: {
     title: "A node is no longer in Kubernetes.",
-    why: ({ node = "it" }) => `The Node ${node} no longer exists.`,
+    why: ({ node = "" }) => `The Node ${node} no longer exists.`,
     next: ({ node = "the node" }) =>
       `Check with: kubectl get nodes. Restore ${node} or remove it from Talos as well, then ${again}`,
   },
@@ -25,50 +25,52 @@ export const runErrors = {
   },
   CLUSTER_NOT_OBSERVABLE: {
     title: "Cannot read the cluster after a change.",
-    why: ({ reason = "it is unreachable" }) => `${reason}.`,
+    why: ({ reason = "" }) => `${reason}.`,
     next: () => `Check with: talosctl health. Restore access to the cluster, then ${again}`,
   },
   CLUSTER_CALL_FAILED: {
     title: "A request to the cluster failed.",
-    why: ({ reason = "it did not respond" }) => `${reason}.`,
-    next: ({ reason }) => webhookAdvice(reason) ?? `Restore access to the cluster, then ${again}`,
+    why: ({ reason = "" }) => `${reason}.`,
+    next: ({ reason = optional() }) =>
+      webhookAdvice(reason) ?? `Restore access to the cluster, then ${again}`,
   },
   HEALTH_CHECK_FAILED: {
     title: "The cluster is not healthy, so the upgrade did not start.",
-    why: ({ reason = "talosctl health failed" }) => `talosctl health: ${reason}.`,
+    why: ({ reason = "" }) => `talosctl health: ${reason}.`,
     next: () => `Repair the cluster until talosctl health passes, then ${again}`,
   },
   HEALTH_CHECK_CLOSED: {
     title: "One of your health checks is failing.",
-    why: ({ before = "before the next change", checks = "it gave no reason" }) =>
-      `The run stopped ${before}; ${checks}.`,
+    why: ({ before = "", checks = "" }) => `The run stopped ${before}; ${checks}.`,
     next: () =>
       `Fix the cause, or correct the check in healthChecks, then ${again} If the running version is the cause, roll back, which does not wait for this check while it keeps failing. For the other ways out, see docs/operations.md in the package.`,
   },
   APPLICATION_NOT_READY: {
     title: "An application cannot safely lose a node.",
-    why: ({ reason = "The safety condition of its add-on is false" }) => `${reason}.`,
-    next: ({ longer = "raise drain.waitSeconds", ignoreHealth = "see docs/add-ons.md" }) =>
+    why: ({ reason = "" }) => `${reason}.`,
+    next: ({
+      longer = "raise drain.waitSeconds",
+      ignoreHealth = optional("see docs/add-ons.md"),
+    }) =>
       `Repair the application. If it is still recovering, wait longer (${longer}). If that status is harmless, exempt the resource (${ignoreHealth}). Then ${again}`,
   },
   STORAGE_NOT_READY: {
     title: "The storage did not recover in time.",
-    why: ({ node = "The node", reason = "it has the last healthy replica of a volume" }) =>
-      `${node} cannot go down: ${reason}.`,
+    why: ({ node = "", reason = "" }) => `${node} cannot go down: ${reason}.`,
     next: ({ command = "kubectl get pods -A", longer = "raise drain.waitSeconds" }) =>
       `Repair the storage (see: ${command}). If it is still rebuilding, wait longer: ${longer}. Then ${again}`,
   },
   HOOK_FAILED: {
     title: "One of your hooks failed.",
-    why: ({ hook = "a hook", outcome = "it failed", node = "" }) =>
+    why: ({ hook = "", outcome = "", node = "" }) =>
       `${node === "" ? "" : `${node}: `}${hook}: ${outcome}.`,
     next: () => `Fix the command, or remove it from hooks, then ${again}`,
   },
   CHECKS_FAILED: {
     title: "The cluster did not pass its checks in time.",
-    why: ({ node = "", what = "it to be healthy", reasons = "a check failed" }) =>
+    why: ({ node = "", what = "", reasons = "" }) =>
       `${node === "" ? "Waited" : `${node}: waited`} for ${what}; ${reasons}.`,
-    next: ({ remedy = "" }) =>
+    next: ({ remedy = optional() }) =>
       remedy === ""
         ? `Fix the cause or wait until it clears, then ${again}`
         : `${remedy} Then ${again}`,
@@ -86,109 +88,106 @@ export const runErrors = {
   },
   COMPONENT_NOT_READY: {
     title: "A control-plane component did not become ready on its new version.",
-    why: ({ component = "It", to = "", nodes = "a node", log = "" }) =>
+    why: ({ component = "", to = "", nodes = "", log = "" }) =>
       `${component} ${to} is not ready on ${nodes}. ${log}`,
     next: ({ restore = "talosctl patch machineconfig" }) =>
       `Restore its previous image, which works without the Kubernetes API: ${restore}\nThen fix the cause in the machine configuration of every control-plane node, and ${again}`,
   },
   SCHEMATIC_NOT_KEPT: {
     title: "An image would remove the extensions of a node.",
-    why: ({ node = "The node", image = "the image", schematic = "another schematic" }) =>
+    why: ({ node = "", image = "", schematic = "" }) =>
       `${node} runs schematic ${schematic}, which ${image} does not have.`,
     next: () => "Remove installerImage, or set schematicId to the schematic that you want.",
   },
   QUORUM_AT_RISK: {
     title: "Taking a control-plane node down now would put etcd quorum at risk.",
-    why: ({ node = "the node", obstacles = "etcd is degraded" }) => `${node}: ${obstacles}.`,
-    next: ({ remedy = "" }) =>
+    why: ({ node = "", obstacles = "" }) => `${node}: ${obstacles}.`,
+    next: ({ remedy = optional() }) =>
       remedy === ""
         ? `Repair etcd (check with: talosctl etcd status -n <control-plane node>, and likewise talosctl etcd members), then ${again}`
         : `${remedy} Then ${again}`,
   },
   DRAIN_REFUSED: {
     title: "The drain settings do not allow evicting a pod.",
-    why: ({ node = "the node", pod = "a pod", reason = "" }) => `${pod} on ${node}: ${reason}.`,
+    why: ({ node = "", pod = "", reason = "" }) => `${pod} on ${node}: ${reason}.`,
     next: ({ setting = "drain.barePods" }) =>
-      `Move or delete the pod, or allow its eviction: ${configSetCommand(String(setting), "evict")}. Then ${again}`,
+      `Move or delete the pod, or allow its eviction: ${configSetCommand(setting, "evict")}. Then ${again}`,
   },
   DRAIN_BLOCKED: {
     title: "A PodDisruptionBudget blocks the drain of a node.",
-    why: ({ node = "the node", reason = "a PDB blocks an eviction", after = "the timeout" }) =>
-      `${node}: after ${after}, ${reason}.`,
+    why: ({ node = "", reason = "", after = "" }) => `${node}: after ${after}, ${reason}.`,
     next: ({ remedy = "Check with: kubectl get pdb -A." }) => `${remedy} Then ${again}`,
   },
   DRAIN_HAS_NO_PLACE: {
     title: "A PodDisruptionBudget covers a pod that cannot be scheduled on another node.",
-    why: ({ node = "the node", pdb = "(unknown)", pods = "a pod" }) =>
+    why: ({ node = "", pdb = "", pods = "" }) =>
       `PodDisruptionBudget ${pdb} covers ${pods} on ${node}, and no other node can run a replacement. A longer drain.timeoutSeconds does not help.`,
     next: ({ remedy = "Uncordon or add a node, or relax the PDB." }) => `${remedy} Then ${again}`,
   },
   DRAIN_TIMED_OUT: {
     title: "The drain of a node timed out.",
-    why: ({ node = "the node", after = "the timeout", pods = "some pods" }) =>
+    why: ({ node = "", after = "", pods = "" }) =>
       `After ${after} these pods were still on ${node}: ${pods}.`,
-    next: ({ cause, pods, longer = "raise drain.timeoutSeconds" }) =>
+    next: ({ cause = optional(), pods = optional(), longer = "raise drain.timeoutSeconds" }) =>
       webhookAdvice(pods) ??
       `Check ${cause === "refused" ? "what blocks their eviction (kubectl get pdb -A, and admission webhooks)" : "why they do not terminate (kubectl describe pod)"}, or wait longer: ${longer}. Then ${again}`,
   },
   GUARDED_POD_LEFT: {
     title: "A pod covered by a PodDisruptionBudget appeared on a drained node.",
-    why: ({ node = "the node", pod = "a pod", pdb = "(unknown)" }) =>
+    why: ({ node = "", pod = "", pdb = "" }) =>
       `PodDisruptionBudget ${pdb} covers pod ${pod}, which is on ${node}; Talos' own drain would ignore the PDB.`,
     next: () => `Find out what schedules pods on a cordoned node, then ${again}`,
   },
   CORDON_NOT_RESTORED: {
     title: "Could not restore the original cordon state of a node.",
-    why: ({ node = "the node", reason = "Kubernetes did not respond" }) => `${node}: ${reason}.`,
-    next: ({ node = "the node", reason }) =>
+    why: ({ node = "", reason = "" }) => `${node}: ${reason}.`,
+    next: ({ node = "the node", reason = optional() }) =>
       webhookAdvice(reason) ??
       `Restore access to the Kubernetes API, then run pulumi up again, or uncordon the node: kubectl uncordon ${node}`,
   },
   IMAGE_NOT_PULLED: {
     title: "A node cannot pull an image that the upgrade needs.",
-    why: ({ node = "the node", image = "the image", outcome = "" }) =>
+    why: ({ node = "", image = "", outcome = "" }) =>
       `${node} could not pull ${image}; ${outcome}. No node was drained for it.`,
-    next: ({ oneImage = "<image>", address = "<node>" }) =>
+    next: ({ oneImage = optional("<image>"), address = optional("<node>") }) =>
       `Try: talosctl image pull --namespace system ${oneImage} -n ${address}. Fix access to the registry, or choose an image that exists, then ${again}`,
   },
   WORKERS_FAILED: {
     title: "More than one worker failed.",
-    why: ({ reasons = "" }) => `${reasons}`,
+    why: ({ reasons = "" }) => reasons,
     next: ({ nodes = "the workers" }) => `Repair ${nodes}, then ${again}`,
   },
   STILL_PENDING: {
     title: "Changes are still pending after all steps.",
-    why: ({ lines = "the cluster has changed" }) => `Pending: ${lines}.`,
+    why: ({ lines = "" }) => `Pending: ${lines}.`,
     next: () => "Run pulumi up again: someone else may have changed the cluster.",
   },
   VERSIONS_CHANGED: {
     title: "Someone else changed the Kubernetes version.",
-    why: ({ changes = "to another version", when = "during this run" }) =>
+    why: ({ changes = "", when = "" }) =>
       `Kubernetes went ${changes} ${when}; a machine configuration was probably applied.`,
     next: () =>
       `Make the owner of the machine configurations keep the running versions (see docs/machine-configuration.md in the package), or its next apply changes them again. Then check pulumi preview, and ${again}`,
   },
   VERSIONS_UNREADABLE: {
     title: "Cannot read the versions that the nodes run.",
-    why: ({ reason = "a node does not respond" }) => `${reason}.`,
+    why: ({ reason = "" }) => `${reason}.`,
     next: () =>
       "Check with: talosctl version -n <node>. Restore access to the node, or stop listing it if it is gone. A configuration with guessed versions could upgrade or downgrade it.",
   },
   STEP_WITHOUT_EFFECT: {
     title: "A step ended without an error but changed nothing.",
-    why: ({ step = "The step", lines = "" }) => `After ${step} still pending: ${lines}.`,
+    why: ({ step = "", lines = "" }) => `After ${step} still pending: ${lines}.`,
     next: () => "Run pulumi up again: someone else may have changed the cluster.",
   },
   PROFILE_NOT_UPDATED: {
     title: "The cluster profile does not contain the new versions.",
-    why: ({ path = "The file" }) =>
-      `The run wrote ${path}, but the file still contains other versions.`,
+    why: ({ path = "" }) => `The run wrote ${path}, but the file still contains other versions.`,
     next: ({ path = "the file" }) => `Check whether something else writes ${path}, then ${again}`,
   },
   RUN_STOPPED: {
     title: "The run stopped early.",
-    why: ({ reason = "a stop was requested", where = "between two changes" }) =>
-      `${reason}. The run stopped ${where}.`,
+    why: ({ reason = "", where = "" }) => `${reason}. The run stopped ${where}.`,
     next: ({ cause = "" }) => {
       if (cause === "deadline") {
         return "Run pulumi up again: it skips what is done. To finish in one run, raise timeouts.runSeconds.";
@@ -204,7 +203,7 @@ export const runErrors = {
   },
   FILE_UNUSABLE: {
     title: "Cannot use a file on this machine.",
-    why: ({ reason = "cannot write it" }) => `The run ${reason}.`,
+    why: ({ reason = "" }) => `The run ${reason}.`,
     next: ({ folder = "its directory", cause = "" }) =>
       cause === "full"
         ? `Free some space (check with: df -h ${folder}), then ${again}`
@@ -212,7 +211,7 @@ export const runErrors = {
   },
   RUN_BROKE: {
     title: "The run crashed.",
-    why: ({ reason = "" }) => `${reason}`,
+    why: ({ reason = "" }) => reason,
     next: () => "Run pulumi up again: it skips what is done. If it crashes again, report it.",
   },
-} as const satisfies Record<string, ErrorEntry>;
+};

@@ -1,7 +1,7 @@
 import { chmod, mkdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { messageOf } from "../../errors/message-of";
-import { UpgradeError } from "../../errors/upgrade-error";
+import { hasCode, withValues } from "../../errors/upgrade-error";
 import { isAllowed } from "../../adapters/image-factory/http";
 import { highestVersion, minorOf, type Version } from "../../model/version";
 import { withFileError } from "../../ports/file-error";
@@ -37,25 +37,14 @@ export async function getTalosctl(
     const version = wanted && (defectOf(wanted, request)?.replacement ?? wanted);
     const { explicit, releases } = locations;
     const mayDownload = explicit === undefined && releases !== undefined && version !== undefined;
-    if (!mayDownload || !isMissingOrTooOld(error)) throw error;
+    if (!mayDownload || !hasCode(error, "TALOSCTL_MISSING", "TALOSCTL_TOO_OLD")) throw error;
     try {
       return await download({ version, releases, locations, log });
     } catch (reason) {
-      const values = {
-        ...error.values,
-        download: `talosctl v${version}`,
-        failed: messageOf(reason),
-      };
-      throw new UpgradeError(error.code, { values, cause: reason });
+      const values = { download: `talosctl v${version}`, failed: messageOf(reason) };
+      throw withValues(error, values, reason);
     }
   }
-}
-
-function isMissingOrTooOld(error: unknown): error is UpgradeError {
-  return (
-    error instanceof UpgradeError &&
-    (error.code === "TALOSCTL_MISSING" || error.code === "TALOSCTL_TOO_OLD")
-  );
 }
 
 /** The target version, unless a node runs a newer minor, which an older client does not support. */

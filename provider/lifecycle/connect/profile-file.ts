@@ -1,7 +1,7 @@
 import { realpath, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { configSetCommand } from "../../errors/config-command";
-import type { ErrorValues } from "../../errors/error-entry";
+import type { ValuesOf } from "../../errors/catalogue";
 import { messageOf } from "../../errors/message-of";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { coerceArguments } from "../../inputs/arguments-schema";
@@ -196,6 +196,6 @@ function readIfPresent(path: string, files: Pick<Files, "readText">): Promise<st
   });
 }
 
-function unusable(values: ErrorValues, cause?: unknown): UpgradeError {
+function unusable(values: ValuesOf<"PROFILE_UNUSABLE">, cause?: unknown): UpgradeError {
   return new UpgradeError("PROFILE_UNUSABLE", { values, cause });
 }

@@ -1,5 +1,5 @@
 import { dirname, join } from "node:path";
-import type { ErrorValues } from "../../errors/error-entry";
+import type { ValuesOf } from "../../errors/catalogue";
 import { messageOf } from "../../errors/message-of";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
@@ -39,7 +39,7 @@ export async function readTalosconfig(
   { files, clock }: ReadingPorts,
 ): Promise<ReadTalosconfig> {
   const { talosconfig } = request;
-  const unusable = (values: ErrorValues, cause?: unknown): UpgradeError =>
+  const unusable = (values: ValuesOf<"TALOSCONFIG_UNUSABLE">, cause?: unknown): UpgradeError =>
     new UpgradeError("TALOSCONFIG_UNUSABLE", {
       values: { ...values, ...pathOf(talosconfig) },
       cause,
@@ -67,7 +67,7 @@ export async function readKubeconfig(
 ): Promise<string | undefined> {
   const { kubeconfig } = request;
   if (kubeconfig === undefined) return undefined;
-  const unusable = (values: ErrorValues, cause?: unknown): UpgradeError =>
+  const unusable = (values: ValuesOf<"KUBECONFIG_UNREADABLE">, cause?: unknown): UpgradeError =>
     new UpgradeError("KUBECONFIG_UNREADABLE", {
       values: { ...values, ...pathOf(kubeconfig) },
       cause,

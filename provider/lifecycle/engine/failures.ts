@@ -1,5 +1,4 @@
-import { catalogue } from "../../errors/catalogue";
-import type { ErrorEntry } from "../../errors/error-entry";
+import { explain } from "../../errors/catalogue";
 import { redact } from "../../errors/redact";
 import { adviceOf, UpgradeError } from "../../errors/upgrade-error";
 import { type ValidationError, invalidInputsError } from "../../inputs/validation-error";
@@ -58,9 +57,9 @@ export function withAdvice(failures: readonly Failure[], advice: string | undefi
 
 /** The check failure for an UpgradeError. */
 export function failureOfError({ code, values }: UpgradeError): Failure {
-  const { title, why }: ErrorEntry = catalogue[code];
+  const { title, why } = explain(code, values);
   // Redacted separately, since redacting a truncated key removes everything after it.
-  return failure(`${title} ${redact(why(values))} ${adviceOf(code, values)} (${code})`);
+  return failure(`${title} ${redact(why)} ${adviceOf(code, values)} (${code})`);
 }
 
 /** Whether the cluster was only unreachable, so that a preview continues with old values. False if it denied access. */

@@ -1,7 +1,6 @@
 import { previewApplications } from "../../add-ons/preview-applications";
-import { catalogue } from "../../errors/catalogue";
+import { explain } from "../../errors/catalogue";
 import { withAllowCommand } from "../../errors/config-command";
-import type { ErrorEntry } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { previewChecks, previewExecutables } from "../../health-checks/preview-checks";
 import { type ImagePorts, imageQueries } from "../../adapters/image-factory/http";
@@ -159,12 +158,12 @@ function validatorFor(client: Promise<Talosctl | undefined>): ValidateConfigurat
 function clientWarning(error: unknown): Finding {
   if (!(error instanceof UpgradeError)) throw error;
   const { code, values } = error;
-  const { title, why, next }: ErrorEntry = catalogue[code];
+  const { title, why, next } = explain(code, values);
   return {
     code: "talosctl-unusable",
     severity: "warning",
-    message: `${title} ${why(values)}`,
-    remedy: next(values),
+    message: `${title} ${why}`,
+    remedy: next,
   };
 }
 

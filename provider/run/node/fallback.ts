@@ -168,10 +168,9 @@ export async function annotate(
         await ports.kubernetes.annotateNode(node, annotations).catch((error: unknown) => {
           if (!(error instanceof PortError) || error.kind !== "not-found") throw error;
           // A Node that was deleted has no annotations left to remove.
+          const values = { node, reason: error.message };
           if (Object.values(annotations).some((value) => value !== null))
-            throw new UpgradeError("NODE_LEFT_KUBERNETES", {
-              values: { node, reason: error.message },
-            });
+            throw new UpgradeError("NODE_LEFT_KUBERNETES", { values });
         });
         return { kind: "passed", value: undefined };
       },

@@ -263,7 +263,6 @@ function notBack({ change, bootId }: AwaitedReboot, lastAnswer: string): Upgrade
     const maintenance = { ...values, bootId: "", kind: "maintenance", reason: lastAnswer };
     return new UpgradeError("NODE_IN_MAINTENANCE", { values: maintenance });
   }
-  return new UpgradeError("NODE_NOT_BACK", {
-    values: { ...values, bootId, kind: "not-back", lastAnswer },
-  });
+  const timedOut = { ...values, bootId, kind: "not-back", lastAnswer };
+  return new UpgradeError("NODE_NOT_BACK", { values: timedOut });
 }

@@ -1,6 +1,5 @@
 import type { UpgradeNode } from "../../model/plan";
-import { catalogue } from "../../errors/catalogue";
-import type { ErrorEntry } from "../../errors/error-entry";
+import { explain } from "../../errors/catalogue";
 import { collapseFullStops, reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { chooseControlPlaneNode } from "../etcd/leadership";
 import { pendingNodes, pendingHop } from "../progress";
@@ -91,6 +90,6 @@ function describeFailure({ node, error }: RollFailure): string {
 }
 
 function describeCause({ code, values }: UpgradeError): string {
-  const { title, why }: ErrorEntry = catalogue[code];
-  return `${title} ${collapseFullStops(why(values))}`;
+  const { title, why } = explain(code, values);
+  return `${title} ${collapseFullStops(why)}`;
 }

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { nodeStatuses } from "../../../cli/status-json";
 import { type Frame, watchUpgrade } from "../../../cli/watch";
 import { describeFrame, describeOutcome } from "../../../cli/watch-view";
-import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { type LeaseFacts, withAnnotations, recordAnnotation } from "../../../provider/ports/leases";
 import {
   progressAnnotation,
@@ -21,6 +20,7 @@ import {
   unreachable,
 } from "../provider/lifecycle/support/fake-dependencies";
 import { buildRecord } from "../provider/state/build-record";
+import { sampleError } from "../../support/sample-error";
 
 const run = { who: "bob", host: "desk", stack: "dev", processId: 7, runId: "9" };
 const record = recordText(buildRecord({ run }));
@@ -57,7 +57,7 @@ describe("status --watch", () => {
       if (lease !== undefined) await sim.leases.replace(change(lease, passedMs));
     });
     const openCluster: typeof sim.dependencies.openCluster = async (options) => {
-      if (isDown(0)) throw new UpgradeError("CLUSTER_UNREACHABLE", { values: {} });
+      if (isDown(0)) throw sampleError("CLUSTER_UNREACHABLE", { values: {} });
       const read: typeof sim.leases.read = (key) =>
         isDown(sim.now - began) ? Promise.reject(unreachable()) : sim.leases.read(key);
       return { ...(await sim.dependencies.openCluster(options)), leases: { ...sim.leases, read } };

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import { describeStacks, exitCodeOf } from "../../../../cli/all-stacks/describe-stacks";
 import { readAllStacks } from "../../../../cli/all-stacks/read-all-stacks";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { buildResource, buildState } from "../../../support/stack-builder";
+import { sampleError } from "../../../support/sample-error";
 
 const old = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
 const behind = buildState([buildResource(old, { inputs: old })]);
@@ -35,7 +35,7 @@ async function read(
     listStacks: () =>
       isListable
         ? Promise.resolve(JSON.stringify(names))
-        : Promise.reject(new UpgradeError("STACK_FILE_UNUSABLE")),
+        : Promise.reject(sampleError("STACK_FILE_UNUSABLE")),
     warn: () => undefined,
     exportStack: async (stack) => {
       exported.push(stack);

@@ -1,5 +1,6 @@
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { NodeSystem, UpgradeReport } from "../../../../provider/model/state";
+import { sampleError } from "../../../support/sample-error";
 
 const system = (talosVersion: string, kubeletVersion: string): NodeSystem => ({
   talosVersion,
@@ -65,7 +66,7 @@ export function buildReport(changes: Partial<UpgradeReport> = {}): UpgradeReport
 }
 
 const endedBy = (code: UpgradeError["code"]): UpgradeReport => {
-  const { message: problem } = new UpgradeError(code);
+  const { message: problem } = sampleError(code);
   return buildReport({ runs: [{ began: at(20), ended: at(30), by: "ben@desk", problem }] });
 };
 

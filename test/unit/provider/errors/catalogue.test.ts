@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import * as ts from "typescript";
-import { catalogue, type ErrorCode } from "../../../../provider/errors/catalogue";
-import type { ErrorEntry, ErrorValues } from "../../../../provider/errors/error-entry";
+import { catalogue, type ErrorCode, explain } from "../../../../provider/errors/catalogue";
+import type { ErrorValues } from "../../../../provider/errors/error-entry";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { projectRoot } from "../../../../scripts/project-root";
 import { rowsOf } from "../../../support/rows-of";
 
 const codes = Object.keys(catalogue) as ErrorCode[];
 
 function textOf(code: ErrorCode, values: ErrorValues): string {
-  const entry: ErrorEntry = catalogue[code];
-  return [entry.why(values), entry.next(values)].join("\n");
+  const { why, next } = explain(code, values);
+  return `${why}\n${next}`;
 }
 
 /** The source files in provider/, components/ and cli/, except the catalogue. */
@@ -25,46 +25,13 @@ function readSources(): readonly string[] {
     );
 }
 
-/** The names of the values that a code's message reads, with and without the others. */
-function namesReadBy(code: ErrorCode): ReadonlySet<string> {
-  const names = new Set<string>();
-  for (const value of [undefined, "a value"])
-    textOf(code, new Proxy({}, { get: (_values, name) => names.add(String(name)) && value }));
-  return names;
-}
-
-/** `CODE.name` for each value that is passed in `new UpgradeError(code, { values })` or `{ code, values }`. */
-function valuesPassedIn(source: string): readonly string[] {
-  const found: string[] = [];
-  const field = (object: ts.Node | undefined, name: string): ts.Node | undefined =>
-    propertiesOf(object)
-      .find((each) => each.name?.getText() === name && ts.isPropertyAssignment(each))
-      ?.getChildAt(2);
-  const visit = (node: ts.Node): void => {
-    const [code, options] = ts.isNewExpression(node)
-      ? (node.arguments ?? [])
-      : [field(node, "code"), node];
-    if (code !== undefined && ts.isStringLiteral(code) && code.text in catalogue)
-      for (const { name } of propertiesOf(field(options, "values")))
-        if (name !== undefined) found.push(`${code.text}.${name.getText()}`);
-    ts.forEachChild(node, visit);
-  };
-  if (source.includes("values:"))
-    visit(ts.createSourceFile("", source, ts.ScriptTarget.Latest, true));
-  return found;
-}
-
-function propertiesOf(node: ts.Node | undefined): readonly ts.ObjectLiteralElementLike[] {
-  return node !== undefined && ts.isObjectLiteralExpression(node) ? node.properties : [];
-}
-
 describe("the error catalogue", () => {
   it("renders without any values", () => {
     for (const code of codes) {
       const text = textOf(code, {});
       assert.doesNotMatch(text, /undefined|NaN|\[object/, code);
       assert.doesNotMatch(text, /\.\.(?!\.)/, code);
-      assert.match(catalogue[code].next({}), /^[A-Z]/, code);
+      assert.match(explain(code, {}).next, /^[A-Z]/, code);
     }
   });
 
@@ -76,19 +43,21 @@ describe("the error catalogue", () => {
     );
   });
 
-  // A misspelt name would silently print the default instead.
-  it("reads every value that is passed to it", () => {
-    const passed = new Set(readSources().flatMap(valuesPassedIn));
-    assert.ok(passed.size > 100);
-    const unread = [...passed].filter((each) => {
-      const [code, name = ""] = each.split(".");
-      return !namesReadBy(code as ErrorCode).has(name);
-    });
-    const readByTheRun = /\.(?:bootId|kind)$|^NODE_LEFT_KUBERNETES\.reason$/;
-    assert.deepEqual(
-      unread.filter((each) => !readByTheRun.test(each)),
-      [],
-    );
+  it("takes exactly the values that a message reads", () => {
+    const values = { node: "w-1", outcome: "it is busy", tries: 3 };
+    assert.match(new UpgradeError("NODE_BUSY", { values }).message, /w-1 refused .* 3 times/);
+    // The build fails if the compiler accepts one of these.
+    const refused: ConstructorParameters<typeof UpgradeError>[] = [
+      // @ts-expect-error: no values
+      ["NODE_BUSY"],
+      // @ts-expect-error: a missing value
+      ["NODE_BUSY", { values: { node: "w-1", tries: 3 } }],
+      // @ts-expect-error: a misspelt optional value
+      ["LEASE_LOST", { values: { reason: "it expired", were: "before w-1" } }],
+      // @ts-expect-error: a value for a message that takes none
+      ["BACKUP_MISSING", { values }],
+    ];
+    for (const given of refused) assert.equal(new UpgradeError(...given).code, given[0]);
   });
 });
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { reasonOf, renderError, UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { sampleError } from "../../../support/sample-error";
 
 const values = { directory: "/srv/backups", reason: "permission denied" };
 
@@ -31,7 +32,7 @@ describe("UpgradeError", () => {
   });
 
   it("uses node addresses in talosctl commands, since names may not resolve", () => {
-    const error = new UpgradeError("NODE_FELL_BACK", { values: { node: "w-1.lan" } });
+    const error = sampleError("NODE_FELL_BACK", { values: { node: "w-1.lan" } });
     const nodes = [
       { name: "w-1", address: "10.5.0.9" },
       { name: "w-1.lan", address: "10.5.0.5" },
@@ -57,7 +58,7 @@ describe("UpgradeError", () => {
   });
 
   it("renders the same text outside of an error", () => {
-    const error = new UpgradeError("DISK_FULL", { values: { directory: "/srv" } });
+    const error = sampleError("DISK_FULL", { values: { directory: "/srv" } });
     assert.equal(renderError("DISK_FULL", { directory: "/srv" }, []), error.message);
   });
 

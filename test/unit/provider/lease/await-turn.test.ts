@@ -12,6 +12,7 @@ import {
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import { key, leaseFixture, type LeaseFixture, request } from "./lease-fixture";
+import { sampleError } from "../../../support/sample-error";
 
 const minute = 60_000;
 
@@ -83,7 +84,7 @@ describe("awaitTurn", () => {
   });
 
   it("throws the interruption before the next attempt", async () => {
-    const stop = new UpgradeError("RUN_STOPPED");
+    const stop = sampleError("RUN_STOPPED");
     const never = (): Promise<undefined> => assert.fail("it was tried");
     await assert.rejects(
       wait(never, () => stop),
@@ -181,7 +182,7 @@ async function wait(snapshots: readonly ClusterSnapshot[], stopAt = Infinity): P
       },
       holder: "alice",
       stabilizeMs: 600_000,
-      interruption: () => (now >= stopAt ? new UpgradeError("RUN_STOPPED") : undefined),
+      interruption: () => (now >= stopAt ? sampleError("RUN_STOPPED") : undefined),
     },
   );
   return times;

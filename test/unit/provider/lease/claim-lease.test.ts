@@ -9,6 +9,7 @@ import { reboot } from "../../../../simulator/cluster/operations/power";
 import type { InProcess } from "../../../../simulator/in-process";
 import { cutLeases, key, leaseFixture, type LeaseFixture, request } from "./lease-fixture";
 import { holderIdentity } from "../../../../provider/model/holder";
+import { sampleError } from "../../../support/sample-error";
 
 const minute = 60_000;
 
@@ -221,7 +222,7 @@ describe("claimLease", () => {
   });
 
   it("throws the interruption, and releases a Lease whose create response was lost", async () => {
-    const stop = new UpgradeError("RUN_STOPPED");
+    const stop = sampleError("RUN_STOPPED");
     let polls = 0;
     const interruption = (): UpgradeError | undefined => ((polls += 1) > 1 ? stop : undefined);
     const first = fixture.upgrader("1", { leases: withLostResponse(fixture.ports.leases) });

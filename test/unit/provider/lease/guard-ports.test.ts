@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { attemptAnnotation, fallbackAnnotation } from "../../../../provider/model/fallback";
 import { cordonAnnotation } from "../../../../provider/model/node";
 import { type KubernetesApi, PortError } from "../../../../provider/ports";
@@ -10,6 +9,7 @@ import { waitingTaint } from "../../../../provider/model/node";
 import { withCordon } from "../../../../provider/run/drain/cordon";
 import { startCluster } from "../../simulator/in-process/start-cluster";
 import type { AnnotationChanges } from "../../../../provider/state/next-record";
+import { sampleError } from "../../../support/sample-error";
 
 const node = "demo-worker-1";
 const address = "10.5.0.5";
@@ -40,7 +40,7 @@ function guarded(verify: () => Promise<void> = () => Promise.resolve()) {
 }
 
 const lost = (): Promise<never> =>
-  Promise.reject(new UpgradeError("LEASE_LOST", { values: { reason: "it was taken by bob" } }));
+  Promise.reject(sampleError("LEASE_LOST", { values: { reason: "it was taken by bob" } }));
 
 describe("guardPorts", () => {
   it("verifies the Lease before every mutation", async () => {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { Struct } from "google-protobuf/google/protobuf/struct_pb";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { argumentNames } from "../../../../provider/inputs/arguments-schema";
 import { unknownValue } from "../../../../provider/inputs/unknown-values";
 import {
@@ -16,6 +15,7 @@ import {
   unreachable,
   type FakeEnvironment,
 } from "./support/fake-dependencies";
+import { sampleError } from "../../../support/sample-error";
 
 type Properties = Readonly<Record<string, unknown>>;
 
@@ -61,7 +61,7 @@ describe("the contract with the engine", () => {
         buildSnapshot(),
       );
       const { backup, ...facts } = await resultOf(sim, run, after);
-      const error = new UpgradeError("DISK_FULL", { values: { directory } });
+      const error = sampleError("DISK_FULL", { values: { directory } });
       return { ...facts, backup: hasBackup ? backup : undefined, kind: "failed", error };
     };
   };

@@ -27,7 +27,10 @@ describe("refuse", () => {
   });
 
   it("combines refusals into one error that lists every reason with its code", () => {
-    const error = refusalError([unreadable, refuse({ code: "ETCD_TWO_MEMBERS", values: {} })]);
+    const error = refusalError([
+      unreadable,
+      refuse({ code: "ETCD_TWO_MEMBERS", values: { nodes: "cp-1" } }),
+    ]);
     assert.equal(error.code, "PLAN_REFUSED");
     assert.match(error.message, /^\[NODE_UNREADABLE\] A node cannot be read\./m);
     assert.match(error.message, /^\[ETCD_TWO_MEMBERS\] Talos refuses/m);

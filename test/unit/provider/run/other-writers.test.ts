@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import {
   blameOtherWriter,
   requireNoOtherWriter,
@@ -9,6 +8,7 @@ import { newProgress } from "../../../../provider/run/run-state";
 import { createStopping } from "../../../../provider/run/stopping";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
+import { sampleError } from "../../../support/sample-error";
 
 interface Situation {
   /** The configured Kubernetes version at the second observation. It is 1.34.1 at the first. */
@@ -80,7 +80,7 @@ describe("blameOtherWriter", () => {
     ["1.35.1", "LEASE_LOST", {}, "LEASE_LOST"],
   ] as const)
     it(`reports ${code} as ${expected} if the configured version is ${to}`, async () => {
-      const error = new UpgradeError(code, { values });
+      const error = sampleError(code, { values });
       assert.equal(blameOtherWriter(await observeTwice({ to }), error).code, expected);
     });
 });

@@ -7,8 +7,8 @@ import {
   stopError,
   withinWindows,
 } from "../../../../provider/run/stopping";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { assertLike } from "../../../support/assert-like";
+import { sampleError } from "../../../support/sample-error";
 
 describe("createStopping", () => {
   it("has no reason until a stop is requested, and keeps the first request", () => {
@@ -128,8 +128,8 @@ describe("throwIfStopped", () => {
 
 describe("isStop", () => {
   it("distinguishes a stop from other errors", () => {
-    assert.ok(isStop(new UpgradeError("RUN_STOPPED")));
-    assert.ok(!isStop(new UpgradeError("NODE_BUSY")));
+    assert.ok(isStop(sampleError("RUN_STOPPED")));
+    assert.ok(!isStop(sampleError("NODE_BUSY")));
     assert.ok(!isStop(new Error("RUN_STOPPED")));
     assert.ok(!isStop(undefined));
   });

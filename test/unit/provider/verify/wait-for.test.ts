@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { rememberSecrets } from "../../../../provider/errors/redact";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { PortError } from "../../../../provider/ports";
 import {
   adaptivePause,
@@ -13,6 +12,7 @@ import {
 } from "../../../../provider/verify/wait-for";
 import { settle, virtualClock } from "../../../../simulator/cluster/clocks";
 import { simulate } from "../../../simulation/simulate";
+import { sampleError } from "../../../support/sample-error";
 
 interface Outcome<T> {
   readonly result: WaitResult<T>;
@@ -197,14 +197,14 @@ describe("waitFor", () => {
 
   it("reports the cause of a failed observation", async () => {
     const fail = (): never => {
-      throw new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason: "no quorum" } });
+      throw sampleError("CLUSTER_CALL_FAILED", { values: { reason: "no quorum" } });
     };
     const { lines } = await waitWith<string>([fail, yes]);
     assert.deepEqual(lines, ["waiting for the moon: no quorum."]);
   });
 
   it("throws the error of a failed poll immediately", async () => {
-    const error = new UpgradeError("RUN_BROKE");
+    const error = sampleError("RUN_BROKE");
     await assert.rejects(waitWith([no, () => ({ kind: "failed", error })]), error);
   });
 
@@ -276,7 +276,7 @@ describe("withRetry", () => {
   it("does not retry for a node that has left", async () => {
     const { settle, start, clock } = simulate();
     const request = () =>
-      Promise.reject(new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: "w-1" } }));
+      Promise.reject(sampleError("NODE_LEFT_KUBERNETES", { values: { node: "w-1" } }));
     await assert.rejects(
       settle(withRetry(start().ports, { node: "w-1", what: "a response", request })),
       { code: "NODE_LEFT_KUBERNETES" },

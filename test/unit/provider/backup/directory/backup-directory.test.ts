@@ -12,6 +12,7 @@ import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { FileError } from "../../../../../provider/ports/file-error";
 import { EncryptionError } from "../../../../../provider/backup/ports";
 import { tempDirectory, withTempDirectory } from "../../../../support/temp-directory";
+import { sampleError } from "../../../../support/sample-error";
 
 describe("assertCanHoldBackups", () => {
   let dir: string;
@@ -112,7 +113,7 @@ describe("withDirectoryErrors", () => {
   it("distinguishes file errors from encryption errors, and passes UpgradeError through", async () => {
     await assert.rejects(failing(new Error("EIO")), /\/srv: EIO[^]*BACKUP_FOLDER_UNWRITABLE$/);
     await assert.rejects(failing(new EncryptionError("no key")), /no key[^]*BACKUP_NOT_SEALED$/);
-    const ours = new UpgradeError("BACKUP_FAILED");
+    const ours = sampleError("BACKUP_FAILED");
     await assert.rejects(failing(ours), (error) => error === ours);
   });
 });

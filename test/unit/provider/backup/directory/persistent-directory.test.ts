@@ -6,13 +6,13 @@ import {
   requirePersistentBackup,
   warnIfBackupEphemeral,
 } from "../../../../../provider/backup/directory/persistent-directory";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { parseRequest } from "../../../../../provider/inputs/parse-request";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { assertLike } from "../../../../support/assert-like";
 import { rowsOf } from "../../../../support/rows-of";
 import { idle, view } from "../../../cli/plan/example-view";
 import { inputContext, minimalInputs } from "../../inputs/minimal-inputs";
+import { sampleError } from "../../../../support/sample-error";
 
 /** A pod of the Pulumi Kubernetes Operator with a persistent volume at /backups. */
 const operator = `\
@@ -114,7 +114,7 @@ async function assess(backup: object, name: string) {
     inputContext: () => context,
     assertCanHoldBackups: (path: string) =>
       path === "/read-only"
-        ? Promise.reject(new UpgradeError("BACKUP_FOLDER_UNWRITABLE"))
+        ? Promise.reject(sampleError("BACKUP_FOLDER_UNWRITABLE"))
         : Promise.resolve(),
     resolveFile: (path: string) => {
       if (path.startsWith("/link/")) return Promise.reject(new Error("there is none"));

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { explainUnreachable } from "../../../../../provider/lifecycle/connect/explain-unreachable";
 import { PortError, type TalosApi } from "../../../../../provider/ports";
 import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
@@ -8,6 +7,7 @@ import { loseEtcd } from "../../../../../simulator/cluster/operations/etcd";
 import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { startCluster } from "../../../simulator/in-process/start-cluster";
+import { sampleError } from "../../../../support/sample-error";
 
 type Change = (sim: SimulatedCluster, node: SimulatedNode) => void;
 
@@ -53,7 +53,7 @@ function explain({ members, minutesLater = 0, talos, code = "CLUSTER_UNREACHABLE
   const endpoints = nodes.map(({ address }) => address);
   return settle(
     explainUnreachable(
-      new UpgradeError(code),
+      sampleError(code),
       { talos: { ...ports.talos, ...talos }, clock, files },
       { directory: "/srv/backups", clusterName: "demo", endpoints },
     ),

@@ -5,6 +5,7 @@ import { withLastBackup } from "../../../../../provider/lifecycle/engine/add-las
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { buildManifest } from "../../../../support/manifest-builder";
 import { unreachable } from "../support/fake-dependencies";
+import { sampleError } from "../../../../support/sample-error";
 
 describe("withLastBackup", () => {
   const minute = 60_000;
@@ -37,7 +38,7 @@ describe("withLastBackup", () => {
     ["if the backup is old", unreachable(), "a-cluster", 180 * minute],
     ["if the backup is of another cluster", unreachable(), "another", minute],
     ["if the state names no cluster", unreachable(), undefined, minute],
-    ["if it has another code", new UpgradeError("PLAN_REFUSED"), "a-cluster", minute],
+    ["if it has another code", sampleError("PLAN_REFUSED"), "a-cluster", minute],
   ] as const) {
     it(`leaves the error unchanged ${name}`, async () => {
       assert.equal(await explain(error, uid, sinceMs), error);

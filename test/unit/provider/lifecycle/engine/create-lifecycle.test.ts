@@ -3,7 +3,6 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { Struct } from "google-protobuf/google/protobuf/struct_pb";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { unknownValue } from "../../../../../provider/inputs/unknown-values";
 import {
   createLifecycle,
@@ -19,6 +18,7 @@ import {
   unreachable,
 } from "../support/fake-dependencies";
 import { talosconfigText } from "../support/talosconfig-text";
+import { sampleError } from "../../../../support/sample-error";
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -284,7 +284,7 @@ describe("check", () => {
   });
 
   it("requires etcd and etcdutl only for the restore verification level", async () => {
-    const assertReady = () => Promise.reject(new UpgradeError("ETCD_PROGRAMS_MISSING"));
+    const assertReady = () => Promise.reject(sampleError("ETCD_PROGRAMS_MISSING"));
     const restorations = { ...sim.dependencies.restorations, assertReady };
     lifecycle = createLifecycle({ ...sim.dependencies, restorations });
     const checkWithLevel = (proof: string) =>

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import {
   describeFinding,
   failureOfError,
@@ -11,6 +10,7 @@ import {
 import { PortError } from "../../../../../provider/ports";
 import type { Finding, Severity } from "../../../../../provider/model/plan";
 import { unreachable } from "../support/fake-dependencies";
+import { sampleError } from "../../../../support/sample-error";
 
 describe("failures", () => {
   // The engine prints the value of any property that a failure names.
@@ -31,14 +31,14 @@ describe("failures", () => {
 
 describe("isUnreachable", () => {
   const refusedWith = (kind: PortError["kind"]) =>
-    new UpgradeError("CLUSTER_UNREACHABLE", { cause: new PortError({ kind, message: "no" }) });
+    sampleError("CLUSTER_UNREACHABLE", { cause: new PortError({ kind, message: "no" }) });
 
   it("distinguishes an unreachable cluster from one that denies access", () => {
     assert.equal(isUnreachable(refusedWith("unreachable")), true);
     assert.equal(isUnreachable(refusedWith("not-permitted")), false);
-    assert.equal(isUnreachable(new UpgradeError("CLUSTER_UNREACHABLE")), true);
-    assert.equal(isUnreachable(new UpgradeError("CLUSTER_EMPTY")), true);
-    assert.equal(isUnreachable(new UpgradeError("CLUSTER_MISMATCH")), false);
+    assert.equal(isUnreachable(sampleError("CLUSTER_UNREACHABLE")), true);
+    assert.equal(isUnreachable(sampleError("CLUSTER_EMPTY")), true);
+    assert.equal(isUnreachable(sampleError("CLUSTER_MISMATCH")), false);
   });
 });
 

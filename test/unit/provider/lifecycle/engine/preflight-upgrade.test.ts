@@ -17,6 +17,7 @@ import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { fixedMatrix } from "../../../../support/releases";
+import { sampleError } from "../../../../support/sample-error";
 
 const commandResult = (exitCode: number | undefined, stderr = ""): CommandResult => ({
   exitCode,
@@ -106,7 +107,7 @@ describe("preflightUpgrade", () => {
   });
 
   it("warns about a missing talosctl and runs the other checks", async () => {
-    const missing = new UpgradeError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
+    const missing = sampleError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
     const cluster = planned({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const findings = await preflight({ cluster, talosctl: missing });
     assert.deepEqual(findings, ["blocker role-too-weak", "warning talosctl-unusable"]);

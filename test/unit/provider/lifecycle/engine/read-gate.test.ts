@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { createLifecycle } from "../../../../../provider/lifecycle/engine/create-lifecycle";
 import { PartialFailure, type Properties } from "../../../../../provider/lifecycle/engine/outputs";
 import type { Gate, VersionHistory } from "../../../../../provider/model/gate";
@@ -8,6 +7,7 @@ import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapsho
 import { buildResource, buildState } from "../../../../support/stack-builder";
 import { buildRecord, freeLease, noteStep } from "../../state/build-record";
 import { fakeEnvironment, type FakeEnvironment, resultOf } from "../support/fake-dependencies";
+import { sampleError } from "../../../../support/sample-error";
 
 describe("the gate of after, in the lifecycle", () => {
   const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 };
@@ -68,7 +68,7 @@ describe("the gate of after, in the lifecycle", () => {
       }
       if (how === "killed") throw new Error("killed");
       const result = await resultOf(sim, upgrade, sim.snapshot);
-      const error = new UpgradeError("RUN_STOPPED");
+      const error = sampleError("RUN_STOPPED");
       return { ...result, kind: "failed", error, ...(how === "refused" && { changed: [] }) };
     };
     endSoak();

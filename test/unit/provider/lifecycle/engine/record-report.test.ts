@@ -18,12 +18,13 @@ import {
   oldFile,
   oldReportName,
 } from "../../../../integration/compatibility/old-files";
+import { sampleError } from "../../../../support/sample-error";
 
 const backup = (name: string): BackupState => ({
   ...{ path: `/backups/${name}.snapshot`, size: 1, sha256: "ab", etcdRevision: 1 },
 });
 
-const stopped = new UpgradeError("RUN_STOPPED", { values: { where: "before w-2 went down" } });
+const stopped = sampleError("RUN_STOPPED", { values: { where: "before w-2 went down" } });
 
 const unfinished = [{ backup: undefined, neededBackups: [] }];
 

@@ -19,6 +19,7 @@ import {
   unreachable,
 } from "../support/fake-dependencies";
 import { clearDeadLease } from "../../../../../provider/lifecycle/engine/plan-when-idle";
+import { sampleError } from "../../../../support/sample-error";
 
 const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 };
 const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -132,7 +133,7 @@ describe("upgrade", () => {
       const { run } = sim;
       sim.run = async (upgradeRun) => {
         noteStep(upgradeRun, "upgrade-kubernetes", backup);
-        const error = new UpgradeError("DISK_FULL", { values: { directory: "/backups" } });
+        const error = sampleError("DISK_FULL", { values: { directory: "/backups" } });
         return { ...(await resultOf(sim, upgradeRun, reached)), kind: "failed", error };
       };
       await assert.rejects(start(wanted), PartialFailure);
@@ -214,7 +215,7 @@ describe("upgrade", () => {
   });
 
   it("uploads no schematic if there is no talosctl", async () => {
-    const missing = new UpgradeError("TALOSCTL_MISSING");
+    const missing = sampleError("TALOSCTL_MISSING");
     const dependencies = { ...sim.dependencies, withTalosctl: () => Promise.reject(missing) };
     const requested = { inputs: { ...sim.inputs, ...request }, stored: undefined, id: undefined };
     await assert.rejects(upgrade(requested, dependencies), missing);
@@ -226,7 +227,7 @@ describe("upgrade", () => {
     sim.run = async (run) => ({
       ...(await resultOf(sim, run, reached)),
       kind: "failed",
-      error: new UpgradeError("DISK_FULL", { values: { directory: "/backups" } }),
+      error: sampleError("DISK_FULL", { values: { directory: "/backups" } }),
     });
     await assert.rejects(start(request), (error: unknown) => {
       assert.ok(error instanceof PartialFailure);

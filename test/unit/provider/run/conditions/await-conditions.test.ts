@@ -6,6 +6,7 @@ import {
   type Condition,
   type Verdict,
 } from "../../../../../provider/run/conditions/await-conditions";
+import { sampleError } from "../../../../support/sample-error";
 
 /** Times are in seconds. A span includes its start, but not its end. */
 type Span = readonly [number, number];
@@ -22,7 +23,7 @@ interface Script {
 }
 
 const always: readonly Span[] = [[0, Infinity]];
-const stop = new UpgradeError("RUN_STOPPED");
+const stop = sampleError("RUN_STOPPED");
 
 /** Waits for conditions `a`, `b` and so on, which are probed every second. */
 async function run(scripts: readonly Script[], stopAt = Infinity) {
@@ -48,7 +49,7 @@ async function run(scripts: readonly Script[], stopAt = Infinity) {
   const conditions = scripts.map((script, index): Condition => {
     const what = "abc".charAt(index);
     const error = (reasons: string, remedy: string): UpgradeError =>
-      new UpgradeError("CHECKS_FAILED", { values: { what, reasons, remedy } });
+      sampleError("CHECKS_FAILED", { values: { what, reasons, remedy } });
     return {
       what,
       intervalMs: 1_000,
@@ -236,7 +237,7 @@ describe("awaitConditions", () => {
     assert.equal((await run([{}], 0)).probes, "");
     assert.equal((await run([{ fails: always }], 20)).outcome, "RUN_STOPPED");
     const failing = (error: Error): Script => ({ more: { probe: () => Promise.reject(error) } });
-    assert.equal((await run([failing(new UpgradeError("LEASE_LOST"))])).outcome, "LEASE_LOST");
+    assert.equal((await run([failing(sampleError("LEASE_LOST"))])).outcome, "LEASE_LOST");
     await assert.rejects(run([failing(new TypeError("ours"))]), /ours/);
   });
 });

@@ -21,6 +21,7 @@ import {
   simulateWorkload,
   fixtureOf,
 } from "./drain-fixture";
+import { sampleError } from "../../../../support/sample-error";
 
 /** Drains the first worker of a simulated cluster, and returns the pods left on it. */
 async function drainWorker({ start, settle }: Simulation, task = newTask()) {
@@ -536,7 +537,7 @@ describe("drain with force-drain", () => {
         if (code === "DRAIN_OVERRULED") lock(sim, "mine");
         return ports.kubernetes.deletePod(pod);
       };
-      const stop = new UpgradeError("RUN_STOPPED", { values: { reason: "ctrl-c", where: "now" } });
+      const stop = sampleError("RUN_STOPPED", { values: { reason: "ctrl-c", where: "now" } });
       const interruption = () => (code === "RUN_STOPPED" && deleted.length > 0 ? stop : undefined);
       const kubernetes = { ...ports.kubernetes, deletePod };
       const forced = drain({ ...ports, kubernetes }, newTask({ allow, interruption }));

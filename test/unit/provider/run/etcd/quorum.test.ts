@@ -13,6 +13,7 @@ import type { Fault } from "../../../../../simulator/cluster/fault";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { sampleError } from "../../../../support/sample-error";
 
 async function guard(simulation: Simulation, run: RunState): Promise<void> {
   const node = run.snapshot.nodes.find(({ role }) => role === "controlplane");
@@ -251,7 +252,7 @@ describe("isSafeNow", () => {
     });
     const disconnected = failing(new PortError({ kind: "unreachable", message: "no response" }));
     assert.equal(await simulation.settle(isSafeNow(disconnected, node)), false);
-    const unreachable = new UpgradeError("CLUSTER_UNREACHABLE", {
+    const unreachable = sampleError("CLUSTER_UNREACHABLE", {
       values: { reason: "no quorum" },
     });
     const unseen = { ...disconnected, observe: () => Promise.reject(unreachable) };

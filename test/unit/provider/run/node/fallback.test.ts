@@ -16,6 +16,7 @@ import {
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { nodeAnnotations } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { sampleError } from "../../../../support/sample-error";
 
 const node = "demo-worker-1";
 const image = "example.org/installer:v1.13.0";
@@ -77,7 +78,7 @@ describe("withAttempt", () => {
     "FILE_UNUSABLE",
   ] as const) {
     it(`removes the annotation if the node did not reboot: ${code}`, async () => {
-      const error = new UpgradeError(code);
+      const error = sampleError(code);
       const { failure, annotations } = await attempt(simulate(), node, error);
       assert.equal(failure, error);
       assert.equal(annotations[attemptAnnotation], undefined);
@@ -93,7 +94,7 @@ describe("withAttempt", () => {
 
   it("replaces the attempt with a fallback", async () => {
     const values = { node, image, kind: "old-slot", bootId: "b", runs: "1.12.0", to: "1.13.0" };
-    const error = new UpgradeError("NODE_FELL_BACK", { values });
+    const error = sampleError("NODE_FELL_BACK", { values });
     const { annotations } = await attempt(simulate(), node, error);
     assert.equal(annotations[attemptAnnotation], undefined);
     const { kind, from } = readFallback(node, annotations[fallbackAnnotation]) ?? {};
@@ -121,14 +122,14 @@ const values = { node: "w-1", kind: "old-slot", image: "installer:v1.13.0", boot
 
 describe("fallbackOf", () => {
   it("reads the fallback from an error, also after withChanged", () => {
-    const error = new UpgradeError("NODE_FELL_BACK", { values });
+    const error = sampleError("NODE_FELL_BACK", { values });
     assert.deepEqual(fallbackOf(error), values);
     assert.deepEqual(fallbackOf(error.withChanged(["something"])), values);
   });
 
   it("returns undefined for other errors", () => {
-    assert.equal(fallbackOf(new UpgradeError("NODE_NOT_UPGRADED", { values })), undefined);
-    assert.equal(fallbackOf(new UpgradeError("NODE_FELL_BACK")), undefined);
+    assert.equal(fallbackOf(sampleError("NODE_NOT_UPGRADED", { values })), undefined);
+    assert.equal(fallbackOf(sampleError("NODE_FELL_BACK")), undefined);
     assert.equal(fallbackOf(new Error("no")), undefined);
   });
 });
@@ -209,7 +210,7 @@ describe("clearAfterUpgrade", () => {
 });
 
 const fallback = { node, kind: "not-back", image: "example.org/a:v1.13.0", bootId: "" } as const;
-const error = new UpgradeError("NODE_NOT_BACK", { values: { ...fallback, to: "1.13.0" } });
+const error = sampleError("NODE_NOT_BACK", { values: { ...fallback, to: "1.13.0" } });
 
 describe("recordingFallback", () => {
   it("stores the fallback on the Node and in the record, and rethrows", async () => {
@@ -228,7 +229,7 @@ describe("recordingFallback", () => {
   it("stores nothing for another error or a success", async () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
-    const other = new UpgradeError("NODE_NOT_UPGRADED", { values: { node } });
+    const other = sampleError("NODE_NOT_UPGRADED", { values: { node } });
     await assert.rejects(settle(recordingFallback(run, () => Promise.reject(other))), other);
     assert.equal(await settle(recordingFallback(run, () => Promise.resolve(7))), 7);
     assert.equal(nodeAnnotations(sim, node)[fallbackAnnotation], undefined);

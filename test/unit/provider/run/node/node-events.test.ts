@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { type KubernetesApi, type NodeEvent, PortError } from "../../../../../provider/ports";
 import { withNodeEvents } from "../../../../../provider/run/node/node-events";
+import { sampleError } from "../../../../support/sample-error";
 
 const change = { node: "w-1", from: "1.12.0", to: "1.13.0" } as const;
 const secret = "s3cret";
@@ -24,9 +24,9 @@ function setUp(respond: () => Promise<void> = () => Promise.resolve()) {
 describe("withNodeEvents", () => {
   for (const [error, type, reason] of [
     [undefined, "Normal", "TalosUpgradeSucceeded"],
-    [new UpgradeError("RUN_STOPPED", { values }), "Normal", "TalosUpgradeStopped"],
-    [new UpgradeError("NODE_FELL_BACK", { values }), "Warning", "TalosUpgradeFellBack"],
-    [new UpgradeError("CLUSTER_CALL_FAILED", { values }), "Warning", "TalosUpgradeFailed"],
+    [sampleError("RUN_STOPPED", { values }), "Normal", "TalosUpgradeStopped"],
+    [sampleError("NODE_FELL_BACK", { values }), "Warning", "TalosUpgradeFellBack"],
+    [sampleError("CLUSTER_CALL_FAILED", { values }), "Warning", "TalosUpgradeFailed"],
     [new Error(secret), "Warning", "TalosUpgradeFailed"],
   ] as const)
     it(`ends with ${reason} after ${error?.name ?? "a success"}, without its text`, async () => {

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { type CommandResult, PortError, type TalosApi } from "../../../../../provider/ports";
 import { fallbackOf } from "../../../../../provider/run/node/fallback";
@@ -11,6 +10,7 @@ import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/c
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { vanillaSchematicId } from "../../../../support/snapshot-builder";
 import { simulate } from "../../../../simulation/simulate";
+import { sampleError } from "../../../../support/sample-error";
 
 const worker = "demo-worker-1";
 
@@ -225,7 +225,7 @@ describe("waitForReboot", () => {
       /demo-worker-2 responds at its address[^]*Code: NODE_NOT_BACK$/,
     ],
     ...(["LEASE_LOST", "LEASE_UNPROVEN", "FILE_UNUSABLE"] as const).map((code): Case => {
-      const refused = new UpgradeError(code, { values: { reason: "tested" } });
+      const refused = sampleError(code, { values: { reason: "tested" } });
       const given = { command: () => Promise.reject(refused) };
       return [
         `fails immediately if talosctl was never started: ${code}`,

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { checkTalosctl, recordVersions } from "../../../../../provider/run/steps/prepare";
 import { simulate } from "../../../../simulation/simulate";
 import { assertLike } from "../../../../support/assert-like";
 import { perform } from "./perform";
+import { sampleError } from "../../../../support/sample-error";
 
 async function adviceOf(talosctlVersion: string, talosVersion: string): Promise<string> {
   const simulation = simulate({ talosctlVersion, sim: { talosVersion } });
@@ -26,7 +26,7 @@ describe("step check-talosctl", () => {
     const simulation = simulate();
     const engine = simulation.start();
     const run = await engine.begin();
-    const error = new UpgradeError("TALOSCTL_NOT_STARTED");
+    const error = sampleError("TALOSCTL_NOT_STARTED");
     const talosctl = { ...run.ports.talosctl, version: () => Promise.reject(error) };
     await perform(simulation, { ...run, ports: { ...run.ports, talosctl } }, checkTalosctl);
     assert.equal(run.progress.talosctl, undefined);
