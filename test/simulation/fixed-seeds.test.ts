@@ -6,7 +6,7 @@ import { scenarioOf, type Trigger, type PlannedFault, type Scenario } from "./sc
 
 /** What a scenario has in addition to its nodes and versions. */
 interface Details extends Partial<
-  Pick<Scenario, "defects" | "faults" | "actions" | "kills" | "refreshes">
+  Pick<Scenario, "defects" | "faults" | "actions" | "kills" | "refreshes" | "addOns">
 > {
   readonly sim?: Scenario["sim"];
   readonly request?: Properties;
@@ -326,6 +326,15 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       request: { workers: { soakSeconds: 132 } },
       faults: [plan({ kind: "upgrade-exits-without-doing", node: "demo-control-plane-1" })],
       shows: /NODE_FELL_BACK/,
+    },
+  ],
+  [
+    "the oracle rejected a true refusal: Longhorn blocks the drain of the last worker that is left",
+    "5899 3+2 1.13.0/1.34.1 1.13.9",
+    {
+      addOns: ["longhorn"],
+      faults: [plan({ kind: "operator-removes-worker", node: "demo-worker-1" })],
+      shows: /volume-with-one-copy/,
     },
   ],
 ];

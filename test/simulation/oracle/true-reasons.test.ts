@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { catalogue } from "../../../provider/errors/catalogue";
-import { createCluster } from "../../../simulator/cluster/create-cluster";
+import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
+import { volumesOf } from "../../../simulator/cluster/add-ons/longhorn-volumes";
+import {
+  createCluster,
+  type CreateClusterOptions,
+} from "../../../simulator/cluster/create-cluster";
 import { armFault } from "../../../simulator/cluster/faults";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { virtualClock } from "../../../simulator/cluster/clocks";
@@ -18,9 +23,12 @@ describe("reasons for which a simulated run may end", () => {
   });
 });
 
-function observe(change: (sim: SimulatedCluster) => void = () => undefined): GroundTruth {
+function observe(
+  change: (sim: SimulatedCluster) => void = () => undefined,
+  options: CreateClusterOptions = {},
+): GroundTruth {
   const clock = virtualClock();
-  const sim = createCluster({ kubernetesVersion: "1.34.1" }, clock);
+  const sim = createCluster({ kubernetesVersion: "1.34.1", ...options }, clock);
   const history = recordHistory(sim);
   clock.advance(600_000);
   change(sim);
@@ -134,5 +142,28 @@ describe("a refusal by a drain setting", () => {
       const seen = { ...withPods(), request: { drain: { [setting]: value } } };
       const text = `It refuses ${pods}. Set drain.${setting}.`;
       assert.equal(truthsOfFindings["local-data"]?.(seen, { ...reason({}), text }), expected);
+    });
+});
+
+describe("a refusal for a volume with one replica", () => {
+  for (const [kind, node, expected] of [
+    ["operator-removes-worker", "demo-worker-1", true],
+    ["operator-cordons", "demo-worker-1", true],
+    ["operator-removes-worker", "demo-worker-2", false],
+    ["operator-cordons", "demo-control-plane-1", false],
+  ] as const)
+    it(`is ${expected} of demo-worker-2 after ${kind} on ${node}`, () => {
+      const change = (sim: SimulatedCluster): void => {
+        installLonghorn(sim);
+        armFault(sim, { kind, node });
+      };
+      const seen = observe(change, { workers: 2 });
+      const isTrueOf = (volume = "") =>
+        truthsOfFindings["volume-with-one-copy"]?.(seen, {
+          ...reason({}),
+          text: `[demo-worker-2] Longhorn volume ${volume} has its only replica on the node`,
+        });
+      assert.equal(isTrueOf(volumesOf(seen.sim)[0]?.metadata.name), expected);
+      assert.equal(isTrueOf("pvc-unknown"), false);
     });
 });

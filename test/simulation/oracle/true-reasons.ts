@@ -1,6 +1,11 @@
 import semver from "semver";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { ErrorCode } from "../../../provider/errors/catalogue";
+import { replicasOf, volumesOf } from "../../../simulator/cluster/add-ons/longhorn-volumes";
+import {
+  isNodeCordoned,
+  workloadNodes,
+} from "../../../simulator/cluster/add-ons/stateful-operators";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import { isSupportedPair } from "../../../simulator/invariants/versions";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
@@ -150,6 +155,7 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   "drain-has-many-budgets": (seen) => seen.actions.has("budget"),
   "manifest-unverified": (seen, reason) =>
     wasUnhealthyOrCaused(seen, { ...reason, code: "CLUSTER_CALL_FAILED" }),
+  "volume-with-one-copy": hasOnlyUsableReplicas,
   "image-missing": ({ fired }) => fired.has("image-missing"),
 };
 
@@ -193,6 +199,7 @@ const permanent = [
   "KUBERNETES_DOWNGRADE",
   // The other workers were removed or cordoned.
   "drain-has-no-place",
+  "volume-with-one-copy",
 ];
 
 /** Reasons that no operator can remedy in this cluster. */
@@ -396,6 +403,22 @@ function hasNamedPdb({ sim, actions }: GroundTruth, { text }: Reason): boolean {
     text.includes(`${metadata.namespace ?? "default"}/${metadata.name}`),
   );
   return isThere || (actions.has("budget") && text.includes("/also-"));
+}
+
+/** Whether each named Longhorn volume has a replica on the named node, and no other node can take one. */
+function hasOnlyUsableReplicas({ sim }: GroundTruth, reason: Reason): boolean {
+  const nodes = namedNodes(reason);
+  const volumes = volumesOf(sim).filter(({ metadata }) => reason.text.includes(metadata.name));
+  const hasOtherHost = workloadNodes(sim).some(
+    ({ name }) => !nodes.includes(name) && !isNodeCordoned(sim, name),
+  );
+  return (
+    !hasOtherHost &&
+    volumes.length > 0 &&
+    volumes.every(({ metadata }) =>
+      replicasOf(sim, metadata.name).some(({ spec }) => nodes.includes(spec.nodeID)),
+    )
+  );
 }
 
 function hasPdb({ sim }: GroundTruth): boolean {
