@@ -46,5 +46,5 @@ export function bootRemedy(nodes: readonly Pick<Node, "address" | "pendingServic
     ? "Provide what the extension needs, such as its device, its ExtensionServiceConfig or an EtcFileConfig, or install an image without that extension."
     : "Fix what the service is waiting for.";
   // v1.13.0 pkg/machinery/constants/constants.go, BootTimeout.
-  return `Check with: talosctl services -n ${addresses}. ${fix} Talos reboots a node that is still booting after 70 minutes.`;
+  return `Check with: talosctl services -n ${addresses}, and talosctl logs <service> -n ${addresses}. ${fix} Talos reboots a node that is still booting after 70 minutes.`;
 }

@@ -44,6 +44,12 @@ export function versionFacts(message: Version): TalosVersionFacts {
 }
 
 /**
+ * Talos appends the last output of a service that has exited, which may quote any secret of the machine configuration
+ * (v1.13.0 internal/app/machined/pkg/system/runner, containerd.go and process.go).
+ */
+const serviceOutput = / \(last log "[^]*/;
+
+/**
  * A service without a health check counts as healthy, as it does in Talos (v1.13
  * controllers/runtime/machine_status.go). States: v1.13 internal/app/machined/pkg/system/events.
  */
@@ -53,7 +59,7 @@ export function serviceFacts(service: ServiceList["services"][number]): ServiceF
   return {
     id: service.id,
     state: service.state,
-    lastEvent: event?.msg ?? "",
+    lastEvent: event?.msg.replace(serviceOutput, "") ?? "",
     lastEventAt: event?.ts === undefined ? undefined : Number(event.ts.seconds) * 1_000,
     running: service.state === "Running",
     healthy: health !== undefined && (health.healthy || health.unknown),

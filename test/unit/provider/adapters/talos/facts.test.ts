@@ -103,6 +103,18 @@ const cases: readonly (readonly [title: string, facts: unknown, expected: unknow
     { id: "x", state: "", running: false, healthy: false, lastEvent: "last", lastEventAt: 2_000 },
   ],
   [
+    "a service's last event without the service's output, which may quote a secret",
+    serviceFacts({
+      id: "ext-tailscale",
+      state: "Waiting",
+      health: undefined,
+      events: {
+        events: [{ msg: 'exit code 1 (last log "invalid key (\\"tskey-a1\\")")', ts: undefined }],
+      },
+    }).lastEvent,
+    "exit code 1",
+  ],
+  [
     "etcd status with exact IDs, without errors that other fields report",
     etcdStatusFacts(etcdStatus),
     {
