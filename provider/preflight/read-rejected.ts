@@ -2,11 +2,12 @@ import type { Attempts, PreflightInput, RejectedConfiguration } from "./facts";
 import { groupBy } from "../model/text";
 import { requestLimiter } from "../ports/requests";
 import type { Node } from "../model/node";
-import type { ValidationMode } from "../ports";
+import { PortError, type Talosctl, type ValidationMode } from "../ports";
 import { fateOfStaged } from "../plan/reboot-refusals";
 
 /** The maximum number of concurrent talosctl processes. */
 const maxConcurrentValidations = 4;
+const validationMs = 30_000;
 
 /**
  * Validates one machine configuration per shape, so that a large cluster needs only a few processes. If shapes were not
@@ -52,7 +53,25 @@ function groupKey(node: Node): string {
   return [modeOf(node), role, configuration?.shape ?? talosVersion].join(" ");
 }
 
-function modeOf({ platform }: Node): ValidationMode {
+/** Returns talosctl's error, which may quote values, or undefined if the configuration is valid. Throws PortError. */
+export async function validateConfiguration(
+  talosctl: Talosctl,
+  configuration: string,
+  mode: ValidationMode,
+): Promise<string | undefined> {
+  const options = { deadlineMs: validationMs };
+  const { exitCode, stderr } = await talosctl.validateConfiguration(
+    configuration,
+    { mode },
+    options,
+  );
+  if (exitCode === 0) return undefined;
+  // A talosctl that was killed, timed out or panicked (exit code 2) has validated nothing.
+  if (exitCode === 1) return stderr;
+  throw new PortError({ kind: "other", message: "talosctl validate gave no result" });
+}
+
+export function modeOf({ platform }: Node): ValidationMode {
   return platform === "metal" || platform === "container" ? platform : "cloud";
 }
 

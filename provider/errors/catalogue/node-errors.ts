@@ -16,6 +16,13 @@ export const rebootErrors = {
     next: ({ node = "<node>" }) =>
       `Check the members with: talosctl etcd status -n <control-plane node>. Try: talosctl etcd forfeit-leadership -n ${node}. When another member is the leader, ${again}`,
   },
+  STAGED_CONFIGURATION_REJECTED: {
+    title: "A node's reboot would activate an invalid machine configuration.",
+    why: ({ node = "", reason = "" }) =>
+      `The target's talosctl rejects the configuration that is staged on ${node}: ${reason}.`,
+    next: ({ node = "<node>" }) =>
+      `Stage a corrected one: talosctl apply-config -n ${node} --mode=staged --file <file>. Then ${again}`,
+  },
   NODE_NOT_UPGRADED: {
     title: "A node did not upgrade.",
     why: ({ node = "", to = "", image = "", outcome = "" }) =>

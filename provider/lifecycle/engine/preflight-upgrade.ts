@@ -10,10 +10,11 @@ import type { Version } from "../../model/version";
 import { cachedConfiguration } from "../../observe/configuration-reader";
 import { planDuration } from "../../plan/lines/estimate";
 import { isGoodPatch } from "../../plan/path/patches";
-import { type Clock, PortError, type Talosctl, timeOfDay } from "../../ports";
+import { type Clock, type Talosctl, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
 import type { External } from "../../ports/external";
 import type { ValidateConfiguration } from "../../preflight/facts";
+import { validateConfiguration } from "../../preflight/read-rejected";
 import { runPreflight, sortFindings } from "../../preflight/preflight";
 import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
@@ -29,8 +30,6 @@ export interface PreflightDependencies {
   /** The pod that this process runs in, if any. Default: none. */
   readonly readOwnPod?: () => Promise<OwnPod | undefined>;
 }
-
-const validationMs = 30_000;
 
 /**
  * Runs the preflight checks of a plan: against the cluster, the talosctl that would run it, and the registries and
@@ -141,17 +140,7 @@ async function checkCluster(
 function validatorFor(client: Promise<Talosctl | undefined>): ValidateConfiguration {
   return async (configuration, mode) => {
     const talosctl = await client;
-    if (talosctl === undefined) return undefined;
-    const options = { deadlineMs: validationMs };
-    const { exitCode, stderr } = await talosctl.validateConfiguration(
-      configuration,
-      { mode },
-      options,
-    );
-    if (exitCode === 0) return undefined;
-    // A talosctl that was killed, timed out or panicked (exit code 2) has validated nothing.
-    if (exitCode === 1) return stderr;
-    throw new PortError({ kind: "other", message: "talosctl validate gave no result" });
+    return talosctl && validateConfiguration(talosctl, configuration, mode);
   };
 }
 

@@ -45,6 +45,7 @@ import { withNodeEvents } from "./node-events";
 import { pauseBefore, startPause } from "./pause-between-nodes";
 import { awaitSwitchovers, locatePrimaries } from "./primaries";
 import { awaitDetached } from "./protect-storage";
+import { validateStaged } from "./validate-staged";
 import { verifyNodeUpgrade } from "./verify-node";
 
 /**
@@ -108,6 +109,7 @@ export async function upgradeNode(
   ports.reporter.phaseStarted?.({ of: "node", name, does: "waits" });
   await pauseBefore(run, name);
   const started = ports.clock.now();
+  await validateStaged(ports, node);
   await requireImage(run, change, deadlineMs);
   const reads = await awaitNodeConditions(run, node, "before");
   await run.checkGate?.(change);

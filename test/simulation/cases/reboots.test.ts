@@ -288,6 +288,21 @@ describe("a reboot for a staged configuration", () => {
     });
   }
 
+  it("stops before a node on which an invalid one is staged during the run", async () => {
+    const request = { talosVersion: "1.13.4" };
+    const { up, at, stage, boots, logged } = await existingStack();
+    at("down", 1, () => stage([worker], ["machine", "type"], secret));
+    const { code, text } = await up(request);
+    assert.equal(code, "STAGED_CONFIGURATION_REJECTED");
+    assert.ok(!text.includes(secret));
+    assert.deepEqual(boots(), [1, 1, 1, 0]);
+    assert.ok(logged("cordon").every(({ node }) => node !== worker));
+    assert.equal((await up(request)).code, "configuration-rejected");
+    stage([worker], ["machine", "type"], "worker");
+    assert.equal((await up(request)).code, "done");
+    assert.deepEqual(boots(), [1, 1, 1, 1]);
+  });
+
   const brokenEtcd = [["cluster", "etcd", "extraArgs"], { "enable-v2": secret }] as const;
   const brokenKubelet = [
     ["machine", "kubelet", "extraConfig", "featureGates"],

@@ -241,6 +241,8 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   // Scenarios stage only a variable, and never undo it: test/unit/provider/plan/reboots.test.ts.
   STAGED_KUBERNETES_VERSION: "a staged Kubernetes image",
   STAGED_CHANGE_REVERTED: "a staged change that was undone",
+  STAGED_CONFIGURATION_REJECTED:
+    "an invalid staged configuration: test/simulation/cases/reboots.test.ts",
   ETCD_MINOR_NOT_NEXT: "a staged etcd image",
   // The user's own programs: test/unit/provider/run/hooks.test.ts covers them.
   HOOK_FAILED: "a hook that fails",
