@@ -105,7 +105,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
 }
 
 function withExplanation(result: CommandResult): CommandResult {
-  const explanation = result.exitCode === 0 ? undefined : explainFailure(result)?.message;
+  const explanation = result.exitCode === 0 ? undefined : explainFailure(result);
   return explanation === undefined ? result : { ...result, explanation };
 }
 

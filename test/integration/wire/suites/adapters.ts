@@ -377,7 +377,10 @@ function commands(pair: WirePair, cluster: () => WireCluster): void {
       { deadlineMs: 30_000 },
     );
     assert.notEqual(result.exitCode, 0);
-    const { kind } = explainFailure(result) ?? {};
-    assert.ok(kind === "image-not-found" || kind === "image-invalid", result.stderr);
+    assert.match(
+      explainFailure(result) ?? "",
+      /has no image|is not an installer image/,
+      result.stderr,
+    );
   });
 }

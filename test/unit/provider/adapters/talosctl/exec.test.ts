@@ -3,11 +3,7 @@ import { spawn } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
-import {
-  type CommandFailure,
-  exec,
-  explainFailure,
-} from "../../../../../provider/adapters/talosctl/exec";
+import { exec, explainFailure } from "../../../../../provider/adapters/talosctl/exec";
 import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
 import { renderTalosconfig } from "../../../../../simulator/pki/access";
 import { waitUntilGone } from "../../../../integration/wire/wait-until";
@@ -187,27 +183,27 @@ describe("exec", () => {
 // Texts: Talos v1.13 and v1.14, internal/app/machined/.../v1alpha1_server.go, cmd/talosctl and pkg/cluster/kubernetes.
 describe("explainFailure", () => {
   const rows = rowsOf(`
-    upgrade-mutex-held | another node … mutex | rpc error: code = Unknown desc = failed to acquire upgrade mutex: mutex: Locked by another session
-    etcd-not-healthy | …: etcd member "cp-2" is not healthy | rpc error: code = Unknown desc = error validating etcd for upgrade: etcd member "cp-2" is not healthy
-    image-not-found | … no image ghcr.io/siderolabs/installer:v9.9.9 | error pulling upgrade image: error from node 10.5.0.2: rpc error: code = NotFound desc = failed to pull image "ghcr.io/siderolabs/installer:v9.9.9": not found
-    image-not-found | … no image registry.local:5000/installer:v9.9.9 | rpc error: code = NotFound desc = failed to resolve image "registry.local:5000/installer:v9.9.9": failed to resolve reference "registry.local:5000/installer:v9.9.9": registry.local:5000/installer:v9.9.9: not found
-    image-invalid | busybox:latest … installer image … | error validating installer image "busybox:latest": exit code 1
-    host-version-not-supported | Talos 1.9.0 … too old … 1.13.0 | pre-flight checks failed: host version 1.9.0 is too old to upgrade to Talos 1.13.0
-    installer-failed | … code 4 | 10.5.0.2: upgrade failed with exit code 4
-    path-not-supported | … Kubernetes … 1.33->1.35 | unsupported upgrade path 1.33->1.35 (from "1.33.0" to "1.35.0")
-    path-not-supported | … Talos 1.15.0 | compatibility with version 1.15.0 is not supported
-    snapshot-incomplete | … truncated at 4096 bytes | sha256 checksum not found (size 4096)
-    deadline-exceeded | the operation timed out | context deadline exceeded
+    another node … mutex | rpc error: code = Unknown desc = failed to acquire upgrade mutex: mutex: Locked by another session
+    …: etcd member "cp-2" is not healthy | rpc error: code = Unknown desc = error validating etcd for upgrade: etcd member "cp-2" is not healthy
+    … no image ghcr.io/siderolabs/installer:v9.9.9 | error pulling upgrade image: error from node 10.5.0.2: rpc error: code = NotFound desc = failed to pull image "ghcr.io/siderolabs/installer:v9.9.9": not found
+    … no image registry.local:5000/installer:v9.9.9 | rpc error: code = NotFound desc = failed to resolve image "registry.local:5000/installer:v9.9.9": failed to resolve reference "registry.local:5000/installer:v9.9.9": registry.local:5000/installer:v9.9.9: not found
+    busybox:latest … installer image … | error validating installer image "busybox:latest": exit code 1
+    Talos 1.9.0 … too old … 1.13.0 | pre-flight checks failed: host version 1.9.0 is too old to upgrade to Talos 1.13.0
+    … code 4 | 10.5.0.2: upgrade failed with exit code 4
+    … Kubernetes … 1.33->1.35 | unsupported upgrade path 1.33->1.35 (from "1.33.0" to "1.35.0")
+    … Talos 1.15.0 | compatibility with version 1.15.0 is not supported
+    … truncated at 4096 bytes | sha256 checksum not found (size 4096)
+    the operation timed out | context deadline exceeded
   `);
-  for (const [kind = "", message = "", stderr = ""] of rows) {
-    it(`recognizes ${kind}: ${message}`, () => {
-      assertLike(explainFailure({ stdout: "", stderr }), { kind, message });
+  for (const [message = "", stderr = ""] of rows) {
+    it(`recognizes ${message}`, () => {
+      assertLike(explainFailure({ stdout: "", stderr }), message);
     });
   }
 
   it("also searches stdout, where upgrade-k8s writes, and ignores unknown output", () => {
     const stdout = 'unsupported upgrade path 1.1->1.3 (from "1.1.0" to "1.3.0")';
-    assert.equal(explainFailure({ stdout, stderr: "" })?.kind, "path-not-supported");
+    assertLike(explainFailure({ stdout, stderr: "" }), "… upgrade path 1.1->1.3");
     assert.equal(explainFailure({ stdout: "done", stderr: "all is well" }), undefined);
   });
 });
@@ -257,24 +253,28 @@ describe("explainFailure with real talosctl output", () => {
     refusing.stop();
   });
 
-  const cases: readonly (readonly [string, readonly string[], CommandFailure["kind"]])[] = [
-    ["nobody", ["etcd", "members"], "connection-refused"],
-    ["stranger", ["etcd", "members"], "certificate"],
-    ["good", ["etcd", "members"], "not-authorized"],
-    ["good", ["etcd", "alarm", "list"], "not-supported-by-node"],
-    ["good", ["etcd", "status"], "unreachable"],
-    ["good", ["etcd", "members", "--no-such-flag"], "unknown-flag"],
+  const cases: readonly (readonly [string, readonly string[], RegExp])[] = [
+    ["nobody", ["etcd", "members"], /^the connection to 127.* was refused$/],
+    ["stranger", ["etcd", "members"], /^certificate verification failed: \w/],
+    ["good", ["etcd", "members"], / permission: not authorized/],
+    ["good", ["etcd", "alarm", "list"], / this call: etcd alarms/],
+    ["good", ["etcd", "status"], / is not reachable$/],
+    ["good", ["etcd", "members", "--no-such-flag"], / the flag --no-such-flag$/],
   ];
   for (const version of testedVersions) {
     it(`talosctl ${version}`, async function () {
       const path = await realTalosctl(this, version);
-      for (const [config, command, kind] of cases) {
+      for (const [config, command, message] of cases) {
         const connection = ["--talosconfig", join(directory, config), "--nodes", "10.5.0.2"];
         const result = await exec(
           { path, arguments: [...command, ...connection], environment: testEnvironment },
           { deadlineMs: 60_000 },
         );
-        assert.equal(explainFailure(result)?.kind, kind, `${command.join(" ")}: ${result.stderr}`);
+        assert.match(
+          explainFailure(result) ?? "",
+          message,
+          `${command.join(" ")}: ${result.stderr}`,
+        );
       }
     }).timeout(120_000);
   }
@@ -283,7 +283,7 @@ describe("explainFailure with real talosctl output", () => {
   it("searches only the end of a long output", () => {
     const long = "a:".repeat(1_000_000);
     const stderr = `${long}\nerror validating etcd for upgrade: no leader\n`;
-    assert.equal(explainFailure({ stdout: long, stderr })?.kind, "etcd-not-healthy");
+    assertLike(explainFailure({ stdout: long, stderr }), "… etcd …: no leader");
     assert.equal(explainFailure({ stdout: long, stderr: long }), undefined);
   });
 });
