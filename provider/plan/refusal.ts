@@ -3,18 +3,19 @@ import { allowCommand, inOverride, overrideName } from "../errors/config-command
 import type { ErrorValues } from "../errors/error-entry";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Hazard, hazards } from "../model/request";
-import type { Hop, Refusal } from "../model/plan";
+import type { Hop, Refusal, VersionPair } from "../model/plan";
 import { describeMove } from "../model/plan";
 
 export type RefusalParts = CodeWithValues & {
   /** The hazard that overrides the refusal if `allow` lists it. */
-  readonly hazard?: Hazard;
+  readonly hazard?: Hazard | undefined;
   /** The node that fell back. `retry-fallback:<node>` in `allow` overrides the refusal. */
   readonly retry?: string;
+  readonly nearest?: VersionPair | undefined;
 };
 
 /** Builds a refusal with a self-contained message: what happened, why, and what to do. */
-export function refuse({ code, values, hazard, retry }: RefusalParts): Refusal {
+export function refuse({ code, values, hazard, retry, nearest }: RefusalParts): Refusal {
   const { title, why, next } = explain(code, values);
   const message = [title, why, next].join(" ");
   const { node } = values as ErrorValues;
@@ -24,6 +25,7 @@ export function refuse({ code, values, hazard, retry }: RefusalParts): Refusal {
     hazard,
     ...(typeof node === "string" ? { node } : {}),
     ...(retry === undefined ? {} : { retry }),
+    ...(nearest === undefined ? {} : { nearest }),
   };
 }
 

@@ -10,7 +10,7 @@ import {
   versionOverrides,
 } from "./search-space";
 import { hopsOf } from "./hop-reason";
-import { adviceFor, refuseWith } from "./nearest-pair";
+import { adviceFor } from "./nearest-pair";
 import { noPathRefusals } from "./no-path-refusals";
 import { requestRefusals } from "./request-refusals";
 import { overrideRefusals } from "./override-refusals";
@@ -54,69 +54,45 @@ function isReached({ nodes, talos, kubernetes }: PathRequest): boolean {
 
 /** A refusal for each requested or running version whose minor is not in the support matrix. */
 export function unknownRefusals(request: PathRequest, matrix: SupportMatrix): readonly Refusal[] {
+  const unknown = (
+    component: Component,
+    versions: readonly (Version | undefined)[],
+    otherwise: string,
+  ): Refusal[] => {
+    const { code, entryOf } = components[component];
+    return [...new Set(versions.filter((version) => version !== undefined))]
+      .filter((version) => entryOf(matrix, version) === undefined)
+      .toSorted(compareVersions)
+      .map((version) => {
+        const { text, nearest } = adviceFor(request, matrix, otherwise);
+        const values = { version, known: span(matrix[component]), advice: text };
+        return refuse({ code, values, nearest });
+      });
+  };
   const requested = [
-    ...unknown([request.talos], (version) => talosMinorOf(matrix, version)).map((version) =>
-      refuseTalos(version, { request, matrix, otherwise: "Set a known talosVersion" }),
-    ),
+    ...unknown("talos", [request.talos], "Set a known talosVersion"),
     ...versionOverrides(request)
       .filter(({ version }) => talosMinorOf(matrix, version) === undefined)
       .map(({ version, index }) => {
         const values = { version, known: span(matrix.talos) };
         return forOverride(refuse({ code: "TALOS_UNKNOWN", values }), index);
       }),
-    ...unknown([request.kubernetes], (version) => kubernetesMinorOf(matrix, version)).map(
-      (version) =>
-        refuseKubernetes(version, {
-          request,
-          matrix,
-          otherwise: "Set a known kubernetesVersion",
-        }),
-    ),
+    ...unknown("kubernetes", [request.kubernetes], "Set a known kubernetesVersion"),
   ];
   if (requested.length > 0) return requested;
   const otherwise = "The cluster runs this version, so no upgrade path is known";
-  return [
-    ...unknown(
-      request.nodes.map((node) => node.talos),
-      (version) => talosMinorOf(matrix, version),
-    ).map((version) => refuseTalos(version, { request, matrix, otherwise })),
-    ...unknown(
-      request.nodes.flatMap((node) => node.kubernetes),
-      (version) => kubernetesMinorOf(matrix, version),
-    ).map((version) => refuseKubernetes(version, { request, matrix, otherwise })),
-  ];
+  return (["talos", "kubernetes"] as const).flatMap((component) => {
+    const running = request.nodes.flatMap((node) => node[component]);
+    return unknown(component, running, otherwise);
+  });
 }
 
-interface AdviceContext {
-  readonly request: PathRequest;
-  readonly matrix: SupportMatrix;
-  /** The advice if no version pair is reachable. */
-  readonly otherwise: string;
-}
+const components = {
+  talos: { code: "TALOS_UNKNOWN", entryOf: talosMinorOf },
+  kubernetes: { code: "KUBERNETES_UNKNOWN", entryOf: kubernetesMinorOf },
+} as const;
 
-function unknown(
-  versions: readonly (Version | undefined)[],
-  entryOf: (version: Version) => unknown,
-): Version[] {
-  return [...new Set(versions.filter((version) => version !== undefined))]
-    .filter((version) => entryOf(version) === undefined)
-    .toSorted(compareVersions);
-}
-
-function refuseTalos(version: Version, { request, matrix, otherwise }: AdviceContext): Refusal {
-  const { text, nearest } = adviceFor(request, matrix, otherwise);
-  const values = { version, known: span(matrix.talos), advice: text };
-  return refuseWith({ code: "TALOS_UNKNOWN", values }, nearest);
-}
-
-function refuseKubernetes(
-  version: Version,
-  { request, matrix, otherwise }: AdviceContext,
-): Refusal {
-  const { text, nearest } = adviceFor(request, matrix, otherwise);
-  const values = { version, known: span(matrix.kubernetes), advice: text };
-  return refuseWith({ code: "KUBERNETES_UNKNOWN", values }, nearest);
-}
+type Component = keyof typeof components;
 
 function span(entries: readonly { readonly minor: string }[]): string {
   return `${entries[0]?.minor ?? "none"} to ${entries.at(-1)?.minor ?? "none"}`;

@@ -8,9 +8,8 @@ import {
   intermediateVersion,
   talosMinorOf,
 } from "../../releases/matrix";
-import type { Refusal, VersionPair } from "../../model/plan";
+import type { VersionPair } from "../../model/plan";
 import { search } from "./search";
-import { type RefusalParts, refuse } from "../refusal";
 
 /** The nearest reachable version pair, and how to request it. */
 interface Advice {
@@ -59,12 +58,6 @@ export function formatPair(
     ...(request.kubernetes === undefined ? [] : [`kubernetesVersion: "${pair.kubernetes}"`]),
   ];
   return lines.join(" and ");
-}
-
-/** A refusal that names the nearest pair where there is one. */
-export function refuseWith(parts: RefusalParts, nearest: VersionPair | undefined): Refusal {
-  const refusal = refuse(parts);
-  return nearest === undefined ? refusal : { ...refusal, nearest };
 }
 
 /**

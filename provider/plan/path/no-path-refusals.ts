@@ -1,6 +1,6 @@
 import type { Refusal, VersionPair } from "../../model/plan";
 import type { Hazard } from "../../model/request";
-import { allowLine, hazardRefusals, missingHazards } from "../refusal";
+import { allowLine, hazardRefusals, missingHazards, refuse } from "../refusal";
 import {
   accepts,
   type SearchSpace,
@@ -12,7 +12,7 @@ import {
   violationOf,
 } from "./search-space";
 import { hopsOf } from "./hop-reason";
-import { adviceFor, refuseWith } from "./nearest-pair";
+import { adviceFor } from "./nearest-pair";
 import { search, type Stage } from "./search";
 import { nodesAbove, rangeOf, type RequestContext } from "./request-refusals";
 import { counted } from "../../model/text";
@@ -79,13 +79,11 @@ function badRelease({ request, matrix }: RequestContext): Refusal | undefined {
   const space = buildSearchSpace(request, matrix, harmless);
   if (search(stateOf(request.nodes, space), space) === undefined) return undefined;
   const { text, nearest } = adviceFor(request, matrix, "Set a different talosVersion");
-  return refuseWith(
-    {
-      code: "TALOS_RELEASE_BAD",
-      values: { to: talos, means: edge.problem, remedy: edge.remedy, advice: text },
-    },
+  return refuse({
+    code: "TALOS_RELEASE_BAD",
+    values: { to: talos, means: edge.problem, remedy: edge.remedy, advice: text },
     nearest,
-  );
+  });
 }
 
 function excludedNodes(context: RequestContext): Refusal | undefined {
@@ -96,13 +94,11 @@ function excludedNodes(context: RequestContext): Refusal | undefined {
   const { text, nearest } = adviceFor(request, matrix, "Set versions that they support");
   const count = others.reduce((sum, group) => sum + group.count, 0);
   const talos = [...new Set(others.map((group) => group.talos.version))].join(", ");
-  return refuseWith(
-    {
-      code: "NODES_LEFT_OUT",
-      values: { nodes: counted(count, "node"), talos, to: describeRequest(request), advice: text },
-    },
+  return refuse({
+    code: "NODES_LEFT_OUT",
+    values: { nodes: counted(count, "node"), talos, to: describeRequest(request), advice: text },
     nearest,
-  );
+  });
 }
 
 /** Undefined for a cluster inside the matrix. */
@@ -125,20 +121,18 @@ function stranded(context: RequestContext, missing: readonly Hazard[]): Refusal 
     missing.length === 0
       ? text
       : `To allow a path back to supported versions, set: ${allowLine(request.allow, missing)}`;
-  return refuseWith(
-    {
-      code: "CLUSTER_STRANDED",
-      values: {
-        talos: worst.talos.version,
-        kubernetes: worst.version.version,
-        ...rangeOf(worst.talos.entry),
-        because,
-        advice,
-      },
-      ...(missing[0] === undefined ? {} : { hazard: missing[0] }),
+  return refuse({
+    code: "CLUSTER_STRANDED",
+    values: {
+      talos: worst.talos.version,
+      kubernetes: worst.version.version,
+      ...rangeOf(worst.talos.entry),
+      because,
+      advice,
     },
+    hazard: missing[0],
     nearest,
-  );
+  });
 }
 
 /** Talos validates a configuration as a whole, so it accepts one patch of all images but not one by one. */
@@ -154,13 +148,11 @@ function downgrade(context: RequestContext): Refusal | undefined {
   if (newest === undefined || request.talos === undefined) return undefined;
   const advice =
     "Talos goes down one minor at a time, and on the control plane never across an etcd minor";
-  return refuseWith(
-    {
-      code: "TALOS_DOWNGRADE",
-      values: { to: request.talos, running: newest.version, nodes: counted(count, "node"), advice },
-    },
-    adviceFor(request, matrix, "").nearest,
-  );
+  return refuse({
+    code: "TALOS_DOWNGRADE",
+    values: { to: request.talos, running: newest.version, nodes: counted(count, "node"), advice },
+    nearest: adviceFor(request, matrix, "").nearest,
+  });
 }
 
 /** Whether the request would have a path if every member ran the etcd of its Talos release. */
@@ -183,7 +175,7 @@ function noPath(context: RequestContext): Refusal {
     highest.minor - lowest.minor > highest.entry.kubeletSkew;
   const refuseBecause = (because: string, advice: string, nearest?: VersionPair): Refusal => {
     const values = { from: from.join(" with "), to: describeRequest(request), because, advice };
-    return refuseWith({ code: "NO_SUPPORTED_PATH", values }, nearest);
+    return refuse({ code: "NO_SUPPORTED_PATH", values, nearest });
   };
   if (isBlockedByEtcdImage(context)) {
     const running = new Set(start.groups.flatMap(({ etcd }) => etcd?.version ?? []));

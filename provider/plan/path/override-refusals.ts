@@ -3,16 +3,9 @@ import { counted } from "../../model/text";
 import { isInRange } from "../../model/version";
 import { allowLine, forOverride, refuse } from "../refusal";
 import { etcdChanges } from "./etcd-moves";
-import { search } from "./search";
+import { hasPath } from "./search";
 import { rangeOf, type RequestContext } from "./request-refusals";
-import {
-  accepts,
-  buildSearchSpace,
-  type PathRequest,
-  stateOf,
-  type TalosPoint,
-  versionOverrides,
-} from "./search-space";
+import { accepts, type PathRequest, type TalosPoint, versionOverrides } from "./search-space";
 
 /** `requestRefusals` for the versions of overrides: a downgrade that is not allowed, or an unsupported pair. */
 export function overrideRefusals(context: RequestContext): readonly Refusal[] {
@@ -33,7 +26,7 @@ function downgrade(to: TalosPoint, { request, matrix, start }: RequestContext): 
   const allowed: PathRequest = { ...request, allow: [...request.allow, "downgrade"] };
   const crossesEtcd = etcdChanges(above, to).length > 0;
   if (request.allow.includes("downgrade") && !crossesEtcd) return [];
-  const canBeAllowed = hasPath(allowed, { matrix });
+  const canBeAllowed = hasPath(allowed, matrix);
   const values = {
     to: to.version,
     running: newest.version,
@@ -75,15 +68,15 @@ export function blockingOverrides(context: RequestContext): Refusal | undefined 
     ),
   });
   const blocking =
-    overrides.find(({ version }) => hasPath(without([version]), context)) ??
-    (hasPath(without(overrides.map(({ version }) => version)), context) ? overrides[0] : undefined);
+    overrides.find(({ version }) => hasPath(without([version]), matrix)) ??
+    (hasPath(without(overrides.map(({ version }) => version)), matrix) ? overrides[0] : undefined);
   if (blocking === undefined) return undefined;
   const { version: to, index } = blocking;
   const edge = matrix.badReleases.find(
     (each) => each.effect === "forbid" && isInRange(to, each.to),
   );
   const harmless = matrix.badReleases.filter((each) => each !== edge);
-  const isBad = edge && hasPath(request, { matrix: { ...matrix, badReleases: harmless } });
+  const isBad = edge && hasPath(request, { ...matrix, badReleases: harmless });
   const refusal = isBad
     ? refuse({
         code: "TALOS_RELEASE_BAD",
@@ -91,9 +84,4 @@ export function blockingOverrides(context: RequestContext): Refusal | undefined 
       })
     : refuse({ code: "OVERRIDE_UNREACHABLE", values: { to } });
   return forOverride(refusal, index);
-}
-
-function hasPath(request: PathRequest, { matrix }: Pick<RequestContext, "matrix">): boolean {
-  const space = buildSearchSpace(request, matrix);
-  return search(stateOf(request.nodes, space), space) !== undefined;
 }

@@ -4,18 +4,16 @@ import {
   type ClusterState,
   type SearchSpace,
   type KubernetesPoint,
-  buildSearchSpace,
   type PathRequest,
-  stateOf,
   type TalosPoint,
 } from "./search-space";
 import { isOlder, type Version } from "../../model/version";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
 import { acceptsKubernetes, intermediateVersion } from "../../releases/matrix";
 import type { Refusal, VersionPair } from "../../model/plan";
-import { search } from "./search";
-import { allowLine } from "../refusal";
-import { adviceFor, nearestPair, refuseWith, formatPair } from "./nearest-pair";
+import { hasPath } from "./search";
+import { allowLine, refuse } from "../refusal";
+import { adviceFor, nearestPair, formatPair } from "./nearest-pair";
 import { counted } from "../../model/text";
 
 /** A request with its search space and start state. */
@@ -55,25 +53,22 @@ function talosDowngrade(context: RequestContext): Refusal[] {
   // A Kubernetes downgrade has its own refusal and must not affect the advice for Talos.
   const kubernetes = kubernetesDowngrade(context).length === 0 ? request.kubernetes : undefined;
   const allowed: PathRequest = { ...request, kubernetes, allow: [...request.allow, "downgrade"] };
-  const space = buildSearchSpace(allowed, matrix);
-  const canBeAllowed = search(stateOf(request.nodes, space), space) !== undefined;
+  const canBeAllowed = hasPath(allowed, matrix);
   const advice = canBeAllowed
     ? `To downgrade anyway, set: ${allowLine(request.allow, ["downgrade"])}`
     : "allow cannot permit this downgrade: Talos goes down one minor at a time, on the control plane never across an etcd minor, and only if it supports the running Kubernetes";
   return [
-    refuseWith(
-      {
-        code: "TALOS_DOWNGRADE",
-        values: {
-          to: request.talos,
-          running: newest.version,
-          nodes: counted(count, "node"),
-          advice,
-        },
-        ...(canBeAllowed ? { hazard: "downgrade" as const } : {}),
+    refuse({
+      code: "TALOS_DOWNGRADE",
+      values: {
+        to: request.talos,
+        running: newest.version,
+        nodes: counted(count, "node"),
+        advice,
       },
-      adviceFor(request, matrix, "").nearest,
-    ),
+      hazard: canBeAllowed ? "downgrade" : undefined,
+      nearest: adviceFor(request, matrix, "").nearest,
+    }),
   ];
 }
 
@@ -87,14 +82,12 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestContext):
     ? `To downgrade within the minor anyway, set: ${allowLine(request.allow, ["downgrade"])}`
     : "Kubernetes cannot be downgraded to an earlier minor version, regardless of allow";
   return [
-    refuseWith(
-      {
-        code: "KUBERNETES_DOWNGRADE",
-        values: { to: requested.version, running: highest.version, advice },
-        ...(isPatch ? { hazard: "downgrade" as const } : {}),
-      },
-      adviceFor(request, matrix, "").nearest,
-    ),
+    refuse({
+      code: "KUBERNETES_DOWNGRADE",
+      values: { to: requested.version, running: highest.version, advice },
+      hazard: isPatch ? "downgrade" : undefined,
+      nearest: adviceFor(request, matrix, "").nearest,
+    }),
   ];
 }
 
@@ -128,7 +121,7 @@ function refuseTalos(
       ? text + upgradeBothAdvice(other, request, matrix)
       : text + newerTalosAdvice(to, kubernetes, { request, matrix, nearest });
   const values = { to: to.version, kubernetes: kubernetes.version, ...rangeOf(to.entry), advice };
-  return refuseWith({ code: "TALOS_REFUSES_KUBERNETES", values }, nearest);
+  return refuse({ code: "TALOS_REFUSES_KUBERNETES", values, nearest });
 }
 
 /** The nearest pair keeps Talos and lowers Kubernetes. This names the other way, if it has a path. */
@@ -147,9 +140,8 @@ function newerTalosAdvice(
   const needs = `. Kubernetes ${kubernetes.entry.minor} needs Talos ${needed.minor}`;
   const talos = intermediateVersion(needed);
   if (talos === undefined) return `${needs}, which has no stable release`;
-  const space = buildSearchSpace({ ...request, talos }, matrix);
-  const hasPath = search(stateOf(request.nodes, space), space) !== undefined;
-  return hasPath ? `${needs} (${configSetCommand("talosVersion", talos)})` : needs;
+  if (!hasPath({ ...request, talos }, matrix)) return needs;
+  return `${needs} (${configSetCommand("talosVersion", talos)})`;
 }
 
 function refuseKubernetes(
@@ -170,7 +162,7 @@ function refuseKubernetes(
           text,
         ];
   const values = { talos: talos.version, to: to.version, ...rangeOf(talos.entry), stays, advice };
-  return refuseWith({ code: "KUBERNETES_UNSUPPORTED", values }, nearest);
+  return refuse({ code: "KUBERNETES_UNSUPPORTED", values, nearest });
 }
 
 /**

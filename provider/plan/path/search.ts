@@ -1,4 +1,13 @@
-import { type ClusterState, type SearchSpace, targetOf, violationOf } from "./search-space";
+import type { SupportMatrix } from "../../model/releases";
+import {
+  buildSearchSpace,
+  type ClusterState,
+  type PathRequest,
+  type SearchSpace,
+  stateOf,
+  targetOf,
+  violationOf,
+} from "./search-space";
 import {
   addCosts,
   compareCosts,
@@ -96,4 +105,9 @@ function isReached(state: ClusterState, space: SearchSpace): boolean {
     return target === undefined || (group.talos === target && !group.waitsForImage);
   });
   return hasKubernetes && hasTalos && violationOf(state) === 0;
+}
+
+export function hasPath(request: PathRequest, matrix: SupportMatrix): boolean {
+  const space = buildSearchSpace(request, matrix);
+  return search(stateOf(request.nodes, space), space) !== undefined;
 }
