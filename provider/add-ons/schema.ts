@@ -3,6 +3,7 @@ import { text } from "../inputs/fields";
 import { expression } from "../inputs/health-checks";
 import type { AddOn } from "../model/add-on";
 import { parseLabelSelector } from "../model/kubernetes-objects";
+import { unlessThrown } from "../errors/unless-thrown";
 
 const selector = text.superRefine((value, context) => {
   const parsed = parseLabelSelector(value);
@@ -10,14 +11,10 @@ const selector = text.superRefine((value, context) => {
     context.addIssue(`is not a label selector: ${parsed.validationErrors.join("; ")}`);
 });
 
-const pattern = text.refine((value) => {
-  try {
-    new RegExp(value);
-    return true;
-  } catch {
-    return false;
-  }
-}, "is not a regular expression");
+const pattern = text.refine(
+  (value) => unlessThrown(() => new RegExp(value)) !== undefined,
+  "is not a regular expression",
+);
 
 const flag = z.boolean({ error: "must be true or false" }).optional();
 

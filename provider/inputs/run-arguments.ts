@@ -2,6 +2,7 @@ import { z } from "zod";
 import { type Hazard, hazards, type MaintenanceWindow, weekdays } from "../model/request";
 import { integerInRange, readSeconds } from "./fields";
 import { closestName } from "./validation-error";
+import { unlessThrown } from "../errors/unless-thrown";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
 
@@ -44,12 +45,7 @@ function withDefaults(window: z.output<typeof maintenanceWindow>): MaintenanceWi
 }
 
 function isTimeZone(name: string): boolean {
-  try {
-    new Intl.DateTimeFormat("en", { timeZone: name });
-    return true;
-  } catch {
-    return false;
-  }
+  return unlessThrown(() => new Intl.DateTimeFormat("en", { timeZone: name })) !== undefined;
 }
 
 // The duration must allow several renewal attempts, but a killed run must not block the cluster forever.

@@ -8,6 +8,7 @@ import { parseReleaseData } from "../releases/schema";
 import { closestName, type ValidationError, nameOfKey } from "./validation-error";
 import { propertyPath } from "./schema-errors";
 import { invisibleInYaml } from "../model/invisible-characters";
+import { unlessThrown } from "../errors/unless-thrown";
 
 const property = "supportMatrix";
 
@@ -41,11 +42,7 @@ export function parseMatrixAdditions(
 
 /** Undefined if an alias has no anchor or there are too many aliases, for which `yaml` throws. */
 function contentOf(document: Document): { readonly value: unknown } | undefined {
-  try {
-    return { value: document.toJS({ maxAliasCount: 100 }) };
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => ({ value: document.toJS({ maxAliasCount: 100 }) as unknown }));
 }
 
 /** The required fields of the bundled minors. `latest` is left out, because in a user's file it pins the patch. */

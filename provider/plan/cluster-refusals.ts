@@ -3,16 +3,14 @@ import { lockAnnotation } from "../model/node";
 import type { Hop, Refusal } from "../model/plan";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import { listed } from "../model/text";
+import { byName, listed } from "../model/text";
 import { isOlder } from "../model/version";
 import { refuse } from "./refusal";
 import { requestedNodes } from "./requested";
 
 /** An upgrade does not start while any node is unreadable. */
 export function unreadableRefusals(snapshot: ClusterSnapshot): readonly Refusal[] {
-  return snapshot.unreadable
-    .toSorted((left, right) => (left.name < right.name ? -1 : 1))
-    .map((node) => refuse(unreadableNodeError(node)));
+  return snapshot.unreadable.toSorted(byName).map((node) => refuse(unreadableNodeError(node)));
 }
 
 /**
@@ -48,12 +46,10 @@ export function lockRefusals(
   hops: readonly Pick<Hop, "kind">[],
 ): readonly Refusal[] {
   if (!hops.some(({ kind }) => kind === "kubernetes")) return [];
-  return nodes
-    .toSorted((left, right) => (left.name < right.name ? -1 : 1))
-    .flatMap(({ name, lock }) => {
-      if (lock === undefined) return [];
-      return [refuse({ code: "NODE_LOCKED", values: { node: name, lock, mark: lockAnnotation } })];
-    });
+  return nodes.toSorted(byName).flatMap(({ name, lock }) => {
+    if (lock === undefined) return [];
+    return [refuse({ code: "NODE_LOCKED", values: { node: name, lock, mark: lockAnnotation } })];
+  });
 }
 
 /**

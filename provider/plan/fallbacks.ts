@@ -12,6 +12,7 @@ import {
   type UnresolvedFallback,
 } from "../state/fallbacks";
 import { refuse } from "./refusal";
+import { byName } from "../model/text";
 
 /** The fallbacks that block the plan, sorted by node name. */
 export function blockingFallbacks(
@@ -84,7 +85,7 @@ export function planFallbackClearing(
   return nodes
     .filter(({ name }) => !changed.has(name))
     .filter((node) => hasStaleAnnotation(node, retryFallback))
-    .toSorted((left, right) => (left.name < right.name ? -1 : 1))
+    .toSorted(byName)
     .map(({ name }) => ({ kind: "lift-fallback", node: name }));
 }
 

@@ -18,7 +18,7 @@ import type { StepDurations } from "../model/state";
 import { isOlder, type Version } from "../model/version";
 import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
-import { mergeByNode } from "../model/text";
+import { byName, mergeByNode } from "../model/text";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
 import { type UnresolvedFallback, fallbacksOnNodes } from "../state/fallbacks";
 import {
@@ -170,7 +170,7 @@ function refuseDowntime(snapshot: ClusterSnapshot, line: string): Refusal {
 export function planCordons(snapshot: ClusterSnapshot): readonly RestoreCordon[] {
   return snapshot.nodes
     .filter(({ cordonState }) => cordonState !== undefined)
-    .toSorted((left, right) => (left.name < right.name ? -1 : 1))
+    .toSorted(byName)
     .map(({ name, cordonState, unschedulable }) => ({
       kind: "restore-cordon",
       node: name,

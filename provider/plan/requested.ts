@@ -21,6 +21,7 @@ import {
 import type { NodeTrait } from "../model/releases";
 import { etcdSettings } from "../releases/etcd-versions";
 import type { PathNode, PathRequest, Realignment } from "./path/search-space";
+import { byName } from "../model/text";
 
 export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRequest {
   const proxies = proxyVersions(snapshot);
@@ -143,10 +144,6 @@ export function inGroups(workers: readonly Node[], groups: readonly string[]): r
   const indexes = new Map(workers.map((worker) => [worker.name, groupOf(worker)]));
   const indexOf = ({ name }: Node): number => indexes.get(name) ?? 0;
   return workers.toSorted((left, right) => indexOf(left) - indexOf(right));
-}
-
-function byName(left: Node, right: Node): number {
-  return left.name < right.name ? -1 : 1;
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Finding, Hop } from "../model/plan";
 import type { Advisory } from "../model/releases";
 import type { Hazard } from "../model/request";
-import { listed } from "../model/text";
+import { byName, listed } from "../model/text";
 import { highestVersion, lowestVersion, minorOf } from "../model/version";
 import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
@@ -65,7 +65,7 @@ export function matchAdvisories(
     const isCertain = certain.length > 0;
     const affected = (isCertain ? certain : results)
       .map(({ node: { name, address }, result }) => ({ name, address, found: evidenceOf(result) }))
-      .toSorted((left, right) => (left.name < right.name ? -1 : 1));
+      .toSorted(byName);
     return {
       advisory: withMinors(advisory, covered),
       nodes: affected.map(({ name }) => name),

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { unlessThrown } from "../errors/unless-thrown";
 
 /** What to change in a program that reads only some settings. */
 export const passAllSettingsAdvice =
@@ -87,7 +88,7 @@ function sourcesOf(directory: string): readonly string[] {
   const texts: string[] = [];
   for (const current of directories) {
     for (const path of sourceFiles(current)) {
-      const text = unlessUnreadable(() => readFileSync(path, "utf8")) ?? "";
+      const text = unlessThrown(() => readFileSync(path, "utf8")) ?? "";
       texts.push(text);
       for (const [, imported = ""] of text.matchAll(
         /(?:from|import|require)[\s(]*["'](\.\.\/[^"']+)["']/g,
@@ -104,21 +105,13 @@ function sourcesOf(directory: string): readonly string[] {
 }
 
 function sourceFiles(directory: string): readonly string[] {
-  const entries = unlessUnreadable(() => readdirSync(directory, { withFileTypes: true })) ?? [];
+  const entries = unlessThrown(() => readdirSync(directory, { withFileTypes: true })) ?? [];
   return entries.flatMap((entry) => {
     const path = join(directory, entry.name);
     if (entry.isFile()) return /\.[cm]?[jt]s$/.test(entry.name) ? [path] : [];
     const isOwn = entry.isDirectory() && !/^(?:node_modules$|\.)/.test(entry.name);
     return isOwn ? sourceFiles(path) : [];
   });
-}
-
-function unlessUnreadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }
 
 /** Parses a setting. Pulumi provides strings, with JSON for lists and objects. */

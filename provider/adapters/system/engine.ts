@@ -1,5 +1,6 @@
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
+import { unlessThrown } from "../../errors/unless-thrown";
 
 const cancelPath = "/pulumirpc.ResourceProvider/Cancel";
 
@@ -94,10 +95,6 @@ const dynamicProviderPath = /[\\/]@pulumi[\\/]pulumi[\\/]cmd[\\/]dynamic-provide
  * (pulumi/pulumi sdk/nodejs/dist/pulumi-resource-pulumi-nodejs). Undefined in any other process.
  */
 export function providerScript(argv: readonly string[] = process.argv): string | undefined {
-  try {
-    const path = realpathSync(argv[1] ?? "");
-    return dynamicProviderPath.test(path) ? path : undefined;
-  } catch {
-    return undefined;
-  }
+  const path = unlessThrown(() => realpathSync(argv[1] ?? "")) ?? "";
+  return dynamicProviderPath.test(path) ? path : undefined;
 }

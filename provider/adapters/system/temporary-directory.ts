@@ -14,6 +14,7 @@ import { dirname, join } from "node:path";
 import { codeOf, FileError, unusableFile } from "../../ports/file-error";
 import { onShutdownSignal } from "./shutdown-handler";
 import { fieldsOf, parseJson } from "../../model/fields";
+import { unlessThrown } from "../../errors/unless-thrown";
 
 /** A directory with mode 0700, for secrets that a child process must read from files. */
 export interface TemporaryDirectory {
@@ -150,11 +151,11 @@ export function writeOwnerFile(directory: string): void {
  * PID namespace, where the PID can be checked. Never throws.
  */
 export function removeAbandoned(parent: string, prefix: string): void {
-  for (const name of attempt(() => readdirSync(parent)) ?? []) {
+  for (const name of unlessThrown(() => readdirSync(parent)) ?? []) {
     const directory = join(parent, name);
     // After a failure, the next run tries again.
-    if (name.startsWith(prefix) && attempt(() => isAbandoned(directory)))
-      attempt(() => rmSync(directory, { recursive: true, force: true }));
+    if (name.startsWith(prefix) && unlessThrown(() => isAbandoned(directory)))
+      unlessThrown(() => rmSync(directory, { recursive: true, force: true }));
   }
 }
 
@@ -165,17 +166,9 @@ function isAbandoned(directory: string): boolean {
   return typeof pid === "number" && place === pidNamespace() && !isAlive(pid);
 }
 
-function attempt<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
-}
-
 /** A PID is meaningless in another container, or on another host that shares the directory. */
 function pidNamespace(): string {
-  return attempt(() => `${hostname()} ${readlinkSync("/proc/self/ns/pid")}`) ?? hostname();
+  return unlessThrown(() => `${hostname()} ${readlinkSync("/proc/self/ns/pid")}`) ?? hostname();
 }
 
 function isAlive(pid: number): boolean {

@@ -1,5 +1,6 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { memoize } from "../../model/memoize";
+import { unlessThrown } from "../../errors/unless-thrown";
 
 /** PEM credentials of a talosconfig context. `key` is secret. */
 export interface TalosCredentials {
@@ -52,24 +53,17 @@ function decode(base64: string): string {
 }
 
 /** Cached, because every lifecycle call parses the same two certificates. Unlike keys, they are not secret. */
-const readCertificate = memoize(10, (base64): X509Certificate | undefined => {
-  try {
-    return new X509Certificate(decode(base64));
-  } catch {
-    return undefined;
-  }
-});
+const readCertificate = memoize(10, (base64): X509Certificate | undefined =>
+  unlessThrown(() => new X509Certificate(decode(base64))),
+);
 
 /**
  * Talos labels its keys `ED25519 PRIVATE KEY` although the body is PKCS #8 (siderolabs/crypto x509); OpenSSL reads that
  * body under the label `PRIVATE KEY` only.
  */
 function readKey(base64: string): KeyObject | undefined {
-  try {
-    return createPrivateKey(decode(base64).replaceAll("ED25519 PRIVATE KEY", "PRIVATE KEY"));
-  } catch {
-    return undefined;
-  }
+  const pem = decode(base64).replaceAll("ED25519 PRIVATE KEY", "PRIVATE KEY");
+  return unlessThrown(() => createPrivateKey(pem));
 }
 
 /** Identifies the problem that a wrong local clock can cause. */

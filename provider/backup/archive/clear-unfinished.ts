@@ -9,6 +9,7 @@ import {
   unfinishedKindOf,
   unfinishedKinds,
 } from "../file-names";
+import { byName } from "../../model/text";
 
 /** A cluster's backup directory. */
 interface CleanupTarget extends NamedCluster {
@@ -33,7 +34,7 @@ export function removeFailedSnapshots(ports: CleanupPorts, target: CleanupTarget
         files
           .filter(({ name }) => unfinishedKindOf(name, target) === kind)
           .filter(({ modified }) => kind !== "unproven" || now - modified >= leftoverAgeMs)
-          .toSorted((left, right) => (left.name < right.name ? -1 : 1))
+          .toSorted(byName)
           .slice(0, -1),
       ),
   });

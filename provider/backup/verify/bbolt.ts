@@ -209,7 +209,7 @@ const maxDepth = 64;
 export async function topLevelBuckets(file: BboltFile): Promise<readonly string[]> {
   const names: string[] = [];
   for await (const entries of leavesBelow(file, await readPage(file, file.root))) {
-    for (const entry of entries) if (entry.isBucket) names.push(nameOf(entry));
+    for (const entry of entries) if (entry.isBucket) names.push(latinText(entry.key));
   }
   return names;
 }
@@ -244,7 +244,7 @@ export async function* bucketLeaves(
 
 async function rootOf(file: BboltFile, bucket: string): Promise<Page | undefined> {
   for await (const entries of leavesBelow(file, await readPage(file, file.root))) {
-    const found = entries.find((entry) => entry.isBucket && nameOf(entry) === bucket);
+    const found = entries.find((entry) => entry.isBucket && latinText(entry.key) === bucket);
     if (found !== undefined) return rootPageOf(file, found.value);
   }
   return undefined;
@@ -292,6 +292,6 @@ async function* leavesBelow(
   }
 }
 
-function nameOf({ key }: LeafEntry): string {
-  return Buffer.from(key).toString("latin1");
+export function latinText(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("latin1");
 }

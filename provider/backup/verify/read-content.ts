@@ -9,14 +9,13 @@ import {
   type ReadRange,
   topLevelBuckets,
   withBlockCache,
+  latinText,
 } from "./bbolt";
 
 /** What verification reads from an etcd database. */
 export interface DatabaseContent {
   /** The revision of the last write, or of the last compaction if that removed it. */
   readonly revision: number;
-  /** 0 if it was never compacted. */
-  readonly compactedRevision: number;
   /** The cluster version, always with patch 0. Undefined if not stored. */
   readonly etcdVersion: Version | undefined;
   /** Hexadecimal without leading zeros, sorted. */
@@ -44,7 +43,7 @@ export async function readContent(
   // etcd v3.6.8 server/storage/mvcc/kvstore.go, restore.
   const revision = Math.max(written.revision, compactedRevision);
   const [memberIds, etcdVersion] = await Promise.all([readMemberIds(file), readVersion(file)]);
-  return { ...written, revision, compactedRevision, etcdVersion, memberIds };
+  return { ...written, revision, etcdVersion, memberIds };
 }
 
 async function readKeys(
@@ -91,10 +90,6 @@ async function readMemberIds(file: BboltFile): Promise<readonly string[]> {
     ids.push(...entries.map(({ key }) => latinText(key)));
   }
   return ids.sort();
-}
-
-function latinText(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("latin1");
 }
 
 /** Counts live keys in little memory by storing only their fingerprints. */

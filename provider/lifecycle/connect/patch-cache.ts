@@ -1,9 +1,9 @@
-import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
 import { parseJson } from "../../model/fields";
 import { parseVersion } from "../../model/version";
 import { type Clock, type Files, timeOfDay } from "../../ports";
+import { cacheFilePath, writeCacheFile } from "./cache-files";
 
 /** How long a choice is kept after the last preview that showed it. */
 const retentionMs = 7 * 24 * 3_600_000;
@@ -41,10 +41,8 @@ export function patchCache(
 ): PatchCache {
   const directory = join(cacheDirectory, "patches");
   const written = new Map<string, CachedPatches>();
-  const pathOf = ({ clusterUid, talosVersion, kubernetesVersion }: PatchKey): string => {
-    const key = JSON.stringify([clusterUid, talosVersion, kubernetesVersion]);
-    return join(directory, `${createHash("sha256").update(key).digest("hex").slice(0, 16)}.json`);
-  };
+  const pathOf = ({ clusterUid, talosVersion, kubernetesVersion }: PatchKey): string =>
+    cacheFilePath(directory, JSON.stringify([clusterUid, talosVersion, kubernetesVersion]));
   return {
     pathOf,
     ofThisProcess: (key) => written.get(pathOf(key)),
@@ -57,13 +55,7 @@ export function patchCache(
     },
     write: async (key, choice) => {
       written.set(pathOf(key), choice);
-      const text = JSON.stringify({ ...choice, previewedAt: timeOfDay(clock) });
-      try {
-        await files.makeDirectory(directory, 0o700);
-        await files.writeText(pathOf(key), text, 0o600);
-      } catch {
-        // CI containers often have a read-only home directory.
-      }
+      await writeCacheFile(files, pathOf(key), { ...choice, previewedAt: timeOfDay(clock) });
     },
   };
 }

@@ -1,8 +1,8 @@
-import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
 import { parseJson } from "../../model/fields";
 import type { Files } from "../../ports";
+import { cacheFilePath, writeCacheFile } from "./cache-files";
 
 const schema = z.object({
   at: z.number(),
@@ -22,17 +22,9 @@ export interface PreviewedVersions {
 
 export function previewedVersions(cacheDirectory: string, files: Files): PreviewedVersions {
   const directory = join(cacheDirectory, "previews");
-  const pathOf = (key: string): string =>
-    join(directory, `${createHash("sha256").update(key).digest("hex").slice(0, 16)}.json`);
+  const pathOf = (key: string): string => cacheFilePath(directory, key);
   return {
-    write: async (key, previewed) => {
-      try {
-        await files.makeDirectory(directory, 0o700);
-        await files.writeText(pathOf(key), JSON.stringify(previewed), 0o600);
-      } catch {
-        // CI containers often have a read-only home directory.
-      }
-    },
+    write: (key, previewed) => writeCacheFile(files, pathOf(key), previewed),
     take: async (key) => {
       try {
         const text = await files.readText(pathOf(key));

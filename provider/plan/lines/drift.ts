@@ -9,7 +9,7 @@ import { lockedNodes, waitsForImage } from "../requested";
 import type { Detail } from "./describe-hop";
 
 import { fitLine, fitReason, nodeLabel, roleNoun, shortSchematic } from "./fit-line";
-import { counted } from "../../model/text";
+import { byName, counted } from "../../model/text";
 
 /** One line per drifted node. With less detail, one count per kind of drift, or a single total. */
 export function describeDrift(context: DriftContext, detail: Detail): readonly string[] {
@@ -102,19 +102,17 @@ export function findDrift(context: DriftContext): readonly Drift[] {
     talosVersion: peersAmong(followsVersion).talosVersion,
     kubeletVersion: mostCommon(snapshot.nodes.map(({ kubeletVersion }) => kubeletVersion)),
   };
-  return snapshot.nodes
-    .toSorted((left, right) => (left.name < right.name ? -1 : 1))
-    .flatMap((node) => {
-      const texts = [
-        ...fallbackDrift(fallen.get(node.name)),
-        ...(followsVersion(node)
-          ? describeVersionDrift("Talos", node.talosVersion, peers.talosVersion)
-          : []),
-        ...describeVersionDrift("kubelet", node.kubeletVersion, peers.kubeletVersion),
-        ...(keepsImage(node) ? [...imageDrift(node, peers), ...extensionDrift(node, peers)] : []),
-      ];
-      return texts.map((text) => ({ name: node.name, address: node.address, text }));
-    });
+  return snapshot.nodes.toSorted(byName).flatMap((node) => {
+    const texts = [
+      ...fallbackDrift(fallen.get(node.name)),
+      ...(followsVersion(node)
+        ? describeVersionDrift("Talos", node.talosVersion, peers.talosVersion)
+        : []),
+      ...describeVersionDrift("kubelet", node.kubeletVersion, peers.kubeletVersion),
+      ...(keepsImage(node) ? [...imageDrift(node, peers), ...extensionDrift(node, peers)] : []),
+    ];
+    return texts.map((text) => ({ name: node.name, address: node.address, text }));
+  });
 }
 
 function fallbackDrift(fallback: Fallback | undefined): string[] {

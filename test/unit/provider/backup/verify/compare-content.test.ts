@@ -12,7 +12,6 @@ import { assertLike } from "../../../../support/assert-like";
 
 const content: DatabaseContent = {
   revision: 100,
-  compactedRevision: 50,
   etcdVersion: "3.6.0",
   memberIds: ["a1", "b2"],
   keys: 12,

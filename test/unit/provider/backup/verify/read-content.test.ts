@@ -57,7 +57,6 @@ describe("readContent", () => {
             [...live].filter((key) => key.startsWith(prefix)).length;
           assert.deepEqual(await contentOf(database), {
             revision: list.length + 1,
-            compactedRevision: compactedAt,
             etcdVersion: undefined,
             memberIds: [],
             keys: live.size,
