@@ -1,4 +1,4 @@
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import type { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { NodeSystem, UpgradeReport } from "../../../../provider/model/state";
 import { sampleError } from "../../../support/sample-error";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import type { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { observe } from "../../../../provider/observe/observe";
 import { PortError } from "../../../../provider/ports";
 import type { LeaseFacts, Leases } from "../../../../provider/ports/leases";

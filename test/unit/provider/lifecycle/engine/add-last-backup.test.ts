@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { manifestText } from "../../../../../provider/backup/manifest";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { withLastBackup } from "../../../../../provider/lifecycle/engine/add-last-backup";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
 import { buildManifest } from "../../../../support/manifest-builder";

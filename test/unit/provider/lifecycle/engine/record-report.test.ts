@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { recordReport } from "../../../../../provider/lifecycle/engine/record-report";
 import { outputsAfterRun } from "../../../../../provider/lifecycle/engine/outputs";
 import type { BackupState, LastUpgrade, UpgradeReport } from "../../../../../provider/model/state";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { statusLagMs } from "../../../../../provider/disruption/pdb-outlook";
 import { lockAnnotation } from "../../../../../provider/model/node";
 import { PortError } from "../../../../../provider/ports";
