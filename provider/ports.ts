@@ -336,16 +336,30 @@ export interface ObjectSelection {
 
 export type WorkloadKind = "Deployment" | "DaemonSet" | "ReplicaSet" | "StatefulSet";
 
+/**
+ * `watch` accepts the copy that a watch maintains, if there is one. It includes every Node and pod that this client has
+ * read or written, but may lack other changes of the last 20 seconds. Default: `live`.
+ */
+export type ReadSource = "live" | "watch";
+
+export interface KubernetesWatch {
+  /** Resolves when the Node or one of its pods changes. Undefined while that would go unnoticed. */
+  nextChange(node: string): Promise<void> | undefined;
+  stop(): void;
+}
+
 export interface KubernetesApi {
+  /** From now on, follows the Nodes, pods and PodDisruptionBudgets that are read from the source `watch`. */
+  watch?(): KubernetesWatch;
   /** UID of `kube-system`. */
   clusterUid(): Promise<string>;
   /** All Nodes, or only the named one. */
-  nodes(name?: string): Promise<readonly KubernetesNodeFacts[]>;
-  systemPods(): Promise<readonly PodFacts[]>;
+  nodes(name?: string, source?: ReadSource): Promise<readonly KubernetesNodeFacts[]>;
+  systemPods(source?: ReadSource): Promise<readonly PodFacts[]>;
   podsOnNode(node: string): Promise<readonly PodFacts[]>;
   podsIn(namespace: string): Promise<readonly PodFacts[]>;
   /** The PodDisruptionBudgets of these namespaces; by default, of all. */
-  pdbs(namespaces?: readonly string[]): Promise<readonly PdbFacts[]>;
+  pdbs(namespaces?: readonly string[], source?: ReadSource): Promise<readonly PdbFacts[]>;
   /** Lists all Nodes and PersistentVolumes, and the pods of these namespaces; by default, of all. */
   scheduling(namespaces?: readonly string[]): Promise<SchedulingFacts<PodFacts>>;
   /** Object counts in the order of `countedResources`. Omits kinds that the credential may not list. */

@@ -1,4 +1,3 @@
-import { HttpFailure } from "../provider/adapters/kubernetes/http-exchange";
 import { kubernetesApi } from "../provider/adapters/kubernetes/kubernetes-api";
 import type { KubernetesClient } from "../provider/adapters/kubernetes/kubernetes-client";
 import { kubernetesInspection } from "../provider/adapters/kubernetes/kubernetes-inspection";
@@ -24,8 +23,8 @@ import {
 import { externalPort, type ExternalStubs } from "./in-process/external-port";
 import { talosApiPort, talosInspectionPort } from "./in-process/talos-api-port";
 import { type TalosctlFault, talosctlPort } from "./in-process/talosctl-port";
+import { toHttpFailure, watchClient } from "./in-process/watch-client";
 import { handleRequest } from "./kubernetes-api/handle-request";
-import { statusOf, toApiError } from "./kubernetes-api/api-error";
 import { simulationEpoch, settle, type VirtualClock } from "./cluster/clocks";
 import type { TalosctlCommand } from "./cluster/fault";
 import { kubernetesDelay } from "./cluster/faults/kubernetes-faults";
@@ -45,6 +44,8 @@ export interface InProcessOptions {
   readonly external?: ExternalStubs;
   /** Identifies this process in the log if there are several: the run ID in its Lease. */
   readonly process?: string;
+  /** Called for every Kubernetes response and watch event, with the number of objects in it. */
+  readonly onObjects?: (count: number, from: "request" | "watch") => void;
 }
 
 interface RecordingReporter extends Reporter {
@@ -68,7 +69,7 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
   const lifetime = createProcessLifetime(sim);
   const files = filesOnDisk(sim, options.files ?? memoryFiles());
   const clock = simulatedClockPort(sim, lifetime);
-  const kubernetes = { clock, client: simulatedClient(sim, lifetime, clock) };
+  const kubernetes = { clock, client: simulatedClient(sim, lifetime, { ...options, clock }) };
   const ports: InProcess = {
     talos: talosApiPort(sim, lifetime),
     talosctl: talosctlPort({
@@ -99,7 +100,11 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
 const latencyMs = 2;
 
 /** A client for the engine's Kubernetes adapters that calls the simulated API directly. */
-function simulatedClient(sim: SimulatedCluster, lifetime: ProcessLifetime, clock: Clock) {
+function simulatedClient(
+  sim: SimulatedCluster,
+  lifetime: ProcessLifetime,
+  { clock, onObjects }: Pick<InProcessOptions, "onObjects"> & { readonly clock: Clock },
+) {
   const setting = {
     sim,
     operations: { evictPod },
@@ -116,14 +121,16 @@ function simulatedClient(sim: SimulatedCluster, lifetime: ProcessLifetime, clock
     const url = new URL(path, "https://kubernetes");
     try {
       const request = { method, url, body: body ?? { mediaType: "", value: undefined } };
-      return handleRequest(setting, request).body;
+      const response = handleRequest(setting, request).body;
+      onObjects?.((response as { items?: unknown[] }).items?.length ?? 1, "request");
+      return response;
     } catch (error) {
-      const apiError = toApiError(error);
-      throw new HttpFailure(apiError.code, JSON.stringify(statusOf(apiError)), {});
+      throw toHttpFailure(error);
     }
   };
   const client: KubernetesClient = {
     get: (path) => send("GET", path),
+    watch: watchClient(setting, lifetime, () => onObjects?.(1, "watch")),
     getText: async (path) => String(await send("GET", path)),
     query: ({ path, body, method = "POST", contentType = "application/json" }) =>
       send(method, path, { mediaType: contentType, value: body }),

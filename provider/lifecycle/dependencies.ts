@@ -6,6 +6,7 @@ import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { OnCandidates } from "../observe/observe";
+import type { Focus } from "../observe/settled-workers";
 import type { RowName } from "../plan/lines/row-names";
 import type { Clock, Files, KubernetesApi, Reporter, TalosApi, Talosctl } from "../ports";
 import type { BackupStores, Restorations } from "../backup/ports";
@@ -53,7 +54,7 @@ export interface OpenCluster {
    * Takes a snapshot of the live cluster, and verifies that Talos and Kubernetes belong to the same cluster. Calls
    * `onCandidates` before it queries the machines. Throws UpgradeError.
    */
-  observe(onCandidates?: OnCandidates): Promise<ClusterSnapshot>;
+  observe(onCandidates?: OnCandidates, focus?: Focus): Promise<ClusterSnapshot>;
   close(): void;
 }
 

@@ -58,6 +58,8 @@ export interface ClusterSnapshot {
   readonly clusterUid: string;
   /** Sorted by name. */
   readonly nodes: readonly Node[];
+  /** Workers whose Talos facts are those of an earlier observation. Absent if all nodes were read. */
+  readonly settledWorkers?: ReadonlySet<string>;
   readonly unreadable: readonly UnreadableNode[];
   /** Sorted by name; absent where there are none. */
   readonly unmanagedNodes?: readonly UnmanagedNode[];

@@ -8,12 +8,8 @@ import { requestLimiter } from "../ports/requests";
 import { allMembers, presentMembers } from "./discovered-members";
 import { type EtcdViewAt, readEtcdViews } from "./read-etcd-views";
 import { startClusterReads, type ClusterReads, type ClusterReadPorts } from "./read-cluster";
-import {
-  type NodeIdentity,
-  readIdentity,
-  readTalosNodeFacts,
-  type TalosNodeFacts,
-} from "./read-node";
+import { readIdentity, readTalosNodeFacts } from "./read-node";
+import { type Focus, type MachineReading, recallReading, rememberReading } from "./settled-workers";
 import { findLastRestart } from "./last-restart";
 import { buildNode, splitKubeProxy } from "./build-node";
 import { configurationReader, cacheConfiguration, readStaged } from "./configuration-reader";
@@ -32,17 +28,17 @@ interface ObservePorts extends Pick<Ports, "talos" | "clock"> {
   readonly kubernetes: ClusterReadPorts["kubernetes"];
 }
 
-interface ObserveOptions {
+export interface ObserveOptions {
+  /** By default every node is read, and nothing comes from a watch. */
+  readonly focus?: Focus | undefined;
   readonly onCandidates?: OnCandidates | undefined;
   /** Cluster-wide reads that are already in flight. By default `observe` starts them. */
   readonly reads?: ClusterReads | undefined;
 }
 
-interface NodeRead {
+interface NodeRead extends MachineReading {
   readonly kind: "read";
   readonly candidate: Candidate;
-  readonly facts: TalosNodeFacts;
-  readonly identity: NodeIdentity;
 }
 
 /** Called with the nodes before they are read. */
@@ -68,7 +64,7 @@ type Reading =
 export async function observe(
   ports: ObservePorts,
   request: Pick<Request, "nodes" | "nodeSelector" | "rebootIfStaged">,
-  { onCandidates, reads = startClusterReads(ports) }: ObserveOptions = {},
+  { onCandidates, focus, reads = startClusterReads(ports, focus) }: ObserveOptions = {},
 ): Promise<ClusterSnapshot> {
   const { candidates, kubernetesNodes, unmanagedNodes, gone } = await findNodes(
     ports,
@@ -77,10 +73,21 @@ export async function observe(
   );
   onCandidates?.(candidates);
   const limit = requestLimiter(maxConcurrentNodes);
+  const settledWorkers = new Set<string>();
+  const readUnlessSettled = async (candidate: Candidate): Promise<Reading> => {
+    const known = focus && (await recallReading(ports, candidate, focus));
+    if (known !== undefined) {
+      settledWorkers.add(known.identity.nodename);
+      return { ...known, kind: "read", candidate };
+    }
+    const reading = await read(ports, candidate, request);
+    rememberReading(ports, candidate, reading.kind === "read" ? reading : undefined);
+    return reading;
+  };
   const [systemPods, clusterUid, results, views] = await Promise.all([
     reads.systemPods,
     reads.clusterUid,
-    Promise.all(candidates.map((candidate) => limit(() => read(ports, candidate, request)))),
+    Promise.all(candidates.map((candidate) => limit(() => readUnlessSettled(candidate)))),
     readEtcdViews(ports, controlPlaneAddresses(candidates)),
   ]);
   const registered = new Set(kubernetesNodes.map(({ name }) => name));
@@ -106,6 +113,7 @@ export async function observe(
   return {
     clusterUid,
     nodes,
+    ...(settledWorkers.size > 0 && { settledWorkers }),
     unreadable: unread.filter(({ name }) => !isSkipped(name)),
     ...(unmanagedNodes.length + skipped.length === 0
       ? {}

@@ -7,6 +7,7 @@ import {
   type TalosApi,
 } from "../ports";
 import { UpgradeError } from "../errors/upgrade-error";
+import type { Focus } from "./settled-workers";
 
 /** The cluster-wide reads of an observation. Each fails with CLUSTER_UNREACHABLE. */
 export interface ClusterReads extends KubernetesReads {
@@ -24,9 +25,12 @@ export interface ClusterReadPorts {
   readonly kubernetes: Pick<KubernetesApi, "nodes" | "systemPods" | "clusterUid">;
 }
 
-export function startClusterReads({ talos, kubernetes }: ClusterReadPorts): ClusterReads {
+export function startClusterReads(
+  { talos, kubernetes }: ClusterReadPorts,
+  focus?: Focus,
+): ClusterReads {
   const members = readMembers(talos);
-  return { members, ...startKubernetesReads(kubernetes, kubernetes.clusterUid()) };
+  return { members, ...startKubernetesReads(kubernetes, kubernetes.clusterUid(), focus) };
 }
 
 /** The machines that Talos discovery lists. */
@@ -38,11 +42,14 @@ export function readMembers(talos: ClusterReadPorts["talos"]): ClusterReads["mem
 export function startKubernetesReads(
   kubernetes: Pick<KubernetesApi, "nodes" | "systemPods">,
   clusterUid: Promise<string>,
+  focus?: Focus,
 ): KubernetesReads {
+  const source = focus === undefined ? "live" : "watch";
+  const nodes = kubernetes.nodes(undefined, focus?.isSafetyCheck === true ? "live" : source);
   return {
     clusterUid: reachable("Kubernetes API", clusterUid),
-    kubernetesNodes: reachable("Kubernetes API", kubernetes.nodes()),
-    systemPods: reachable("Kubernetes API", kubernetes.systemPods()),
+    kubernetesNodes: reachable("Kubernetes API", nodes),
+    systemPods: reachable("Kubernetes API", kubernetes.systemPods(source)),
   };
 }
 

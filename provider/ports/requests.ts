@@ -77,6 +77,17 @@ export function renewable<Client>(
 
 export const unlimited: RequestLimiter = (request) => request();
 
+type WatchedReads = Pick<KubernetesApi, "nodes" | "systemPods" | "pdbs">;
+
+/** The lists that grow with the cluster, from its watches. Not for the last check before a pod or a node goes down. */
+export function watched(kubernetes: WatchedReads): WatchedReads {
+  return {
+    nodes: (name) => kubernetes.nodes(name, "watch"),
+    systemPods: () => kubernetes.systemPods("watch"),
+    pdbs: (namespaces) => kubernetes.pdbs(namespaces, "watch"),
+  };
+}
+
 type ObjectReads = Pick<KubernetesApi, "objects">;
 
 /** Caches list requests, so that each is sent once however often it is needed. */

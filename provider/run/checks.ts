@@ -12,7 +12,7 @@ import {
   remedyOf,
   runChecks,
 } from "../verify/check";
-import { checks as allChecks } from "../verify/checks";
+import { checks as allChecks, diagnostics } from "../verify/checks";
 import { type PollResult, waitFor, type Wait } from "../verify/wait-for";
 import {
   runHealthChecks,
@@ -29,7 +29,9 @@ import { perRun, type RunState } from "./run-state";
 import { stopError } from "./stopping";
 import { isRollback } from "../state/repair";
 import { getOrCreate } from "../model/memoize";
-import { succeeds } from "../ports/waiting";
+import type { Focus } from "../observe/settled-workers";
+import { isTalosLagging } from "./node/static-pods";
+import { oneAtATime } from "./shared-observations";
 import { isRebootOnly } from "../model/plan";
 
 /** Time between two polls that must pass consecutively. */
@@ -37,11 +39,18 @@ export const checkIntervalMs = 5_000;
 
 export const checkPasses = 2;
 
-interface AwaitedChecks extends Pick<
-  Wait<Checked>,
-  "node" | "what" | "deadlineMs" | "interruption" | "whileConfirming"
-> {
+interface Polled {
   readonly checks: readonly Check[];
+  /** By default every node is read. */
+  readonly focus?: Pick<Focus, "isSafetyCheck">;
+  /** Talos need not agree yet that the static pods of a rebooted node are ready. */
+  readonly toleratesLag?: boolean;
+}
+
+type WaitOptions =
+  "node" | "what" | "deadlineMs" | "interruption" | "whileConfirming" | "nextEvent";
+
+interface AwaitedChecks extends Polled, Pick<Wait<Checked>, WaitOptions> {
   /** Required passes in a row, all with the same etcd leader and term. Default: 2, since a cluster may flap. */
   readonly consecutivePasses?: number;
   /** Nothing has changed since the last complete verification, so a recent one counts as the first pass. */
@@ -67,6 +76,9 @@ export async function waitForChecks(
 ): Promise<readonly NamedResult[]> {
   const { progress } = run;
   const { checks, consecutivePasses = checkPasses, isRepeated = false, ...wait } = awaited;
+  // Diagnostics cost a call to every node, so a partial observation queries them only once the rest has passed.
+  const isStaged = awaited.focus !== undefined && consecutivePasses > 1 && !isRepeated;
+  let due = isStaged ? checks.filter((check) => check !== diagnostics) : checks;
   const result = await waitFor<Checked>(run.ports, {
     ...wait,
     intervalMs: checkIntervalMs,
@@ -76,7 +88,11 @@ export async function waitForChecks(
         ? -Infinity
         : undefined,
     sameIn: ({ leaderAndTerm }) => leaderAndTerm,
-    poll: () => pollChecks(run, checks),
+    poll: async () => {
+      const polled = await pollChecks(run, { ...awaited, checks: due });
+      if (polled.kind === "passed") due = checks;
+      return polled;
+    },
   });
   if (result.kind === "passed") {
     const { results, leaderAndTerm } = result.value;
@@ -98,9 +114,9 @@ export function checksFailedError(
 
 export async function pollChecks(
   run: RunState,
-  checks: readonly Check[],
+  { checks, focus, toleratesLag = false }: Polled,
 ): Promise<PollResult<Checked>> {
-  const checked = await checkNow(run, checks).catch((error: unknown) => {
+  const checked = await checkNow(run, checks, focus).catch((error: unknown) => {
     run.progress.confirmed = undefined;
     throw error;
   });
@@ -108,9 +124,15 @@ export async function pollChecks(
   if (failures.length === 0) return { kind: "passed", value: checked };
   run.progress.confirmed = undefined;
   const reason = failures.join("; ");
-  return checked.results.every(({ result }) => result.kind !== "failed" || result.isLagging)
-    ? { kind: "passed", value: checked, lagging: reason }
-    : { kind: "waiting", reason, remedy: remedyOf(checked.results) };
+  const lagging = checked.results.flatMap(({ result }) =>
+    result.kind === "failed" ? result.laggingNodes : [],
+  );
+  if (!lagging.every((node) => node !== undefined))
+    return { kind: "waiting", reason, remedy: remedyOf(checked.results) };
+  const isTolerated =
+    toleratesLag &&
+    (await Promise.all(lagging.map((node) => isTalosLagging(run, node)))).every(Boolean);
+  return { kind: "passed", value: checked, ...(!isTolerated && { lagging: reason }) };
 }
 
 /** The check results for one observation of the cluster. */
@@ -122,19 +144,22 @@ interface Checked {
 
 type CheckNow = () => Promise<Checked>;
 
-const sharedChecks = perRun(() => new Map<readonly Check[], CheckNow>());
+const sharedChecks = perRun(() => new Map<string, CheckNow>());
 
 /**
  * Observes the cluster and runs the checks. Nodes that are upgraded in parallel share a result, provided its
  * observation started after their call. Throws the observation's PortError or UpgradeError.
  */
-export function checkNow(run: RunState, checks: readonly Check[]): Promise<Checked> {
-  return getOrCreate(sharedChecks(run), checks, () => oneAtATime(() => checkOnce(run, checks)))();
+export function checkNow(run: RunState, checks: readonly Check[], focus?: Focus): Promise<Checked> {
+  const key = JSON.stringify([checks.map(({ name }) => name), focus]);
+  return getOrCreate(sharedChecks(run), key, () =>
+    oneAtATime(() => checkOnce(run, checks, focus)),
+  )();
 }
 
-async function checkOnce(run: RunState, checks: readonly Check[]): Promise<Checked> {
+async function checkOnce(run: RunState, checks: readonly Check[], focus?: Focus): Promise<Checked> {
   const inFlightAtStart = [...run.progress.inFlight];
-  const snapshot = await run.observe();
+  const snapshot = await run.observe(focus);
   const { talos, kubernetes } = run.ports;
   const expected = expectationOf(run, snapshot);
   // A node whose upgrade finished during the observation may have been read before it finished.
@@ -143,26 +168,6 @@ async function checkOnce(run: RunState, checks: readonly Check[]): Promise<Check
   return {
     results: await runChecks(checks, subject),
     leaderAndTerm: leadershipFingerprint(snapshot.etcd),
-  };
-}
-
-/** Runs one call at a time. Callers that arrive meanwhile share the next call, so no result predates its request. */
-export function oneAtATime<T>(call: () => Promise<T>): () => Promise<T> {
-  let running: Promise<void> | undefined;
-  let next: Promise<T> | undefined;
-  const begin = (): Promise<T> => {
-    const result = call();
-    running = succeeds(result).then(() => (running = undefined));
-    return result;
-  };
-  return () => {
-    if (next !== undefined) return next;
-    if (running === undefined) return begin();
-    next = running.then(() => {
-      next = undefined;
-      return begin();
-    });
-    return next;
   };
 }
 

@@ -4,7 +4,6 @@ import {
   describeVersionChanges,
   versionKey,
 } from "../model/configured-versions";
-import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
 import { perRun, type RunState, type UpgradeRun } from "./run-state";
 
@@ -18,10 +17,10 @@ const foreign = perRun((): { changes?: string } => ({}));
 export function watchOtherWriters(
   { observe, stopping }: Pick<UpgradeRun, "observe" | "stopping">,
   progress: RunState["progress"],
-): () => Promise<ClusterSnapshot> {
+): UpgradeRun["observe"] {
   const known = new Map<string, Version>();
-  return async () => {
-    const snapshot = await observe();
+  return async (focus) => {
+    const snapshot = await observe(focus);
     const versions = configuredVersions(snapshot.nodes);
     const ours = progress.begun.findLast(({ kind }) => kind === "upgrade-kubernetes")?.to;
     const others = versions.filter(({ version }) => version !== ours);

@@ -1,5 +1,6 @@
 import { isSameMachine } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
+import type { Focus } from "../observe/settled-workers";
 import { perRun, type RunState } from "./run-state";
 import { waitFor } from "../verify/wait-for";
 import { UpgradeError } from "../errors/upgrade-error";
@@ -20,13 +21,13 @@ const growth = perRun(() => ({ times: 0 }));
  *
  * @throws UpgradeError CLUSTER_NOT_OBSERVABLE, CLUSTER_KEEPS_CHANGING.
  */
-export async function replan(run: RunState): Promise<void> {
+export async function replan(run: RunState, focus?: Focus): Promise<void> {
   const result = await waitFor(run.ports, {
     what: "the cluster to be readable",
     deadlineMs: readableMs,
     intervalMs,
     poll: async () => {
-      const snapshot = withInFlight(await run.observe(), run.snapshot, run.progress.inFlight);
+      const snapshot = withInFlight(await run.observe(focus), run.snapshot, run.progress.inFlight);
       const [node] = snapshot.unreadable;
       if (node !== undefined) {
         return { kind: "waiting", reason: `${node.name} cannot be read: ${node.reason}` };

@@ -12,7 +12,8 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
 import type { BegunHop, Unresolved } from "../model/unresolved";
 import type { Version } from "../model/version";
-import type { Ports } from "../ports";
+import type { Focus } from "../observe/settled-workers";
+import type { KubernetesWatch, Ports } from "../ports";
 import type { Stopping } from "../ports/external";
 import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
 import type { Node } from "../model/node";
@@ -36,7 +37,7 @@ export interface UpgradeRun {
   /** The version of this package. */
   readonly toolVersion: string;
   /** Takes a snapshot of the live cluster. */
-  readonly observe: () => Promise<ClusterSnapshot>;
+  readonly observe: (focus?: Focus) => Promise<ClusterSnapshot>;
   /** Plans the pending changes for a snapshot, including the profile file. */
   readonly plan: (snapshot: ClusterSnapshot) => Promise<Planned>;
   /** Checked before each new change. */
@@ -126,6 +127,7 @@ export interface RunState extends UpgradeRun {
   /** The current hop, as it was planned at its start; undefined before the first. */
   hop: Hop | undefined;
   readonly progress: Progress;
+  readonly watch?: KubernetesWatch | undefined;
 }
 
 export function newProgress(): Progress {

@@ -24,7 +24,7 @@ import { replan } from "./replan";
 import { changeKey, pendingHop, requireAllowed, requireProgress } from "./progress";
 import { maintainSilence } from "./silence";
 import { throwIfStopped } from "./stopping";
-import { oneAtATime } from "./checks";
+import { sharedObservations } from "./shared-observations";
 import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps, hopSteps } from "./steps";
 import { warnOfLeftManifests } from "./steps/upgrade-kubernetes";
@@ -58,6 +58,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     return await failed(run, blameOtherWriter(run, toUpgradeError(error)), started);
   } finally {
     run.ports.reporter.phaseStarted?.({ of: "cluster", name: "", does: undefined });
+    run.watch?.stop();
     await endSilence?.();
   }
 }
@@ -66,7 +67,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const { kubernetes } = upgrade.ports;
   const { areHooksPending = false, hop } = upgrade.unresolved ?? {};
   const progress = { ...newProgress(), areHooksOpen: areHooksPending, hop };
-  const observe = oneAtATime(watchOtherWriters(upgrade, progress));
+  const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
   const planned = await upgrade.plan(before);
   return {
@@ -80,6 +81,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     planned,
     hop: undefined,
     progress,
+    watch: kubernetes.watch?.(),
   };
 }
 

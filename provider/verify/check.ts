@@ -10,8 +10,8 @@ export type CheckResult =
       readonly kind: "failed";
       readonly reason: string;
       readonly remedy?: string;
-      /** A more recent source says that the check holds. */
-      readonly isLagging?: true;
+      /** Present if only these nodes fail it, and a more recent source says that it holds for them. */
+      readonly laggingNodes?: readonly string[];
     }
   | { readonly kind: "skipped"; readonly reason: string };
 

@@ -7,6 +7,7 @@ import { type ServiceFacts, unlessPortError } from "../ports";
 import {
   type Check,
   type CheckResult,
+  type CheckSubject,
   type Expectation,
   failedBy,
   nodesToCheck,
@@ -164,7 +165,8 @@ export const machinesRunning: Check = {
       }),
     );
     if (result.kind !== "failed") return result;
-    if (nodes.every(isReadyOrLagging)) return { ...result, isLagging: true };
+    const laggingNodes = nodes.filter(({ machineReady }) => !machineReady).map(({ name }) => name);
+    if (nodes.every(isReadyOrLagging)) return { ...result, laggingNodes };
     const remedy = bootRemedy(nodes);
     return remedy === "" ? result : { ...result, remedy };
   },
@@ -253,10 +255,15 @@ export const servicesHealthy: Check = {
   name: "services-healthy",
   title: "Every Talos service that a cluster needs runs and is healthy",
   run: (subject) =>
-    queryNodes(nodesToCheck(subject), "services", async ({ name, address }) =>
+    queryNodes(unsettledNodes(subject), "services", async ({ name, address }) =>
       (await subject.talos.services(address)).flatMap((service) => serviceProblems(name, service)),
     ),
 };
+
+/** The machine status of a settled worker, which is read before each drain and reboot, also covers its services. */
+function unsettledNodes(subject: CheckSubject): readonly Node[] {
+  return nodesToCheck(subject).filter(({ name }) => !subject.snapshot.settledWorkers?.has(name));
+}
 
 function serviceProblems(node: string, { id, running, healthy }: ServiceFacts): readonly string[] {
   if (!requiredServices.has(id)) return [];

@@ -32,6 +32,11 @@ export interface Wait<T> {
   readonly whileConfirming?: (() => Promise<void>) | undefined;
   /** Cuts the current delay short when it resolves. Must not reject. */
   readonly wakeUp?: Promise<void>;
+  /**
+   * Called before each poll. If it returns a promise, the next poll follows that event or else `intervalMs`, and the
+   * first delays are not shorter. Must not reject.
+   */
+  readonly nextEvent?: () => Promise<void> | undefined;
   /** Called before each poll. Returns an error to cancel the wait. */
   readonly interruption?: () => UpgradeError | undefined;
   /**
@@ -104,6 +109,7 @@ async function pollUntilDone<T>(
     const interruption = wait.interruption?.();
     if (interruption !== undefined) throw interruption;
     const polledAt = clock.now();
+    const event = wait.nextEvent?.();
     const result: PollResult<T> = await pollOnce().catch(asWaiting);
     if (result.kind === "failed") throw result.error;
     const passes = count(result);
@@ -121,7 +127,8 @@ async function pollUntilDone<T>(
     }
     const elapsed = clock.now() - started;
     const left = Math.max(0, deadline - clock.now());
-    if (passes === 0) await pause(Math.min(adaptivePause(elapsed, wait.intervalMs), left));
+    if (passes === 0 && event) await untilEvent(clock, event, Math.min(wait.intervalMs, left));
+    else if (passes === 0) await pause(Math.min(adaptivePause(elapsed, wait.intervalMs), left));
     else if (isConfirmed) await clock.sleep(lagPollMs);
     else await Promise.all([clock.sleep(passDelayMs), wait.whileConfirming?.()]);
   }
@@ -165,6 +172,11 @@ function pauser(clock: Clock, wakeUp: Promise<void> | undefined): (ms: number) =
   });
   return (ms) =>
     isAwake || woken === undefined ? clock.sleep(ms) : Promise.race([clock.sleep(ms), woken]);
+}
+
+/** Events come in bursts, so it waits at least the minimum delay. */
+async function untilEvent(clock: Clock, event: Promise<void>, maxMs: number): Promise<void> {
+  await Promise.race([clock.sleep(maxMs), Promise.all([event, clock.sleep(minPauseMs)])]);
 }
 
 /** A failed request counts as "not yet". Rethrows any other error. */

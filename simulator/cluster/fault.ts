@@ -14,6 +14,14 @@ export type Fault =
   | { readonly kind: "kubernetes-api-overloaded"; readonly oneOf: number }
   /** Every Kubernetes API response is delayed by `ms`. */
   | { readonly kind: "kubernetes-api-slow"; readonly ms: number }
+  /**
+   * Watches fail, while other requests work. `broken`: they end early. `silent`: they deliver nothing and never end.
+   * `stale`: they deliver nothing, but end on time. `expired`: they end with 410 Gone.
+   */
+  | {
+      readonly kind: "kubernetes-watch-fails";
+      readonly how: "broken" | "silent" | "stale" | "expired";
+    }
   /** The upgrader's clock is ahead of the cluster's by `ms`, or behind if it is negative. */
   | { readonly kind: "clock-jumps"; readonly ms: number }
   /** The upgrader's disk is full. */

@@ -13,8 +13,9 @@ import { type ApiResource, servedResources } from "./api-resources";
 import { accessReviewPath, callOf, discover, metricsOf, reviewAccess } from "./discovery";
 import { readableObjects } from "./kubelet-leases";
 import { type Body, type ObjectRequest, parseObjectPath, readBody } from "./request";
+import { serveWatch } from "./serve-watch";
 import { type AppliedBefore, patchObject } from "./verbs/patch-object";
-import { type EventHistory, listObjects, watchObjects } from "./verbs/read-objects";
+import { type EventHistory, listObjects } from "./verbs/read-objects";
 import {
   createObject,
   deleteObject,
@@ -54,7 +55,6 @@ export async function handleHttpRequest(
   try {
     const target = parseObjectPath(url.pathname, servedResources(setting.sim));
     if (target !== undefined && isWatch(method, url, target)) {
-      requireCapacity(setting.sim);
       streamWatch(setting, { ...target, query: url.searchParams }, response);
       return;
     }
@@ -78,42 +78,17 @@ function streamWatch(
   target: ObjectRequest & { query: URLSearchParams },
   response: ServerResponse,
 ): void {
-  const pending: string[] = [];
-  let write = (line: string): void => void pending.push(line);
-  const stop = startWatch(setting, target, (line) => {
-    write(`${JSON.stringify(line)}\n`);
+  // The headers wait until the request is known to succeed.
+  const open = (): ServerResponse =>
+    response.headersSent
+      ? response
+      : response.writeHead(200, { "content-type": "application/json" });
+  const stop = serveWatch(setting, target, {
+    send: (line) => void open().write(`${JSON.stringify(line)}\n`),
+    end: () => void open().end(),
   });
-  response.writeHead(200, { "content-type": "application/json" });
-  response.flushHeaders();
-  write = (line) => void response.write(line);
-  pending.forEach(write);
-  if (stop === undefined) {
-    response.end();
-    return;
-  }
-  const seconds = Number(target.query.get("timeoutSeconds") ?? "0");
-  const limit =
-    seconds > 0 ? setting.realClock.after(seconds * 1000, () => void response.end()) : undefined;
-  response.on("close", () => {
-    stop();
-    limit?.cancel();
-  });
-}
-
-/** An expired resource version is reported in the stream, which then ends (observed with kube-apiserver 1.35.0). */
-function startWatch(
-  { sim, history }: HandlerSetting,
-  target: ObjectRequest & { query: URLSearchParams },
-  send: (line: object) => void,
-): (() => void) | undefined {
-  try {
-    return watchObjects({ store: sim.kubernetes, history }, target, send);
-  } catch (error) {
-    const apiError = toApiError(error);
-    if (apiError.code !== 410) throw apiError;
-    send({ type: "ERROR", object: statusOf(apiError) });
-    return undefined;
-  }
+  open().flushHeaders();
+  response.on("close", stop);
 }
 
 /** A request, independent of its transport. */

@@ -10,6 +10,7 @@ import { measureRehearsals } from "./measure-rehearsals";
 import { measureRolls } from "./measure-rolls";
 import { measureSimulation } from "./measure-simulation";
 import { measureStacks } from "./measure-stacks";
+import { measureTraffic } from "./measure-traffic";
 import { describeTable, type Table } from "./table";
 
 interface BenchOptions {
@@ -27,6 +28,7 @@ const measurements = {
   simulation: measureSimulation,
   rehearse: measureRehearsals,
   evictions: measureEvictions,
+  traffic: measureTraffic,
   stacks: measureStacks,
   rolls: measureRolls,
   backups: measureBackups,

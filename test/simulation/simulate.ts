@@ -82,7 +82,7 @@ function buildUpgradeRun(ports: InProcess, request: Request): UpgradeRun {
     toolVersion: "0.0.0",
     neededBackups: () => Promise.resolve([]),
     stopping: createStopping({ clock: ports.clock, deadlineMs: request.timeouts.runMs }),
-    observe: () => observe(ports, request),
+    observe: (focus) => observe(ports, request, { focus }),
     plan: async (snapshot) => makePlan(snapshot, request, await contextOf(ports, request)),
     updateProfile: async (path, versions) => {
       const text = (await ports.files.readText(path)) ?? "";

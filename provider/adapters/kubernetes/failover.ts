@@ -45,6 +45,8 @@ export function withFailover({ preferred, standby, clock, probe, onSwitch }: Fai
     getText: (path) => send((open) => open.getText(path)),
     query: (request) => send((open) => open.query(request)),
     write: (write) => send((open) => open.write(write)),
+    // A watch also ends when its API server restarts, which says nothing about the kubeconfig.
+    watch: async (request) => (await active.client()).watch(request),
   };
   return {
     client: () => active.client().then(() => client),

@@ -14,6 +14,9 @@ export interface HttpRequest {
   readonly authentication: Authentication;
   /** Timeout for the complete response. */
   readonly timeoutMs: number;
+  /** Receives each line of a successful response as it arrives. The returned body is then empty. */
+  readonly onLine?: (line: string) => void;
+  readonly signal?: AbortSignal;
 }
 
 /** A non-2xx response. The message contains no request data. */
@@ -36,18 +39,32 @@ export class HttpFailure extends Error {
  * timeout, and Node's error if the connection fails.
  */
 export async function exchange(request: HttpRequest): Promise<string> {
-  const signal = AbortSignal.timeout(request.timeoutMs);
+  const timeout = AbortSignal.timeout(request.timeoutMs);
+  const signal = request.signal ? AbortSignal.any([timeout, request.signal]) : timeout;
   try {
     const response = await send(request, signal);
-    const body = (await buffer(decompressed(response))).toString("utf8");
     const code = response.statusCode ?? 0;
-    if (code >= 200 && code < 300) return body;
+    const isSuccess = code >= 200 && code < 300;
+    if (isSuccess && request.onLine) return await readLines(decompressed(response), request.onLine);
+    const body = (await buffer(decompressed(response))).toString("utf8");
+    if (isSuccess) return body;
     throw new HttpFailure(code, body, response.headers);
   } catch (error) {
     if (error instanceof HttpFailure) throw error;
-    if (signal.aborted) throw signal.reason;
+    if (timeout.aborted) throw timeout.reason;
     throw withReason(error);
   }
+}
+
+async function readLines(stream: Readable, onLine: (line: string) => void): Promise<""> {
+  let rest = "";
+  for await (const chunk of stream.setEncoding("utf8")) {
+    const lines = String(chunk).split("\n");
+    lines[0] = rest + (lines[0] ?? "");
+    rest = lines.pop() ?? "";
+    for (const line of lines) if (line !== "") onLine(line);
+  }
+  return "";
 }
 
 function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessage> {

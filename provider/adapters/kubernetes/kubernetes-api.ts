@@ -5,11 +5,13 @@ import type {
   V1Pod,
   V1PodDisruptionBudget,
 } from "@kubernetes/client-node";
-import type { Fields } from "../../model/fields";
+import { type Fields, fieldsOf, parseJson } from "../../model/fields";
 import { replicaCounts } from "../../model/kubernetes-objects";
 import {
   type EvictionResult,
   type KubernetesApi,
+  type KubernetesNodeFacts,
+  type ReadSource,
   type NodeEvent,
   type PodFacts,
   PortError,
@@ -50,10 +52,16 @@ import {
 } from "./facts";
 import { objectLister } from "./kubernetes-inspection";
 import { serviceProxy } from "./service-proxy";
+import { createWatches, type Watches } from "./watches";
 
 export type { KubernetesApiOptions };
 
 type Client = LazyClient["client"];
+
+interface Access extends LazyClient {
+  /** Present from the start of a run. */
+  watches?: Watches;
+}
 
 const segment = encodeURIComponent;
 
@@ -66,9 +74,11 @@ export function kubernetesApi(
   options: KubernetesApiOptions,
 ): KubernetesApi & ServiceProxy {
   const { client, read } = options.client ?? lazyClient(kubeconfig, options);
+  const access: Access = { client, read };
   return {
-    ...nodeCalls(client, read),
-    ...podCalls(client, read),
+    ...nodeCalls(access),
+    ...podCalls(access),
+    watch: () => (access.watches = createWatches({ client, read, clock: options.clock })),
     objectCounts: () => objectCounts(read),
     objects: objectLister(read),
     ...serviceProxy(client, read),
@@ -82,7 +92,12 @@ export function kubernetesApi(
   };
 }
 
-function nodeCalls(client: Client, read: ReadCluster) {
+function nodeCalls(access: Access) {
+  const { client, read } = access;
+  const convert = (node: V1Node): KubernetesNodeFacts => {
+    access.watches?.nodes.witness(node);
+    return nodeFacts(node);
+  };
   return {
     clusterUid: async () => {
       const path = "/api/v1/namespaces/kube-system";
@@ -94,17 +109,19 @@ function nodeCalls(client: Client, read: ReadCluster) {
       if (typeof uid === "string" && uid !== "") return uid;
       throw new PortError({ kind: "other", message: "namespace kube-system has no UID" });
     },
-    nodes: (name) => {
-      const options = name === undefined ? {} : { fieldSelector: `metadata.name=${name}` };
-      return read("list nodes", async (open) =>
-        (await listAll<V1Node>(open, "/api/v1/nodes", options)).map(nodeFacts),
+    nodes: async (name, source) => {
+      const copy = source === "watch" ? await access.watches?.nodes.list() : undefined;
+      if (copy !== undefined) return copy.filter((node) => (name ?? node.name) === node.name);
+      const fieldSelector = name === undefined ? undefined : `metadata.name=${name}`;
+      return read("list nodes", (open) =>
+        listAll(open, "/api/v1/nodes", { fieldSelector, convert }),
       );
     },
     patchNode: (node, { annotations, unschedulable }) =>
-      patchNode(client, node, { metadata: { annotations }, spec: { unschedulable } }),
-    annotateNode: (node, annotations) => patchNode(client, node, { metadata: { annotations } }),
+      patchNode(access, node, { metadata: { annotations }, spec: { unschedulable } }),
+    annotateNode: (node, annotations) => patchNode(access, node, { metadata: { annotations } }),
     setNodeTaint: async (node, taint, state) => {
-      await unlessAbsent(setNodeTaint({ client, read }, node, { taint, state }));
+      await unlessAbsent(setNodeTaint(access, node, { taint, state }));
     },
     createNodeEvent: (event) => createNodeEvent(client, event),
   } satisfies Partial<KubernetesApi>;
@@ -117,7 +134,7 @@ const taintAttempts = 5;
  * usual: the node lifecycle controller adds its own taint just after a cordon.
  */
 async function setNodeTaint(
-  { client, read }: LazyClient,
+  access: Access,
   node: string,
   { taint, state }: { readonly taint: Taint; readonly state: "present" | "absent" },
 ): Promise<void> {
@@ -133,11 +150,11 @@ async function setNodeTaint(
     };
   };
   for (let attempt = 1; ; attempt += 1) {
-    const patch = await read(`read node ${node}`, async ({ get }) =>
+    const patch = await access.read(`read node ${node}`, async ({ get }) =>
       make((await get(path)) as V1Node),
     );
     try {
-      if (patch !== undefined) await patchNode(client, node, patch);
+      if (patch !== undefined) await patchNode(access, node, patch);
       return;
     } catch (error) {
       if (!isPortError(error, "conflict") || attempt === taintAttempts) throw error;
@@ -169,26 +186,39 @@ async function createNodeEvent(client: Client, { node, at, ...event }: NodeEvent
   });
 }
 
-async function patchNode(client: Client, node: string, body: object): Promise<void> {
+async function patchNode({ client, watches }: Access, node: string, body: object): Promise<void> {
   const path = `/api/v1/nodes/${segment(node)}`;
-  await writeOnce(client, `patch node ${node}`, { method: "PATCH", path, body });
+  const patched = await writeOnce(client, `patch node ${node}`, { method: "PATCH", path, body });
+  watches?.nodes.witness(fieldsOf(parseJson(patched)));
 }
 
-function podCalls(client: Client, read: ReadCluster) {
+function podCalls(access: Access) {
+  const { client, read } = access;
+  const convert = (pod: V1Pod): PodFacts => {
+    access.watches?.pods.witness(pod);
+    return podFacts(pod);
+  };
+  const podsIn = async (namespace: string, source?: ReadSource): Promise<PodFacts[]> =>
+    (source === "watch" ? await access.watches?.pods.list([namespace]) : undefined) ??
+    read(`list pods of ${namespace}`, (open) =>
+      listAll(open, `/api/v1/namespaces/${segment(namespace)}/pods`, { convert }),
+    );
   return {
-    systemPods: () => podsOf("kube-system", read),
-    podsIn: (namespace) => podsOf(namespace, read),
+    systemPods: (source) => podsIn("kube-system", source),
+    podsIn: (namespace) => podsIn(namespace),
     podsOnNode: (node) =>
-      read(`list pods of node ${node}`, async (open) => {
-        const fieldSelector = `spec.nodeName=${node}`;
-        return (await listAll<V1Pod>(open, "/api/v1/pods", { fieldSelector })).map(podFacts);
-      }),
-    pdbs: async (scope) => {
-      const pdbs = await read(listPdbs, (open) =>
-        listIn<V1PodDisruptionBudget>(open, "/apis/policy/v1", "poddisruptionbudgets", scope),
-      );
+      read(`list pods of node ${node}`, (open) =>
+        listAll(open, "/api/v1/pods", { fieldSelector: `spec.nodeName=${node}`, convert }),
+      ),
+    pdbs: async (scope, source) => {
+      if (scope?.length === 0) return [];
+      const pdbs =
+        (source === "watch" ? await access.watches?.pdbs.list(scope) : undefined) ??
+        (await read(listPdbs, (open) =>
+          listIn<V1PodDisruptionBudget>(open, "/apis/policy/v1", "poddisruptionbudgets", scope),
+        ));
       const namespaces = convertResponse(listPdbs, () => [...new Set(pdbs.map(namespaceOf))]);
-      const pods = await Promise.all(namespaces.map((namespace) => podsOf(namespace, read)));
+      const pods = await Promise.all(namespaces.map((namespace) => podsIn(namespace, source)));
       return convertResponse(listPdbs, () =>
         pdbs.map((pdb) => pdbFacts(pdb, pods[namespaces.indexOf(namespaceOf(pdb))] ?? [])),
       );
@@ -223,13 +253,6 @@ async function listIn<Item>(
     roots.map((root) => listAll<Item>(client, `${root}/${resource}`)),
   );
   return lists.flat();
-}
-
-function podsOf(namespace: string, read: ReadCluster): Promise<PodFacts[]> {
-  return read(`list pods of ${namespace}`, async (open) => {
-    const pods = await listAll<V1Pod>(open, `/api/v1/namespaces/${segment(namespace)}/pods`);
-    return pods.map(podFacts);
-  });
 }
 
 function namespaceOf({ metadata }: V1PodDisruptionBudget): string {

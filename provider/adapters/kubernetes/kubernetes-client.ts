@@ -25,6 +25,21 @@ export interface KubernetesWrite {
   readonly body: object;
 }
 
+export interface WatchEvent {
+  readonly type: "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK" | "ERROR";
+  readonly object: object;
+}
+
+export interface WatchRequest {
+  /** With a query. */
+  readonly path: string;
+  /** When the server is to end the watch. */
+  readonly seconds: number;
+  /** An error that it throws ends the watch. */
+  readonly onEvent: (event: WatchEvent) => void;
+  readonly signal: AbortSignal;
+}
+
 /** Requests to one API server. They reject with HttpFailure for an error status, or with Node's connection error. */
 export interface KubernetesClient {
   /** `path` includes the query. Returns the parsed JSON. */
@@ -39,6 +54,8 @@ export interface KubernetesClient {
    * response body.
    */
   readonly write: (write: KubernetesWrite) => Promise<string>;
+  /** Resolves when the server ends the watch. Times out if that is overdue by the timeout of a request. */
+  readonly watch: (request: WatchRequest) => Promise<void>;
 }
 
 /** Does not connect yet. Throws PortError if the kubeconfig is unusable, without quoting it. */
@@ -60,10 +77,10 @@ export function kubernetesClient(
     onServer(({ server, authenticate }) =>
       limiter(async () =>
         exchange({
+          timeoutMs,
           ...request,
           url: server + path,
           authentication: await authenticate(connection),
-          timeoutMs,
         }),
       ),
     );
@@ -87,12 +104,21 @@ export function kubernetesClient(
         await sendBody({ method: "POST", contentType: "application/json", ...request }, "kept"),
       ),
     write: (request) => sendBody(request, "single"),
+    watch: async ({ path, seconds, onEvent, signal }) => {
+      await send({
+        ...{ method: "GET", headers: {}, body: "", connection: "kept", signal },
+        path: `${path}&timeoutSeconds=${seconds}`,
+        timeoutMs: seconds * 1_000 + timeoutMs,
+        onLine: (line) => onEvent(jsonOf(line) as WatchEvent),
+      });
+    },
   };
 }
 
 const jsonOf = (text: string): unknown => JSON.parse(text);
 
-interface OutgoingRequest extends Pick<HttpRequest, "method" | "headers" | "body"> {
+interface OutgoingRequest extends Omit<HttpRequest, "url" | "authentication" | "timeoutMs"> {
+  readonly timeoutMs?: number;
   readonly path: string;
   readonly connection: "kept" | "single";
 }
@@ -115,7 +141,7 @@ function isRefused(error: unknown): boolean {
 interface List<Item> {
   /** Go may serialize an empty list as null. */
   readonly items?: readonly Item[] | null;
-  readonly metadata?: { readonly continue?: string };
+  readonly metadata?: { readonly continue?: string; readonly resourceVersion?: string };
 }
 
 export interface ListOptions<Item, Result> {
@@ -126,13 +152,15 @@ export interface ListOptions<Item, Result> {
   readonly limit?: number | undefined;
   /** Applied as each page arrives, so that only one page of full objects is in memory. */
   readonly convert?: (item: Item) => Result;
+  /** Its resource version is that of the whole list. */
+  readonly onFirstPage?: (page: List<Item>) => void;
 }
 
 /** Lists all objects, following pagination. `path` must have no query. */
 export async function listAll<Item, Result = Item>(
   { get }: Pick<KubernetesClient, "get">,
   path: string,
-  { fieldSelector, accept, convert, limit = 500 }: ListOptions<Item, Result> = {},
+  { fieldSelector, accept, convert, onFirstPage, limit = 500 }: ListOptions<Item, Result> = {},
 ): Promise<Result[]> {
   const items: Result[] = [];
   let next: string | undefined;
@@ -141,6 +169,7 @@ export async function listAll<Item, Result = Item>(
     if (fieldSelector !== undefined) query.set("fieldSelector", fieldSelector);
     if (next !== undefined) query.set("continue", next);
     const page = (await get(`${path}?${query.toString()}`, accept)) as List<Item>;
+    if (next === undefined) onFirstPage?.(page);
     // No spread: a server that ignores `limit` can return more items than a call accepts as arguments.
     for (const item of page.items ?? [])
       items.push(convert ? convert(item) : (item as unknown as Result));

@@ -15,7 +15,7 @@ import {
   contactError,
   type ClusterReads,
 } from "../../observe/read-cluster";
-import { observe, type OnCandidates } from "../../observe/observe";
+import { observe, type ObserveOptions } from "../../observe/observe";
 import { type Clock, type Files, type KubernetesApi, PortError, type TalosApi } from "../../ports";
 import { unusedProxy } from "../../adapters/system/proxies";
 import { requestLimiter } from "../../ports/requests";
@@ -94,7 +94,7 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
         talosconfig: (await readTalosconfig(request, ports).catch(() => ({ text }))).text,
         context: access.context,
       }),
-      observe: (onCandidates) => takeSnapshot(request, onCandidates),
+      observe: (onCandidates, focus) => takeSnapshot(request, { onCandidates, focus }),
       close,
     };
   } catch (error) {
@@ -207,11 +207,11 @@ async function connect(
       givenKubeconfig === undefined
         ? undefined
         : () => endpointForTalosctl({ given: givenKubeconfig, own: ownKubeconfig }, apiOptions),
-    takeSnapshot: async (request: Request, onCandidates?: OnCandidates) => {
+    takeSnapshot: async (request: Request, given: ObserveOptions) => {
       // The prefetched responses are used once, and only while they are fresh.
       const reads = clock.now() - requestedAt <= freshMs ? prefetched : undefined;
       prefetched = undefined;
-      const options = { onCandidates, reads };
+      const options = { ...given, reads };
       const snapshot = await observe({ talos, kubernetes: inUse, clock }, request, options);
       if (!isSameCluster) {
         await assertSameCluster({ snapshot, talos, inUse, throughTalos }).catch(

@@ -93,8 +93,8 @@ export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Pr
     try {
       // A preview compares no snapshots, so only a run pays for these calls.
       const addNodeIds = nodeIdReader(cluster.talos);
-      const observe: OpenCluster["observe"] = async (onCandidates) =>
-        addNodeIds(await cluster.observe(onCandidates));
+      const observe: OpenCluster["observe"] = async (onCandidates, focus) =>
+        addNodeIds(await cluster.observe(onCandidates, focus));
       const open = { ...call, inputs, request, progress, activity, stopping };
       return await upgradeCluster({ ...open, cluster: { ...cluster, observe } }, dependencies);
     } finally {
@@ -297,7 +297,7 @@ async function runUnderLease(
         talosAuthority: cluster.talosAuthority,
         toolVersion,
         neededBackups: () => neededBackups(state),
-        observe: () => cluster.observe(),
+        observe: (focus) => cluster.observe(undefined, focus),
         plan: async (seen) => {
           const live = { snapshot: seen, request, state: stateAt(seen), matrix };
           const planned = gateCheck.allowed(await planUpgrade(live, files), seen);

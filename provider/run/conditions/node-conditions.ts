@@ -75,7 +75,7 @@ const nodeConditions = {
     afterHook: "skip",
   },
   otherNodes: {
-    create: otherNodesAreHealthy,
+    create: (run, node, moment) => otherNodesAreHealthy(run, node, moment === "drained"),
     afterCordon: "if-stale",
     afterDrain: "read",
     afterHook: "read",

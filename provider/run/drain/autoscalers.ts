@@ -4,6 +4,7 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import type { KubernetesNodeFacts, Ports } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
+import { watched } from "../../ports/requests";
 
 type Annotations = Readonly<Record<string, string | null>>;
 type AnnotatedNode = Pick<KubernetesNodeFacts, "role" | "annotations">;
@@ -47,7 +48,7 @@ export async function releaseWorkers(ports: Ports): Promise<void> {
     node: "cluster",
     what: "the autoscaler annotations of upgraded workers to be restored",
     request: async () => {
-      for (const node of await ports.kubernetes.nodes()) {
+      for (const node of await watched(ports.kubernetes).nodes()) {
         const { [autoscalerAnnotation]: saved, [cordonAnnotation]: cordon } = node.annotations;
         if (saved !== undefined && cordon === undefined)
           await ports.kubernetes.annotateNode(node.name, withoutScaleDownProtection(node));

@@ -15,6 +15,7 @@ import { observeWork } from "./await-work";
 import { isForced } from "./drain";
 import { blockedError, refusedError } from "./obstacles";
 import { evictablePods } from "./pods";
+import { watched } from "../../ports/requests";
 
 const intervalMs = 10_000;
 
@@ -79,13 +80,15 @@ function delayPoller(
   let firstPods: ReadonlySet<string> | undefined;
   let allNodes: ReturnType<typeof viewOfNodes> | undefined;
   return async () => {
-    allNodes ??= viewOfNodes(await kubernetes.nodes(), progress.inFlight);
+    allNodes ??= viewOfNodes(await watched(kubernetes).nodes(), progress.inFlight);
     const listings = await Promise.all(
       remaining.map(async (node) => ({ node, pods: await evictablePods(kubernetes, node) })),
     );
     const all = listings.flatMap(({ pods }) => pods);
     if (phase === "start") await observeWork(run, all);
-    const pdbs = await kubernetes.pdbs(remaining.length > 1 ? undefined : namespacesOf(all));
+    const pdbs = await watched(kubernetes).pdbs(
+      remaining.length > 1 ? undefined : namespacesOf(all),
+    );
     const view = { request, pdbs, nodes: allNodes };
     // A busy node gets new short-lived pods all the time. Only the cordon ends that.
     const first = (firstPods ??= new Set(all.map(({ uid }) => uid)));

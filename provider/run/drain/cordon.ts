@@ -10,6 +10,7 @@ import {
 import { withRetry } from "../../verify/wait-for";
 import { scaleDownProtection, withoutScaleDownProtection } from "./autoscalers";
 import { isSingleNode } from "../../disruption/assess-node";
+import { watched } from "../../ports/requests";
 
 const restoreDeadlineMs = 300_000;
 const intervalMs = 2_000;
@@ -81,8 +82,8 @@ async function cordon(ports: Ports, node: string): Promise<void> {
 
 /** A single node only gets the annotation, from which a later run learns that its upgrade was interrupted. */
 async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
-  const nodes = await ports.kubernetes.nodes();
-  const facts = await readNode({ nodes: () => Promise.resolve(nodes) }, node);
+  const nodes = await watched(ports.kubernetes).nodes();
+  const facts = await readNode(ports.kubernetes, node);
   const wasCordonedByTalos = facts.annotations[talosCordonAnnotation] !== undefined;
   const original =
     facts.annotations[cordonAnnotation] ?? String(facts.unschedulable && !wasCordonedByTalos);
@@ -128,7 +129,7 @@ export async function findNode(
   kubernetes: Pick<KubernetesApi, "nodes">,
   name: string,
 ): Promise<KubernetesNodeFacts | undefined> {
-  return (await kubernetes.nodes()).find((node) => node.name === name);
+  return (await kubernetes.nodes(name)).find((node) => node.name === name);
 }
 
 /** Whether the Node is known to be deleted. False if the Kubernetes API is unreachable. */
@@ -136,7 +137,7 @@ export async function isDeleted(
   kubernetes: Pick<KubernetesApi, "nodes">,
   name: string,
 ): Promise<boolean> {
-  const nodes = await unlessPortError(kubernetes.nodes());
+  const nodes = await unlessPortError(kubernetes.nodes(name));
   return nodes?.every((node) => node.name !== name) ?? false;
 }
 

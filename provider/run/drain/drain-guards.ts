@@ -8,6 +8,7 @@ import { nameOf } from "../../model/text";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
 import { type DrainTask, isForced, othersInFlight, overlapMs, settingsOf } from "./drain";
+import { watched } from "../../ports/requests";
 
 interface DrainCheck extends Pick<
   DrainTask,
@@ -48,9 +49,9 @@ async function drainRefusal(
 ): Promise<UpgradeError | undefined> {
   const { node } = drain;
   const pods = await evictablePods(kubernetes, node);
-  const nodes = viewOfNodes(await kubernetes.nodes(), drain.inFlight);
+  const nodes = viewOfNodes(await watched(kubernetes).nodes(), drain.inFlight);
   const view = { request: settingsOf(drain), nodes };
-  let assessment = await assessLive(kubernetes, { node, pods }, view);
+  let assessment = await assessLive(watched(kubernetes), { node, pods }, view);
   const refused = obstaclesOfKind(assessment, "protected").find((pod) => pod.outlook === "never");
   if (refused !== undefined) return refusedError(node, refused);
   if (isForced(drain)) return undefined;
@@ -63,7 +64,7 @@ async function drainRefusal(
       ...view,
       unschedulablePods: strandedAmong({ ...facts, addOns: drain.addOns }),
     };
-    if (placed) assessment = await assessLive(kubernetes, { node, pods }, placed);
+    if (placed) assessment = await assessLive(watched(kubernetes), { node, pods }, placed);
   }
   const [stranded] = obstaclesOfKind(assessment, "no-place");
   return stranded && noPlaceError(node, stranded, drain.allow);
@@ -99,9 +100,9 @@ async function refusalOf(
   kubernetes: KubernetesApi,
   { node, replaced }: Drained,
 ): Promise<UpgradeError | undefined> {
-  const nodes = await kubernetes.nodes();
+  const nodes = await kubernetes.nodes(node);
   // A single node is never cordoned, but it can be locked.
-  if (isSingleNode(nodes))
+  if (isSingleNode(await watched(kubernetes).nodes()))
     return overruledError(
       nodes.map((facts) => ({ ...facts, unschedulable: true })),
       node,

@@ -35,6 +35,7 @@ import {
   type ReplacedPods,
 } from "./pods";
 import { evictableNow } from "./webhook-pods";
+import { watched } from "../../ports/requests";
 
 const intervalMs = 1_000;
 const maxBackoffMs = 15_000;
@@ -343,7 +344,7 @@ function createBlockedEvaluator(
   let nodes: readonly KubernetesNodeFacts[] | undefined;
   let view: LiveView["nodes"];
   return async (blocked) => {
-    nodes ??= await kubernetes.nodes();
+    nodes ??= await watched(kubernetes).nodes();
     view ??= viewOfNodes(nodes, drain.inFlight);
     const assessment = await assess(kubernetes, drain, blocked, view);
     const [overlap] = obstaclesOfKind(assessment, "overlapping-pdbs");

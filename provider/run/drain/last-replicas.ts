@@ -8,6 +8,7 @@ import { perRun, type RunState } from "../run-state";
 import { withRetry, waitFor } from "../../verify/wait-for";
 import { stopError } from "../stopping";
 import { groupBy } from "../../model/text";
+import { watched } from "../../ports/requests";
 
 const intervalMs = 5_000;
 
@@ -152,10 +153,10 @@ export async function unavailableWorkloads(
     node,
     what: "its PodDisruptionBudgets to be listed",
     request: async () => {
-      const nodes = viewOfNodes(await kubernetes.nodes(), progress.inFlight);
+      const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.inFlight);
       const all = await kubernetes.podsOnNode(node);
       const pods = all.filter((pod) => last.some((workload) => belongsTo(pod, workload)));
-      const pdbs = await kubernetes.pdbs(namespacesOf(pods));
+      const pdbs = await watched(kubernetes).pdbs(namespacesOf(pods));
       const alone = pods.filter((pod) => !hasRemainingPeer(pod, all, { request, pdbs }));
       return assessNode(node, alone, { request, nodes, pdbs, isOnlyOn: () => true });
     },

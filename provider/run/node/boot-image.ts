@@ -13,6 +13,7 @@ import { guardQuorum, isSafeNow, obstacleReader, quorumAtRisk } from "../etcd/qu
 import { perRun, type RunState } from "../run-state";
 import { waitForExit, startCommand } from "../talosctl-command";
 import { expectedSystem, type ExpectedSystem, followNode, bootIdWithRetry } from "./follow-node";
+import { recordStaticPods } from "./static-pods";
 import { type AwaitedReboot, type Reboot, waitForReboot } from "./wait-for-reboot";
 
 // Each attempt waits a minute, which is long enough for the Talos upgrade mutex of a dead upgrade to expire.
@@ -42,6 +43,7 @@ export async function bootImage(
   for (let tries = 1; ; tries += 1) {
     // DHCP may change the address at any time. Finding the node can be slow, so the quorum check comes afterwards.
     const followed = { ...installation, change: await followNode(run.ports, change) };
+    if (node.role === "controlplane") await recordStaticPods(run, node.name);
     await requireStillSafe(run, node);
     // Waiting is preferred, because only a talosctl that waits learns why an installation failed.
     const wait = !(downloads(run).areSlow && takesLegacyPath(change));

@@ -28,7 +28,7 @@ async function addressesOf(
   kubernetes: Pick<Ports["kubernetes"], "nodes">,
   node: string,
 ): Promise<readonly string[]> {
-  const nodes = await unlessPortError(kubernetes.nodes());
+  const nodes = await unlessPortError(kubernetes.nodes(node));
   return nodes?.find(({ name }) => name === node)?.addresses ?? [];
 }
 
@@ -66,7 +66,7 @@ export async function followMachine(
   change: UpgradeNode,
   { systemUuid, names }: Machine,
 ): Promise<UpgradeNode> {
-  const nodes = (await unlessPortError(kubernetes.nodes())) ?? [];
+  const nodes = (await unlessPortError(kubernetes.nodes(undefined, "watch"))) ?? [];
   const found = nodes.find(
     (node) => !names.includes(node.name) && isSameUuid(systemUuid, node.systemUuid),
   );

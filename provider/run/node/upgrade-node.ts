@@ -47,6 +47,7 @@ import { awaitSwitchovers, locatePrimaries } from "./primaries";
 import { awaitDetached } from "./protect-storage";
 import { validateStaged } from "./validate-staged";
 import { verifyNodeUpgrade } from "./verify-node";
+import { watched } from "../../ports/requests";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -217,7 +218,7 @@ async function withNodeHooks<T>(
 async function drainUnlessSingle(run: RunState, target: Node): Promise<ReplacedPods> {
   const node = target.name;
   const { ports } = run;
-  const request = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
+  const request = (): ReturnType<KubernetesApi["nodes"]> => watched(ports.kubernetes).nodes();
   if (isSingleNode(await withRetry(ports, { node, what: "the nodes to be listed", request }))) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
     await refreshNodeConditions(run, target, "undrained");

@@ -6,13 +6,18 @@ import { checks, etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "..
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
 import { checkIntervalMs, checksFailedError, pollChecks, waitForChecks } from "../checks";
 import type { Condition } from "../conditions/await-conditions";
-import { throwIfDeleted } from "../drain/cordon";
+import { findNode, throwIfDeleted } from "../drain/cordon";
 import type { RunState } from "../run-state";
 
-// One array for all callers, because `checkNow` shares polls by array identity.
 const safetyChecks = [nodesReady, machinesRunning, etcdMembers, etcdAlarms];
 
-export function otherNodesAreHealthy(run: RunState, { name: node }: Node): Condition {
+/** Until the last check before the reboot, Talos may lag behind Kubernetes on the previous control-plane node. */
+export function otherNodesAreHealthy(
+  run: RunState,
+  { name: node }: Node,
+  isLast = true,
+): Condition {
+  const polled = { checks: safetyChecks, focus: { isSafetyCheck: true }, toleratesLag: !isLast };
   const what = "every other node to be healthy";
   return {
     what,
@@ -23,7 +28,7 @@ export function otherNodesAreHealthy(run: RunState, { name: node }: Node): Condi
       error: (reason, remedy) => checksFailedError({ what, node }, reason, remedy),
     },
     probe: async () => {
-      const result = await pollChecks(run, safetyChecks).catch(asWaiting);
+      const result = await pollChecks(run, polled).catch(asWaiting);
       if (result.kind !== "passed") return result;
       const { lagging } = result;
       return lagging === undefined ? { kind: "passed" } : { kind: "waiting", reason: lagging };
@@ -58,7 +63,12 @@ export async function verifyNodeUpgrade(
   if (result.kind === "timed-out")
     throw checksFailedError({ what, node: change.node }, result.lastReason, result.remedy);
   const deadlineMs = Math.max(0, verifyMs - (clock.now() - started));
-  await waitForChecks(run, { node: change.node, what, checks, deadlineMs, whileConfirming });
+  await waitForChecks(run, {
+    ...{ node: change.node, what, checks, deadlineMs, whileConfirming },
+    focus: {},
+    toleratesLag: true,
+    nextEvent: () => run.watch?.nextChange(change.node),
+  });
   reporter.info(`${change.node}: runs Talos ${change.to}`, "progress");
 }
 
@@ -85,11 +95,13 @@ async function checkReady(
       reason: `${node} has unmet conditions: ${unmetConditions.join(", ") || "readiness"}`,
     };
   }
-  const facts = (await kubernetes.nodes()).find(({ name }) => name === node);
+  const facts = await findNode(kubernetes, node);
   if (facts === undefined) return { kind: "waiting", reason: `${node} has left the cluster` };
   if (facts.bootId !== "" && facts.bootId === previousBootId) {
     return { kind: "waiting", reason: `kubelet on ${node} has not reported since its reboot` };
   }
   if (!facts.ready) return { kind: "waiting", reason: `${node} is not Ready` };
+  // From now on, the watch is trusted only if it knows what the reboot did to the node's pods.
+  await kubernetes.podsOnNode(node);
   return { kind: "passed", value: undefined };
 }

@@ -70,13 +70,23 @@ export async function rollWorkers(
     const isBlocked = await unlessFailed(roll, () => startAll(roll));
     if (roll.lanes.length === 0) return finish(roll);
     await waitForChange(roll, isBlocked === true);
-    if (takeEnded(roll))
-      await unlessFailed(roll, async () => {
-        await replan(run);
-        requireAllowed(run.planned);
-      });
+    if (takeEnded(roll)) await unlessFailed(roll, () => replanFor(run, upcomingWorkers(roll)));
     await unlessFailed(roll, () => soakWhereDue(roll));
   }
+}
+
+/** Plans again from a new reading of these workers. Without any, the hop is over, and all nodes are read. */
+async function replanFor(run: RunState, nodes: readonly string[]): Promise<void> {
+  await replan(run, nodes.length === 0 ? undefined : { nodes });
+  requireAllowed(run.planned);
+}
+
+/** The workers that are running, or will probably start next. */
+function upcomingWorkers({ run, done, gone }: Roll): readonly string[] {
+  return pendingNodes(run, "upgrade-worker")
+    .map(({ node }) => node)
+    .filter((node) => !done.has(node) && !gone.has(node))
+    .slice(0, workerLimit(run.request.workersParallel, run.snapshot.nodes));
 }
 
 /** Removes the autoscaler protection from all workers, however the roll ended. */
@@ -118,7 +128,9 @@ async function startAll(roll: Roll): Promise<boolean> {
       reportWaiting(roll, next.node, turn.reason);
       continue;
     }
-    start(roll, next, turn.last);
+    // Its configuration may have changed since it was last read.
+    if (roll.run.snapshot.settledWorkers?.has(next.node)) await replanFor(roll.run, [next.node]);
+    else start(roll, next, turn.last);
   }
   return waiting.length > 0;
 }

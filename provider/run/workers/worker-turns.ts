@@ -142,7 +142,7 @@ export async function parallelPdbObstacle(
 ): Promise<string | undefined> {
   const pods = await disruptedPods(kubernetes, node);
   if (pods.length === 0) return undefined;
-  const pdbs = pdbsCovering(pods, await kubernetes.pdbs());
+  const pdbs = pdbsCovering(pods, await kubernetes.pdbs(undefined, "watch"));
   if (pdbs.length === 0) return undefined;
   const exhausted = pdbs.find(({ disruptionsAllowed }) => disruptionsAllowed < 1);
   if (exhausted !== undefined)

@@ -13,6 +13,7 @@ import {
   drawNode,
   type FaultEntry,
   nodeFault,
+  oneOf,
   countFired,
   plainFault,
   triggerFaultOn,
@@ -59,6 +60,15 @@ export const kubernetesFaults: readonly FaultEntry[] = [
     kind: "kubernetes-api-slow",
     title: "The Kubernetes API is slow",
     draw: (random) => ({ kind: "kubernetes-api-slow", ms: 250 * (1 + random.integer(40)) }),
+  },
+  // A proxy that closes or drops long connections, or an API server whose cache no longer follows etcd.
+  {
+    kind: "kubernetes-watch-fails",
+    title: "Watches of the Kubernetes API fail",
+    draw: (random) => ({
+      kind: "kubernetes-watch-fails",
+      how: oneOf(random, ["broken", "silent", "stale", "expired"] as const) ?? "broken",
+    }),
   },
   // Another client constantly updates the Node (Kubernetes: 409, "the object has been modified").
   nodeFault("patch-conflicts", "Patches of a Node fail with conflicts"),
@@ -127,6 +137,13 @@ export function requireCapacity(sim: SimulatedCluster): void {
 /** The extra latency of a request, in milliseconds. Call it once per request. */
 export function kubernetesDelay(sim: SimulatedCluster): number {
   return triggerFault(sim, "kubernetes-api-slow")?.ms ?? 0;
+}
+
+/** How a watch fails. Call it for each line that it is about to deliver. */
+export function watchFailure(
+  sim: SimulatedCluster,
+): FaultOf<"kubernetes-watch-fails">["how"] | undefined {
+  return triggerFault(sim, "kubernetes-watch-fails")?.how;
 }
 
 /** Called for Node updates. @throws ClusterError `conflict` while the fault is armed on the node. */

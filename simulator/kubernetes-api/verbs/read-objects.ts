@@ -83,7 +83,7 @@ export interface WatchLine {
  * 1.12.0 and 1.13.0), and Expired for a resource version that is no longer retained.
  */
 export function watchObjects(
-  { store, history }: { store: ObjectStore; history: EventHistory },
+  { store, history }: { store: ReadableObjects; history: EventHistory },
   request: ObjectRequest & { readonly query: URLSearchParams },
   send: (line: WatchLine) => void,
 ): () => void {
@@ -96,11 +96,11 @@ export function watchObjects(
   }
   const filter = filterOf(query);
   const isWanted: ObjectFilter = (object) =>
-    object.kind === resource.kind &&
     (namespace === undefined || object.metadata.namespace === namespace) &&
     (name === undefined || object.metadata.name === name) &&
     filter(object);
   const forward = (event: PastEvent): void => {
+    if (event.object.kind !== resource.kind) return;
     const line = lineOf(event, isWanted);
     if (line !== undefined) send(line);
   };
@@ -149,7 +149,9 @@ export interface EventHistory {
 const maxEvents = 20_000;
 
 /** Starts recording the store's changes. */
-export function recordEvents(store: ObjectStore): EventHistory {
+export function recordEvents(
+  store: Pick<ObjectStore, "resourceVersion" | "list" | "watch">,
+): EventHistory {
   const events: PastEvent[] = [];
   const latest = new Map(
     apiResources
@@ -181,7 +183,9 @@ export function recordEvents(store: ObjectStore): EventHistory {
   });
   return {
     since: (revision) =>
-      revision < oldest ? undefined : events.filter((event) => event.revision > revision),
+      revision < oldest
+        ? undefined
+        : events.slice(events.findLastIndex((event) => event.revision <= revision) + 1),
     follow: (listener) => {
       listeners.add(listener);
       return () => void listeners.delete(listener);

@@ -126,6 +126,7 @@ const ofKubernetes: readonly FaultCase[] = [
   },
   { fault: { kind: "kubernetes-api-overloaded", oneOf: 5 }, end: "done" },
   { fault: { kind: "kubernetes-api-slow", ms: 5_000 }, end: "done" },
+  { fault: { kind: "kubernetes-watch-fails", how: "stale" }, end: "done" },
   {
     fault: { kind: "patch-conflicts", node: "demo-control-plane-1" },
     end: "CLUSTER_CALL_FAILED",

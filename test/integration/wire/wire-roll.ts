@@ -10,7 +10,11 @@ import { withTalosctl } from "../../../provider/lifecycle/connect/with-talosctl"
 import { dependencies } from "../../../provider/lifecycle";
 import type { Clock, Reporter } from "../../../provider/ports";
 import { readEnvironment } from "../../../provider/adapters/system/environment";
-import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
+import {
+  type Simulator,
+  type SimulatorOptions,
+  startSimulator,
+} from "../../../simulator/start-simulator";
 import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { makeScratch } from "./wire-cluster";
@@ -54,6 +58,8 @@ export interface WireRoll {
 
 export interface WireRollOptions {
   readonly sim: CreateClusterOptions;
+  /** Real servers in place of the simulated etcd and Kubernetes API. */
+  readonly real?: SimulatorOptions["real"];
   /** Path of the real talosctl. */
   readonly talosctl: string;
   /**
@@ -75,6 +81,7 @@ export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> 
     directory: join(scratch, "sandbox"),
     factor,
     sim: options.sim,
+    real: options.real,
   });
   const path = writeWrapper(scratch, options);
   if (options.wrapper !== undefined) leaveFilePerAction(simulator.sim, `${path}-did`);
@@ -112,6 +119,7 @@ export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> 
     },
     output: () => lines,
     close: async () => {
+      await simulator.servers?.stop();
       simulator.stop();
       await rm(scratch, { recursive: true, force: true });
     },

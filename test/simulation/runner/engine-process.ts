@@ -47,8 +47,9 @@ export interface ProcessOptions {
   readonly talosctlVersion?: string;
   /** Unique among all processes of the scenario. */
   readonly name: string;
-  /** Called at each call of a port. */
-  readonly onCall?: () => void;
+  /** Called at each call of a port, with the name of the port. */
+  readonly onCall?: (port: string) => void;
+  readonly onObjects?: InProcessOptions["onObjects"];
   readonly onLine: (line: ReportedLine) => void;
   /** Whether a call, such as `talos.members`, hangs. Default: none does. */
   readonly isSilent?: IsSilent;
@@ -83,22 +84,31 @@ export function startProcess(options: ProcessOptions): EngineProcess {
   const { sim, files, onLine } = options;
   const lifetime = createProcessLifetime(sim);
   let isDead = false;
-  const life: Life = {
+  const lifeOf = (port: string): Life => ({
     step: () => {
-      if (!isDead) options.onCall?.();
+      if (!isDead) options.onCall?.(port);
       return !isDead;
     },
     isOver: () => isDead,
-  };
+  });
   const inner = severable(
     inProcessPorts(sim, {
-      ...{ talosctlVersion: "1.13.0", files, onLine, process: options.name },
+      ...{
+        talosctlVersion: "1.13.0",
+        files,
+        onLine,
+        process: options.name,
+        onObjects: options.onObjects,
+      },
       ...(options.external && { external: options.external }),
     }),
     options.network,
   );
   const killable = <Port extends object>(name: string, port: Port): Port =>
-    mortal(withSilentCalls(name, port, { clock: inner.clock, isSilent: options.isSilent }), life);
+    mortal(
+      withSilentCalls(name, port, { clock: inner.clock, isSilent: options.isSilent }),
+      lifeOf(name),
+    );
   const images = {
     registry: killable("registry", imageRegistryPort(sim, lifetime)),
     factory: killable("factory", imageFactoryPort(sim, lifetime)),
@@ -196,8 +206,8 @@ async function openInMemory(ports: EnginePorts, request: Request): Promise<OpenC
     // Every kubeconfig leads to the first API server.
     endpointForTalosctl:
       request.kubeconfig === undefined ? undefined : () => Promise.resolve("10.5.0.2:6443"),
-    observe: async () => {
-      const snapshot = await observe({ talos, kubernetes, clock }, request);
+    observe: async (_, focus) => {
+      const snapshot = await observe({ talos, kubernetes, clock }, request, { focus });
       const evidence = { snapshot, talos, inUse: kubernetes, throughTalos: undefined };
       if (!isVerified) await asClusterError(assertSameCluster(evidence));
       isVerified = true;

@@ -151,7 +151,7 @@ interface Link {
 const callTimeoutMs = 10_000;
 
 /** These methods do not contact the cluster. */
-const localCalls: readonly string[] = ["close", "access"];
+const localCalls: readonly string[] = ["close", "access", "watch"];
 const localCommands: readonly string[] = ["version", "validate"];
 
 function severed<Port extends object>(port: Port, link: Link): Port {

@@ -29,6 +29,7 @@ function respondingWith(text: string, more = '{"items":[]}') {
     getText: () => Promise.resolve(text),
     write: () => Promise.resolve(text),
     query: () => parsed(text),
+    watch: () => Promise.resolve(),
   };
   const open = () => Promise.resolve(client);
   const options = {
@@ -50,7 +51,7 @@ function respondingWith(text: string, more = '{"items":[]}') {
 /** An API server that refuses everything with this body. */
 function refusing(code: number, body: string): KubernetesClient {
   const refuse = () => Promise.reject(new HttpFailure(code, body, { "retry-after": body }));
-  return { get: refuse, getText: refuse, write: refuse, query: refuse };
+  return { get: refuse, getText: refuse, write: refuse, query: refuse, watch: refuse };
 }
 
 const list = (...items: object[]) => ({ items, metadata: { continue: "" } });

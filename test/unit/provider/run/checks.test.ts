@@ -1,11 +1,6 @@
 import assert from "node:assert/strict";
 import { cordonAnnotation } from "../../../../provider/model/node";
-import {
-  checkNow,
-  expectationOf,
-  oneAtATime,
-  waitForChecks,
-} from "../../../../provider/run/checks";
+import { checkNow, expectationOf, waitForChecks } from "../../../../provider/run/checks";
 import type { RunState } from "../../../../provider/run/run-state";
 import { failuresOf } from "../../../../provider/verify/check";
 import { checks, cordonsRestored, nodesReady } from "../../../../provider/verify/checks";
@@ -119,54 +114,6 @@ describe("checkNow", () => {
     assert.deepEqual(failuresOf(during.results), []);
     const after = await simulation.settle(checkNow(finishing, [cordonsRestored]));
     assert.match(failuresOf(after.results).join(), new RegExp(node.name));
-  });
-});
-
-/** Wraps a call whose results the test resolves manually. */
-function manualCall() {
-  const pending: { resolve: (n: number) => void; reject: (error: Error) => void }[] = [];
-  const call = oneAtATime(
-    () => new Promise<number>((resolve, reject) => pending.push({ resolve, reject })),
-  );
-  const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
-  return { pending, call, turn };
-}
-
-describe("oneAtATime", () => {
-  it("shares the next call among callers that arrive while one runs", async () => {
-    const { pending, call, turn } = manualCall();
-    const first = call();
-    const others = [call(), call(), call()];
-    assert.equal(pending.length, 1);
-    pending[0]?.resolve(1);
-    assert.equal(await first, 1);
-    await turn();
-    assert.equal(pending.length, 2);
-    pending[1]?.resolve(2);
-    assert.deepEqual(await Promise.all(others), [2, 2, 2]);
-  });
-
-  it("never returns a result that predates the call", async () => {
-    const { pending, call, turn } = manualCall();
-    const first = call();
-    pending[0]?.resolve(1);
-    await first;
-    await turn();
-    const second = call();
-    assert.equal(pending.length, 2);
-    pending[1]?.resolve(2);
-    assert.equal(await second, 2);
-  });
-
-  it("continues after a failed call", async () => {
-    const { pending, call, turn } = manualCall();
-    const first = call();
-    const second = call();
-    pending[0]?.reject(new Error("away"));
-    await assert.rejects(first, /away/);
-    await turn();
-    pending[1]?.resolve(2);
-    assert.equal(await second, 2);
   });
 });
 

@@ -69,6 +69,18 @@ describe("waitFor", () => {
     assert.doesNotMatch(lines.join(), /correct/);
   });
 
+  const events: readonly [string, eventMs: number, tookMs: number][] = [
+    ["at its event", 3_000, 3_000],
+    ["after the minimum delay if its event comes sooner", 1, 250],
+    ["after the full interval without an event", 99_000, 10_000],
+  ];
+  for (const [title, eventMs, expectedMs] of events)
+    it(`polls again ${title}`, async () => {
+      const clock = virtualClock();
+      const nextEvent = () => new Promise<void>((resolve) => void clock.after(eventMs, resolve));
+      assert.equal((await waitWith([no, yes], { nextEvent }, clock)).tookMs, expectedMs);
+    });
+
   it("restarts the deadline on each new minimum of missing items", async () => {
     const missing = (count: number) => (): PollResult<string> => ({
       kind: "waiting",

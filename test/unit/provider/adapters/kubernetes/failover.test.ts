@@ -20,7 +20,13 @@ function failoverBetween(states: Record<"preferred" | "standby", State>) {
       if (typeof state === "number") return Promise.reject(new HttpFailure(state, "", {}));
       return state === "down" ? Promise.reject(new Error("ECONNREFUSED")) : Promise.resolve(state);
     };
-    const client = { get, getText: get, query: get, write: () => (writes.push(name), get()) };
+    const client = {
+      get,
+      getText: get,
+      query: get,
+      write: () => (writes.push(name), get()),
+      watch: () => Promise.resolve(),
+    };
     return {
       client: () => Promise.resolve(client),
       read: (call, send) => readWithRetries(clock, call, () => send(client)),

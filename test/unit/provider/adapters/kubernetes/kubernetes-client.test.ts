@@ -38,6 +38,33 @@ describe("kubernetesClient", () => {
     assert.equal(server.requests.at(-1)?.user, "admin");
   });
 
+  const watchWith = (
+    events: unknown[],
+    more: KubernetesClientOptions = {},
+    signal = new AbortController().signal,
+  ) =>
+    kubernetesClient(server.kubeconfig, { ...options, ...more }).watch({
+      ...{ path: "/api/v1/pods?watch=true", seconds: 0, signal },
+      onEvent: (event) => events.push(event),
+    });
+
+  it("delivers each line of a watch, also one that spans several chunks", async () => {
+    const sent = [{ type: "ADDED", object: { text: "é".repeat(200_000) } }, { type: "BOOKMARK" }];
+    reply = { status: 200, body: sent.map((event) => `${JSON.stringify(event)}\n`).join("") };
+    const events: unknown[] = [];
+    await watchWith(events);
+    assert.deepEqual(events, sent);
+    assert.equal(server.requests.at(-1)?.path, "/api/v1/pods?watch=true&timeoutSeconds=0");
+  });
+
+  it("fails a watch that is forbidden, overdue or aborted", async () => {
+    reply = { status: 403, body: {} };
+    await assert.rejects(watchWith([]), { code: 403 });
+    reply = "silence";
+    await assert.rejects(watchWith([], { callTimeoutMs: 50 }), { name: "TimeoutError" });
+    await assert.rejects(watchWith([], {}, AbortSignal.abort()), { name: "AbortError" });
+  });
+
   it("lets the server option override the kubeconfig", async () => {
     reply = { status: 200, body: {} };
     const elsewhere = server.kubeconfig.replaceAll(server.url, "https://10.255.255.1:6443");

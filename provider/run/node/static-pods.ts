@@ -1,0 +1,40 @@
+import { type PodFacts, unlessPortError } from "../../ports";
+import { perRun, type RunState } from "../run-state";
+
+/** Twice the interval at which Talos reads the status of static pods. A longer disagreement is no lag. */
+const maxLagMs = 30_000;
+
+interface Reboot {
+  /** When the newest container of a static pod had started before the reboot, by the node's clock. */
+  readonly lastStart: number;
+  /** When Kubernetes was first seen ahead of Talos after it. */
+  lagsSince?: number;
+}
+
+const reboots = perRun(() => new Map<string, Reboot>());
+
+/** Call just before a control-plane node reboots. */
+export async function recordStaticPods(run: RunState, node: string): Promise<void> {
+  const starts = (await readStaticPods(run, node)).map(({ startedAt }) => startedAt ?? Infinity);
+  reboots(run).set(node, { lastStart: starts.length === 0 ? Infinity : Math.max(...starts) });
+}
+
+/**
+ * Whether to believe Kubernetes that the node's static pods are ready, although Talos does not report that yet. A mirror
+ * pod keeps its status through a reboot until the kubelet updates it, so all must have started since.
+ */
+export async function isTalosLagging(run: RunState, node: string): Promise<boolean> {
+  const reboot = reboots(run).get(node);
+  if (reboot === undefined) return false;
+  const pods = await readStaticPods(run, node);
+  const isNew = ({ ready, startedAt = 0 }: PodFacts): boolean =>
+    ready && startedAt > reboot.lastStart;
+  if (pods.length === 0 || !pods.every(isNew)) return false;
+  const now = run.ports.clock.now();
+  return now - (reboot.lagsSince ??= now) <= maxLagMs;
+}
+
+async function readStaticPods({ ports }: RunState, node: string): Promise<readonly PodFacts[]> {
+  const pods = await unlessPortError(ports.kubernetes.podsOnNode(node));
+  return pods?.filter(({ isMirror }) => isMirror) ?? [];
+}

@@ -1,0 +1,12 @@
+import assert from "node:assert/strict";
+import { trafficPerNode } from "./traffic";
+
+describe("the traffic of an upgrade of 3+100 nodes", () => {
+  // The safety checks before each drain and reboot read every other node live.
+  it("is about a third more per node than that of 3+10", async () => {
+    const [small, large] = [await trafficPerNode(10), await trafficPerNode(100)];
+    const figures = JSON.stringify({ small, large });
+    assert.ok(large.objects <= 1.3 * small.objects, figures);
+    assert.ok(large.talosCalls <= 1.35 * small.talosCalls, figures);
+  });
+});
