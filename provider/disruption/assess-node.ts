@@ -198,7 +198,7 @@ function pdbObstacles<Pod extends PodFacts>(
   // Another node would not help a PDB that requires every replica.
   if ((outlook === "never" || outlook === "operator") && !drain.isAlone) return blocking;
   const pods = unschedulable(mustMove(coverage, drain), drain);
-  if (pods.length <= disruptionLimit(coverage, drain)) return blocking;
+  if (pods.length === 0 || pods.length <= disruptionLimit(coverage, drain)) return blocking;
   return [{ kind: "no-place", outlook: "never", pdb, pods }, ...blocking];
 }
 
@@ -207,6 +207,7 @@ function mustMove<Pod extends PodFacts>(
   coverage: PdbCoverage<Pod>,
   drain: Drain<Pod>,
 ): readonly Pod[] {
+  if (coverage.pods.length <= coverage.pdb.disruptionsAllowed) return [];
   if (!drain.isAlone && isReleasedByOperator(coverage, drain.addOns)) return [];
   const pods = coverage.pods.filter((pod) => !willFinish(drain.addOns, pod));
   return pods.length > disruptionLimit(coverage, drain) ? pods : [];

@@ -84,6 +84,8 @@ export interface OwnPod {
 export interface KubernetesInspection {
   /** Every pod of the cluster. */
   pods(): Promise<readonly PlacedPodFacts[]>;
+  /** Every PodDisruptionBudget, for a caller that has listed all pods already. */
+  pdbsOver(pods: readonly PodFacts[]): Promise<readonly PdbFacts[]>;
   capacities(): Promise<readonly NodeCapacityFacts[]>;
   persistentVolumes(): Promise<readonly PersistentVolumeFacts[]>;
   /** When each node's kubelet renewed its Lease, by the node's own clock, in milliseconds since 1970. */

@@ -27,13 +27,18 @@ function assessAll(facts: Facts): readonly NodeAssessment[] {
     pods.filter((pod) => pod.ready && !pod.terminating),
     workloadName,
   );
+  const nodeOf = new Map(pods.map((pod) => [nameOf(pod), pod.node]));
+  const covering = pdbs.flatMap((pdb) =>
+    pdb.pods.map((name) => ({ pdb, node: nodeOf.get(nameOf({ namespace: pdb.namespace, name })) })),
+  );
+  const pdbsByNode = groupBy(covering, ({ node }) => node ?? "");
+  const pdbsOn = (node: string) => [...new Set(pdbsByNode.get(node)?.map(({ pdb }) => pdb))];
   const isMember = (pod: PlacedPodFacts): boolean =>
-    hasRemainingPeer(pod, byNode.get(pod.node) ?? [], { request, pdbs });
+    hasRemainingPeer(pod, byNode.get(pod.node) ?? [], { request, pdbs: pdbsOn(pod.node) });
   const moves = ({ uid }: PlacedPodFacts): boolean =>
     facts.podOwners?.get(uid)?.eviction === "moves";
   const view = {
     request,
-    pdbs,
     nodes: clusterNodes(snapshot),
     unschedulablePods: strandedPodFinder(facts),
     isOnlyOn: (node: string, workload: string) =>
@@ -43,6 +48,6 @@ function assessAll(facts: Facts): readonly NodeAssessment[] {
   };
   return rebootedNodes(facts).map(({ name }) => {
     const own = (byNode.get(name) ?? []).toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
-    return assessNode(name, own, view);
+    return assessNode(name, own, { ...view, pdbs: pdbsOn(name) });
   });
 }

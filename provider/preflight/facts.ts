@@ -225,7 +225,8 @@ export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): reado
 export interface PreflightPorts {
   readonly talos: Pick<TalosApi, "machineConfiguration" | "persistentConfiguration"> &
     TalosInspection;
-  readonly kubernetes: Pick<KubernetesApi, "pdbs" | "objects"> & KubernetesInspection;
+  readonly kubernetes: Pick<KubernetesApi, "pdbs" | "objects"> &
+    Omit<KubernetesInspection, "pdbsOver">;
   readonly clock: Pick<Clock, "now">;
 }
 

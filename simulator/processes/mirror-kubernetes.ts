@@ -242,9 +242,7 @@ function writeQueue({ clock, write, onRefusal }: Writing) {
   };
 }
 
-const interval = 1_000;
-
-/** Renews the kubelets' leases every real second. Returns a stop function. */
+/** Renews the kubelets' leases every real second, but at most 20 per second. Returns a stop function. */
 export function renewLeases(
   setting: LeaseSetting,
   api: ApiClient,
@@ -267,7 +265,7 @@ export function renewLeases(
     if (isStopped) return;
     void renew()
       .catch(() => undefined)
-      .then(() => clock.after(interval, again));
+      .then(() => clock.after(Math.max(1_000, setting.sim.nodes.size * 50), again));
   };
   again();
   return () => {

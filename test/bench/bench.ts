@@ -2,6 +2,7 @@ import { parseArgs } from "node:util";
 import { measureBackups } from "./measure-backups";
 import { measureChecks, measureObservations } from "./measure-observations";
 import { measureEvictions } from "./measure-evictions";
+import { measureLargePreview, measureSoak } from "./measure-large-cluster";
 import { measureLoading } from "./measure-loading";
 import { measurePlanning } from "./measure-planning";
 import { measurePreviews } from "./measure-previews";
@@ -29,14 +30,16 @@ const measurements = {
   rehearse: measureRehearsals,
   evictions: measureEvictions,
   traffic: measureTraffic,
+  soak: measureSoak,
   stacks: measureStacks,
+  large: measureLargePreview,
   rolls: measureRolls,
   backups: measureBackups,
   real: measureReal,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;
 
-/** Skipped by default: `rolls` and `real` are slow, `real` needs root, and `backups` needs 10 GiB of disk. */
-const onlyByName: readonly string[] = ["rolls", "backups", "real"];
+/** Skipped by default: `large`, `rolls` and `real` are slow, `real` needs root, and `backups` needs 10 GiB of disk. */
+const onlyByName: readonly string[] = ["large", "rolls", "backups", "real"];
 
 /**
  * `npm run bench [-- --only <name>]… [--backup-mib <size>]` prints figures and ratios. It fails only if

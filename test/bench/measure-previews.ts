@@ -30,7 +30,11 @@ class Empty extends pulumi.dynamic.Resource {
 new Empty();
 `;
 
-function ownProgram(talosVersion: string, talosconfigPath: string, directory: string): string {
+export function ownProgram(
+  talosVersion: string,
+  talosconfigPath: string,
+  directory: string,
+): string {
   const request = {
     talosconfigPath,
     talosVersion,
@@ -80,7 +84,7 @@ async function measure(
   });
 }
 
-async function openProgram(
+export async function openProgram(
   directory: string,
   source: string,
   environment: NodeJS.ProcessEnv,
@@ -132,7 +136,7 @@ async function table({ empty, reached, pending }: Engines): Promise<Table> {
   };
 }
 
-function quantile(values: readonly number[], share: number): number {
+export function quantile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length * share)] ?? NaN;
 }
 

@@ -19,7 +19,7 @@ export interface ClusterObject extends Fields {
 const replicas = 10;
 const time = "2026-01-01T00:00:00Z";
 
-/** The healthy workloads of a large cluster. A pod has the usual fields, and about 8 kB as JSON. */
+/** The healthy workloads of a large cluster. A pod has the usual fields, and 7.4 kB as JSON. */
 export function largeWorkloads({ nodes, deployments, namespaces }: ClusterSize): ClusterObject[] {
   return range(deployments).flatMap((index) => {
     const placement = range(replicas).map((at) => nodes[(index * replicas + at) % nodes.length]);

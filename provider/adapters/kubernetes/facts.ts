@@ -9,7 +9,9 @@ import type {
   V1PodSpec,
 } from "@kubernetes/client-node";
 import { claimsOf, isSelected, parseQuantity } from "../../model/kubernetes-objects";
+import { getOrCreate, memoize } from "../../model/memoize";
 import { waitingTaint } from "../../model/node";
+import { groupBy } from "../../model/text";
 import { parseVersion } from "../../model/version";
 import {
   type PdbFacts,
@@ -159,19 +161,43 @@ function hasCondition(
   return conditions?.some((each) => each.type === type && each.status === "True") ?? false;
 }
 
-/** `pods` may include pods from other namespaces. */
+/** Stands for a pod's controller where a label is expected. No label has this name. */
+const byOwner = "(owner)";
+
+const podIndexes = new WeakMap<readonly PodFacts[], ReturnType<typeof indexPods>>();
+
+/** Finds the pods of a namespace by the value of a label, since a cluster may have thousands of PDBs. */
+function indexPods(pods: readonly PodFacts[]) {
+  const groups = memoize(Infinity, (label) =>
+    groupBy(
+      pods,
+      (pod) => `${pod.namespace} ${label === byOwner ? ownerKey(pod) : (pod.labels[label] ?? "")}`,
+    ),
+  );
+  return (namespace: string, label = "", value = "") =>
+    groups(label).get(`${namespace} ${value}`) ?? [];
+}
+
+/** `pods` may include pods from other namespaces, and must not change afterwards. */
 export function pdbFacts(pdb: V1PodDisruptionBudget, pods: readonly PodFacts[]): PdbFacts {
   const namespace = pdb.metadata?.namespace ?? "";
   const { currentHealthy = 0, desiredHealthy = 0 } = pdb.status ?? {};
-  const alive = pods.filter(
-    (pod) => pod.namespace === namespace && !pod.terminating && !hasFinished(pod),
+  const { selector, minAvailable, maxUnavailable } = pdb.spec ?? {};
+  const podsWith = getOrCreate(podIndexes, pods, indexPods);
+  const [label, value] = Object.entries(selector?.matchLabels ?? {})[0] ?? [];
+  const matching = podsWith(namespace, label, value).filter((pod) =>
+    isSelected(selector, pod.labels),
   );
-  const selected = new Set(alive.filter((pod) => isSelected(pdb.spec?.selector, pod.labels)));
+  const isAlive = (pod: PodFacts): boolean => !pod.terminating && !hasFinished(pod);
+  const selected = new Set(matching.filter(isAlive));
   const owners = new Set([...selected].map(ownerKey));
   const unreadyPods = [...selected].filter(({ ready }) => !ready);
-  const siblingPods = alive.filter(
-    (pod) => pod.controller !== undefined && !selected.has(pod) && owners.has(ownerKey(pod)),
-  );
+  const siblingPods = [...owners]
+    .flatMap((owner) => podsWith(namespace, byOwner, owner))
+    .filter((pod) => pod.controller !== undefined && isAlive(pod) && !selected.has(pod));
+  // For an integer minAvailable the controller expects every matching pod, even one that has finished and will never
+  // be ready again (Kubernetes: pkg/controller/disruption/disruption.go, getExpectedPodCount).
+  const finished = typeof minAvailable === "number" ? matching.filter(hasFinished).length : 0;
   return {
     namespace,
     name: pdb.metadata?.name ?? "",
@@ -183,23 +209,13 @@ export function pdbFacts(pdb: V1PodDisruptionBudget, pods: readonly PodFacts[]):
     disruptionsAllowed: pdb.status?.disruptionsAllowed ?? 0,
     currentHealthy,
     desiredHealthy,
-    ...((pdb.spec?.minAvailable ?? pdb.spec?.maxUnavailable) === undefined && { hasNoLimit: true }),
+    ...((minAvailable ?? maxUnavailable) === undefined && { hasNoLimit: true }),
     evictsUnreadyPods:
       pdb.spec?.unhealthyPodEvictionPolicy === "AlwaysAllow" ||
       (desiredHealthy > 0 && currentHealthy >= desiredHealthy),
-    expectedPods: (pdb.status?.expectedPods ?? 0) - finishedIn(pdb, pods),
+    expectedPods: (pdb.status?.expectedPods ?? 0) - finished,
     controller: controllerOf(pdb),
   };
-}
-
-/**
- * For an integer minAvailable the controller expects every matching pod, even one that has finished and will never
- * be ready again (Kubernetes: pkg/controller/disruption/disruption.go, getExpectedPodCount).
- */
-function finishedIn({ metadata, spec }: V1PodDisruptionBudget, pods: readonly PodFacts[]): number {
-  if (typeof spec?.minAvailable !== "number") return 0;
-  const finished = pods.filter((pod) => pod.namespace === metadata?.namespace && hasFinished(pod));
-  return finished.filter(({ labels }) => isSelected(spec.selector, labels)).length;
 }
 
 function ownerKey({ controller }: PodFacts): string {

@@ -1,4 +1,3 @@
-import { buffer } from "node:stream/consumers";
 import { type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import type { Readable } from "node:stream";
@@ -92,6 +91,11 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
     });
     sent.end(body === "" ? undefined : body);
   });
+}
+
+/** The function of node:stream/consumers makes two more copies. */
+async function buffer(stream: Readable): Promise<Buffer> {
+  return Buffer.concat((await stream.toArray()) as Buffer[]);
 }
 
 function decompressed(response: IncomingMessage): Readable {

@@ -10,7 +10,7 @@ import { PortError, type KubernetesApi } from "../../ports";
 import { readFailure, unlessAbsent } from "./api-failure";
 import { type KubernetesClient, listAll } from "./kubernetes-client";
 import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
-import { nodeCapacityFacts, persistentVolumeFacts, placedPodFacts } from "./facts";
+import { nodeCapacityFacts, pdbFacts, persistentVolumeFacts, placedPodFacts } from "./facts";
 
 /** Where kubelets renew their leases (Kubernetes: api/core/v1, NamespaceNodeLease). */
 const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
@@ -34,10 +34,15 @@ export function kubernetesInspection(
     what: string,
     path: string,
     convert: (item: Item) => Facts,
-    accept?: string,
-  ) => read(`list ${what}`, (client) => listAll(client, path, { accept, convert }));
+    options: { accept?: string; limit?: number } = {},
+  ) => read(`list ${what}`, (client) => listAll(client, path, { ...options, convert }));
   return {
-    pods: () => list("all pods", "/api/v1/pods", placedPodFacts),
+    // A small page is freed by V8's minor garbage collection. Pages of 500 pods double the peak memory.
+    pods: () => list("all pods", "/api/v1/pods", placedPodFacts, { limit: 100 }),
+    pdbsOver: (pods) =>
+      list("PodDisruptionBudgets", "/apis/policy/v1/poddisruptionbudgets", (pdb: object) =>
+        pdbFacts(pdb, pods),
+      ),
     capacities: () => list("nodes", "/api/v1/nodes", nodeCapacityFacts),
     persistentVolumes: () =>
       list("persistent volumes", "/api/v1/persistentvolumes", persistentVolumeFacts),
@@ -47,12 +52,9 @@ export function kubernetesInspection(
     featureStages: () =>
       read("read metrics", async ({ getText }) => featureStages(await getText("/metrics"))),
     customResources: () =>
-      list(
-        "custom resource definitions",
-        definitions,
-        ({ metadata }: Named) => metadata.name,
-        onlyMetadata,
-      ),
+      list("custom resource definitions", definitions, ({ metadata }: Named) => metadata.name, {
+        accept: onlyMetadata,
+      }),
     permits: (call) =>
       read(`check permission to ${call.verb} ${call.resource}`, (client) =>
         checkPermission(client, call),

@@ -124,7 +124,11 @@ async function checkCluster(
       },
       kubernetes: {
         ...inspection.kubernetes,
-        pdbs: () => kubernetes.pdbs(),
+        // The namespaces that have a PDB may be readable although the whole cluster is not.
+        pdbs: () =>
+          inspection.kubernetes
+            .pods()
+            .then(inspection.kubernetes.pdbsOver, () => kubernetes.pdbs()),
         objects: (selection) => kubernetes.objects(selection),
       },
       clock,

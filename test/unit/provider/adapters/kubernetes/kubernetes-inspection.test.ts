@@ -18,6 +18,7 @@ import {
   startApiServer,
   statusBody,
 } from "./fake-api-server";
+import { buildPlacedPod } from "../../../../support/preflight-cluster";
 
 const ok = (body: unknown): ApiResponse => ({ status: 200, body });
 const named = (name: string, more: object = {}) => ({ metadata: { name }, ...more });
@@ -56,7 +57,26 @@ describe("kubernetesInspection", () => {
       (await inspection.persistentVolumes()).map(({ name }) => name),
       ["a", "b"],
     );
-    assert.ok(server.requests.every(({ path }) => path.includes("limit=500")));
+    assert.ok(server.requests.every(({ path }) => path.includes("limit=")));
+  });
+
+  it("matches each PDB with the given pods of its namespace", async () => {
+    const pdb = (namespace: string, selector: object) => ({
+      metadata: { namespace },
+      spec: { selector },
+    });
+    respond = paged(pdb("a", { matchLabels: { app: "web", tier: "1" } }), pdb("b", {}));
+    const pods = [
+      buildPlacedPod("both", { namespace: "a", labels: { app: "web", tier: "1" } }),
+      buildPlacedPod("first", { namespace: "a", labels: { app: "web" } }),
+      buildPlacedPod("other", { namespace: "b", labels: { app: "web", tier: "1" } }),
+      buildPlacedPod("unlabeled", { namespace: "b", labels: {} }),
+    ];
+    const pdbs = await inspection.pdbsOver(pods);
+    assert.deepEqual(
+      pdbs.map((each) => each.pods),
+      [["both"], ["other", "unlabeled"]],
+    );
   });
 
   it("reads a Node's labels and annotations", async () => {

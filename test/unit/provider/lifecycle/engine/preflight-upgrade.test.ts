@@ -4,6 +4,7 @@ import {
   preflightUpgrade,
 } from "../../../../../provider/lifecycle/engine/preflight-upgrade";
 import {
+  buildPlacedPod,
   healthyCluster,
   now,
   portsOf,
@@ -11,7 +12,8 @@ import {
 } from "../../../../support/preflight-cluster";
 import type { OpenCluster } from "../../../../../provider/lifecycle/dependencies";
 import { makePlan } from "../../../../../provider/plan/make-plan";
-import type { CommandResult, Talosctl } from "../../../../../provider/ports";
+import { type CommandResult, PortError, type Talosctl } from "../../../../../provider/ports";
+import type { KubernetesInspection } from "../../../../../provider/ports/inspection";
 import { externalPort } from "../../../../../simulator/in-process/external-port";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
@@ -32,18 +34,22 @@ interface Setup {
   readonly cluster?: PreflightCluster;
   readonly talosctl?: CommandResult | UpgradeError;
   readonly exists?: boolean;
+  readonly inspection?: Partial<KubernetesInspection>;
 }
 
 const planned = (changes: Partial<PreflightCluster> = {}): PreflightCluster =>
   healthyCluster({ plan: makePlan(buildSnapshot(), buildRequest()).plan, ...changes });
 
-async function preflight({ cluster = planned(), talosctl, exists = true }: Setup = {}) {
+async function preflight({ cluster = planned(), talosctl, exists = true, inspection }: Setup = {}) {
   const { snapshot, plan, request } = cluster;
   const { talos, kubernetes } = portsOf(cluster);
   const open = {
     talos,
     kubernetes: { ...kubernetes, objects: () => Promise.resolve(undefined) },
-    inspection: { talos, kubernetes },
+    inspection: {
+      talos,
+      kubernetes: { ...kubernetes, pdbsOver: () => kubernetes.pdbs(), ...inspection },
+    },
   } as unknown as OpenCluster;
   const dependencies: PreflightDependencies = {
     clock: { now: () => now },
@@ -74,6 +80,28 @@ async function preflight({ cluster = planned(), talosctl, exists = true }: Setup
 describe("preflightUpgrade", () => {
   it("finds nothing if the cluster, talosctl and registries are healthy", async () => {
     assert.deepEqual(await preflight(), []);
+  });
+
+  it("lists all pods once, and evaluates the PDBs over that list", async () => {
+    const calls: unknown[] = [];
+    const all = [buildPlacedPod("web")];
+    const inspection: Setup["inspection"] = {
+      pods: () => {
+        calls.push("pods");
+        return Promise.resolve(all);
+      },
+      pdbsOver: (pods) => {
+        calls.push(pods);
+        return Promise.resolve([]);
+      },
+    };
+    await preflight({ inspection });
+    assert.deepEqual(calls, ["pods", all]);
+  });
+
+  it("still reads the PDBs if the pods of the whole cluster may not be listed", async () => {
+    const pods = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
+    assert.equal((await preflight({ inspection: { pods } })).length, 1);
   });
 
   it("combines cluster and registry findings, blockers first", async () => {
