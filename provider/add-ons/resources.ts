@@ -89,9 +89,11 @@ export function findResourceRule(
   { apiVersion = "", kind }: { readonly apiVersion?: string | undefined; readonly kind: string },
 ): Pick<AddOnResource, "addOn" | "rule"> | undefined {
   const group = `${apiVersion.split("/")[0] ?? ""}/`;
-  return addOns
-    .flatMap((addOn) => (addOn.resources ?? []).map((rule) => ({ addOn, rule })))
-    .find(({ rule }) => rule.kind === kind && rule.apiVersions.some((v) => v.startsWith(group)));
+  for (const addOn of addOns)
+    for (const rule of addOn.resources ?? [])
+      if (rule.kind === kind && rule.apiVersions.some((v) => v.startsWith(group)))
+        return { addOn, rule };
+  return undefined;
 }
 
 const compiled = memoize(1_000, compileExpression);

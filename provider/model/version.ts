@@ -71,7 +71,11 @@ export function highestVersion(versions: readonly Version[]): Version | undefine
   return [...versions].sort(compareVersions).at(-1);
 }
 
+const rangeTest = memoize(cacheSize, (range) =>
+  memoize(cacheSize, (version) => semver.satisfies(version, range, { includePrerelease: true })),
+);
+
 /** Whether the version is in an npm semver range. Pre-releases count. */
 export function isInRange(version: Version, range: string): boolean {
-  return semver.satisfies(version, range, { includePrerelease: true });
+  return rangeTest(range)(version);
 }

@@ -1,10 +1,18 @@
 import semver from "semver";
 import { parseImageReference } from "../model/images";
+import { memoize } from "../model/memoize";
 import type { Node } from "../model/node";
 import type { EtcdChange } from "../model/plan";
 import type { SupportMatrix, TalosMinor } from "../model/releases";
 import type { ClusterSnapshot } from "../model/snapshot";
-import { highestVersion, isInRange, isOlder, minorOf, type Version } from "../model/version";
+import {
+  highestVersion,
+  isInRange,
+  isOlder,
+  minorOf,
+  parseVersion,
+  type Version,
+} from "../model/version";
 import { talosMinorOf } from "./matrix";
 
 /** What decides which etcd a control-plane node runs, now and after its next boot. */
@@ -35,13 +43,15 @@ export function etcdSettings(node: Node, { etcd }: Pick<ClusterSnapshot, "etcd">
 
 /** Drops suffixes: `3.6.11-0` is the image of 3.6.11, and not a pre-release. */
 function parseEtcdVersion(text: string): Version | undefined {
-  return semver.valid(/^v?(\d+\.\d+\.\d+)/.exec(text)?.[1]) ?? undefined;
+  return parseVersion(/^v?(\d+\.\d+\.\d+)/.exec(text)?.[1] ?? "");
 }
 
 /** Undefined if the reference has no version tag, for example only a digest. */
 export function etcdVersionIn(image: string): Version | undefined {
   return parseEtcdVersion(parseImageReference(image)?.tag ?? "");
 }
+
+const startOfRange = memoize(100, (range) => semver.minVersion(range)?.version);
 
 /**
  * The etcd that a Talos release ships. For a release that the data does not list, this is a lower bound: no patch from
@@ -54,7 +64,7 @@ export function defaultEtcd({ version, entry }: TalosRelease): PlannedMember {
   const exact = known.find(([range]) => isInRange(version, range))?.[1];
   if (exact !== undefined) return { version: exact, isExact: true };
   const earlier = known.flatMap(([range, etcd]) =>
-    isOlder(semver.minVersion(range)?.version ?? version, version) ? etcd : [],
+    isOlder(startOfRange(range) ?? version, version) ? etcd : [],
   );
   return { version: highestVersion(earlier) ?? `${entry.etcd}.0`, isExact: false };
 }
