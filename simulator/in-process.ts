@@ -4,6 +4,7 @@ import { kubernetesInspection } from "../provider/adapters/kubernetes/kubernetes
 import { kubernetesJournals } from "../provider/adapters/kubernetes/kubernetes-journals";
 import { kubernetesLeases } from "../provider/adapters/kubernetes/kubernetes-leases";
 import { readWithRetries } from "../provider/adapters/kubernetes/lazy-client";
+import { memoize } from "../provider/model/memoize";
 import type { Clock, Ports, Reporter } from "../provider/ports";
 import type { KubernetesInspection, TalosInspection } from "../provider/ports/inspection";
 import type { Journals, Leases } from "../provider/ports/leases";
@@ -97,6 +98,9 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
   return options.process === undefined ? ports : withCallLogging(sim, options.process, ports);
 }
 
+/** Cached, because a run polls the same paths. The handlers only read the result. */
+const parseUrl = memoize(1_000, (path) => new URL(path, "https://kubernetes"));
+
 const latencyMs = 2;
 
 /** A client for the engine's Kubernetes adapters that calls the simulated API directly. */
@@ -118,7 +122,7 @@ function simulatedClient(
   ): Promise<unknown> => {
     await lifetime.wait(latencyMs + kubernetesDelay(sim));
     requireKubernetesApi(sim);
-    const url = new URL(path, "https://kubernetes");
+    const url = parseUrl(path);
     try {
       const request = { method, url, body: body ?? { mediaType: "", value: undefined } };
       const response = handleRequest(setting, request).body;

@@ -93,12 +93,17 @@ const defaults: readonly (readonly [talos: string, etcd: string])[] = [
   ["0.0.0-0", "3.5.17"],
 ];
 
+const bundledEtcd = memoize(
+  100,
+  (talosVersion) => defaults.find(([talos]) => semver.gte(talosVersion, talos))?.[1] ?? "3.5.17",
+);
+
 /** The etcd version of a Talos release, unless the machine configuration overrides the image. */
 export function etcdVersion(
   talosVersion: string,
   options: Partial<Pick<ClusterOptions, "etcdImage" | "releases">> = {},
 ): { server: string; storage: string } {
-  const [, bundled = "3.5.17"] = defaults.find(([talos]) => semver.gte(talosVersion, talos)) ?? [];
+  const bundled = bundledEtcd(talosVersion);
   const added = addedMinor(talosVersion, options.releases ?? {})?.etcd;
   const server =
     imageVersion(options.etcdImage ?? "") ?? (added === undefined ? bundled : `${added}.0`);

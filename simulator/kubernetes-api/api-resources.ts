@@ -1,3 +1,4 @@
+import { getOrCreate } from "../../provider/model/memoize";
 import { removedResourcesOf } from "../cluster/defects/passive-defects";
 import { internalsOf } from "../cluster/internals";
 import type { KubernetesObject } from "../cluster/object-store";
@@ -135,17 +136,16 @@ export function groupVersionOf({ group, version }: Pick<ApiResource, "group" | "
 /** The built-in resources, those of CustomResourceDefinitions, and the deprecated ones that defects add. */
 export function servedResources(sim: SimulatedCluster): readonly ApiResource[] {
   const definitions = internalsOf(sim).store.peekAll("CustomResourceDefinition");
-  return [...deprecatedResources(sim), ...apiResources, ...definitions.flatMap(cachedResources)];
+  const current = getOrCreate(resourcesByDefinitions, definitions, () => [
+    ...apiResources,
+    ...definitions.flatMap(definedResources),
+  ]);
+  const deprecated = deprecatedResources(sim);
+  return deprecated.length === 0 ? current : [...deprecated, ...current];
 }
 
-/** Every request needs them. The store replaces an object instead of changing it. */
-const resourcesByDefinition = new WeakMap<KubernetesObject, readonly ApiResource[]>();
-
-function cachedResources(definition: KubernetesObject): readonly ApiResource[] {
-  const resources = resourcesByDefinition.get(definition) ?? definedResources(definition);
-  resourcesByDefinition.set(definition, resources);
-  return resources;
-}
+/** Every request needs them. The store returns the same list until a definition changes. */
+const resourcesByDefinitions = new WeakMap<readonly KubernetesObject[], readonly ApiResource[]>();
 
 function deprecatedResources(sim: SimulatedCluster): ApiResource[] {
   return removedResourcesOf(sim).map(({ apiVersion, objectKind, resource }) => {

@@ -111,7 +111,7 @@ export function handleRequest(setting: ChangeSetting, request: ApiRequest): ApiR
   const target = parseObjectPath(url.pathname, resources);
   if (target !== undefined) {
     requirePermission(setting.sim, callOf(method, target));
-    return handleObject(setting, { ...request, target });
+    return handleObject(setting, { method, url, body: request.body, target });
   }
   if (method === "POST" && url.pathname === accessReviewPath) {
     return { code: 201, body: reviewAccess(setting.sim, request.body.value) };

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";
 import { parse } from "yaml";
+import { memoize } from "../../provider/model/memoize";
 import { ConfigMapSchema, UnknownSchema } from "../proto/generated/kubernetes_pb";
 import type { KubernetesObject } from "../cluster/object-store";
 import { ApiError, badRequest } from "./api-error";
@@ -61,11 +62,16 @@ export function parseObjectPath(
   path: string,
   resources: readonly ApiResource[] = apiResources,
 ): ObjectRequest | undefined {
-  const [root, ...rest] = path.split("/").filter(Boolean).map(decodeURIComponent);
-  if (root === "api") return parseBelow(resources, "", rest);
-  if (root === "apis") return parseBelow(resources, rest[0] ?? "", rest.slice(1));
+  const segments = splitPath(path);
+  if (segments[0] === "api") return parseBelow(resources, "", segments.slice(1));
+  if (segments[0] === "apis") return parseBelow(resources, segments[1] ?? "", segments.slice(2));
   return undefined;
 }
+
+/** Cached, because a run polls the same paths. */
+const splitPath = memoize(1_000, (path): readonly string[] =>
+  path.split("/").filter(Boolean).map(decodeURIComponent),
+);
 
 function parseBelow(
   resources: readonly ApiResource[],
@@ -139,10 +145,10 @@ export function filterOf(query: URLSearchParams): ObjectFilter {
  *
  * @throws ApiError BadRequest for anything else.
  */
-export function labelFilter(selector: string): ObjectFilter {
+export const labelFilter = memoize(1_000, (selector): ObjectFilter => {
   const terms = splitTerms(selector).map(labelTerm);
   return ({ metadata }) => terms.every((holds) => holds(metadata.labels ?? {}));
-}
+});
 
 function splitTerms(selector: string): string[] {
   return selector
@@ -176,10 +182,10 @@ function labelTerm(term: string): LabelTerm {
 }
 
 /** Parses a field selector such as `spec.nodeName=a,status.phase!=Failed`; an absent field counts as empty. */
-export function fieldFilter(selector: string): ObjectFilter {
+export const fieldFilter = memoize(1_000, (selector): ObjectFilter => {
   const terms = splitTerms(selector).map(fieldTerm);
   return (object) => terms.every((holds) => holds(object));
-}
+});
 
 function fieldTerm(term: string): ObjectFilter {
   const comparison = /^([\w.]+)(==|=|!=)(.*)$/.exec(term);
