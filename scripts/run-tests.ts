@@ -182,7 +182,17 @@ const first = [
   "e2e/real/nodes.test.js",
 ];
 // These only compute and have no deadlines. The simulations come last, because they use every free core.
-const last = ["unit/parsers", "simulation"];
+// The longest of them start first, so that none of those runs alone at the end.
+const last = [
+  "unit/parsers",
+  "simulation/gate",
+  "simulation/retries.test.js",
+  "simulation/conditions.test.js",
+  "simulation/seeds.test.js",
+  "simulation/fleet",
+  "simulation/cases",
+  "simulation",
+];
 
 /** All compiled spec files below `dist/test`, as paths from the project's root, in the order in which they start. */
 function listSpecFiles(root: string): string[] {
