@@ -214,7 +214,7 @@ describe("the record of a run", () => {
       assertNothingLeft(fixture);
       // Only the final summary has several lines.
       const lines = ran.lines.flatMap((line) =>
-        line.split(/\n(?=Backup from |Update stored |Timeline and checks: )/),
+        line.split(/\n(?=Backup from |Timeline and checks: )/),
       );
       assert.ok(
         lines.every((line) => !/\p{Cc}/u.test(line)),
