@@ -51,13 +51,12 @@ export function openProgress(options: ProgressOptions): Progress {
     [overview, reporting.size > 1 ? (parseUrn(urn).name ?? "") : "", line]
       .filter((part) => part !== "")
       .join(" · ");
-  const display = (): Display => {
-    if (opened !== undefined) return opened;
-    const width = tableWidth();
-    if (width === undefined) return (opened = logDisplay(log, { inContext, now }));
+  const openDisplay = (width: number | undefined): Display => {
+    if (width === undefined) return logDisplay(log, { inContext, now });
     const isNarrow = width - infoColumnOf(urn) < minInfoWidth;
-    return (opened = isNarrow ? narrowDisplay(log, () => overview) : tableDisplay(log, inContext));
+    return isNarrow ? narrowDisplay(log, () => overview, now) : tableDisplay(log, inContext);
   };
+  const display = (): Display => (opened ??= openDisplay(tableWidth()));
   const refresh = (): void => {
     if (read === undefined) return;
     const activity = read();
@@ -145,14 +144,15 @@ function logDisplay(
 /** With less width, the Info column is of no use. */
 const minInfoWidth = 20;
 
-/** Pulumi repeats its header in the scrollback once the table is higher than the terminal, which may have 24 lines. */
-const maxNarrowRows = 18;
+/** Pulumi needs nine more lines, and repeats its header in the scrollback once they exceed a terminal's 24. */
+const maxNarrowRows = 14;
+const briefStepMs = 2_000;
 
 /**
- * For a terminal that cuts off the Info column. Type and Name remain, but they cannot change. So each step and each
- * node gets a new row when it begins, and the table reads like a log.
+ * For a terminal that cuts off the Info column. Type and Name remain, but they cannot change. So each node and each
+ * step that is not brief gets a new row, and the table reads like a log.
  */
-function narrowDisplay(log: EngineLog, overview: () => string): Display {
+function narrowDisplay(log: EngineLog, overview: () => string, now: () => number): Display {
   let names: ReadonlyMap<string, RowName> = new Map();
   let count = 0;
   const append = (label: string): void => {
@@ -161,22 +161,23 @@ function narrowDisplay(log: EngineLog, overview: () => string): Display {
     if (count < maxNarrowRows) log.addRows([{ label, target: done, key }]);
     if (count === maxNarrowRows) log.addRows([{ label: "More: status --watch", target: "", key }]);
   };
-  const isChanged = changeDetector();
-  const begun = new Set<string>();
+  let current = { step: "", since: 0, shown: new Set<string>() };
   return {
     addRows: (rows) => {
       names = rows;
     },
     step: () => undefined,
     update: ({ active, step = "" }) => {
-      if (step !== "" && isChanged("", step)) {
-        begun.clear();
+      if (step !== "" && step !== current.step) current = { step, since: now(), shown: new Set() };
+      const { since, shown } = current;
+      if (step !== "" && shown.size === 0 && now() - since >= briefStepMs) {
+        shown.add("");
         append(fitLabel(step));
       }
       for (const [node, text] of active) {
         const name = names.get(node);
-        if (!name || begun.has(node) || !/^(?:Draining|Installing|Rebooting)/.test(text)) continue;
-        begun.add(node);
+        if (!name || shown.has(node) || !/^(?:Draining|Installing|Rebooting)/.test(text)) continue;
+        shown.add(node);
         append(name.label);
       }
     },

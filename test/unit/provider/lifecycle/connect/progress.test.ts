@@ -97,6 +97,13 @@ describe("openProgress", () => {
     for (const [done, version] of versions.entries()) {
       progress.overview(`${done}/${versions.length} done, ~4 min`);
       reporter.phaseStarted?.({ of: "cluster", name: "", does: "Check the health of the cluster" });
+      for (const status of ["waiting", "still waiting"]) {
+        time.ms += 5_000;
+        reporter.status(status);
+      }
+      reporter.phaseStarted?.({ of: "cluster", name: "", does: "Resolve the installer images" });
+      time.ms += 500;
+      reporter.status("resolved");
       reporter.phaseStarted?.({ of: "cluster", name: "", does: "Upgrade the workers" });
       reporter.phaseStarted?.(draining);
       time.ms += 5_000;
@@ -109,12 +116,11 @@ describe("openProgress", () => {
     return shown.map((urn) => urn.replace(/^.*\$/, "").split("::"));
   }
 
-  it("adds a row for each step and node on a narrow terminal, also when a later hop repeats one", async () => {
+  it("adds a row for each long step and each node on a narrow terminal, also when a later hop repeats one", async () => {
     assert.deepEqual(
       await narrowRows(["1.13.0", "1.14.0"]),
       ["0/2 done", "1/2 done"].flatMap((done) => [
         ["Check health of cluster", done],
-        ["Upgrade the workers", done],
         ["w-1", done],
       ]),
     );
@@ -122,7 +128,7 @@ describe("openProgress", () => {
 
   it("adds no more rows than fit into 24 lines, and says where to see the rest", async () => {
     const rows = await narrowRows(Array.from({ length: 10 }, (_, minor) => `1.${minor}.0`));
-    assert.equal(rows.length, 18);
+    assert.equal(rows.length, 14);
     assert.match(rows.at(-1)?.[0] ?? "", /status --watch/);
   });
 
