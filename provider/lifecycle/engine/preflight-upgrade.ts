@@ -126,9 +126,10 @@ async function checkCluster(
         ...inspection.kubernetes,
         // The namespaces that have a PDB may be readable although the whole cluster is not.
         pdbs: () =>
-          inspection.kubernetes
-            .pods()
-            .then(inspection.kubernetes.pdbsOver, () => kubernetes.pdbs()),
+          inspection.kubernetes.pods().then(
+            (pods) => inspection.kubernetes.pdbsOver(pods),
+            () => kubernetes.pdbs(),
+          ),
         objects: (selection) => kubernetes.objects(selection),
       },
       clock,
