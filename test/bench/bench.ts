@@ -17,6 +17,8 @@ import { describeTable, type Table } from "./table";
 interface BenchOptions {
   /** Size of the measured backup. */
   readonly backupMebibytes: number;
+  /** How often each procedure upgrades the real nodes. */
+  readonly rounds: number;
 }
 
 /** All measurements, by the name that `--only` takes. */
@@ -42,7 +44,7 @@ const measurements = {
 const onlyByName: readonly string[] = ["large", "rolls", "backups", "real"];
 
 /**
- * `npm run bench [-- --only <name>]… [--backup-mib <size>]` prints figures and ratios. It fails only if
+ * `npm run bench [-- --only <name>]… [--backup-mib <size>] [--rounds <number>]` prints figures and ratios. It fails only if
  * something breaks, not if something is slow.
  */
 async function main(): Promise<void> {
@@ -50,6 +52,7 @@ async function main(): Promise<void> {
     options: {
       only: { type: "string", multiple: true },
       "backup-mib": { type: "string", default: "2048" },
+      rounds: { type: "string", default: "3" },
     },
   });
   const unknown = (values.only ?? []).filter((name) => !(name in measurements));
@@ -60,9 +63,9 @@ async function main(): Promise<void> {
   const chosen = Object.entries(measurements).filter(
     ([name]) => values.only?.includes(name) ?? !onlyByName.includes(name),
   );
+  const options = { backupMebibytes: Number(values["backup-mib"]), rounds: Number(values.rounds) };
   for (const [, measure] of chosen) {
-    for (const table of await measure({ backupMebibytes: Number(values["backup-mib"]) }))
-      process.stdout.write(`${describeTable(table)}\n`);
+    for (const table of await measure(options)) process.stdout.write(`${describeTable(table)}\n`);
   }
 }
 

@@ -12,18 +12,17 @@ import {
 } from "../e2e/real/install-database";
 import { startRealNodes } from "../e2e/real/real-cluster";
 import { succeed } from "../integration/engine/support/engine";
+import { type Phase, phases, timePhases } from "./real-phases";
 import { ratio, type Table } from "./table";
 
 /** Upgrades all nodes to this version of Talos. */
 type Procedure = (cluster: ApplicationCluster, talos: string) => Promise<void>;
 
-interface Measured {
+interface Measured extends Readonly<Record<Phase, number>> {
   readonly seconds: number;
   readonly pauseSeconds: number;
   readonly switchovers: number;
 }
-
-const rounds = 3;
 
 const pulumiUp: Procedure = async ({ upgrades }, talos) => {
   upgrades.request({ talos, kubernetes: "1.35.0" }, { allow: ["downgrade"] });
@@ -42,32 +41,39 @@ const shellLoop: Procedure = async ({ nodes, upgrades }, talos) => {
 };
 
 /** Upgrades real 3+1 nodes with a database back and forth, with `pulumi up` and with a shell loop in alternating order. */
-export async function measureReal(): Promise<readonly Table[]> {
+export async function measureReal({
+  rounds,
+}: {
+  readonly rounds: number;
+}): Promise<readonly Table[]> {
   const flags = ["--nodes", "3+1", "--talos", "1.13.0,1.13.4", "--applications"];
   const nodes = await startRealNodes(undefined, ...flags);
   try {
     const upgrades = await openUpgrades(nodes);
-    return [await compare({ nodes, upgrades }).finally(() => void upgrades.engine.remove())];
+    return [
+      await compare({ nodes, upgrades }, rounds).finally(() => void upgrades.engine.remove()),
+    ];
   } finally {
     await nodes.stop();
   }
 }
 
-async function compare(cluster: ApplicationCluster): Promise<Table> {
+async function compare(cluster: ApplicationCluster, rounds: number): Promise<Table> {
   await installOperator(cluster);
   const kubectl = await installDatabase(cluster, "bench", controlPlaneNames);
   const measure = async (procedure: Procedure): Promise<Measured> => {
     const [talos, before] = [await otherTalos(cluster), await countSwitchovers(kubectl)];
-    let seconds = 0;
+    const logs = { directory: cluster.nodes.directory, nodes: [...controlPlaneNames, "worker-1"] };
+    let times: Record<Phase, number> | undefined;
     const writes = await whileWriting(cluster.nodes, async () => {
-      const started = performance.now();
-      await procedure(cluster, talos);
-      seconds = (performance.now() - started) / 1_000;
+      times = await timePhases(logs, () => procedure(cluster, talos));
     });
     if (writes.lost > 0) throw new Error(`${procedure.name} lost ${writes.lost} rows.`);
     await untilReady(kubectl, controlPlaneNames.length);
     const switchovers = (await countSwitchovers(kubectl)) - before;
-    const measured = { seconds, pauseSeconds: writes.totalPauseSeconds, switchovers };
+    if (times === undefined) throw new Error(`${procedure.name} did not run.`);
+    const seconds = Object.values(times).reduce((sum, each) => sum + each);
+    const measured = { ...times, seconds, pauseSeconds: writes.totalPauseSeconds, switchovers };
     process.stderr.write(`${procedure.name}: ${JSON.stringify(measured)}\n`);
     return measured;
   };
@@ -88,6 +94,7 @@ async function compare(cluster: ApplicationCluster): Promise<Table> {
     columns: ["", "pulumi up", "shell loop", "ours ÷ loop"],
     rows: [
       row("duration in seconds", "seconds", 1),
+      ...phases.map((phase) => row(`  ${phase}`, phase)),
       row("pause of writes in seconds", "pauseSeconds", 0.4),
       row("switchovers", "switchovers"),
     ],
