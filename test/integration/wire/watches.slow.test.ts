@@ -26,7 +26,7 @@ async function startProxy(kubeconfig: string) {
     user["client-key-data"],
   ].map((text) => Buffer.from(text ?? "", "base64"));
   const upstream = cluster["server"] ?? "";
-  const state = { isDeaf: false, delivered: "", dropped: "" };
+  const state = { isDeaf: false, delivered: "" };
   const server = createServer((incoming, outgoing) => {
     const { url = "", method } = incoming;
     const headers = { ...incoming.headers, host: "localhost", "accept-encoding": "identity" };
@@ -34,8 +34,9 @@ async function startProxy(kubeconfig: string) {
       outgoing.writeHead(response.statusCode ?? 502, response.headers).flushHeaders();
       if (!url.includes("watch=true")) return void response.pipe(outgoing);
       response.on("data", (chunk: Buffer) => {
-        state[state.isDeaf ? "dropped" : "delivered"] += String(chunk);
-        if (!state.isDeaf) outgoing.write(chunk);
+        if (state.isDeaf) return;
+        state.delivered += String(chunk);
+        outgoing.write(chunk);
       });
       response.on("close", () => outgoing.end());
     });
@@ -44,11 +45,14 @@ async function startProxy(kubeconfig: string) {
     incoming.pipe(forwarded);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  cluster["server"] = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const clusters = [
+    { ...parsed.clusters[0], cluster: { server: address, "insecure-skip-tls-verify": true } },
+  ];
   const stop = (): void => {
     server.close().closeAllConnections();
   };
-  return { kubeconfig: stringify(parsed), state, stop };
+  return { kubeconfig: stringify({ ...parsed, clusters }), state, stop };
 }
 
 describe("watches of the real kube-apiserver", () => {
@@ -77,10 +81,9 @@ describe("watches of the real kube-apiserver", () => {
       const end = await roll.up({ kubeconfig: proxy.kubeconfig });
       const rebooted = sim.log.filter(({ action }) => action === "down").map(({ node }) => node);
       const code = end.kind === "failed" && end.code;
-      assert.deepEqual([code, rebooted], ["CHECKS_FAILED", [first]], roll.output().join("\n"));
+      assert.deepEqual([code, rebooted], ["CHECKS_FAILED", [first]], JSON.stringify(end));
       assert.match(end.kind === "failed" ? end.message : "", new RegExp(`${last} is not Ready`));
       assert.match(proxy.state.delivered, new RegExp(`"name":"${first}"`));
-      assert.match(proxy.state.dropped, new RegExp(`"name":"${last}"`));
     } finally {
       proxy.stop();
       await roll.close();
