@@ -17,7 +17,7 @@ import { describeTable, type Table } from "./table";
 interface BenchOptions {
   /** Size of the measured backup. */
   readonly backupMebibytes: number;
-  /** How often each procedure upgrades the real nodes. */
+  /** How often `real` and `large` measure each side. */
   readonly rounds: number;
 }
 

@@ -11,7 +11,6 @@ import { milliseconds, ratio, type Table } from "./table";
 
 const size = { nodes: 200, deployments: 2_000, namespaces: 200 };
 const described = `${size.nodes} nodes and ${size.deployments * 10} pods in ${size.deployments} Deployments`;
-const rounds = 3;
 
 /** Counts, so the figures are the same on every machine. */
 export async function measureSoak(): Promise<readonly Table[]> {
@@ -27,7 +26,11 @@ export async function measureSoak(): Promise<readonly Table[]> {
 }
 
 /** Compares `pulumi preview` with the `kubectl` on the PATH, on the real kube-apiserver. */
-export async function measureLargePreview(): Promise<readonly Table[]> {
+export async function measureLargePreview({
+  rounds,
+}: {
+  readonly rounds: number;
+}): Promise<readonly Table[]> {
   await runProgram("kubectl", ["version", "--client"]);
   const host = await openEngine();
   let simulator: Simulator | undefined;
@@ -39,7 +42,7 @@ export async function measureLargePreview(): Promise<readonly Table[]> {
       real: { etcd: await findEtcd(), kubeApiserver: await findKubeApiserver() },
     });
     await loadWorkloads(simulator);
-    return [await compare(simulator, host.directory)];
+    return [await compare(simulator, host.directory, rounds)];
   } finally {
     await simulator?.servers?.stop();
     simulator?.stop();
@@ -68,7 +71,7 @@ async function loadWorkloads({ sim, servers }: Simulator): Promise<void> {
   await Promise.all(range(16).map(writeRest));
 }
 
-async function compare(simulator: Simulator, directory: string): Promise<Table> {
+async function compare(simulator: Simulator, directory: string, rounds: number): Promise<Table> {
   const peaks = join(directory, "peaks");
   await mkdir(peaks);
   const program = ownProgram("1.13.0", simulator.talosconfigPath, directory);
