@@ -39,6 +39,9 @@ export const checkIntervalMs = 5_000;
 
 export const checkPasses = 2;
 
+/** How often a wait with a focus reads everything live, so that a stale watch cannot make it fail. */
+const fullPollMs = 60_000;
+
 interface Polled {
   readonly checks: readonly Check[];
   /** By default every node is read. */
@@ -79,6 +82,8 @@ export async function waitForChecks(
   // Diagnostics cost a call to every node, so a partial observation queries them only once the rest has passed.
   const isStaged = awaited.focus !== undefined && consecutivePasses > 1 && !isRepeated;
   let due = isStaged ? checks.filter((check) => check !== diagnostics) : checks;
+  const { clock } = run.ports;
+  let fullAt = clock.now();
   const result = await waitFor<Checked>(run.ports, {
     ...wait,
     intervalMs: checkIntervalMs,
@@ -89,7 +94,10 @@ export async function waitForChecks(
         : undefined,
     sameIn: ({ leaderAndTerm }) => leaderAndTerm,
     poll: async () => {
-      const polled = await pollChecks(run, { ...awaited, checks: due });
+      const isFull = clock.now() - fullAt >= fullPollMs;
+      if (isFull) fullAt = clock.now();
+      const focus = isFull ? undefined : awaited.focus;
+      const polled = await pollChecks(run, { ...awaited, checks: due, focus });
       if (polled.kind === "passed") due = checks;
       return polled;
     },
@@ -98,7 +106,7 @@ export async function waitForChecks(
     const { results, leaderAndTerm } = result.value;
     // The checks skip nodes in flight.
     if (checks === allChecks && consecutivePasses > 1 && progress.inFlight.size === 0)
-      progress.confirmed = { at: run.ports.clock.now(), leaderAndTerm, isComplete: true };
+      progress.confirmed = { at: clock.now(), leaderAndTerm, isComplete: true };
     return results;
   }
   throw checksFailedError(awaited, result.lastReason, result.remedy);

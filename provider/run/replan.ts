@@ -22,12 +22,15 @@ const growth = perRun(() => ({ times: 0 }));
  * @throws UpgradeError CLUSTER_NOT_OBSERVABLE, CLUSTER_KEEPS_CHANGING.
  */
 export async function replan(run: RunState, focus?: Focus): Promise<void> {
+  // A retry reads everything live, in case a stale watch is the cause.
+  let attempts = 0;
+  const observe = () => run.observe(attempts++ === 0 ? focus : undefined);
   const result = await waitFor(run.ports, {
     what: "the cluster to be readable",
     deadlineMs: readableMs,
     intervalMs,
     poll: async () => {
-      const snapshot = withInFlight(await run.observe(focus), run.snapshot, run.progress.inFlight);
+      const snapshot = withInFlight(await observe(), run.snapshot, run.progress.inFlight);
       const [node] = snapshot.unreadable;
       if (node !== undefined) {
         return { kind: "waiting", reason: `${node.name} cannot be read: ${node.reason}` };

@@ -32,9 +32,9 @@ const watchStates: Readonly<Record<string, Harm>> = {
   },
 };
 
-function openStack() {
-  const workloads = [{ namespace: "default", name: "web", replicas: 3, minAvailable: 1 }];
-  const stack = simulatedStack({ ...versions, controlPlanes: 1, workers: 3, workloads });
+function openStack(controlPlanes = 1) {
+  const workloads = [{ namespace: "default", name: "web", replicas: 3, minAvailable: 2 }];
+  const stack = simulatedStack({ ...versions, controlPlanes, workers: 3, workloads });
   const { sim, clock } = stack;
   const once = (action: string, node: string, act: () => unknown): void => {
     let isDue = true;
@@ -88,6 +88,20 @@ for (const [state, harmWatches] of Object.entries(watchStates))
         assert.match(text, new RegExp(last));
       });
   });
+
+describe("an upgrade whose watches become stale", () => {
+  const moments = [
+    ["static pods are starting", "uncordon", "demo-control-plane-1"],
+    ["a PDB allows no disruption", "cordon", first],
+  ] as const;
+  for (const [moment, action, node] of moments)
+    it(`completes if that happens while ${moment}`, async () => {
+      const { sim, job, once, clock } = openStack(3);
+      const fault = { kind: "kubernetes-watch-fails", how: "stale" } as const;
+      once(action, node, () => clock.after(1_000, () => void armFault(sim, fault)));
+      assert.deepEqual(await job(request), { code: "done", text: "" });
+    });
+});
 
 describe("a worker that an upgrade has not read for a while", () => {
   it("stops the next drain when it loses power", async () => {

@@ -31,7 +31,10 @@ export function createWatches(source: LazyClient & { readonly clock: Clock }): W
   });
   const pdbs = new Informer(source, {
     path: "/apis/policy/v1/poddisruptionbudgets",
-    convert: (pdb: V1PodDisruptionBudget) => pdb,
+    convert: ({ metadata = {}, spec, status }: V1PodDisruptionBudget) => {
+      const { namespace, name, ownerReferences } = metadata;
+      return { metadata: { namespace, name, ownerReferences }, spec, status };
+    },
   });
   return {
     ...{ nodes, pods, pdbs },

@@ -7,6 +7,7 @@ import { configSetCommand } from "../../errors/config-command";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
+import type { ReadSource } from "../../ports";
 import { callFailedError } from "../../verify/wait-for";
 import type { Condition } from "../conditions/await-conditions";
 import type { RunState } from "../run-state";
@@ -86,18 +87,20 @@ function delayPoller(
     );
     const all = listings.flatMap(({ pods }) => pods);
     if (phase === "start") await observeWork(run, all);
-    const pdbs = await watched(kubernetes).pdbs(
-      remaining.length > 1 ? undefined : namespacesOf(all),
-    );
-    const view = { request, pdbs, nodes: allNodes };
     // A busy node gets new short-lived pods all the time. Only the cordon ends that.
     const first = (firstPods ??= new Set(all.map(({ uid }) => uid)));
-    const delays = listings.flatMap(({ node, pods }) => {
-      const awaited = pods.filter((pod) => !willFinish(addOns, pod) || first.has(pod.uid));
-      return assessNode(node, awaited, view).obstacles.flatMap(
-        (obstacle) => delayFor(run, obstacle, { node, phase }) ?? [],
-      );
-    });
+    const findDelays = async (source: ReadSource): Promise<readonly Delay[]> => {
+      const namespaces = remaining.length > 1 ? undefined : namespacesOf(all);
+      const view = { request, pdbs: await kubernetes.pdbs(namespaces, source), nodes: allNodes };
+      return listings.flatMap(({ node, pods }) => {
+        const awaited = pods.filter((pod) => !willFinish(addOns, pod) || first.has(pod.uid));
+        return assessNode(node, awaited, view).obstacles.flatMap(
+          (obstacle) => delayFor(run, obstacle, { node, phase }) ?? [],
+        );
+      });
+    };
+    // A stale watch must not hold up the node.
+    const delays = (await findDelays("watch")).length === 0 ? [] : await findDelays("live");
     remaining = delays.length === 0 ? nodes : [...new Set(delays.map(({ node }) => node))];
     return delays;
   };

@@ -26,12 +26,16 @@ interface DrainCheck extends Pick<
  * evictions.
  */
 export async function requireDrainAllowed(ports: Ports, drain: DrainCheck): Promise<void> {
+  const { kubernetes } = ports;
   const started = ports.clock.now();
   for (;;) {
     const refusal = await withRetry(ports, {
       node: drain.node,
       what: "Kubernetes to list its pods",
-      request: () => drainRefusal(ports.kubernetes, drain),
+      // A refusal is confirmed live, in case a watch is stale.
+      request: async () =>
+        (await drainRefusal({ ...kubernetes, ...watched(kubernetes) }, drain)) &&
+        drainRefusal(kubernetes, drain),
     });
     if (refusal === undefined) return;
     const isTransient = refusal.code === "DRAIN_HAS_MANY_BUDGETS";
@@ -49,9 +53,9 @@ async function drainRefusal(
 ): Promise<UpgradeError | undefined> {
   const { node } = drain;
   const pods = await evictablePods(kubernetes, node);
-  const nodes = viewOfNodes(await watched(kubernetes).nodes(), drain.inFlight);
+  const nodes = viewOfNodes(await kubernetes.nodes(), drain.inFlight);
   const view = { request: settingsOf(drain), nodes };
-  let assessment = await assessLive(watched(kubernetes), { node, pods }, view);
+  let assessment = await assessLive(kubernetes, { node, pods }, view);
   const refused = obstaclesOfKind(assessment, "protected").find((pod) => pod.outlook === "never");
   if (refused !== undefined) return refusedError(node, refused);
   if (isForced(drain)) return undefined;
@@ -64,7 +68,7 @@ async function drainRefusal(
       ...view,
       unschedulablePods: strandedAmong({ ...facts, addOns: drain.addOns }),
     };
-    if (placed) assessment = await assessLive(watched(kubernetes), { node, pods }, placed);
+    if (placed) assessment = await assessLive(kubernetes, { node, pods }, placed);
   }
   const [stranded] = obstaclesOfKind(assessment, "no-place");
   return stranded && noPlaceError(node, stranded, drain.allow);
