@@ -149,6 +149,7 @@ describe("a refusal for a volume with one replica", () => {
   for (const [kind, node, expected] of [
     ["operator-removes-worker", "demo-worker-1", true],
     ["operator-cordons", "demo-worker-1", true],
+    ["kubelet-not-ready", "demo-worker-1", true],
     ["operator-removes-worker", "demo-worker-2", false],
     ["operator-cordons", "demo-control-plane-1", false],
   ] as const)

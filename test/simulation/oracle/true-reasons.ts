@@ -10,7 +10,7 @@ import type { Defect } from "../../../simulator/cluster/defects/defect";
 import { isSupportedPair } from "../../../simulator/invariants/versions";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import { volumeReplicas } from "../../../simulator/cluster/kubernetes/longhorn";
-import type { Taint } from "../../../simulator/cluster/kubernetes/read-objects";
+import { isNodeReady, type Taint } from "../../../simulator/cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import type { SimulatedCluster, Toleration } from "../../../simulator/cluster/types";
 import type { Reason } from "../runner/pulumi";
@@ -410,7 +410,7 @@ function hasOnlyUsableReplicas({ sim }: GroundTruth, reason: Reason): boolean {
   const nodes = namedNodes(reason);
   const volumes = volumesOf(sim).filter(({ metadata }) => reason.text.includes(metadata.name));
   const hasOtherHost = workloadNodes(sim).some(
-    ({ name }) => !nodes.includes(name) && !isNodeCordoned(sim, name),
+    ({ name }) => !nodes.includes(name) && !isNodeCordoned(sim, name) && isNodeReady(sim, name),
   );
   return (
     !hasOtherHost &&
