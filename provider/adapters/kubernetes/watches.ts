@@ -31,7 +31,7 @@ export function createWatches(source: LazyClient & { readonly clock: Clock }): W
   });
   const pdbs = new Informer(source, {
     path: "/apis/policy/v1/poddisruptionbudgets",
-    convert: ({ metadata = {}, spec, status }: V1PodDisruptionBudget) => {
+    convert: ({ metadata = {}, spec, status }: V1PodDisruptionBudget): V1PodDisruptionBudget => {
       const { namespace, name, ownerReferences } = metadata;
       return { metadata: { namespace, name, ownerReferences }, spec, status };
     },
