@@ -34,18 +34,27 @@ export async function withCordon<T>(
   { apiTimeoutMs = 0, staysProtected }: AfterSuccess = {},
 ): Promise<T> {
   let result: T;
+  let wasCordoned = true;
   try {
-    await cordon(ports, node);
+    wasCordoned = await cordon(ports, node);
     result = await body();
   } catch (error) {
-    await restoreCordon(ports, node).catch((failure: unknown) => {
+    await restoreCordon(ports, node, { wasCordoned }).catch((failure: unknown) => {
       if (!(failure instanceof UpgradeError)) throw failure;
       ports.reporter.warn(`${node}: ${withoutChanges(failure)}`);
     });
     throw error;
   }
-  await restoreCordon(ports, node, Math.max(restoreDeadlineMs, apiTimeoutMs), staysProtected?.());
+  const deadlineMs = Math.max(restoreDeadlineMs, apiTimeoutMs);
+  await restoreCordon(ports, node, { deadlineMs, wasCordoned, staysProtected: staysProtected?.() });
   return result;
+}
+
+interface Restoration {
+  readonly deadlineMs?: number;
+  /** False if the run left the node schedulable, so that a cordon is somebody else's. */
+  readonly wasCordoned?: boolean;
+  readonly staysProtected?: boolean | undefined;
 }
 
 /**
@@ -57,27 +66,27 @@ export async function withCordon<T>(
 export async function restoreCordon(
   ports: Ports,
   node: string,
-  deadlineMs = restoreDeadlineMs,
-  staysProtected = false,
+  { deadlineMs = restoreDeadlineMs, ...restoration }: Restoration = {},
 ): Promise<void> {
   await withRetry(ports, {
     node,
     what: "its cordon to be restored",
     deadlineMs,
     intervalMs,
-    request: () => restoreOnce(ports, node, staysProtected),
+    request: () => restoreOnce(ports, node, restoration),
     error: (reason) => new UpgradeError("CORDON_NOT_RESTORED", { values: { node, reason } }),
   });
 }
 
 /** The patch is idempotent, so it is retried if a response is lost. */
-async function cordon(ports: Ports, node: string): Promise<void> {
+async function cordon(ports: Ports, node: string): Promise<boolean> {
   const isCordoned = await withRetry(ports, {
     node,
     what: "it to be cordoned",
     request: () => cordonOnce(ports, node),
   });
   if (isCordoned) ports.reporter.status(`${node}: cordoned`);
+  return isCordoned;
 }
 
 /** A single node only gets the annotation, from which a later run learns that its upgrade was interrupted. */
@@ -95,7 +104,11 @@ async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
   return unschedulable;
 }
 
-async function restoreOnce(ports: Ports, node: string, staysProtected: boolean): Promise<void> {
+async function restoreOnce(
+  ports: Ports,
+  node: string,
+  { wasCordoned = true, staysProtected }: Restoration,
+): Promise<void> {
   const facts = await findNode(ports.kubernetes, node);
   if (facts === undefined) return;
   const original = facts.annotations[cordonAnnotation];
@@ -104,13 +117,15 @@ async function restoreOnce(ports: Ports, node: string, staysProtected: boolean):
     if (Object.keys(restored).length > 0) await ports.kubernetes.annotateNode(node, restored);
     return;
   }
+  const isUsersCordon = !wasCordoned && facts.annotations[talosCordonAnnotation] === undefined;
   // A node that was uncordoned meanwhile stays schedulable.
-  const unschedulable = facts.unschedulable && original === "true";
+  const unschedulable = facts.unschedulable && (original === "true" || isUsersCordon);
   const annotations = { [cordonAnnotation]: null, ...restored };
   // An unchanged `unschedulable` is not written, so that a concurrent change to it is not overwritten.
   if (unschedulable === facts.unschedulable) await ports.kubernetes.annotateNode(node, annotations);
   else await ports.kubernetes.patchNode(node, { unschedulable, annotations });
-  const state = unschedulable ? "still cordoned, as it was before" : "schedulable again";
+  const kept = isUsersCordon ? "still cordoned" : "still cordoned, as it was before";
+  const state = unschedulable ? kept : "schedulable again";
   ports.reporter.status(`${node}: ${state}`);
 }
 

@@ -55,6 +55,14 @@ describe("withCordon", () => {
     assert.deepEqual(stateOf(sim), { unschedulable: false, annotation: undefined });
   });
 
+  it("keeps a cordon that a user puts on the only node meanwhile", async () => {
+    const { sim, settle, start } = simulate({ sim: { controlPlanes: 1, workers: 0 } });
+    const only = "demo-control-plane-1";
+    await settle(withCordon(start().ports, only, () => Promise.resolve(cordonByHuman(sim, only))));
+    const facts = await settle(readNode(start().ports.kubernetes, only));
+    assert.deepEqual([facts.unschedulable, cordonAnnotation in facts.annotations], [true, false]);
+  });
+
   it("restores the cordon when the body fails, and throws its error", async () => {
     const { sim, settle, start } = simulate();
     const error = new Error("the node fell back");
