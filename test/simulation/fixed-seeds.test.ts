@@ -337,6 +337,20 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       shows: /volume-with-one-copy/,
     },
   ],
+  [
+    "a retry reused a backup after a run that its maintenance window had stopped, and the oracle did not expect that",
+    "7525 3+0 1.11.0/1.33.1 1.13.0/1.35.1",
+    {
+      request: { maintenanceWindows: [{ start: "00:00", end: "00:05" }] },
+      actions: [
+        {
+          action: { kind: "stored-configuration" },
+          begins: { kind: "log", action: "apply-configuration", times: 12 },
+        },
+      ],
+      shows: /VERSIONS_CHANGED[^]*RUN_STOPPED/,
+    },
+  ],
 ];
 
 /** A fault that begins at once and lasts until all faults are cleared, unless `when` overrides that. */

@@ -21,7 +21,7 @@ export function isMissingTrue(
     ...missing.matchAll(/(kube-[\w-]+) on ([\w.-]+) runs ([\d.]+), not/g),
     ...missing.matchAll(/()([\w.-]+) runs kubelet ([\d.]+), not/g),
   ];
-  const unready = [...missing.matchAll(/ on ([\w.-]+) is not ready/gi)];
+  const unready = [...missing.matchAll(/([\w-]+) on ([\w.-]+) is not ready/gi)];
   if (behind.length + unready.length === 0) return undefined;
   return (
     behind.every(
@@ -32,7 +32,13 @@ export function isMissingTrue(
     ) &&
     // Pods may be kept unready on a healthy node.
     (actions.has("unready-pods") ||
-      unready.every(([, node = ""]) => history.wasUnhealthy(node, since)))
+      unready.every(
+        ([, component, node = ""]) =>
+          history.wasUnhealthy(node, since) ||
+          // A rollout starts a new pod on a healthy node.
+          (component === "kube-proxy" &&
+            proxiesOn(sim, node).some(({ metadata }) => createdAt(metadata) >= since)),
+      ))
   );
 }
 

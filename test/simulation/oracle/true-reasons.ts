@@ -149,9 +149,25 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   "etcd-member-without-node": isEtcdAtFault,
   "etcd-learner": ({ sim }) => sim.etcd.members.some(({ isLearner }) => isLearner),
   "drain-blocked-by-budget": hasNamedPdb,
-  "drain-has-no-place": (seen, reason) =>
-    hasPdb(seen) &&
-    (schedulableNodes(seen.sim) < 2 || otherSchedulableNodes(seen.sim, namedNodes(reason)) === 0),
+  "drain-has-no-place": (seen, reason) => {
+    // A node may have joined after the preflight checks had read the cluster.
+    const joined = seen.sim.log.flatMap(({ at, action, node = "" }) =>
+      action === "joined" && at >= seen.startedAt ? [node] : [],
+    );
+    return (
+      hasPdb(seen) &&
+      (schedulableNodes(seen.sim) - joined.length < 2 ||
+        otherSchedulableNodes(seen.sim, namedNodes(reason)) === 0)
+    );
+  },
+  "node-booting": ({ sim, startedAt }, reason) =>
+    namedNodes(reason).some(
+      (name) =>
+        sim.nodes.get(name)?.stage === "booting" ||
+        sim.log.some(
+          ({ at, action, node }) => action === "ready" && node === name && at >= startedAt,
+        ),
+    ),
   "drain-has-many-budgets": (seen) => seen.actions.has("budget"),
   "manifest-unverified": (seen, reason) =>
     wasUnhealthyOrCaused(seen, { ...reason, code: "CLUSTER_CALL_FAILED" }),

@@ -24,8 +24,8 @@ import type { Trace, TraceEvent } from "./timeline";
 export interface RunEnd {
   readonly kind: Outcome["kind"] | "killed";
   readonly codes: readonly string[];
-  /** Whether a run that was not done or killed had begun the backup step. */
-  readonly hasReachedBackup?: boolean;
+  /** Whether a run that was not done or killed had got its backup. */
+  readonly hasBackup?: boolean;
 }
 
 /** The same upgrade, started by somebody else from another directory. */

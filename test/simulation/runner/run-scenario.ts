@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import { backUpEtcd } from "../../../provider/run/steps/back-up";
 import { attachChecker } from "../../../simulator/invariants";
 import { cordonStateRestored } from "../../../simulator/invariants/conduct";
 import {
@@ -202,14 +201,18 @@ function earlierBackupCovers({
   history,
   clock,
 }: Fixture): InvariantOptions["earlierBackupCovers"] {
-  // A run that was refused or killed may not have replaced the record of the one before it.
-  const last = ends.findLast(({ kind }) => kind === "failed" || kind === "done");
+  // A run that was refused, killed or stopped before its backup may not have replaced the record of the one before it.
+  const last = ends.findLast(
+    ({ kind, codes, hasBackup }) =>
+      kind === "done" ||
+      (kind === "failed" && (hasBackup === true || !codes.includes("RUN_STOPPED"))),
+  );
   const at = history.backedUpAt();
   if (last?.kind !== "failed" || last.codes.includes("RUN_STOPPED") || at === undefined)
     return "nothing";
   // A run that fails before its backup keeps the failure of the one before it.
   const recorded = ends.findLast(
-    ({ kind, hasReachedBackup }) => kind === "done" || (kind === "failed" && hasReachedBackup),
+    ({ kind, hasBackup }) => kind === "done" || (kind === "failed" && hasBackup),
   );
   const isOfTalosctl = recorded?.codes.some((code) => talosctlFailures.includes(code)) === true;
   return isOfTalosctl && clock.now() - at <= dayMs ? "everything" : "preparation";
@@ -250,8 +253,9 @@ function checkRunEnd(
   for (const reason of reasons) requireTrue(reason, seen);
   if (outcome.kind === "failed") requireCause(reasons, seen);
   fixture.request = followAdvice(fixture.request, reasons, fixture.isCalm);
-  const hasReachedBackup = fixture.running?.lines.includes(`${backUpEtcd.title}.`) === true;
-  return { kind: outcome.kind, codes: reasons.map(({ code }) => code), hasReachedBackup };
+  const hasBackup =
+    fixture.running?.lines.some((line) => /etcd backup at |is NOT verified/.test(line)) === true;
+  return { kind: outcome.kind, codes: reasons.map(({ code }) => code), hasBackup };
 }
 
 /** Whether we changed more than the Lease and the journal. Without pending changes a run checks nothing. */
