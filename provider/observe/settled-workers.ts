@@ -66,6 +66,7 @@ export async function recallReading(
   if (entry?.fingerprint !== fingerprintOf(candidate)) return undefined;
   const { changedAt, reading } = entry;
   if (clock.now() - changedAt < settleMs || !isHealthy(reading?.facts.status)) return undefined;
+  if (reading?.identity.nodename !== node.name) return undefined;
   if (!isSafetyCheck) return reading;
   return isHealthy(await unlessPortError(talos.machineStatus(address))) ? reading : undefined;
 }

@@ -41,6 +41,7 @@ interface Situation {
   readonly now?: Partial<KubernetesNodeFacts>;
   readonly lastStatus?: Partial<MachineStatusFacts> | "unreadable";
   readonly status?: Partial<MachineStatusFacts> | "unreachable";
+  readonly respondedAs?: string;
   readonly afterMs?: number;
   readonly focus?: Focus;
 }
@@ -68,6 +69,7 @@ const cases: readonly [string, Situation, isReused: boolean][] = [
   ],
   ["a worker that rebooted 4 minutes ago", { last: { bootId: "c" }, afterMs: 4 * minute }, false],
   ["a worker that rebooted 5 minutes ago", { last: { bootId: "c" }, afterMs: 5 * minute }, true],
+  ["a worker for which another machine responded", { respondedAs: "x" }, false],
   ["a worker that was unreadable", { lastStatus: "unreadable" }, false],
   ["a worker that was not ready", { lastStatus: { ready: false } }, false],
   ["a worker that was rebooting", { lastStatus: { stage: "rebooting" } }, false],
@@ -102,7 +104,10 @@ describe("recallReading", () => {
       const reading =
         lastStatus === "unreadable"
           ? undefined
-          : ({ facts: { status: { ...healthy, ...lastStatus } } } as MachineReading);
+          : ({
+              facts: { status: { ...healthy, ...lastStatus } },
+              identity: { nodename: situation.respondedAs ?? "w" },
+            } as MachineReading);
       rememberReading(ports, candidate(first), { facts: { status: healthy } } as MachineReading);
       rememberReading(ports, candidate(last), reading);
       time += afterMs;
