@@ -183,14 +183,16 @@ function labelTerm(term: string): LabelTerm {
 
 /** Parses a field selector such as `spec.nodeName=a,status.phase!=Failed`; an absent field counts as empty. */
 export const fieldFilter = memoize(1_000, (selector): ObjectFilter => {
-  const terms = splitTerms(selector).map(fieldTerm);
+  const terms = (selector.match(/(?:\\.|[^\\,])+/gs) ?? []).map(fieldTerm);
   return (object) => terms.every((holds) => holds(object));
 });
 
+/** A backslash escapes `,`, `=` and itself (Kubernetes: apimachinery/pkg/fields/selector.go). */
 function fieldTerm(term: string): ObjectFilter {
-  const comparison = /^([\w.]+)(==|=|!=)(.*)$/.exec(term);
+  const comparison = /^([\w.]+)(==|=|!=)(.*)$/s.exec(term);
   if (comparison === null) throw badRequest(`invalid field selector: ${term}`);
-  const [, path = "", operator, value = ""] = comparison;
+  const [, path = "", operator, escaped = ""] = comparison;
+  const value = escaped.replace(/\\([\\,=])/g, "$1");
   const keys = path.split(".");
   return (object) => (fieldAt(object, keys) === value) !== (operator === "!=");
 }

@@ -228,7 +228,8 @@ export function objectLister(read: ReadCluster): KubernetesApi["objects"] {
     const path = [rootOf(apiVersion), ...scope, resource.name].join("/");
     const fields = [
       ...(node === undefined ? [] : [`spec.nodeName=${node}`]),
-      ...(name === undefined ? [] : [`metadata.name=${name}`]),
+      // The name in an owner reference can be any text.
+      ...(name === undefined ? [] : [`metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`]),
     ];
     const options = fields.length === 0 ? {} : { fieldSelector: fields.join(",") };
     // Pods are the most numerous kind, and much smaller than a Secret or a custom resource can be.

@@ -19,6 +19,7 @@ import {
   statusBody,
 } from "./fake-api-server";
 import { buildPlacedPod } from "../../../../support/preflight-cluster";
+import { simulate } from "../../../../simulation/simulate";
 
 const ok = (body: unknown): ApiResponse => ({ status: 200, body });
 const named = (name: string, more: object = {}) => ({ metadata: { name }, ...more });
@@ -345,5 +346,15 @@ describe("deprecatedCalls", () => {
   it("returns nothing if the gauge has no samples", () => {
     assert.deepEqual(deprecatedCalls(""), []);
     assert.deepEqual(deprecatedCalls("# TYPE apiserver_requested_deprecated_apis gauge\n"), []);
+  });
+});
+
+describe("objectLister", () => {
+  it("selects a name that contains the syntax of a field selector", async () => {
+    const { sim, settle, start } = simulate();
+    const [type, name] = [{ apiVersion: "v1", kind: "ConfigMap" }, "a,b=c\\"];
+    sim.kubernetes.create({ ...type, metadata: { namespace: "default", name } });
+    const found = await settle(start().ports.kubernetes.objects({ ...type, name }));
+    assert.equal(found?.length, 1);
   });
 });
