@@ -17,7 +17,9 @@ const schema = z.object({
   dropped: z.array(z.object({ version, reason: z.enum(["broken", "missing", "bad"]) })).readonly(),
 });
 
-export type CachedPatches = Omit<z.infer<typeof schema>, "previewedAt">;
+export type StoredPatches = z.infer<typeof schema>;
+
+export type CachedPatches = Omit<StoredPatches, "previewedAt">;
 
 /** One upgrade of one cluster. */
 export interface PatchKey {
@@ -55,7 +57,8 @@ export function patchCache(
     },
     write: async (key, choice) => {
       written.set(pathOf(key), choice);
-      await writeCacheFile(files, pathOf(key), { ...choice, previewedAt: timeOfDay(clock) });
+      const stored: StoredPatches = { ...choice, previewedAt: timeOfDay(clock) };
+      await writeCacheFile(files, pathOf(key), stored);
     },
   };
 }

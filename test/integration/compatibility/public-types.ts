@@ -48,6 +48,7 @@ export type PublicData = [
   ["stored node-annotations", typeof nodeAnnotations],
   ["stored node-annotations", StoredBaseline],
   ["stored patch-cache", typeof patchCache],
+  ["stored patch-cache", patchCache.StoredPatches],
   ["stored rehearsal", typeof savedRehearsal],
   ["stored saved-cluster", ClusterCopy],
   ["stored support-matrix", Exclude<ReturnType<typeof parseReleaseData>, readonly unknown[]>],

@@ -69,7 +69,7 @@ const ofWorkers: readonly FaultCase[] = [
       node: worker,
       instead: "demo-control-plane-1",
     },
-    end: "CHECKS_FAILED",
+    end: "CLUSTER_NOT_OBSERVABLE",
     since: "lifecycle-upgrade",
     request: shortTimeouts,
   },
