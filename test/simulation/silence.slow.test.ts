@@ -17,7 +17,11 @@ const minute = 60_000;
 const longestMs = 240 * minute;
 
 /** These methods return no promise, so they cannot hang. */
-const synchronous: readonly string[] = ["talos.close", "talosInspection.access"];
+const synchronous: readonly string[] = [
+  "talos.close",
+  "talosInspection.access",
+  "kubernetes.watch",
+];
 
 /** For these calls the error reports the missing result, not a timeout. */
 const reportedByEffect: Readonly<Record<string, RegExp>> = {

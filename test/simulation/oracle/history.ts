@@ -131,6 +131,7 @@ function isNodeHealthy(sim: SimulatedCluster, name: string): boolean {
 
 function versionsIn({ nodes }: SimulatedCluster): string {
   return [...nodes.values()]
+    .toSorted((left, right) => (left.name < right.name ? -1 : 1))
     .flatMap(({ running, kubelet, staticPods }) => [running, kubelet, ...staticPods.values()])
     .map(({ image }) => image)
     .join(" ");

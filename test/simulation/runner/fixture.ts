@@ -26,6 +26,8 @@ export interface RunEnd {
   readonly codes: readonly string[];
   /** Whether a run that was not done or killed had got its backup. */
   readonly hasBackup?: boolean;
+  /** The code of a run that was killed after it had failed and recorded that. */
+  readonly failedWith?: string | undefined;
 }
 
 /** The same upgrade, started by somebody else from another directory. */

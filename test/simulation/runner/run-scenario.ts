@@ -18,7 +18,7 @@ import {
   ScenarioFailed,
 } from "../oracle/check-success";
 import { type Covered, coveredBy } from "./coverage";
-import type { GroundTruth } from "../oracle/history";
+import { type GroundTruth, peekAll } from "../oracle/history";
 import { isLasting, requireCause, requireTrue } from "../oracle/true-reasons";
 import type { Scenario } from "../scenario/scenario";
 import { followAdvice, withoutDeadline, withoutRetries } from "./operator";
@@ -197,10 +197,15 @@ const dayMs = 86_400_000;
 
 /** Only the retry of a failed run may reuse a backup, and only one of the versions that are running. */
 function earlierBackupCovers({
-  ends,
+  ends: seenEnds,
   history,
   clock,
 }: Fixture): InvariantOptions["earlierBackupCovers"] {
+  const ends = seenEnds.map((end): RunEnd =>
+    end.failedWith === undefined
+      ? end
+      : { kind: "failed", codes: [end.failedWith], hasBackup: true },
+  );
   // A run that was refused, killed or stopped before its backup may not have replaced the record of the one before it.
   const last = ends.findLast(
     ({ kind, codes, hasBackup }) =>
@@ -237,7 +242,8 @@ function checkRunEnd(
   ended: Ended<Outcome>,
   { startedAt, degradations }: { readonly startedAt: number; readonly degradations: Degradations },
 ): RunEnd {
-  if (ended.kind === "killed") return { kind: "killed", codes: [] };
+  if (ended.kind === "killed")
+    return { kind: "killed", codes: [], failedWith: newFailureOnLease(fixture) };
   const outcome = ended.value;
   if (outcome.kind === "done") {
     fixture.trace("end", outcome.touched ? "done" : "nothing to do");
@@ -264,6 +270,15 @@ function hasChangedSince({ log }: SimulatedCluster, since: number): boolean {
     ({ at, by, isMutation, detail }) =>
       isMutation && by === undefined && at >= since && !/^(?:Lease|ConfigMap) /.test(detail),
   );
+}
+
+/** The failure in the run record, unless an earlier run ended with it. */
+function newFailureOnLease({ sim, ends }: Fixture): string | undefined {
+  const [failure] = peekAll(sim, "Lease").flatMap(({ metadata }) => {
+    const record = metadata.annotations?.["talos-upgrade.pulumi.com/run"] ?? "{}";
+    return (JSON.parse(record) as { failure?: string }).failure ?? [];
+  });
+  return ends.some(({ codes }) => codes.includes(failure ?? "")) ? undefined : failure;
 }
 
 function groundTruthOf(
