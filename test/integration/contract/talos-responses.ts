@@ -120,7 +120,7 @@ function describe({ isGood, text, errorText }: CommandResult): readonly string[]
   const printed = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
   const lines = [...printed, ...(isGood ? [] : ["exit code 1"]), ...errorText.split("\n")]
     .map((line) => mask(line).trim())
-    .filter((line) => line !== "" && !nondeterministic.test(line));
+    .filter((line) => line !== "" && !nondeterministic.test(line) && !line.includes(optionalFlag));
   return [...new Set(lines)];
 }
 
@@ -131,6 +131,9 @@ function describe({ isGood, text, errorText }: CommandResult): readonly string[]
  * some do while a slow cluster starts.
  */
 const nondeterministic = /waiting for actor ID$|\/owning-inventory: |\.lastState\./;
+
+/** Real nodes have this flag of kube-apiserver unless they were started with `--slow-shutdown`. */
+const optionalFlag = "shutdown-watch-termination-grace-period";
 
 /** Each value with its path, such as `spec.status.ready: true`. */
 function linesOf(document: string): readonly string[] {
