@@ -16,7 +16,7 @@ export interface Credentials {
   readonly secretAccessKey: string;
 }
 
-/** A real S3 server on loopback, with its own directory and credentials. */
+/** A real S3 server on this host, with its own directory and credentials. */
 export interface S3Server {
   readonly endpoint: string;
   readonly credentials: Credentials;
@@ -31,7 +31,7 @@ export interface S3Server {
 }
 
 /** Starts versitygw, which stores its objects in a new subdirectory of `directory`. */
-export async function startS3Server(directory = tmpdir()): Promise<S3Server> {
+export async function startS3Server(directory = tmpdir(), host = "127.0.0.1"): Promise<S3Server> {
   const binary = await findVersitygw();
   const root = await mkdtemp(join(directory, "s3-server-"));
   for (const name of ["objects", "versions"]) await mkdir(join(root, name));
@@ -43,7 +43,7 @@ export async function startS3Server(directory = tmpdir()): Promise<S3Server> {
   const process = spawn(
     binary,
     [
-      ...["--port", `127.0.0.1:${port.toString()}`, "--quiet"],
+      ...["--port", `${host}:${port.toString()}`, "--quiet"],
       ...["posix", "--versioning-dir", join(root, "versions"), join(root, "objects")],
     ],
     {
@@ -55,8 +55,8 @@ export async function startS3Server(directory = tmpdir()): Promise<S3Server> {
     },
   );
   const exit = once(process, "exit");
-  await untilListening(port);
-  const endpoint = `http://127.0.0.1:${port.toString()}`;
+  await untilListening(host, port);
+  const endpoint = `http://${host}:${port.toString()}`;
   const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true, credentials });
   return {
     endpoint,
@@ -89,9 +89,9 @@ export function settingOf(changed: Partial<S3Setting> & { readonly endpoint: str
   };
 }
 
-async function untilListening(port: number): Promise<void> {
+async function untilListening(host: string, port: number): Promise<void> {
   for (let tries = 0; tries < 2_400; tries++) {
-    const socket = connect(port, "127.0.0.1");
+    const socket = connect(port, host);
     const isOpen = await Promise.race([
       once(socket, "connect").then(() => true),
       once(socket, "error").then(() => false),
