@@ -179,6 +179,7 @@ function internalsFor(sim: SimulatedCluster, store: MemoryObjectStore): Internal
   return {
     store,
     podReadyAt: new Map(),
+    podBootIds: new Map(),
     podGoneAt: new Map(),
     writes: 0,
     changes: indexChanges(store),

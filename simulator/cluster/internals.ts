@@ -16,6 +16,8 @@ export interface Internals {
   readonly store: MemoryObjectStore;
   /** Simulated time from which a pod may be Ready, by uid. */
   readonly podReadyAt: Map<string, number>;
+  /** The boot of its node in which each pod's containers were started, by uid. */
+  readonly podBootIds: Map<string, string>;
   /** Simulated time at which a deleted pod terminates, by uid. */
   readonly podGoneAt: Map<string, number>;
   /** Number of writes to objects that controllers watch. */

@@ -15,7 +15,11 @@ export function requireOwnPods(run: RunState, node: string): Promise<void> {
 }
 
 /** Like `requireOwnPods`, for a cordoned node. Returns false if the node must be uncordoned before they are ready. */
-export async function awaitOwnPods(run: RunState, node: string): Promise<boolean> {
+export async function awaitOwnPods(
+  run: RunState,
+  node: string,
+  whileConfirming?: () => Promise<void>,
+): Promise<boolean> {
   const { clock, reporter } = run.ports;
   const limit = clock.now() + Math.min(pinnedWaitMs, run.request.timeouts.recoveryMs);
   let areReady = true;
@@ -27,7 +31,11 @@ export async function awaitOwnPods(run: RunState, node: string): Promise<boolean
     areReady = false;
     return true;
   };
-  await requireRecovery(run, [node], "NODE_HAS_LESS", { isNodeOnly: true, endsEarly });
+  await requireRecovery(run, [node], "NODE_HAS_LESS", {
+    isNodeOnly: true,
+    endsEarly,
+    whileConfirming,
+  });
   return areReady;
 }
 

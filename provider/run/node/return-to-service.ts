@@ -25,17 +25,22 @@ export async function verify({ run, change, bootId }: NodeTurn): Promise<Verific
   const { node } = change;
   await awaitNodeReady(run, change, bootId);
   run.progress.outOfService.add(node);
-  // Probed early, so that the confirmation periods of the workloads and of the checks overlap.
+  // Probed early, so that the workloads are confirmed in the same period as the checks, or as the node's own pods.
   let recoveredAt: number | undefined;
-  const results = await verifyClusterAfterNode(run, change, async () => {
+  const probe = async (): Promise<void> => {
     recoveredAt = await probeRecovery(run, node);
-  });
-  const hasAllPods = await confirmRecovery(run, node, recoveredAt);
-  return {
-    hasAllPods,
-    hasOwnPods: hasAllPods || (await awaitOwnPods(run, node)),
-    hasCoreDns: results.every(({ result }) => result.kind !== "skipped" || !result.isPostponed),
   };
+  const results = await verifyClusterAfterNode(run, change, probe);
+  const hasCoreDns = results.every(
+    ({ result }) => result.kind !== "skipped" || !result.isPostponed,
+  );
+  if (await confirmRecovery(run, node, recoveredAt))
+    return { hasAllPods: true, hasOwnPods: true, hasCoreDns };
+
+  recoveredAt = undefined;
+  const hasOwnPods = await awaitOwnPods(run, node, probe);
+  const hasAllPods = hasOwnPods && (await confirmRecovery(run, node, recoveredAt));
+  return { hasAllPods, hasOwnPods, hasCoreDns };
 }
 
 /**

@@ -163,6 +163,8 @@ interface RecoveryOptions {
   readonly isNodeOnly?: boolean;
   /** Called after each poll that finds something missing. If it returns true, the wait ends without an error. */
   readonly endsEarly?: () => Promise<boolean>;
+  /** Runs between the first pass and the one that confirms it. */
+  readonly whileConfirming?: (() => Promise<void>) | undefined;
 }
 
 interface Unrecovered {
@@ -180,7 +182,7 @@ interface Unrecovered {
 async function awaitBaseline(
   run: RunState,
   nodes: readonly string[],
-  { recoveredAt, endsEarly, ...scope }: RecoveryOptions,
+  { recoveredAt, endsEarly, whileConfirming, ...scope }: RecoveryOptions,
 ): Promise<Unrecovered | undefined> {
   const { recoveryMs } = run.request.timeouts;
   const limitMs = Math.max(recoveryMs, run.request.drain.waitMs);
@@ -199,6 +201,7 @@ async function awaitBaseline(
       intervalMs,
       consecutivePasses: 2,
       passIntervalMs: steadyMs,
+      whileConfirming,
       passedAt: () => (isExtension ? undefined : recoveredAt),
       interruption: () =>
         isExtension ? stopError(run, "while workloads were recovering") : undefined,

@@ -48,17 +48,34 @@ export function bindPod(sim: SimulatedCluster, pod: KubernetesObject, node: Simu
 function startContainers(sim: SimulatedCluster, pod: KubernetesObject): void {
   const { isInitializing: isBeginning, podReadyAt } = internalsOf(sim);
   const { runSeconds } = behaviorOf(pod);
-  const startMs = isBeginning ? 0 : startTimeOf(sim, pod);
+  const startMs = isBeginning ? 0 : Math.max(sim.options.durations.podStart, probeDelayMs(pod));
   podReadyAt.set(pod.metadata.uid ?? "", sim.clock.now() + startMs);
   if (!isBeginning) reconcileAfter(sim, startMs);
   if (runSeconds !== undefined) reconcileAfter(sim, startMs + runSeconds * 1000);
 }
 
-function startTimeOf(sim: SimulatedCluster, { spec }: KubernetesObject): number {
+function probeDelayMs({ spec }: KubernetesObject): number {
   const delays = ((spec as PodTemplate["spec"])?.containers ?? []).map(
     ({ readinessProbe }) => (readinessProbe?.initialDelaySeconds ?? 0) * 1000,
   );
-  return Math.max(sim.options.durations.podStart, ...delays);
+  return Math.max(0, ...delays);
+}
+
+/** A reboot restarts the containers of a pod that stays on its node, so its readiness probe waits again. */
+function restartAfterReboot(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  pod: KubernetesObject,
+): void {
+  const delayMs = probeDelayMs(pod);
+  if (delayMs === 0) return;
+  const { podBootIds, podReadyAt } = internalsOf(sim);
+  const { uid = "" } = pod.metadata;
+  const hasRebooted = (podBootIds.get(uid) ?? node.bootId) !== node.bootId;
+  podBootIds.set(uid, node.bootId);
+  if (!hasRebooted) return;
+  podReadyAt.set(uid, Math.max(podReadyAt.get(uid) ?? 0, sim.clock.now() + delayMs));
+  reconcileAfter(sim, delayMs);
 }
 
 /** Marks a pod for deletion. It is removed after it terminates, provided that its kubelet is running. */
@@ -167,6 +184,7 @@ function removePod(sim: SimulatedCluster, pod: KubernetesObject): void {
   if (isStuck(pod)) return;
   const internals = internalsOf(sim);
   internals.podReadyAt.delete(pod.metadata.uid ?? "");
+  internals.podBootIds.delete(pod.metadata.uid ?? "");
   internals.podGoneAt.delete(pod.metadata.uid ?? "");
   internals.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
 }
@@ -197,6 +215,7 @@ function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: Kubernete
     internals.store.write(asFailing(withPodReadiness(sim, pod, false), failure));
     return;
   }
+  restartAfterReboot(sim, node, pod);
   const { runSeconds = Infinity, isNeverReady = false } = behaviorOf(pod);
   const readyAt = internals.podReadyAt.get(uid) ?? 0;
   const isCrashed = isNeverReady || isCrashing(sim, pod.metadata.labels?.app, node);
