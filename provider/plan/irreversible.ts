@@ -34,7 +34,7 @@ export function whyIrreversible(
   { request, matrix }: Omit<Cluster, "snapshot">,
 ): string | undefined {
   if (etcd !== undefined)
-    return `etcd cannot go back from ${minorOf(etcd.to)} to ${minorOf(etcd.from)}`;
+    return `a rollback of Talos does not downgrade etcd's data from ${minorOf(etcd.to)} to ${minorOf(etcd.from)}`;
   if (isOlder(to, from)) return `the change to Talos ${to} is itself a downgrade`;
   // Otherwise every scheduled job would install the version and roll it back again.
   if (request.retryFallback.includes(node)) return `allow has "retry-fallback:${node}"`;

@@ -160,7 +160,7 @@ function mixedEtcd(nodes: readonly Node[], request: Request, matrix: SupportMatr
       code: "override-mixes-etcd",
       severity: "warning",
       node: undefined,
-      message: `The overrides leave the control plane on etcd ${[...minors].toSorted().join(" and ")}. etcd supports that only during an upgrade, and a control-plane node cannot be rolled back to an older etcd minor.`,
+      message: `The overrides leave the control plane on etcd ${[...minors].toSorted().join(" and ")}. etcd supports that only during an upgrade, and this tool does not return a control-plane node to an older etcd minor.`,
       remedy: "Use a worker as the canary, and give all control-plane nodes the same Talos minor.",
     },
   ];
