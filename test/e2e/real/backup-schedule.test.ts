@@ -80,7 +80,7 @@ describe("EtcdBackupSchedule on real Talos nodes", function () {
         proof: "read",
       },
     });
-    console.error(succeed(await stack.run("dev", "up", "--yes")).output);
+    succeed(await stack.run("dev", "up", "--yes"));
     succeed(await stack.run("dev", "preview", "--expect-no-changes"));
 
     const kubectl = await upgrades.inNamespace("default");
