@@ -123,7 +123,7 @@ describe("rollbackOnFailure", () => {
     await stack.wait(60_000);
     const { code, text } = await stack.up({ ...settings, talosVersion: "1.14.2" });
     assert.equal(code, "NODE_HAS_LESS", text);
-    assert.match(text, /not rolled back: etcd/);
+    assert.match(text, /not rolled back: .*etcd/);
     assert.ok(stack.lines.some((line) => line.includes("no-rollback")));
     assert.equal(stack.logged("rollback").length, 0);
   });
