@@ -5,7 +5,7 @@ const stages = "provider/(?!adapters|lifecycle)";
 const allowed = [
   ["provider/errors", []],
   ["provider/shell", []],
-  ["provider/(model|ports)", [core, "provider/backup/(settings|ports)"]],
+  ["provider/(model|ports)", [core, "provider/backup/ports"]],
   ["provider/adapters", [core]],
   // The only place where ports meet adapters.
   ["provider/lifecycle", ["provider"]],
@@ -18,7 +18,7 @@ const allowed = [
   [
     "components",
     [
-      "provider/(index|backup/arguments|inputs/(defaults|fields|schema-errors|validation-error))",
+      "provider/(index|inputs/(backup-arguments|defaults|fields|schema-errors|validation-error))",
       "provider/ports/(leases|object-counts)",
     ],
   ],

@@ -10,7 +10,7 @@ import {
   printable,
 } from "../provider/model/text";
 import { describeFailures } from "./backup/list-backups";
-import { storesOf } from "../provider/backup/settings";
+import { storesOf } from "../provider/model/backup-settings";
 import { readState, type UpgradeState } from "../provider/state/read-state";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { pendingLines } from "../provider/state/unresolved";

@@ -48,7 +48,7 @@ export type {
   Unchecked,
 } from "./model/add-on";
 export type { BackupStore, Removal, StoredFile } from "./backup/ports";
-export type { VerificationLevel } from "./backup/settings";
+export type { VerificationLevel } from "./model/backup-settings";
 export type { FallbackKind } from "./model/fallback";
 export type {
   BackupState,
@@ -85,7 +85,7 @@ export {
 
 // Earlier releases exported these two. They load zod, so they are loaded only when a program uses them.
 for (const [name, path] of [
-  ["backupArguments", "./backup/arguments"],
+  ["backupArguments", "./inputs/backup-arguments"],
   ["propertyPath", "./inputs/schema-errors"],
 ] as const) {
   const get = (): unknown => (module.require(path) as Record<string, unknown>)[name];

@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { type InputContext, temporaryDirectoriesOf } from "./backup/directory/validate-directory";
+import { type InputContext, temporaryDirectoriesOf } from "./inputs/backup-directory";
 import { imageFactory, imageRegistry } from "./adapters/image-factory/image-factory";
 import { assertCanHoldBackups } from "./backup/directory/backup-directory";
 import { backupStores } from "./backup/stores/open-stores";

@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { AddOn } from "./model/add-on";
 import type { Gate, VersionHistory } from "./model/gate";
 import type { DrainPolicy, Hazard, RebootMode, UpgradeType, Weekday } from "./model/request";
-import type { VerificationLevel } from "./backup/settings";
+import type { VerificationLevel } from "./model/backup-settings";
 import type {
   FallbackState,
   LastUpgrade,

@@ -23,7 +23,7 @@ import { hazardMeanings } from "../provider/plan/refusal";
 import { builtInMatrix } from "../provider/releases/matrix";
 import { steps } from "../provider/run/steps";
 import { checks } from "../provider/verify/checks";
-import { type VerificationLevel, verificationLevels } from "../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../provider/model/backup-settings";
 import { projectRoot } from "./project-root";
 import { type Member, readChoices, readDeclaration } from "./read-declaration";
 import { renovatePreset, renovatePresetPath } from "./renovate-preset";
@@ -178,7 +178,7 @@ const choices: Readonly<Record<string, string>> = {
   RebootMode: "provider/model/request.ts",
   Role: "provider/model/node.ts",
   UpgradeType: "provider/model/request.ts",
-  VerificationLevel: "provider/backup/settings.ts",
+  VerificationLevel: "provider/model/backup-settings.ts",
 };
 
 const settings = `## Stack settings

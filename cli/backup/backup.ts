@@ -15,7 +15,7 @@ import type { Terminal } from "../command-line/terminal";
 import { leaseFlags, withoutArguments } from "../lease";
 import type { ClusterToBackUp, BackupAccess } from "./open-cluster";
 import { backupSubjectOf } from "../../provider/backup/subject";
-import { verificationLevels } from "../../provider/backup/settings";
+import { verificationLevels } from "../../provider/model/backup-settings";
 import type { TakenBackup } from "./take-now";
 import { resolvePath } from "../../provider/model/home-directory";
 
@@ -100,7 +100,7 @@ async function validateDirectoryFlag(
   { texts }: ParsedArguments,
   { directory }: Terminal,
 ): Promise<readonly ValidationError[]> {
-  const { validateBackup } = await import("../../provider/backup/directory/validate-directory.js");
+  const { validateBackup } = await import("../../provider/inputs/backup-directory.js");
   const { findProject } = await import("../plan/stack-file.js");
   const stackFile = texts.get("stack-file");
   const program =

@@ -9,7 +9,7 @@ import { leaseFlags } from "../lease";
 import type { Terminal } from "../command-line/terminal";
 import { bucketAccess, bucketFlags, parseStore } from "./restore/location";
 import { readStackStores } from "./stack-stores";
-import type { StoreSetting } from "../../provider/backup/settings";
+import type { StoreSetting } from "../../provider/model/backup-settings";
 import { printable } from "../../provider/model/text";
 import type { Listing, LocatedBackup } from "../../provider/backup/archive/read-backups";
 

@@ -106,7 +106,7 @@ function cliInvocation(
 /** A secret passed to the wrong flag must not end up in the script. */
 async function validationErrorsIn({ texts }: ParsedArguments): Promise<readonly ValidationError[]> {
   const { path } = await import("../../provider/inputs/fields.js");
-  const { endpoint } = await import("../../provider/backup/arguments.js");
+  const { endpoint } = await import("../../provider/inputs/backup-arguments.js");
   return Object.entries({ identity: path, endpoint }).flatMap(([flag, schema]) =>
     (schema.optional().safeParse(texts.get(flag)).error?.issues ?? []).map(({ message }) => ({
       property: `--${flag}`,

@@ -3,7 +3,7 @@ import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { systemFiles } from "../../provider/adapters/system/files";
-import { type StoreSetting, storesOf } from "../../provider/backup/settings";
+import { type StoreSetting, storesOf } from "../../provider/model/backup-settings";
 import type { BackupLocation } from "./restore/location";
 
 type StackStores =

@@ -9,7 +9,7 @@ import type { Terminal } from "../command-line/terminal";
 import { stackFlags } from "../plan/stack-flags";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { printable } from "../../provider/model/text";
-import { type VerificationLevel, verificationLevels } from "../../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../../provider/model/backup-settings";
 import {
   type BackupLocation,
   type BucketAccess,

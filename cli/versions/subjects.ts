@@ -1,4 +1,4 @@
-import type { ImagePorts } from "../../provider/adapters/image-factory/http";
+import type { ImagePorts } from "../../provider/adapters/image-factory/image-queries";
 import { readDurations } from "../../provider/lifecycle/connect/durations-file";
 import { factoryMatrix } from "../../provider/lifecycle/connect/factory-matrix";
 import { readReleaseData } from "../../provider/lifecycle/connect/matrix-file";

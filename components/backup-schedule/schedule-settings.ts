@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { programError } from "../../provider";
-import { backupArguments } from "../../provider/backup/arguments";
+import { backupArguments } from "../../provider/inputs/backup-arguments";
 import { readSeconds } from "../../provider/inputs/fields";
 import { propertyPath } from "../../provider/inputs/schema-errors";
 import { invalidInputsError } from "../../provider/inputs/validation-error";

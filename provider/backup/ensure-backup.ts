@@ -14,7 +14,7 @@ import {
   verificationLevels,
   type StoreSetting,
   storesOf,
-} from "./settings";
+} from "../model/backup-settings";
 import { type BackupOptions, takeBackup } from "./snapshot/take-backup";
 
 export interface EnsureBackupOptions extends BackupOptions {

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { parseVersion } from "../model/version";
 import { parseJson } from "../model/fields";
-import { verificationLevels } from "./settings";
+import { verificationLevels } from "../model/backup-settings";
 
 /** Describes a backup and is stored next to it in every store. Contains no secrets. */
 export type BackupManifest = Readonly<Omit<z.output<typeof schema>, "kind" | "version">>;

@@ -1,5 +1,5 @@
 import type { Version } from "../model/version";
-import type { StoreSetting } from "./settings";
+import type { StoreSetting } from "../model/backup-settings";
 
 /** A file in a backup store. */
 export interface StoredFile {

@@ -1,7 +1,7 @@
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState } from "../model/state";
 import { baseOfSnapshot, configurationName, encryptedSuffix, isEncrypted } from "./file-names";
-import type { BackupStorage } from "./settings";
+import type { BackupStorage } from "../model/backup-settings";
 
 /** An earlier backup may lack the configuration that a staged one replaces, or have an older one. */
 export function reusableAgeMs(

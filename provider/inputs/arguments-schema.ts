@@ -1,20 +1,15 @@
 import { z } from "zod";
-import { addOnSchema } from "../add-ons/schema";
+import { addOnSchema } from "./add-on-schema";
 import { parseImageReference } from "../model/images";
 import { parseLabelSelector } from "../model/kubernetes-objects";
-import { backupArguments } from "../backup/arguments";
+import { backupArguments } from "./backup-arguments";
 import { afterArguments } from "./after";
 import { coerce } from "./coerce";
 import { flag, isContent, path, readParallelism, seconds, secondsOrZero, text } from "./fields";
-import {
-  labelSelectorArgument,
-  healthCheck,
-  healthChecks,
-  hooksArguments,
-  silence,
-  silences,
-  flagOrSelector,
-} from "./health-checks";
+import { labelSelectorArgument, flagOrSelector } from "./label-selector";
+import { healthCheck, healthChecks } from "./health-checks";
+import { hooksArguments } from "./hooks";
+import { silence, silences } from "./silences";
 import {
   leaseName,
   leaseNamespace,

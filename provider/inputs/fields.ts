@@ -84,9 +84,9 @@ function readNumber(value: unknown): number | undefined {
   return Number(value);
 }
 
-/** A non-empty string argument. */
 export const flag = z.boolean({ error: "must be true or false" });
 
+/** A non-empty string argument. */
 export const text = z
   .string({
     error: ({ input }) =>

@@ -6,12 +6,8 @@ import type { Request } from "../model/request";
 import { afterOf } from "./after";
 import { argumentNames, argumentsSchema, coerceArguments } from "./arguments-schema";
 import { schemaErrors } from "./schema-errors";
-import {
-  backupDirectory,
-  validateBackup,
-  type InputContext,
-} from "../backup/directory/validate-directory";
-import { backupStorageOf } from "../backup/arguments";
+import { backupDirectory, validateBackup, type InputContext } from "./backup-directory";
+import { backupStorageOf } from "./backup-arguments";
 import { buildRequest } from "./build-request";
 import { withCredentialSources } from "./credential-sources";
 import { type ValidationError, withInvisibleCharacter } from "./validation-error";

@@ -2,7 +2,7 @@ import type { z } from "zod";
 import { describeInvisible } from "../model/invisible-characters";
 import { closestName, type ValidationError, nameOfKey } from "./validation-error";
 import { argumentNames } from "./arguments-schema";
-import { selectorForms } from "./health-checks";
+import { selectorForms } from "./label-selector";
 
 /** Converts schema issues to validation errors. */
 export function schemaErrors(issues: readonly z.core.$ZodIssue[]): ValidationError[] {

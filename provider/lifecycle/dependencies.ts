@@ -1,7 +1,7 @@
 import type { CurrentStack } from "../errors/render";
-import type { ImagePorts, ImageQueries } from "../adapters/image-factory/http";
+import type { ImagePorts, ImageQueries } from "../adapters/image-factory/image-queries";
 import type { ReleaseQuery } from "../adapters/image-factory/planned-images";
-import type { InputContext } from "../backup/directory/validate-directory";
+import type { InputContext } from "../inputs/backup-directory";
 import type { Finding, Plan } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";

@@ -1,6 +1,6 @@
 import type { AddOn } from "./add-on";
 import type { After } from "./gate";
-import type { BackupStorage, VerificationLevel } from "../backup/settings";
+import type { BackupStorage, VerificationLevel } from "./backup-settings";
 import type { LabelSelector } from "./kubernetes-objects";
 import type { Version } from "./version";
 import type { RebootRequest } from "./node";

@@ -1,5 +1,5 @@
 import type { FallbackKind } from "./fallback";
-import type { VerificationLevel } from "../backup/settings";
+import type { VerificationLevel } from "./backup-settings";
 import type { Gate, VersionHistory } from "./gate";
 import type { Role } from "./node";
 import type { Evictions, Switchovers, Track } from "./timeline";

@@ -20,20 +20,17 @@ export interface Hold {
 
 export type HeldNode = Omit<Hold, "nodes"> & { readonly node: string };
 
+/** The `setting` of nodes that are locked. It is part of the JSON output. */
 export const lockSetting = `the annotation ${lockAnnotation}`;
 
 /** The nodes that will not run the requested versions after `pulumi up`. A canary that is ahead is not held. */
 export function findHolds(snapshot: ClusterSnapshot, request: Request): readonly Hold[] {
-  const nodes: readonly Candidate[] = [
-    ...snapshot.nodes.map((node) => ({ ...node, isLocked: node.lock !== undefined })),
-    // An unreachable worker is skipped only if it is locked or not selected.
-    ...(snapshot.unmanagedNodes ?? []).flatMap(({ name, address, skipped }) =>
-      skipped ? { name, address, labels: {}, ...skipped, isLocked: true } : [],
-    ),
-  ];
-  return groupHolds(
-    nodes.flatMap((node) => [...talosHold(node, request), ...kubeletHold(node, request)]),
-  );
+  const held: HeldNode[] = [];
+  for (const node of candidates(snapshot)) {
+    const holds = [talosHold(node, request), kubeletHold(node, request)];
+    held.push(...holds.filter((hold) => hold !== undefined));
+  }
+  return groupHolds(held);
 }
 
 interface Candidate extends NodeIdentity {
@@ -42,20 +39,32 @@ interface Candidate extends NodeIdentity {
   readonly isLocked: boolean;
 }
 
-function talosHold(node: Candidate, request: Request): readonly HeldNode[] {
-  const requested = request.talosVersion ?? request.ignoredVersion;
-  if (requested === undefined) return [];
-  const held = (version: Version, setting: string): readonly HeldNode[] => [
-    { component: "Talos", version, setting, node: node.name },
-  ];
-  const { talosVersion: desired = requested, from } = desiredSystem(node, request);
-  const exclusion = excludingSetting(node, request);
-  if (exclusion !== undefined && node.talosVersion !== desired)
-    return held(node.talosVersion, exclusion);
-  if (from.talosVersion === undefined || !isOlder(desired, requested)) return [];
-  return held(desired, overrideName(from.talosVersion));
+function candidates({ nodes, unmanagedNodes = [] }: ClusterSnapshot): readonly Candidate[] {
+  const all: Candidate[] = nodes.map((node) => ({ ...node, isLocked: node.lock !== undefined }));
+  for (const { name, address, skipped } of unmanagedNodes) {
+    // An unreachable worker is skipped only if it is locked or not selected, and the selection is checked first.
+    if (skipped !== undefined) all.push({ name, address, labels: {}, ...skipped, isLocked: true });
+  }
+  return all;
 }
 
+function talosHold(node: Candidate, request: Request): HeldNode | undefined {
+  const requested = request.talosVersion ?? request.ignoredVersion;
+  if (requested === undefined) return undefined;
+  const { talosVersion: desired = requested, from } = desiredSystem(node, request);
+  const subject = { component: "Talos", node: node.name } as const;
+
+  const exclusion = excludingSetting(node, request);
+  if (exclusion !== undefined && node.talosVersion !== desired)
+    return { ...subject, version: node.talosVersion, setting: exclusion };
+
+  const override = from.talosVersion;
+  if (override !== undefined && isOlder(desired, requested))
+    return { ...subject, version: desired, setting: overrideName(override) };
+  return undefined;
+}
+
+/** The setting that excludes the node from Talos upgrades, if any. */
 function excludingSetting(node: Candidate, request: Request): string | undefined {
   if (request.talosVersion === undefined) return "upgradeType";
   if (!selects({ nodes: request.nodes }, node, request)) return "nodes";
@@ -63,10 +72,12 @@ function excludingSetting(node: Candidate, request: Request): string | undefined
   return node.isLocked ? lockSetting : undefined;
 }
 
-function kubeletHold({ name, kubeletVersion }: Candidate, request: Request): readonly HeldNode[] {
-  const requested = request.kubernetesVersion === undefined ? request.ignoredVersion : undefined;
-  if (requested === undefined || requested === kubeletVersion) return [];
-  return [{ component: "Kubernetes", version: kubeletVersion, setting: "upgradeType", node: name }];
+/** Kubernetes is upgraded on all nodes together, so only `upgradeType` can hold it. */
+function kubeletHold({ name, kubeletVersion }: Candidate, request: Request): HeldNode | undefined {
+  const { kubernetesVersion, ignoredVersion } = request;
+  const isIgnored = kubernetesVersion === undefined && ignoredVersion !== undefined;
+  if (!isIgnored || ignoredVersion === kubeletVersion) return undefined;
+  return { component: "Kubernetes", version: kubeletVersion, setting: "upgradeType", node: name };
 }
 
 /** One hold for each version and setting. */
@@ -75,17 +86,16 @@ export function groupHolds(held: readonly HeldNode[]): readonly Hold[] {
     held.toSorted((left, right) => (left.node < right.node ? -1 : 1)),
     ({ component, version, setting }) => `${component} ${version} ${setting}`,
   );
-  return [...groups.values()].flatMap((same) =>
-    same
-      .slice(0, 1)
-      .map(({ node: _, ...hold }) => ({ ...hold, nodes: same.map(({ node }) => node) })),
-  );
+  return [...groups.values()].map((group) => {
+    const [{ component, version, setting }] = group;
+    return { component, version, setting, nodes: group.map(({ node }) => node) };
+  });
 }
 
-/** `2 nodes are held at Talos 1.12.0 by nodes: w-1, w-2`, without a full stop. */
+/** `2 nodes are held at Talos 1.12.0 by the setting nodes: w-1, w-2`, without a full stop. */
 export function describeHold({ component, version, setting, nodes }: Hold): string {
   const subject = `${counted(nodes.length, "node")} ${nodes.length === 1 ? "is" : "are"}`;
-  const cause = setting.includes(" ") ? setting : `the setting ${setting}`;
+  const cause = setting === lockSetting ? setting : `the setting ${setting}`;
   return `${subject} held at ${component} ${version} by ${cause}: ${listed(nodes, 5)}`;
 }
 

@@ -1,4 +1,4 @@
-import type { VerificationLevel } from "../../provider/backup/settings";
+import type { VerificationLevel } from "../../provider/model/backup-settings";
 import type { SimulatedCluster, SimulatedNode } from "../../simulator/cluster/types";
 import { describeVersions, type Scenario } from "./scenario";
 

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess, type StdioOptions } from "node:child_process"
 import { mkdir, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { stringify } from "yaml";
-import type { VerificationLevel } from "../../provider/backup/settings";
+import type { VerificationLevel } from "../../provider/model/backup-settings";
 import { projectRoot } from "../project-root";
 
 import type { EtcdTools } from "./real-tools";

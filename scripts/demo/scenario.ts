@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { render } from "../../provider/errors/render";
 import { defaultBackupVerification } from "../../provider/inputs/defaults";
-import { type VerificationLevel, verificationLevels } from "../../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../../provider/model/backup-settings";
 import { isAtLeastMinor, parseVersion } from "../../provider/model/version";
 import { talosReleases } from "../../simulator/cluster/factory/releases";
 import type { WorkloadOptions } from "../../simulator/cluster/types";

@@ -1,5 +1,5 @@
 import { backupSubjectOf } from "../../provider/backup/subject";
-import type { StoreSetting } from "../../provider/backup/settings";
+import type { StoreSetting } from "../../provider/model/backup-settings";
 import { link } from "node:fs/promises";
 import { join } from "node:path";
 import type { BackupPorts } from "../../provider/ports";

@@ -3,7 +3,7 @@ import { freemem, tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { createHash, randomFillSync } from "node:crypto";
 import { DeleteObjectCommand } from "@aws-sdk/client-s3";
-import type { S3Setting } from "../../provider/backup/settings";
+import type { S3Setting } from "../../provider/model/backup-settings";
 import { type S3Server, startS3Server } from "../unit/provider/backup/stores/s3-server";
 import { buildEtcdDatabase } from "../support/bbolt-builder";
 import type { BackupTask, MeasuredBackup } from "./backup-process";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type VerificationLevel, verificationLevels } from "../../provider/backup/settings";
+import { type VerificationLevel, verificationLevels } from "../../provider/model/backup-settings";
 import type { Ports } from "../../provider/ports";
 import type { RunResult } from "../../provider/run/run-result";
 import { runUpgrade } from "../../provider/run/run";

@@ -1,7 +1,7 @@
 import { basename, dirname } from "node:path";
 import type { Flag, ParsedArguments, Positional } from "../../command-line/command";
 import type { ValidationError } from "../../../provider/inputs/validation-error";
-import type { StoreSetting } from "../../../provider/backup/settings";
+import type { StoreSetting } from "../../../provider/model/backup-settings";
 import { resolvePath } from "../../../provider/model/home-directory";
 
 /** Where a snapshot is stored. */

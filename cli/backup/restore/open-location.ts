@@ -1,8 +1,4 @@
-import {
-  isAllowed,
-  resolveAddress,
-  unreachable,
-} from "../../../provider/adapters/image-factory/http";
+import { isAllowed, resolveAddress, unreachable } from "../../../provider/adapters/system/http";
 import { fetchThrough } from "../../../provider/adapters/system/proxies";
 import { readEnvironment } from "../../../provider/adapters/system/environment";
 import type { Files } from "../../../provider/ports";

@@ -5,7 +5,7 @@ import type { BackupStores } from "../../../provider/backup/ports";
 import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
 import { discoverControlPlane } from "../../../provider/observe/discovered-members";
-import type { S3Setting, StoreSetting } from "../../../provider/backup/settings";
+import type { S3Setting, StoreSetting } from "../../../provider/model/backup-settings";
 import type { Encryption } from "./recovery-files";
 import type { Origin, Recovery, RecoveryNode } from "./recovery-script";
 import { type BackupLocation, type BucketAccess, nameAt } from "./location";

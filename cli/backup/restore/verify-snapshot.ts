@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { Files } from "../../../provider/ports";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import type { BackupStores, Identities, Restorations } from "../../../provider/backup/ports";
-import type { VerificationLevel } from "../../../provider/backup/settings";
+import type { VerificationLevel } from "../../../provider/model/backup-settings";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
 import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
 import { verifySnapshotFile } from "../../../provider/backup/verify/verify-snapshot";

@@ -1,5 +1,5 @@
 import type { Version } from "../../model/version";
-import type { FactoryVersions, Outcome, ImageQueries } from "./http";
+import type { FactoryVersions, Outcome, ImageQueries } from "./image-queries";
 
 /** The source from which a group of nodes pulls the Talos installer. */
 export interface InstallerSource {

@@ -20,7 +20,12 @@ import {
   versionMissing,
 } from "./image-findings";
 import { type PlannedImage, plannedImages, type ReleaseQuery } from "./planned-images";
-import { type ImageCheckResult, type ImagePorts, type ImageQueries, imageQueries } from "./http";
+import {
+  type ImageCheckResult,
+  type ImagePorts,
+  type ImageQueries,
+  imageQueries,
+} from "./image-queries";
 import { inOverride } from "../../errors/commands";
 import { customSchematics, desiredSystem } from "../../model/desired-system";
 import { groupBy } from "../../model/text";

@@ -11,7 +11,7 @@ import { PortError } from "../../ports";
 import type { ImageFactory } from "../../ports/images";
 import { listed, onlyName, overlayLost, shortId } from "./image-findings";
 import { type PlannedImage, type ReleaseQuery, schematicFactories } from "./planned-images";
-import type { ImageCheckResult, ImageQueries } from "./http";
+import type { ImageCheckResult, ImageQueries } from "./image-queries";
 import { customSchematics } from "../../model/desired-system";
 
 /** Nodes with the same current schematic, extensions and target schematic. */

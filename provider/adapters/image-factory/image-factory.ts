@@ -12,7 +12,7 @@ import {
   resolveAddress,
   statusError,
   type WebOptions,
-} from "./http";
+} from "../system/http";
 
 /**
  * Image Factory client (image-factory docs/api.md). Throws PortError: `unreachable`, `not-permitted`, `unsupported`

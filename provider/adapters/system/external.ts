@@ -1,6 +1,6 @@
 import { basename, delimiter, dirname, resolve } from "node:path";
 import { hasSecretArgument, redactUserOutput, rememberSecrets } from "../../errors/redact";
-import { sendRequest } from "../image-factory/http";
+import { sendRequest } from "./http";
 import { executableOf } from "../../model/text";
 import type { Clock } from "../../ports";
 import { lastErrorLines } from "../../ports/file-error";

@@ -16,7 +16,7 @@ import {
   StoreError,
   withStore,
 } from "../ports";
-import { nameOf, type StoreSetting } from "../settings";
+import { nameOf, type StoreSetting } from "../../model/backup-settings";
 
 /** The backups of one store, or why it could not be read. */
 export type Listing =

@@ -15,7 +15,7 @@ import {
   type Retention,
   type StoreSetting,
   storesOf,
-} from "../settings";
+} from "../../model/backup-settings";
 import { readBackups, type StoredBackup, warnOfUnread } from "./read-backups";
 import { counted, groupBy, listed } from "../../model/text";
 

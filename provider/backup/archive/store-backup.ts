@@ -6,7 +6,12 @@ import { manifestSuffix } from "../file-names";
 import { type BackupFile, type BackupFiles, type BackupManifest, manifestText } from "../manifest";
 import { type BackupStore, EncryptionError, withStore } from "../ports";
 import { verifiedContent, type Encrypt, encryptInPlace } from "../encryption/encrypt";
-import { type BackupStorage, nameOf, type StoreSetting, storesOf } from "../settings";
+import {
+  type BackupStorage,
+  nameOf,
+  type StoreSetting,
+  storesOf,
+} from "../../model/backup-settings";
 import { uploadOfFile, encryptedUploadOf, storeFiles } from "./store-files";
 
 /**

@@ -6,7 +6,12 @@ import { digestOfBytes, once, readBack } from "../content";
 import { createEncrypt } from "../encryption/encrypt";
 import { encryptedSuffix } from "../file-names";
 import { type BackupStore, withStore } from "../ports";
-import { type BackupStorage, nameOf, type StoreSetting, storesOf } from "../settings";
+import {
+  type BackupStorage,
+  nameOf,
+  type StoreSetting,
+  storesOf,
+} from "../../model/backup-settings";
 
 type EvidencePorts = Pick<BackupPorts, "files" | "backupStores" | "clock" | "reporter">;
 

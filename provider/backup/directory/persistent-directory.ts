@@ -10,7 +10,7 @@ import {
   isInCiWorkspace,
   isInPod,
   jobVariableOf,
-} from "./validate-directory";
+} from "../../inputs/backup-directory";
 
 type Requested = Pick<Request, "backupDirectory" | "backupStorage">;
 

@@ -7,7 +7,7 @@ import { readBack, withDigest, withProgress } from "../content";
 import { encryptedSuffix } from "../file-names";
 import type { LocalFile } from "../manifest";
 import { type Recipients, EncryptionError, type SizedContent } from "../ports";
-import type { BackupEncryption } from "../settings";
+import type { BackupEncryption } from "../../model/backup-settings";
 
 /** Encrypts a stream. */
 export type Encrypt = (clear: SizedContent) => Promise<SizedContent>;

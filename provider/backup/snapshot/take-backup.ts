@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { type BackupPorts, timeOfDay } from "../../ports";
 import type { BackupState } from "../../model/state";
 import { reasonOf } from "../../errors/upgrade-error";
-import type { BackupStorage } from "../settings";
+import type { BackupStorage } from "../../model/backup-settings";
 import { withDirectoryErrors, prepareDirectory } from "../directory/backup-directory";
 import {
   type Encrypt,

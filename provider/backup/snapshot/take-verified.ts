@@ -1,7 +1,7 @@
 import type { ObjectCount } from "../../ports/object-counts";
 import type { BackupPorts } from "../../ports";
 import { textValue, UpgradeError } from "../../errors/upgrade-error";
-import type { VerificationLevel } from "../settings";
+import type { VerificationLevel } from "../../model/backup-settings";
 import type { Restorations } from "../ports";
 import {
   verifySnapshotFile,

@@ -6,7 +6,7 @@ import { codeOf } from "../../ports/file-error";
 import { assertStoredName, isBackupFile, isStoredName, leftoverAgeMs } from "../file-names";
 import { makeBackupDirectory } from "../directory/backup-directory";
 import { type BackupStore, StoreError } from "../ports";
-import type { DirectorySetting } from "../settings";
+import type { DirectorySetting } from "../../model/backup-settings";
 import { throwIfAborted, watchContent } from "./watch-content";
 import { finalNameOfPartial } from "../../model/partial-file";
 

@@ -5,7 +5,7 @@ import { messageOf } from "../../errors/message-of";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { withConsumerTimeout, withTimeout, withChunkTimeout } from "../../ports/waiting";
 import { redact } from "../../errors/redact";
-import type { ModuleSetting } from "../settings";
+import type { ModuleSetting } from "../../model/backup-settings";
 import { type BackupStore, type Removal, type StoredFile, StoreError } from "../ports";
 import { assertStoredName, isStoredName } from "../file-names";
 import { untilAborted, watchContent } from "./watch-content";

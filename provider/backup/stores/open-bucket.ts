@@ -5,7 +5,7 @@ import type { Upload } from "@aws-sdk/lib-storage";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { withTimeout, ResponseTimeoutError, succeeds } from "../../ports/waiting";
 import { proxyAgent } from "../../adapters/system/proxies";
-import { nameOf, type S3Setting } from "../settings";
+import { nameOf, type S3Setting } from "../../model/backup-settings";
 import { failureFacts } from "./explain-s3-failure";
 
 export interface Bucket {

@@ -1,7 +1,7 @@
 import type { Clock, Files } from "../../ports";
 import { quietSdkWarnings, readEnvironment } from "../../adapters/system/environment";
 import type { BackupStore, BackupStores } from "../ports";
-import type { StoreSetting } from "../settings";
+import type { StoreSetting } from "../../model/backup-settings";
 import type { BucketOptions } from "./open-bucket";
 
 interface StorePorts {

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { HeadObjectCommandOutput } from "@aws-sdk/client-s3";
 import type { Clock } from "../../ports";
-import type { S3Setting } from "../settings";
+import type { S3Setting } from "../../model/backup-settings";
 import { type BackupStore, type Removal, type StoredFile, StoreError } from "../ports";
 import { sendRequest, RequestError } from "./explain-s3-failure";
 import {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Files } from "../../ports";
 import type { RestoreResult, RestoreTask } from "../ports";
-import type { VerificationLevel } from "../settings";
+import type { VerificationLevel } from "../../model/backup-settings";
 import {
   stalenessOf,
   type LiveClusterCounts,

@@ -1,4 +1,4 @@
-import { type ImagePorts, imageQueries } from "../../adapters/image-factory/http";
+import { type ImagePorts, imageQueries } from "../../adapters/image-factory/image-queries";
 import type { SupportMatrix } from "../../model/releases";
 import type { Version } from "../../model/version";
 import { isGoodPatch, patchesOf, withPatches } from "../../plan/path/patches";

@@ -2,7 +2,7 @@ import { chmod, mkdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { messageOf } from "../../errors/message-of";
 import { hasCode, withValues } from "../../errors/upgrade-error";
-import { isAllowed } from "../../adapters/image-factory/http";
+import { isAllowed } from "../../adapters/system/http";
 import { highestVersion, minorOf, type Version } from "../../model/version";
 import { withFileError } from "../../ports/file-error";
 import { downloadChecked } from "../../adapters/system/download";

@@ -2,7 +2,7 @@ import {
   type ImagePorts,
   type ImageQueries,
   imageQueries,
-} from "../../adapters/image-factory/http";
+} from "../../adapters/image-factory/image-queries";
 import {
   type Availability,
   availabilityOf,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { msg } from "../../errors/message";
-import { takingNoBackup } from "../../backup/directory/validate-directory";
+import { takingNoBackup } from "../../inputs/backup-directory";
 import {
   checkBackupDirectory,
   warnIfBackupEphemeral,

@@ -2,7 +2,7 @@ import { configSetCommand, pulumiCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { render } from "../../errors/render";
 import { findReusableBackup } from "../../backup/ensure-backup";
-import { nameOf, storesOf } from "../../backup/settings";
+import { nameOf, storesOf } from "../../model/backup-settings";
 import { createEncrypt } from "../../backup/encryption/encrypt";
 import { backupSubjectOf } from "../../backup/subject";
 import type { UpgradeError } from "../../errors/upgrade-error";

@@ -3,7 +3,7 @@ import { redact } from "../../errors/redact";
 import { render } from "../../errors/render";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { coerce } from "../../inputs/coerce";
-import { hooksArguments } from "../../inputs/health-checks";
+import { hooksArguments } from "../../inputs/hooks";
 import { parseRequest } from "../../inputs/parse-request";
 import { leaseHeldCode, upgradeInProgressCode } from "../../model/concurrent-run";
 import { textIn } from "../../model/fields";

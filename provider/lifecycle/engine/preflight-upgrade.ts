@@ -4,7 +4,7 @@ import { withAllowCommand } from "../../errors/commands";
 import { render } from "../../errors/render";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { previewChecks, previewExecutables } from "../../health-checks/preview-checks";
-import { type ImagePorts, imageQueries } from "../../adapters/image-factory/http";
+import { type ImagePorts, imageQueries } from "../../adapters/image-factory/image-queries";
 import { checkReleases } from "../../adapters/image-factory/check-releases";
 import type { Finding } from "../../model/plan";
 import type { Version } from "../../model/version";

@@ -3,6 +3,7 @@ import { type Hop, isRebootOnly } from "../../model/plan";
 import { desiredSystem, type SystemRequest } from "../../model/desired-system";
 import type { Node } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
+import { groupBy } from "../../model/text";
 import { imageOf, imageReader, type InstalledImage } from "../images/lost-extensions";
 import { shortSchematic } from "./fit-line";
 
@@ -14,25 +15,33 @@ export interface ImageChange {
   readonly text: string;
 }
 
+interface NodeImageChange {
+  readonly node: string;
+  readonly text: string;
+}
+
 /** For each hop, the image families and schematics that differ from the previous ones. */
 export function imageChanges(
   hops: readonly Hop[],
   snapshot: ClusterSnapshot,
 ): readonly (readonly ImageChange[])[] {
   const read = imageReader();
-  const images = new Map(snapshot.nodes.map((node) => [node.name, imageOf(node, read)]));
-  return hops.map((hop) => {
-    if (hop.kind === "reboot") return [];
-    const nodes = hop.changes.filter((change) => change.kind !== "upgrade-kubernetes");
-    const found = nodes.flatMap(({ node, image }) => {
-      const before = images.get(node);
-      const after = read(image);
-      images.set(node, after);
-      const text = before === undefined ? undefined : describeChange(before, after);
-      return text === undefined ? [] : [{ node, text }];
-    });
-    return byText(found);
-  });
+  // Each hop is compared with the images that the hops before it have installed.
+  const installed = new Map(snapshot.nodes.map((node) => [node.name, imageOf(node, read)]));
+  const perHop: (readonly ImageChange[])[] = [];
+  for (const hop of hops) {
+    const found: NodeImageChange[] = [];
+    for (const change of hop.changes) {
+      if (hop.kind === "reboot" || change.kind === "upgrade-kubernetes") continue;
+      const before = installed.get(change.node);
+      const after = read(change.image);
+      installed.set(change.node, after);
+      const text = before && describeChange(before, after);
+      if (text !== undefined) found.push({ node: change.node, text });
+    }
+    perHop.push(groupNodes(found));
+  }
+  return perHop;
 }
 
 /** Undefined if only the version is known to change. */
@@ -52,16 +61,9 @@ function schematicOf({ schematic }: InstalledImage): string {
   return schematic === undefined ? "none" : shortSchematic(schematic);
 }
 
-function byText(
-  found: readonly { readonly node: string; readonly text: string }[],
-): readonly ImageChange[] {
-  const nodes = new Map<string, string[]>();
-  for (const { node, text } of found) {
-    const same = nodes.get(text);
-    if (same === undefined) nodes.set(text, [node]);
-    same?.push(node);
-  }
-  return [...nodes].map(([text, names]) => ({ nodes: names, text }));
+function groupNodes(changes: readonly NodeImageChange[]): readonly ImageChange[] {
+  const groups = groupBy(changes, ({ text }) => text);
+  return [...groups].map(([text, same]) => ({ nodes: same.map(({ node }) => node), text }));
 }
 
 /**
@@ -73,29 +75,33 @@ export function extensionChanges(
   snapshot: ClusterSnapshot,
   request: SystemRequest,
 ): readonly (readonly ImageChange[])[] {
-  const waiting = new Map(
-    snapshot.nodes.map((node) => [node.name, describeExtensionChange(node, request)]),
-  );
-  return hops.map(({ changes }) => {
-    const nodes = new Map<string, string[]>();
-    for (const change of changes) {
+  // A node gets its schematic with its first installation, so later hops report nothing for it.
+  const notInstalled = new Map(snapshot.nodes.map((node) => [node.name, node]));
+  const perHop: (readonly ImageChange[])[] = [];
+  for (const hop of hops) {
+    const found: NodeImageChange[] = [];
+    for (const change of hop.changes) {
       if (change.kind === "upgrade-kubernetes" || isRebootOnly(change)) continue;
-      const text = waiting.get(change.node) ?? "";
-      waiting.delete(change.node);
-      if (text !== "") nodes.set(text, [...(nodes.get(text) ?? []), change.node]);
+      const node = notInstalled.get(change.node);
+      notInstalled.delete(change.node);
+      const text = node && describeExtensionChange(node, request);
+      if (text !== undefined) found.push({ node: change.node, text });
     }
-    return [...nodes].map(([text, names]) => ({ nodes: names, text: `extensions ${text}` }));
-  });
+    perHop.push(groupNodes(found));
+  }
+  return perHop;
 }
 
-function describeExtensionChange(node: Node, request: SystemRequest): string {
+/** Undefined if the node keeps its extensions. */
+function describeExtensionChange(node: Node, request: SystemRequest): string | undefined {
   const { schematic } = desiredSystem(node, request);
-  if (schematic === undefined || schematic.id === node.schematic?.id) return "";
-  const [has, requested] = [node.extensions.map(({ name }) => name), schematic.extensions];
-  const added = extensionsWithout(requested, has).toSorted();
-  const removed = extensionsWithout(has, requested).toSorted();
-  return [
+  if (schematic === undefined || schematic.id === node.schematic?.id) return undefined;
+  const installed = node.extensions.map(({ name }) => name);
+  const added = extensionsWithout(schematic.extensions, installed).toSorted();
+  const removed = extensionsWithout(installed, schematic.extensions).toSorted();
+  const differences = [
     ...added.map((name) => `+ ${withoutPublisher(name)}`),
     ...removed.map((name) => `− ${withoutPublisher(name)}`),
-  ].join(", ");
+  ];
+  return differences.length === 0 ? undefined : `extensions ${differences.join(", ")}`;
 }

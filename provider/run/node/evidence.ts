@@ -2,7 +2,7 @@ import { basename, isAbsolute } from "node:path";
 import { listStored } from "../../backup/archive/read-backups";
 import { storeEvidence } from "../../backup/archive/store-evidence";
 import { backupName, baseOfSnapshot, evidenceName, isEncrypted } from "../../backup/file-names";
-import { storesOf } from "../../backup/settings";
+import { storesOf } from "../../model/backup-settings";
 import { cliCommand, placeholder } from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
 import type { Placeholder } from "../../errors/message-parts";

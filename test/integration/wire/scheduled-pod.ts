@@ -11,7 +11,7 @@ import {
   type ScheduleSettings,
   workingDirectory,
 } from "../../../components/backup-schedule/schedule-settings";
-import type { S3Setting } from "../../../provider/backup/settings";
+import type { S3Setting } from "../../../provider/model/backup-settings";
 import { projectRoot } from "../../../scripts/project-root";
 import { recipient } from "../../unit/components/support/schedule-arguments";
 import type { Credentials } from "../../unit/provider/backup/stores/s3-server";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Message } from "../../../../provider/errors/message";
 import { render } from "../../../../provider/errors/render";
 import { backupSubjectOf } from "../../../../provider/backup/subject";
-import { verificationLevels } from "../../../../provider/backup/settings";
+import { verificationLevels } from "../../../../provider/model/backup-settings";
 import { readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { BackupPorts, TalosApi } from "../../../../provider/ports";

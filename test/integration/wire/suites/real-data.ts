@@ -7,7 +7,10 @@ import {
   type SnapshotVerification,
 } from "../../../../provider/backup/verify/verify-snapshot";
 import { openRestorations } from "../../../../provider/backup/verify/open-restorations";
-import { type VerificationLevel, verificationLevels } from "../../../../provider/backup/settings";
+import {
+  type VerificationLevel,
+  verificationLevels,
+} from "../../../../provider/model/backup-settings";
 import {
   type CountedResource,
   countedResources,

@@ -9,7 +9,7 @@ import {
 } from "../../../../components/backup-schedule/schedule-objects";
 import { readScheduleSettings } from "../../../../components/backup-schedule/schedule-settings";
 import { countedResources } from "../../../../provider/ports/object-counts";
-import { backupArguments } from "../../../../provider/backup/arguments";
+import { backupArguments } from "../../../../provider/inputs/backup-arguments";
 import { allArguments, minimalArguments } from "../support/schedule-arguments";
 
 const directory = join(projectRoot(), "test/unit/components/backup-schedule");

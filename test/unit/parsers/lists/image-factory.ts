@@ -6,7 +6,7 @@ import {
   imageRegistry,
   manifestRequest,
 } from "../../../../provider/adapters/image-factory/image-factory";
-import { sendRequest, statusError } from "../../../../provider/adapters/image-factory/http";
+import { sendRequest, statusError } from "../../../../provider/adapters/system/http";
 import { schematicExtensions } from "../../../../provider/adapters/image-factory/check-schematic-changes";
 import { type Parser, readsJson, readsText, readsYaml } from "../parser";
 

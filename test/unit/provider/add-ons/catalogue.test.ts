@@ -14,7 +14,7 @@ import {
   isPerNode,
 } from "../../../../provider/add-ons/match";
 import { isTrue } from "../../../../provider/add-ons/resources";
-import { addOnSchema, resourceExpressions } from "../../../../provider/add-ons/schema";
+import { addOnSchema, resourceExpressions } from "../../../../provider/inputs/add-on-schema";
 import type { AddOn } from "../../../../provider/model/add-on";
 import { projectRoot } from "../../../../scripts/project-root";
 

@@ -6,7 +6,7 @@ import {
 } from "../../../../provider/backup/ensure-backup";
 import { type BackupStore, StoreError } from "../../../../provider/backup/ports";
 import { recipientsFingerprint } from "../../../../provider/backup/encryption/encrypt";
-import type { BackupEncryption } from "../../../../provider/backup/settings";
+import type { BackupEncryption } from "../../../../provider/model/backup-settings";
 import {
   backupSubjectOf,
   type BackupSubject,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Message } from "../../../../provider/errors/message";
 import { render } from "../../../../provider/errors/render";
 import { backupSubjectOf } from "../../../../provider/backup/subject";
-import type { StoreSetting } from "../../../../provider/backup/settings";
+import type { StoreSetting } from "../../../../provider/model/backup-settings";
 import type { BackupPorts, Talosctl } from "../../../../provider/ports";
 import { ensureBackup, type EnsureBackupOptions } from "../../../../provider/backup/ensure-backup";
 import { readBackups } from "../../../../provider/backup/archive/read-backups";

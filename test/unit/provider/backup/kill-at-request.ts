@@ -1,5 +1,5 @@
 import type { BackupPorts } from "../../../../provider/ports";
-import type { S3Setting } from "../../../../provider/backup/settings";
+import type { S3Setting } from "../../../../provider/model/backup-settings";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { openS3Store } from "../../../../provider/backup/stores/s3-store";
 import { s3Limits } from "../../../../provider/backup/stores/open-bucket";

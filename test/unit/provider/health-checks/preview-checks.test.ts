@@ -5,7 +5,8 @@ import {
   previewChecks,
 } from "../../../../provider/health-checks/preview-checks";
 import { buildRequest as withDefaults } from "../../../../provider/inputs/build-request";
-import { healthChecks, hooksArguments } from "../../../../provider/inputs/health-checks";
+import { healthChecks } from "../../../../provider/inputs/health-checks";
+import { hooksArguments } from "../../../../provider/inputs/hooks";
 import { assertLike } from "../../../support/assert-like";
 import { buildRequest } from "../../../support/request-builder";
 import { checkId } from "../../../../provider/state/repair";

@@ -1,4 +1,4 @@
-import type { InputContext } from "../../../../provider/backup/directory/validate-directory";
+import type { InputContext } from "../../../../provider/inputs/backup-directory";
 
 /** A Pulumi program in a persistent directory, outside CI. */
 export const inputContext: InputContext = {

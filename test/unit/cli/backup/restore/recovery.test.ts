@@ -12,7 +12,7 @@ import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { backupStores } from "../../../../../provider/backup/stores/open-stores";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { type BackupManifest, manifestText } from "../../../../../provider/backup/manifest";
-import type { S3Setting } from "../../../../../provider/backup/settings";
+import type { S3Setting } from "../../../../../provider/model/backup-settings";
 import { tempDirectory } from "../../../../support/temp-directory";
 import { exampleManifest, exampleRecovery } from "./example-recovery";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Identities } from "../../../../../provider/backup/ports";
-import type { VerificationLevel } from "../../../../../provider/backup/settings";
+import type { VerificationLevel } from "../../../../../provider/model/backup-settings";
 import { differencesFrom, verifySnapshot } from "../../../../../cli/backup/restore/verify-snapshot";
 import { manifestText } from "../../../../../provider/backup/manifest";
 import { tempDirectory } from "../../../../support/temp-directory";

@@ -8,7 +8,10 @@ import {
   imageFactory,
   imageRegistry,
 } from "../../../../../provider/adapters/image-factory/image-factory";
-import { type ImagePorts, imageQueries } from "../../../../../provider/adapters/image-factory/http";
+import {
+  type ImagePorts,
+  imageQueries,
+} from "../../../../../provider/adapters/image-factory/image-queries";
 import { parseSchematic } from "../../../../../provider/inputs/schematic/canonical-schematic";
 import type { Finding } from "../../../../../provider/model/plan";
 import type { SchematicCustomization } from "../../../../../provider/model/request";

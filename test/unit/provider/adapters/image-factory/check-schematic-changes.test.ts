@@ -7,7 +7,7 @@ import {
   schematicOverlay,
 } from "../../../../../provider/adapters/image-factory/check-schematic-changes";
 import { plannedImages } from "../../../../../provider/adapters/image-factory/planned-images";
-import { imageQueries } from "../../../../../provider/adapters/image-factory/http";
+import { imageQueries } from "../../../../../provider/adapters/image-factory/image-queries";
 import type { ImageFactory, ImageRegistry } from "../../../../../provider/ports/images";
 import { imageFactory } from "../../../../../provider/adapters/image-factory/image-factory";
 import { parseSchematic } from "../../../../../provider/inputs/schematic/canonical-schematic";

@@ -6,7 +6,7 @@ import {
   retainBackups,
 } from "../../../../../provider/backup/archive/retain-backups";
 import { type BackupStore, StoreError } from "../../../../../provider/backup/ports";
-import type { BackupStorage, Retention } from "../../../../../provider/backup/settings";
+import type { BackupStorage, Retention } from "../../../../../provider/model/backup-settings";
 import { buildManifest } from "../../../../support/manifest-builder";
 import { disk, backupDir, put, stored } from "../stored-backups";
 

@@ -15,7 +15,7 @@ import {
   EncryptionError,
   StoreError,
 } from "../../../../../provider/backup/ports";
-import type { StoreSetting } from "../../../../../provider/backup/settings";
+import type { StoreSetting } from "../../../../../provider/model/backup-settings";
 import { directoryStore } from "../../../../../provider/backup/stores/directory-store";
 import type { Files } from "../../../../../provider/ports";
 import { systemClock } from "../../../../../provider/adapters/system/clock";

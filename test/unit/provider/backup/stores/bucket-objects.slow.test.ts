@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { S3Setting } from "../../../../../provider/backup/settings";
+import type { S3Setting } from "../../../../../provider/model/backup-settings";
 import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { readObject, writeObject } from "../../../../../provider/backup/stores/bucket-objects";
 import { contentOf, textOf } from "../support";

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import type { S3Setting, ServerSideEncryption } from "../../../../../provider/backup/settings";
+import type {
+  S3Setting,
+  ServerSideEncryption,
+} from "../../../../../provider/model/backup-settings";
 import {
   describeObject,
   openBucket,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { backupStores, openStore } from "../../../../../provider/backup/stores/open-stores";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
-import type { StoreSetting } from "../../../../../provider/backup/settings";
+import type { StoreSetting } from "../../../../../provider/model/backup-settings";
 import { tempDirectory } from "../../../../support/temp-directory";
 import { startFaultProxy } from "./fault-proxy";
 import { settingOf } from "./s3-server";

@@ -3,7 +3,7 @@ import {
   ListObjectsV2Command,
   type S3Client,
 } from "@aws-sdk/client-s3";
-import type { S3Setting } from "../../../../../provider/backup/settings";
+import type { S3Setting } from "../../../../../provider/model/backup-settings";
 import type { BackupStore } from "../../../../../provider/backup/ports";
 import { openS3Store } from "../../../../../provider/backup/stores/s3-store";
 import { systemClock } from "../../../../../provider/adapters/system/clock";

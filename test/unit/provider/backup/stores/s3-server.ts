@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { CreateBucketCommand, S3Client } from "@aws-sdk/client-s3";
-import type { S3Setting } from "../../../../../provider/backup/settings";
+import type { S3Setting } from "../../../../../provider/model/backup-settings";
 import { freePorts } from "../../../../../simulator/processes/real-process";
 import { findVersitygw } from "../../../../../scripts/find-tools";
 

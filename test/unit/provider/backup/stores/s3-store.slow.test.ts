@@ -14,7 +14,7 @@ import {
 import { StoreError } from "../../../../../provider/backup/ports";
 import { assertWritable, openS3Store } from "../../../../../provider/backup/stores/s3-store";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
-import type { S3Setting } from "../../../../../provider/backup/settings";
+import type { S3Setting } from "../../../../../provider/model/backup-settings";
 import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { contentOf, textOf } from "../support";
 import { digestOf } from "../../../../../provider/backup/content";

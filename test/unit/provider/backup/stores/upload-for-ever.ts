@@ -1,4 +1,4 @@
-import type { S3Setting } from "../../../../../provider/backup/settings";
+import type { S3Setting } from "../../../../../provider/model/backup-settings";
 import { openS3Store } from "../../../../../provider/backup/stores/s3-store";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { contentOf } from "../support";

@@ -5,7 +5,7 @@ import { verifySnapshotFile } from "../../../../../provider/backup/verify/verify
 import {
   type VerificationLevel,
   verificationLevels,
-} from "../../../../../provider/backup/settings";
+} from "../../../../../provider/model/backup-settings";
 import type { Files } from "../../../../../provider/ports";
 import { type RestoreResult } from "../../../../../provider/backup/ports";
 import { buildEtcdHistory, withChecksum } from "../../../../support/bbolt-builder";

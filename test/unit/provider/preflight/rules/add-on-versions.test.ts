@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { addOnSchema } from "../../../../../provider/add-ons/schema";
+import { addOnSchema } from "../../../../../provider/inputs/add-on-schema";
 import { outdatedAddOns } from "../../../../../provider/preflight/rules/add-on-versions";
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { render } from "../../../../../provider/errors/render";
+import { render } from "../../../../provider/errors/render";
 import {
   backupDirectory,
   validateBackup,
   type InputContext,
   temporaryDirectoriesOf,
-} from "../../../../../provider/backup/directory/validate-directory";
-import { rowsOf } from "../../../../support/rows-of";
-import { inputContext } from "../../inputs/minimal-inputs";
+} from "../../../../provider/inputs/backup-directory";
+import { rowsOf } from "../../../support/rows-of";
+import { inputContext } from "./minimal-inputs";
 
 describe("backupDirectory", () => {
   it("resolves the default and relative paths against the program's directory", () => {

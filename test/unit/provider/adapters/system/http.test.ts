@@ -5,18 +5,18 @@ import {
   type WebResponse,
   sendRequest,
   isAllowed,
-  imageQueries,
   resolveAddress,
   statusError,
   unreachable,
   type WebOptions,
-} from "../../../../../provider/adapters/image-factory/http";
+} from "../../../../../provider/adapters/system/http";
+import { imageQueries } from "../../../../../provider/adapters/image-factory/image-queries";
 import { PortError } from "../../../../../provider/ports";
 import type { ImageFactory } from "../../../../../provider/ports/images";
 import { assertLike } from "../../../../support/assert-like";
 import { refusingPort } from "../../../../support/refusing-port";
 import { rowsOf } from "../../../../support/rows-of";
-import { type FakeWeb, recordingClock, withUntrustedWeb, withWeb } from "./fake-web";
+import { type FakeWeb, recordingClock, withUntrustedWeb, withWeb } from "../image-factory/fake-web";
 
 function get(
   { host }: FakeWeb,

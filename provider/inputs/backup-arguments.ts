@@ -1,12 +1,12 @@
 import { z } from "zod";
-import { path, seconds, text, integerInRange } from "../inputs/fields";
+import { flag, path, seconds, text, integerInRange } from "./fields";
 import {
   type BackupStorage,
   verificationLevels,
   type S3Setting,
   type StoreSetting,
-} from "./settings";
-import type { InputContext } from "./directory/validate-directory";
+} from "../model/backup-settings";
+import type { InputContext } from "./backup-directory";
 import { resolvePath } from "../model/home-directory";
 
 const secondsPerDay = 86_400;
@@ -14,8 +14,6 @@ const maxDays = 36_500;
 const maxBackups = 100_000;
 const maxStores = 16;
 const maxRecipients = 64;
-
-const flag = z.boolean({ error: "must be true or false" });
 
 const group = { error: "must be an object" };
 

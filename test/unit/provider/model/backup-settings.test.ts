@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { nameOf, storesOf } from "../../../../provider/backup/settings";
+import { nameOf, storesOf } from "../../../../provider/model/backup-settings";
 
 describe("storesOf", () => {
   it("defaults to the backup directory", () => {

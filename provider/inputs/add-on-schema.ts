@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { text } from "../inputs/fields";
-import { expression } from "../inputs/health-checks";
+import { text } from "./fields";
+import { expression } from "./health-checks";
 import type { AddOn } from "../model/add-on";
 import { parseLabelSelector } from "../model/kubernetes-objects";
 import { unlessThrown } from "../errors/unless-thrown";

@@ -1,12 +1,12 @@
 import { isAbsolute, join, relative, sep } from "node:path";
-import { configSetCommand } from "../../errors/commands";
-import { type Message, msg } from "../../errors/message";
-import type { CurrentStack } from "../../errors/render";
-import { defaultBackupDirectory } from "../../inputs/defaults";
-import type { ValidationError } from "../../inputs/validation-error";
-import { path } from "../../inputs/fields";
-import { listOf } from "../../model/fields";
-import { resolvePath } from "../../model/home-directory";
+import { configSetCommand } from "../errors/commands";
+import { type Message, msg } from "../errors/message";
+import type { CurrentStack } from "../errors/render";
+import { defaultBackupDirectory } from "./defaults";
+import type { ValidationError } from "./validation-error";
+import { path } from "./fields";
+import { listOf } from "../model/fields";
+import { resolvePath } from "../model/home-directory";
 
 /** The environment in which arguments are validated. */
 export interface InputContext {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { backupArguments, backupStorageOf } from "../../../../provider/backup/arguments";
+import { backupArguments, backupStorageOf } from "../../../../provider/inputs/backup-arguments";
 import { schemaErrors } from "../../../../provider/inputs/schema-errors";
 import { defaultBackupStorage } from "../../../../provider/inputs/defaults";
-import { inputContext } from "../inputs/minimal-inputs";
+import { inputContext } from "./minimal-inputs";
 
 const recipient = `age1${"q".repeat(58)}`;
 const s3 = { kind: "s3", bucket: "backups" };
