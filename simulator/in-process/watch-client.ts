@@ -5,7 +5,7 @@ import type {
 } from "../../provider/adapters/kubernetes/kubernetes-client";
 import { getOrCreate } from "../../provider/model/memoize";
 import { internalsOf } from "../cluster/internals";
-import type { SimulatedCluster } from "../cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { statusOf, toApiError } from "../kubernetes-api/api-error";
 import { servedResources } from "../kubernetes-api/api-resources";
 import type { LeaseSetting } from "../kubernetes-api/kubelet-leases";
@@ -16,7 +16,7 @@ import { type EventHistory, recordEvents } from "../kubernetes-api/verbs/read-ob
 import { type ProcessLifetime, requireKubernetesApi } from "./process-lifetime";
 
 /** The real client's timeout of a request. */
-const overdueMs = 10_000;
+const requestTimeoutMs = 10_000;
 
 const histories = new WeakMap<SimulatedCluster, EventHistory>();
 
@@ -36,53 +36,80 @@ export function watchClient(
   const history = getOrCreate(histories, sim, recordWithoutCopying);
   return async ({ path, seconds, onEvent, signal }) => {
     requireKubernetesApi(sim);
-    const [server] = liveApiServers(sim);
     const url = new URL(`${path}&timeoutSeconds=${seconds}`, "https://kubernetes");
     const target = parseObjectPath(url.pathname, servedResources(sim));
     if (target === undefined) throw new HttpFailure(404, "", {});
-    const cleanUps: (() => void)[] = [];
-    const watching = new Promise<void>((resolve, reject) => {
-      let isOver = false;
-      const fail = (error: Error): void => {
-        isOver = true;
-        reject(error);
-      };
-      const deliver = (action: () => void): void => {
-        if (isOver || lifetime.isKilled) return;
-        if (server?.isUp !== true || server.staticPods.get("kube-apiserver")?.isReady !== true)
-          return fail(new Error("socket hang up"));
-        try {
-          action();
-        } catch (error) {
-          fail(error as Error);
-        }
-      };
-      const abort = (): void => fail(new Error("aborted"));
-      signal.addEventListener("abort", abort);
-      const timeout = sim.clock.after(seconds * 1_000 + overdueMs, () =>
-        deliver(() => fail(new Error("request timed out"))),
-      );
-      cleanUps.push(
-        () => timeout.cancel(),
-        () => signal.removeEventListener("abort", abort),
-      );
-      const stream = {
-        send: (line: object) =>
-          deliver(() => {
-            onObject();
-            onEvent(line as WatchEvent);
-          }),
-        end: () => deliver(resolve),
-      };
+
+    const connection = new Connection(liveApiServers(sim)[0], lifetime);
+    const stream = {
+      send: (line: object) =>
+        connection.deliver(() => {
+          onObject();
+          onEvent(line as WatchEvent);
+        }),
+      end: () => connection.deliver(() => connection.end()),
+    };
+    const abort = (): void => connection.fail(new Error("aborted"));
+    signal.addEventListener("abort", abort);
+    const timeout = sim.clock.after(seconds * 1_000 + requestTimeoutMs, () =>
+      connection.deliver(() => connection.fail(new Error("request timed out"))),
+    );
+    let stopServing: (() => void) | undefined;
+    try {
       const served = { ...setting, history, realClock: sim.clock };
-      try {
-        cleanUps.push(serveWatch(served, { ...target, query: url.searchParams }, stream));
-      } catch (error) {
-        fail(toHttpFailure(error));
-      }
+      stopServing = serveWatch(served, { ...target, query: url.searchParams }, stream);
+    } catch (error) {
+      connection.fail(toHttpFailure(error));
+    }
+    await connection.closed.finally(() => {
+      timeout.cancel();
+      signal.removeEventListener("abort", abort);
+      stopServing?.();
     });
-    await watching.finally(() => cleanUps.forEach((cleanUp) => cleanUp()));
   };
+}
+
+/** The connection of one watch to one API server. */
+class Connection {
+  /** Resolves if the server ends the watch, and rejects if the connection fails. */
+  readonly closed: Promise<void>;
+  private resolve!: () => void;
+  private reject!: (error: Error) => void;
+  private hasFailed = false;
+
+  constructor(
+    private readonly server: SimulatedNode | undefined,
+    private readonly lifetime: ProcessLifetime,
+  ) {
+    this.closed = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+  }
+
+  /** Runs the client's reaction to something that arrives. A killed process no longer reacts. */
+  deliver(react: () => void): void {
+    if (this.hasFailed || this.lifetime.isKilled) return;
+    if (!servesApi(this.server)) return this.fail(new Error("socket hang up"));
+    try {
+      react();
+    } catch (error) {
+      this.fail(error as Error);
+    }
+  }
+
+  end(): void {
+    this.resolve();
+  }
+
+  fail(error: Error): void {
+    this.hasFailed = true;
+    this.reject(error);
+  }
+}
+
+function servesApi(node: SimulatedNode | undefined): boolean {
+  return node?.isUp === true && node.staticPods.get("kube-apiserver")?.isReady === true;
 }
 
 /** Stored objects are immutable, and the provider does not modify what it reads. */

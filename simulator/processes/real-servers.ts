@@ -10,7 +10,8 @@ import {
   type FollowedMembers,
   followMembers,
 } from "./follow-members";
-import { type Mirror, mirrorKubernetes, renewLeases } from "./mirror-kubernetes";
+import { type Mirror, mirrorKubernetes } from "./mirror-kubernetes";
+import { renewLeases } from "./renew-leases";
 import { etcdAsService, type RealEtcd, startRealEtcd } from "./real-etcd";
 import {
   apiserverOnNode,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { createObjectSync, renewLeases } from "../../../../simulator/processes/mirror-kubernetes";
+import { ObjectSync } from "../../../../simulator/processes/object-sync";
+import { renewLeases } from "../../../../simulator/processes/renew-leases";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import { waitUntil } from "../../../integration/wire/wait-until";
 import { openTwoClusters, type TwoClusters } from "./fixtures/two-clusters";
@@ -13,7 +14,7 @@ const map: KubernetesObject = {
   data: { a: "1" },
 };
 
-describe("createObjectSync", () => {
+describe("ObjectSync", () => {
   let clusters: TwoClusters;
 
   beforeEach(async () => {
@@ -30,69 +31,69 @@ describe("createObjectSync", () => {
 
   it("propagates changes in both directions without echoing them", async () => {
     const { sim, simulator } = clusters;
-    const sides = createObjectSync(clusters);
+    const sync = new ObjectSync(clusters);
     sim.kubernetes.create(map);
-    await sides.push(key);
-    sides.applyEvent("ADDED", real());
+    await sync.push(key);
+    sync.applyEvent("ADDED", real());
     const writes = sim.log.length;
     assert.equal(writes, 1);
     simulator.sim.kubernetes.update({ ...real(), data: { a: "2" } });
-    sides.applyEvent("MODIFIED", real());
+    sync.applyEvent("MODIFIED", real());
     assert.deepEqual(sim.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "2" });
     assert.equal(sim.log.length, writes + 1);
   });
 
   it("applies concurrent changes whose events arrive after the write's response", async () => {
     const { sim, simulator } = clusters;
-    const sides = createObjectSync(clusters);
+    const sync = new ObjectSync(clusters);
     sim.kubernetes.create(map);
-    await sides.push(key);
-    sides.applyEvent("ADDED", real());
+    await sync.push(key);
+    sync.applyEvent("ADDED", real());
     simulator.sim.kubernetes.update({ ...real(), data: { a: "2" } });
     const news = real();
     const here = sim.kubernetes.get("ConfigMap", "default", "one");
     assert.ok(here);
     sim.kubernetes.update({ ...here, data: { a: "1", b: "3" } });
-    await sides.push(key);
-    sides.applyEvent("MODIFIED", news);
-    sides.applyEvent("MODIFIED", real());
+    await sync.push(key);
+    sync.applyEvent("MODIFIED", news);
+    sync.applyEvent("MODIFIED", real());
     for (const side of [real(), sim.kubernetes.get("ConfigMap", "default", "one")])
       assert.deepEqual(side?.data, { a: "2", b: "3" });
     const { resourceVersion } = real().metadata;
-    await sides.push(key);
+    await sync.push(key);
     assert.equal(real().metadata.resourceVersion, resourceVersion, "nothing is left to be said");
-    sides.stop();
+    sync.stop();
   });
 
   it("ignores events for deleted objects and for server-managed objects", async () => {
     const { sim } = clusters;
-    const sides = createObjectSync(clusters);
+    const sync = new ObjectSync(clusters);
     sim.kubernetes.create(map);
-    await sides.push(key);
+    await sync.push(key);
     const late = real();
     sim.kubernetes.delete("ConfigMap", "default", "one");
-    await sides.push(key);
-    sides.applyEvent("MODIFIED", late);
+    await sync.push(key);
+    sync.applyEvent("MODIFIED", late);
     const metadata = {
       ...late.metadata,
       uid: "own",
       managedFields: [{ manager: "kube-apiserver" }],
     };
-    sides.applyEvent("ADDED", { ...late, metadata });
+    sync.applyEvent("ADDED", { ...late, metadata });
     assert.equal(sim.kubernetes.get("ConfigMap", "default", "one"), undefined);
   });
 
   it("recreates an object that was replaced under the same name", async () => {
     const { sim } = clusters;
-    const sides = createObjectSync(clusters);
+    const sync = new ObjectSync(clusters);
     sim.kubernetes.create(map);
-    await sides.push(key);
+    await sync.push(key);
     const { uid } = real().metadata;
     sim.kubernetes.delete("ConfigMap", "default", "one");
     sim.kubernetes.create(map);
-    await sides.push(key);
+    await sync.push(key);
     assert.notEqual(real().metadata.uid, uid);
-    sides.stop();
+    sync.stop();
   });
 });
 
