@@ -18,11 +18,17 @@ const needBinaries = [
 
 // Quick specs that need no binary, but would take `npm test` beyond three minutes on two cores.
 const longSimulations = [
+  "simulation/bad-changes",
+  "simulation/cases",
+  "simulation/conditions.test.ts",
   "simulation/fixed-seeds.test.ts",
+  "simulation/fleet/seeds.test.ts",
+  "simulation/gate",
   "simulation/interrupts",
   "simulation/planted-faults.test.ts",
   "simulation/record.test.ts",
   "simulation/reference-clusters",
+  "simulation/retries.test.ts",
 ];
 
 // Too slow even for --all. Each has its own command in package.json.

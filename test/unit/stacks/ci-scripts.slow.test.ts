@@ -13,8 +13,16 @@ const template = join(projectRoot(), "stacks", "template");
 describe("the CI scripts of the template", () => {
   let cwd: string;
 
+  /** What a test has started. It is ended even if the test fails. */
+  let cleanUps: (() => unknown)[];
+
   beforeEach(() => {
     cwd = tempDirectory();
+    cleanUps = [];
+  });
+
+  afterEach(() => {
+    for (const cleanUp of cleanUps) cleanUp();
   });
 
   function write(file: string, text: string): void {
@@ -30,7 +38,9 @@ describe("the CI scripts of the template", () => {
     const PATH = [join(cwd, "node_modules", ".bin"), process.env["PATH"]].join(delimiter);
     const env = { PATH, STACK: "canary", RUNNER_TEMP: cwd, ...variables };
     const options = { cwd, env, extendEnv: false, reject: false };
-    return execa(process.execPath, [join(template, "ci", script), ...args], options);
+    const job = execa(process.execPath, [join(template, "ci", script), ...args], options);
+    cleanUps.push(() => job.kill("SIGKILL"));
+    return job;
   }
 
   describe("stacks.mjs", () => {
@@ -40,11 +50,12 @@ describe("the CI scripts of the template", () => {
       execaSync("sh", ["-c", `git init -q && git add . && ${git} commit -qm change`], { cwd });
     }
 
-    for (const [changed, stacks] of [
-      ["Pulumi.b.yaml", ["b"]],
-      ["Pulumi.yaml", ["a", "b"]],
-      ["README.md", []],
-    ] as const)
+    const changes = [
+      { changed: "Pulumi.b.yaml", stacks: ["b"] },
+      { changed: "Pulumi.yaml", stacks: ["a", "b"] },
+      { changed: "README.md", stacks: [] },
+    ];
+    for (const { changed, stacks } of changes)
       it(`lists ${JSON.stringify(stacks)} after a change to ${changed}`, async () => {
         commit("Pulumi.yaml", "Pulumi.a.yaml", "Pulumi.b.yaml");
         commit(changed);
@@ -75,16 +86,17 @@ describe("the CI scripts of the template", () => {
         const marker = "<!-- pulumi-talos-upgrade plan: canary -->";
         const others = Array.from({ length: 100 }, () => ({ body: marker, isBot: false }));
         const server = await serveComments(platform, structuredClone(others));
-        for (const [code, exitCode] of [
-          [2, 0],
-          [1, 1],
-        ]) {
-          fake("pulumi-talos-upgrade", `printf 'plan ${code}'; exit ${code}`);
+        cleanUps.push(server.close);
+        const pendingThenRefused = [
+          { planCode: 2, exitCode: 0 },
+          { planCode: 1, exitCode: 1 },
+        ];
+        for (const { planCode, exitCode } of pendingThenRefused) {
+          fake("pulumi-talos-upgrade", `printf 'plan ${planCode}'; exit ${planCode}`);
           assert.equal((await run(["plan.mjs"], server.env)).exitCode, exitCode);
-          const own = { body: `${marker}\n\nplan ${code}`, isBot: true };
+          const own = { body: `${marker}\n\nplan ${planCode}`, isBot: true };
           assert.deepEqual(server.comments, [...others, own]);
         }
-        server.close();
       });
   });
 
@@ -100,6 +112,8 @@ describe("the CI scripts of the template", () => {
     beforeEach(() => {
       fake("pulumi", pulumi);
       fake("pulumi-talos-upgrade", "echo report");
+      // The fake pulumi outlives a killed script.
+      cleanUps.push(() => write("done", ""));
     });
 
     const summary = (): string => readFileSync(join(cwd, "summary.md"), "utf8");
@@ -122,35 +136,57 @@ describe("the CI scripts of the template", () => {
     const unreadable =
       "    error: A stack is unreadable.\n    Why: canray\n    Code: GATE_UNREADABLE\n    private";
     const outcomes = [
-      ["a healthy cluster", { gate: open, health: healthy }, 0, /^\*\*Up to date.*`canary`\n$/],
-      ["an outage", { gate: open, health: outage }, 1, /^\*\*Unhealthy[^]*w-1 is not Ready/],
-      ["no output health", { gate: open }, 0, /^\*\*Succeeded.*`health`/],
-      [
-        "a pause",
-        { gate: { state: "waiting", pause }, health: healthy },
-        0,
-        /^\*\*Not yet[^]*bob@desk: freeze\n {4}# @all/,
-      ],
-      ["held nodes", { gate: open, health: healthy, log: held }, 0, /^\*\*Held[^]*nodes: w-1/],
-      [
-        "a refusal",
-        { log: unreadable, exitCode: 1 },
-        1,
-        /^\*\*Failed.*`canary`[^]*canray\n.*GATE_UNREADABLE\n$/,
-      ],
-      [
-        "an error of Pulumi",
-        { log: "error: the stack is locked\nprivate", exitCode: 255 },
-        1,
-        /^\*\*Failed[^]*is locked\n$/,
-      ],
-    ] as const;
-    for (const [title, outcome, exitCode, expected] of outcomes)
+      {
+        title: "a healthy cluster",
+        outputs: { gate: open, health: healthy },
+        exitCode: 0,
+        expected: /^\*\*Up to date.*`canary`\n$/,
+      },
+      {
+        title: "an outage",
+        outputs: { gate: open, health: outage },
+        exitCode: 1,
+        expected: /^\*\*Unhealthy[^]*w-1 is not Ready/,
+      },
+      {
+        title: "no output health",
+        outputs: { gate: open },
+        exitCode: 0,
+        expected: /^\*\*Succeeded.*`health`/,
+      },
+      {
+        title: "a pause",
+        outputs: { gate: { state: "waiting", pause }, health: healthy },
+        exitCode: 0,
+        expected: /^\*\*Not yet[^]*bob@desk: freeze\n {4}# @all/,
+      },
+      {
+        title: "held nodes",
+        outputs: { gate: open, health: healthy },
+        log: held,
+        exitCode: 0,
+        expected: /^\*\*Held[^]*nodes: w-1/,
+      },
+      {
+        title: "a refusal",
+        log: unreadable,
+        pulumiCode: 1,
+        exitCode: 1,
+        expected: /^\*\*Failed.*`canary`[^]*canray\n.*GATE_UNREADABLE\n$/,
+      },
+      {
+        title: "an error of Pulumi",
+        log: "error: the stack is locked\nprivate",
+        pulumiCode: 255,
+        exitCode: 1,
+        expected: /^\*\*Failed[^]*is locked\n$/,
+      },
+    ];
+    for (const { title, outputs = {}, log = "", pulumiCode = 0, exitCode, expected } of outcomes)
       it(`exits with ${exitCode} and gives the cause for ${title}`, async () => {
-        const { log, exitCode: code, ...outputs } = { log: "", exitCode: 0, ...outcome };
         write("log", `Diagnostics:\n${log}\n`);
         for (const [name, value] of Object.entries(outputs)) write(name, JSON.stringify(value));
-        fake("pulumi", `[ "$1" = up ] || exec cat "$3"; cat log; exit ${code}`);
+        fake("pulumi", `[ "$1" = up ] || exec cat "$3"; cat log; exit ${pulumiCode}`);
         fake("pulumi-talos-upgrade", "exit 1");
         assert.equal((await run(["up.mjs"])).exitCode, exitCode);
         assert.match(summary(), expected);

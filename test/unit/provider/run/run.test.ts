@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { defaultDrain } from "../../../../provider/inputs/defaults";
 import { withUnevictedPods } from "../../../../provider/run/drain/pods";
 import { findLastReplicas } from "../../../../provider/run/drain/last-replicas";
 import { parallelPdbObstacle } from "../../../../provider/run/workers/worker-turns";
@@ -479,12 +480,7 @@ describe("a run with a soak period", () => {
 describe("a run with optional settings", () => {
   it("does not evict pods that drain.leave selects, even with a PDB", async () => {
     const cache = { namespace: "default", name: "cache", replicas: 1, minAvailable: 1 };
-    const drain = {
-      timeoutMs: minute,
-      waitMs: minute,
-      barePods: "refuse",
-      localData: "evict",
-    } as const;
+    const drain = { ...defaultDrain, timeoutMs: minute, waitMs: minute } as const;
     const runOf = (request: Partial<Request>) =>
       simulateSmall({ drain, ...request }, { workloads: [cache] })
         .start()

@@ -155,16 +155,19 @@ describe("parseRecord", () => {
         .tuple(fc.nat(text.length), fc.nat(40), fc.string({ maxLength: 40 }))
         .map(([at, cut, put]) => text.slice(0, at) + put + text.slice(at + cut)),
     );
+    let accepted = 0;
     fc.assert(
       fc.property(anything, (given) => {
         const parsed = parseRecord(given);
         if (parsed === undefined) return;
+        accepted++;
         assert.equal(typeof parsed.clusterUid, "string");
         assert.ok(recordText(parsed).length <= maxRecordLength);
         assert.equal(Object.getPrototypeOf({}), Object.prototype);
       }),
       { numRuns: 2_000 },
     );
+    assert.ok(accepted > 10, `only ${accepted} texts were records`);
     assert.deepEqual(Object.keys(Object.prototype), []);
   });
 });

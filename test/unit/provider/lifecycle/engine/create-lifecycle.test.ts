@@ -122,11 +122,13 @@ describe("the lifecycle", () => {
       },
       { requiredKeys: [] },
     );
+    let created = 0;
     await fc.assert(
       fc.asyncProperty(requests, async (request) => {
         const checked = await lifecycle.check({}, { ...sim.inputs, ...request });
         assertSerializable(checked.inputs);
         if (checked.failures.length > 0) return;
+        created++;
         const { id, outs } = await lifecycle.create(checked.inputs);
         assertSerializable(outs);
         assertSerializable((await lifecycle.read(id, outs)).props);
@@ -134,6 +136,7 @@ describe("the lifecycle", () => {
       }),
       { numRuns: 40 },
     );
+    assert.ok(created > 0, "every request was refused");
   });
 });
 

@@ -357,10 +357,12 @@ describe("paths of mixed clusters", function () {
   });
 
   it("have refusals that say what to do next, in complete sentences", () => {
+    let refused = 0;
     fc.assert(
       fc.property(requests, (request) => {
         const path = findPath(request, fixedMatrix);
         if (path.kind === "path") return;
+        refused++;
         assert.ok(path.refusals.length > 0);
         for (const { message, hazard } of path.refusals) {
           assert.match(render(message), /(Set|set|Move|On each node|Update|update)/);
@@ -371,6 +373,7 @@ describe("paths of mixed clusters", function () {
       }),
       { numRuns: 50 },
     );
+    assert.ok(refused > 5, `only ${refused} requests were refused`);
   });
 });
 

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import { render } from "../../../../../provider/errors/render";
 import type { LabelSelector } from "../../../../../provider/model/kubernetes-objects";
 import type { PlacedPodFacts } from "../../../../../provider/ports/inspection";
@@ -193,12 +194,7 @@ describe("rule refused-pods", () => {
   ];
 
   it("names what each setting refuses", () => {
-    const drain = {
-      timeoutMs: 300_000,
-      waitMs: 3_600_000,
-      barePods: "refuse",
-      localData: "refuse",
-    } as const;
+    const drain = { ...defaultDrain, localData: "refuse" } as const;
     const findings = refusedPods(buildFacts({ pods, request: buildRequest({ drain }) }));
     assertLike(
       findings.map(({ code, message }) => [code, message]),
@@ -210,12 +206,7 @@ describe("rule refused-pods", () => {
   });
 
   it("reports nothing if both may be evicted", () => {
-    const drain = {
-      timeoutMs: 300_000,
-      waitMs: 3_600_000,
-      barePods: "evict",
-      localData: "evict",
-    } as const;
+    const drain = { ...defaultDrain, barePods: "evict" } as const;
     assert.deepEqual(refusedPods(buildFacts({ pods, request: buildRequest({ drain }) })), []);
   });
 

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { Fields } from "../../../../../provider/model/fields";
 import type { Request } from "../../../../../provider/model/request";
@@ -25,7 +26,7 @@ const request: Partial<Request> = {
   storage: "wait",
   addOns: [{ name: "Pools", resources: [pool] }],
   healthChecks: [{ ...command, description: undefined, skipAfterHooks: false }],
-  drain: { timeoutMs: 5_000, waitMs: 5_000, barePods: "refuse", localData: "evict" },
+  drain: { ...defaultDrain, timeoutMs: 5_000, waitMs: 5_000 },
 };
 
 /** A cluster in which all conditions have passed once. */

@@ -1,3 +1,4 @@
+import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import type { PdbFacts, EvictionResult, PodFacts, Ports } from "../../../../../provider/ports";
 import type { DrainTask } from "../../../../../provider/run/drain/drain";
 import type { SimulatedCluster, WorkloadOptions } from "../../../../../simulator/cluster/types";
@@ -5,12 +6,7 @@ import { cordonByHuman } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildPdbFacts, buildPodFacts } from "../pods";
 
-export const settings = {
-  timeoutMs: 300_000,
-  waitMs: 3_600_000,
-  barePods: "evict",
-  localData: "evict",
-} as const;
+export const settings = { ...defaultDrain, barePods: "evict" } as const;
 export const node = "demo-worker-1";
 
 export function simulateWorkload(workload: Partial<WorkloadOptions>, workers = 2): Simulation {

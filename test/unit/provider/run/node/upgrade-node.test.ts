@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import { expectationOf } from "../../../../../provider/run/checks";
 import { upgradeNodeAlone, upgradeNode } from "../../../../../provider/run/node/upgrade-node";
 import { pendingNodes } from "../../../../../provider/run/progress";
@@ -243,7 +244,7 @@ describe("upgradeNode", () => {
     const simulation = simulate({
       sim: onlyTalos,
       request: {
-        drain: { timeoutMs: 300_000, waitMs: 3_600_000, barePods: "refuse", localData: "evict" },
+        drain: defaultDrain,
       },
     });
     const run = await simulation.start().begin();

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import type { Message } from "../../../../../provider/errors/message";
 import { render } from "../../../../../provider/errors/render";
 import { ignoreHealthAnnotation } from "../../../../../provider/disruption/resource-health";
@@ -94,12 +95,7 @@ describe("a custom resource that recovers after its pods are ready", () => {
     });
 
   it("also stops the retry, until the user exempts it", async () => {
-    const drain = {
-      timeoutMs: 5 * minute,
-      waitMs: 12 * minute,
-      barePods: "refuse",
-      localData: "evict",
-    } as const;
+    const drain = { ...defaultDrain, waitMs: 12 * minute } as const;
     const { run, start, sim, resource } = simulateOperator(600 * minute, { drain });
     assert.equal(await run(), "NODE_HAS_LESS");
     const retry = await start().run();

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import { lockAnnotation } from "../../../../../provider/model/node";
 import type { Request } from "../../../../../provider/model/request";
 import type { RunState } from "../../../../../provider/run/run-state";
@@ -157,12 +158,7 @@ describe("rollWorkers", () => {
       { namespace: "default", name: "web", replicas: 5, minAvailable: 4 },
       { namespace: "shop", name: "cart", replicas: 5, minAvailable: 4 },
     ];
-    const drain = {
-      timeoutMs: 90_000,
-      waitMs: 3_600_000,
-      barePods: "refuse",
-      localData: "evict",
-    } as const;
+    const drain = { ...defaultDrain, timeoutMs: 90_000 } as const;
     const simulation = simulateWorkers({ workloads, request: { drain } });
     const { reasons, downs } = await roll(simulation);
     assert.deepEqual(reasons, []);

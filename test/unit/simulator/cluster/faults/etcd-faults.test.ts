@@ -9,7 +9,7 @@ import {
 } from "../../../../../simulator/cluster/faults/etcd-faults";
 import { startCluster } from "../../in-process/start-cluster";
 import { smallCluster } from "../fixtures/small-cluster";
-import { controlPlane, faulty, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
+import { controlPlane, faulty, install, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
 
 describe("etcd-alarm and etcd-corrupt", () => {
   for (const [kind, alarm] of [
@@ -70,27 +70,41 @@ describe("etcd-lagging", () => {
 });
 
 describe("etcd-leader-moves", () => {
-  it("moves leadership to the node that is being upgraded", async () => {
-    for (const node of ["demo-control-plane-1", controlPlane, "demo-control-plane-3"]) {
-      const at = faulty({ kind: "etcd-leader-moves", node });
-      const { leader } = at.sim.etcd;
-      const member = memberOf(at.sim, node);
-      triggerLeaderMove(at.sim, nodeOf(at.sim, node));
-      assert.equal(at.sim.etcd.leader, member?.id);
-      assert.equal(at.fired(), leader === member?.id ? 0 : 1);
-      await upgrade(at, node);
-      assert.notEqual(at.sim.etcd.leader, member?.id);
-    }
+  /** Arms the fault on a member with this role, whichever node the seed has elected. */
+  function armedOn(role: "leader" | "follower", talosVersion = "1.12.0") {
+    const cluster = smallCluster({ talosVersion });
+    const { members, leader } = cluster.sim.etcd;
+    const member = members.find(({ id }) => (id === leader) === (role === "leader"));
+    assert.ok(member);
+    return { member, at: faulty({ kind: "etcd-leader-moves", node: member.node }, cluster) };
+  }
+
+  it("makes a follower the leader", () => {
+    const { at, member } = armedOn("follower");
+    triggerLeaderMove(at.sim, nodeOf(at.sim, member.node));
+    assert.equal(at.sim.etcd.leader, member.id);
+    assert.equal(at.fired(), 1);
   });
 
-  it("is triggered by the upgrade", async () => {
-    const at = faulty(
-      { kind: "etcd-leader-moves", node: controlPlane },
-      smallCluster({ seed: 3, talosVersion: "1.12.0" }),
-    );
-    const wasLeader = at.sim.etcd.leader === memberOf(at.sim, controlPlane)?.id;
-    await upgrade(at, controlPlane);
-    assert.equal(at.fired(), wasLeader ? 0 : 1);
+  it("does not count on the leader", () => {
+    const { at, member } = armedOn("leader");
+    triggerLeaderMove(at.sim, nodeOf(at.sim, member.node));
+    assert.equal(at.sim.etcd.leader, member.id);
+    assert.equal(at.fired(), 0);
+  });
+
+  it("is triggered by the legacy upgrade, whose reboot moves the leadership away again", async () => {
+    const { at, member } = armedOn("follower");
+    await upgrade(at, member.node);
+    assert.equal(at.fired(), 1);
+    assert.notEqual(at.sim.etcd.leader, member.id);
+  });
+
+  it("is triggered by the lifecycle installer", async () => {
+    const { at, member } = armedOn("follower", "1.13.0");
+    await install(at, member.node);
+    assert.equal(at.fired(), 1);
+    assert.equal(at.sim.etcd.leader, member.id);
   });
 });
 
