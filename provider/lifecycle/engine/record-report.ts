@@ -37,7 +37,7 @@ interface ReportedUpgrade {
 }
 
 export interface ReportRecorder extends Pick<Timeline, "reporter"> {
-  /** As the first run of the upgrade found them. */
+  /** The nodes as the first run of the upgrade found them. */
   readonly nodes: readonly ReportedNode[];
   /** Records the backup as soon as it exists, so that the report of a killed run names it. */
   noteBackup(backup: BackupState | undefined): void;
@@ -54,38 +54,60 @@ export async function recordReport(
   { files, clock, stack }: Pick<Dependencies, "files" | "clock" | "stack">,
 ): Promise<ReportRecorder> {
   const { request, snapshot, reporter } = upgrade;
-  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
-  const resumed =
-    upgrade.unfinished.length > 0 ? await unfinishedReport(upgrade, files) : undefined;
+  const resumed = await unfinishedReport(upgrade, files);
   const earlier = resumed?.report;
-  const { project } = parseUrn(request.urn);
-  const run: ReportedRun = {
-    began: timeText(clock.now()),
-    by: describeStarter(upgrade),
-  };
+  const run: ReportedRun = { began: timeText(clock.now()), by: describeStarter(upgrade) };
   const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
+  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const path = resumed?.path ?? reportPath(location, runs[0]?.began ?? run.began);
-  if (earlier !== undefined) await removePartialFiles(path, files).catch(() => undefined);
-  let isWritePending = false;
-  let written = Promise.resolve();
-  const save = (): void => {
-    if (isWritePending) return;
-    isWritePending = true;
-    written = written.then(async () => {
-      isWritePending = false;
-      // The directory may not exist before the first backup. The outputs also contain the report.
-      const text = `${JSON.stringify(withoutSecretValues(report))}\n`;
-      await files.writeText(path, text, 0o600).catch(() => undefined);
-    });
-  };
+  if (resumed !== undefined) await removePartialFiles(path, files).catch(() => undefined);
+
   const emit: Reporter["emit"] = (event) => {
-    if (event.kind === "phase-started") save();
+    if (event.kind === "phase-started") file.save();
     reporter.emit(event);
   };
   const timeline = recordTimeline({ ...reporter, emit }, clock, earlier, stack);
-  const report: UpgradeReport = {
+  timeline.warnings.unshift(...(earlier?.warnings ?? []));
+  const report = startReport(upgrade, { earlier, runs, timeline });
+  const file = new ReportFile(path, report, files);
+
+  return {
+    reporter: timeline.reporter,
+    nodes: report.nodes,
+    noteBackup: (backup) => {
+      if (addBackup(report, backup)) file.save();
+    },
+    end: async (result) => {
+      run.ended = timeText(clock.now());
+      if (result.kind === "failed") {
+        run.problem = redact(render(result.error.text, stack));
+        run.summary = redact(summarizeError(result.error));
+        run.code = result.error.code;
+      }
+      addResult(report, result);
+      file.save();
+      await file.written;
+      return report;
+    },
+  };
+}
+
+interface ReportStart {
+  /** The report that this run continues. */
+  readonly earlier: UpgradeReport | undefined;
+  readonly runs: UpgradeReport["runs"];
+  /** The report shares its lists, which grow during the run. */
+  readonly timeline: Timeline;
+}
+
+function startReport(
+  { request, snapshot, cluster, unfinished }: ReportedUpgrade,
+  { earlier, runs, timeline }: ReportStart,
+): UpgradeReport {
+  const { project } = parseUrn(request.urn);
+  return {
     version: 1,
-    cluster: upgrade.cluster,
+    cluster,
     clusterUid: snapshot.clusterUid,
     ...(project !== undefined && { project }),
     runs,
@@ -99,39 +121,53 @@ export async function recordReport(
     switchovers: timeline.switchovers,
     checks: [],
     backup: earlier?.backup ?? null,
-    backups: earlierBackups(earlier, upgrade.unfinished),
+    backups: earlierBackups(earlier, unfinished),
     warnings: timeline.warnings,
   };
-  const noteBackup = (backup: BackupState | undefined): void => {
-    if (backup === undefined || backup === report.backup) return;
-    report.backup = backup;
-    report.backups = withBackup(report.backups ?? [], backup);
-    save();
-  };
-  timeline.warnings.unshift(...(earlier?.warnings ?? []));
-  return {
-    reporter: timeline.reporter,
-    nodes: report.nodes,
-    noteBackup,
-    end: async (result) => {
-      run.ended = timeText(clock.now());
-      if (result.kind === "failed") {
-        run.problem = redact(render(result.error.text, stack));
-        run.summary = redact(summarizeError(result.error));
-        run.code = result.error.code;
-      }
-      const after = new Map(toLiveState(result.snapshot).nodes.map((node) => [node.name, node]));
-      for (const node of report.nodes) {
-        const now = after.get(node.name);
-        node.after = now === undefined ? null : systemOf(now);
-      }
-      report.checks = [...result.checks];
-      noteBackup(result.backup);
-      save();
-      await written;
-      return report;
-    },
-  };
+}
+
+/** Returns whether the backup is new to the report. */
+function addBackup(report: UpgradeReport, backup: BackupState | undefined): boolean {
+  if (backup === undefined || backup === report.backup) return false;
+  report.backup = backup;
+  report.backups = withBackup(report.backups ?? [], backup);
+  return true;
+}
+
+function addResult(report: UpgradeReport, { snapshot, checks, backup }: RunResult): void {
+  const liveNodes = new Map(toLiveState(snapshot).nodes.map((node) => [node.name, node]));
+  for (const node of report.nodes) {
+    const live = liveNodes.get(node.name);
+    node.after = live === undefined ? null : systemOf(live);
+  }
+  report.checks = [...checks];
+  addBackup(report, backup);
+}
+
+/** Writes a changing report to its file, one write at a time. Saves that wait for the same write share the next one. */
+class ReportFile {
+  /** Resolves when all saves so far have ended. Never rejects. */
+  written = Promise.resolve();
+  private isQueued = false;
+
+  constructor(
+    private readonly path: string,
+    private readonly report: UpgradeReport,
+    private readonly files: Dependencies["files"],
+  ) {}
+
+  save(): void {
+    if (this.isQueued) return;
+    this.isQueued = true;
+    this.written = this.written.then(() => this.write());
+  }
+
+  private async write(): Promise<void> {
+    this.isQueued = false;
+    const text = `${JSON.stringify(withoutSecretValues(this.report))}\n`;
+    // The directory may not exist before the first backup. The outputs also contain the report.
+    await this.files.writeText(this.path, text, 0o600).catch(() => undefined);
+  }
 }
 
 interface ResumedReport {
@@ -142,14 +178,16 @@ interface ResumedReport {
 
 /** The cluster's latest report, from the backup directory or from state, if its upgrade is unfinished. */
 async function unfinishedReport(
-  { request, snapshot: { clusterUid }, stored }: ReportedUpgrade,
+  { request, snapshot: { clusterUid }, stored, unfinished }: ReportedUpgrade,
   files: Dependencies["files"],
 ): Promise<ResumedReport | undefined> {
+  if (unfinished.length === 0) return undefined;
   const onDisk = await newestReportFile(request.backupDirectory, files, clusterUid).catch(
     () => undefined,
   );
-  const inState = stored?.clusterUid === clusterUid ? { report: stored } : [];
-  const report = newestFirst([onDisk ?? [], inState].flat())[0]?.report;
+  const inState = stored?.clusterUid === clusterUid ? { report: stored } : undefined;
+  const candidates = [onDisk, inState].filter((each) => each !== undefined);
+  const report = newestFirst(candidates)[0]?.report;
   if (report === undefined || isDone(report)) return undefined;
   const isSameUpgrade = onDisk?.report.runs[0]?.began === report.runs[0]?.began;
   return { report, path: isSameUpgrade ? onDisk?.path : undefined };
