@@ -149,6 +149,25 @@ export function textValue(values: ErrorValues, name: string): string | undefined
   return value === undefined ? undefined : render(msg`${value}`);
 }
 
+/** The values that name what has failed. Unlike a reason, they depend on no wording, and hold no measurement. */
+const subjectValues = [
+  "node",
+  "nodes",
+  "pod",
+  "pdb",
+  "pdbs",
+  "hook",
+  "failingChecks",
+  "image",
+  "component",
+  "path",
+];
+
+/** What the error is about. Two errors with the same code and subjects are the same failure. */
+export function subjectsOf({ values }: UpgradeError): readonly string[] {
+  return subjectValues.flatMap((name) => textValue(values, name) ?? []);
+}
+
 /** A quoted reason may end with a full stop already. */
 export function collapseFullStops(text: string): string {
   return text.replace(/(?<=[^\s.])\.\.(?=\s|$)/g, ".");

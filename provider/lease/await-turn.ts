@@ -118,7 +118,7 @@ function reportOrRefuseWait(
   const left = describeDuration(remainingMs);
   if (mayBeAbandoned) {
     const text = `watching ${whose}, which seems abandoned: taking it over in ${left} unless its holder renews it`;
-    reporter.emit({ kind: "status", text });
+    reporter.emit({ kind: "status", text, isTimer: true });
   } else {
     reporter.emit({ kind: "waiting", wait: { what: whose } });
   }

@@ -16,7 +16,13 @@ export interface WaitSubject {
 export type ProgressEvent =
   | ({ readonly kind: "phase-started" } & PhaseStart)
   /** A transient state, such as `cordoned`. */
-  | { readonly kind: "status"; readonly node?: string | undefined; readonly text: string }
+  | {
+      readonly kind: "status";
+      readonly node?: string | undefined;
+      readonly text: string;
+      /** The text shows a running time, so it changes without any news. */
+      readonly isTimer?: true;
+    }
   /** Both events of one wait carry the same object. */
   | { readonly kind: "wait-started" | "wait-ended"; readonly wait: WaitSubject }
   | {
@@ -24,6 +30,8 @@ export type ProgressEvent =
       readonly wait: WaitSubject;
       /** Why the wait is not over. */
       readonly reason?: string | undefined;
+      /** The reason shows a running time, so it changes without any news. */
+      readonly isTimer?: true;
       /** Present if the event only repeats the previous one. */
       readonly elapsedMs?: number;
     }

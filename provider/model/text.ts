@@ -51,7 +51,10 @@ export function groupBy<Item>(
 
 const ipAddress = /\d{1,3}(?:\.\d{1,3}){3}|(?:[0-9a-f]{0,4}:){2,7}[0-9a-f]{0,4}/gi;
 
-/** Merges reports that differ only in their node. `textOf` returns the full text of a report. */
+/**
+ * Merges reports that differ only in their node's name and address. `textOf` returns the full text of a report. The
+ * texts are only compared with each other, so their wording does not matter.
+ */
 export function mergeByNode<
   Report extends { readonly node?: string | undefined; readonly message: Message },
 >(all: readonly Report[], textOf: (report: Report) => Message): readonly Report[] {
@@ -80,11 +83,6 @@ export function describeDuration(ms: number): string {
   const minutes = Math.floor(seconds / 60);
   if (minutes < 60) return join(`${minutes} min`, seconds % 60, "s");
   return join(`${Math.floor(minutes / 60)} h`, minutes % 60, "min");
-}
-
-/** Removes what `describeDuration` wrote, so that texts that differ only in their timers compare as equal. */
-export function withoutDurations(text: string): string {
-  return text.replace(/(?: ?\d+ (?:ms|s|min|h)\b)+/g, "");
 }
 
 function join(whole: string, rest: number, unit: string): string {

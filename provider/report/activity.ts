@@ -18,6 +18,8 @@ export interface Activity {
   readonly step?: string | undefined;
   /** What is in progress by node, most recent last. The empty name stands for the cluster. */
   readonly active: ReadonlyMap<string, string>;
+  /** For each of `active`, a key that changes only if there is news, and not as time passes. */
+  readonly states: ReadonlyMap<string, string>;
   /** The key of the phase that each node is in, if any. */
   readonly phases: ReadonlyMap<string, string>;
   /** A text for each node that is queued, finished or active, in that order. */
@@ -44,6 +46,7 @@ interface Detail extends Timed {
   readonly node: string | undefined;
   readonly reason?: string | undefined;
   readonly wait?: WaitSubject | undefined;
+  readonly isTimer?: boolean | undefined;
 }
 
 /** A node, or the cluster. */
@@ -126,11 +129,11 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
         if (event.of === "cluster") beginStep(event);
         break;
       case "status":
-        recordStatus({ node: event.node, name: event.text });
+        recordStatus({ node: event.node, name: event.text, isTimer: event.isTimer });
         break;
       case "waiting": {
-        const { wait, reason } = event;
-        recordStatus({ node: wait.node, name: describeWait(wait), reason, wait });
+        const { wait, reason, isTimer } = event;
+        recordStatus({ node: wait.node, name: describeWait(wait), reason, wait, isTimer });
         break;
       }
       case "wait-started":
@@ -149,10 +152,13 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
   const current = (): Activity => {
     const now = clock.now();
     const active = new Map<string, string>();
+    const states = new Map<string, string>();
     const phases = new Map<string, string>();
     for (const [name, subject] of subjects) {
-      const text = describe(subject, { isNode: name !== "", now, durations });
+      const shown = selectShown(subject, name !== "", now);
+      const text = describe(shown, now, durations);
       if (text !== undefined) active.set(name, redact(text));
+      states.set(name, stateOf(shown));
       if (name !== "" && subject.phase !== undefined) phases.set(name, subject.phase.name);
     }
     const rows = new Map<string, string>();
@@ -163,7 +169,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
     const [name = "", text] = [...active].at(-1) ?? [];
     const step = subjects.get("")?.phase;
     const headline = text ?? (step === undefined ? "" : withElapsed(step, now));
-    return { headline: withNode(name, headline), step: step?.name, active, phases, rows };
+    return { headline: withNode(name, headline), step: step?.name, active, states, phases, rows };
   };
   return {
     current,
@@ -193,23 +199,36 @@ function isSameDetail(left: Detail | undefined, right: Pick<Detail, "name" | "no
 /** In these phases, failed probes are expected and say no more than the name of the phase. */
 const selfExplanatory = ["installs", "reboots"];
 
-function describe(
-  { phase: begun, status, waits }: Subject,
-  context: { isNode: boolean; now: number; durations: ReadonlyMap<string, readonly number[]> },
-): string | undefined {
-  const { isNode, now, durations } = context;
-  const phase = isNode ? begun : undefined;
+/** The parts of a subject that its row shows. */
+interface Shown {
+  readonly phase?: Timed | undefined;
+  readonly detail?: Detail | undefined;
+}
+
+function selectShown({ phase, status, waits }: Subject, isNode: boolean, now: number): Shown {
   const wait = waits.findLast(({ since }) => now - since >= shortWaitMs);
   const isWaitNewer = wait !== undefined && wait.since > (status?.since ?? -Infinity);
-  const latest = isWaitNewer ? wait : status;
-  if (phase === undefined) return latest && describeDetail(latest, now);
+  const detail = isWaitNewer ? wait : status;
+  if (!isNode || phase === undefined) return { detail };
   // A hook after a failure runs in whatever phase the node had reached.
-  if (latest !== undefined && (phase.name === "waits" || latest.wait?.isHook))
-    return describeDetail(latest, now);
+  if (detail !== undefined && (phase.name === "waits" || detail.wait?.isHook)) return { detail };
+  return selfExplanatory.includes(phase.name) ? { phase } : { phase, detail };
+}
+
+function describe(
+  { phase, detail }: Shown,
+  now: number,
+  durations: ReadonlyMap<string, readonly number[]>,
+): string | undefined {
+  if (phase === undefined) return detail && describeDetail(detail, now);
   const elapsed = withElapsed({ ...phase, name: phaseName(phase.name) }, now);
   if (selfExplanatory.includes(phase.name)) return `${elapsed}${usual(durations.get(phase.name))}`;
-  if (latest === undefined) return elapsed;
-  return [elapsed, latest.name, latest.reason].filter((part) => part !== undefined).join(": ");
+  return [elapsed, detail?.name, detail?.reason].filter((part) => part !== undefined).join(": ");
+}
+
+function stateOf({ phase, detail }: Shown): string {
+  const news = detail?.isTimer ? [detail.wait?.what] : [detail?.name, detail?.reason];
+  return JSON.stringify([phase?.name, detail?.node, ...news]);
 }
 
 function describeDetail({ node, name, reason, since }: Detail, now: number): string {

@@ -320,7 +320,13 @@ export async function healthChecksPass(
   let beforeLast = last;
   const isOverdue = timeoutTracker(run);
   const failedError = (failed: readonly FailedCheck[]): UpgradeError =>
-    new UpgradeError("HEALTH_CHECK_CLOSED", { values: { before, checks: describe(failed) } });
+    new UpgradeError("HEALTH_CHECK_CLOSED", {
+      values: {
+        before,
+        checks: describe(failed),
+        failingChecks: failed.map(({ check }) => nameOfCheck(check)).join(),
+      },
+    });
   return {
     what: "your health checks",
     intervalMs: confirmMs,

@@ -1,6 +1,9 @@
 import { listed } from "../../../provider/model/text";
 
-/** Everything that a copy can lack. The texts hold no name, so that an anonymous copy can keep them. */
+/**
+ * Everything that a copy can lack. A saved cluster stores these texts, and they are all that identifies a gap there. So
+ * they are a file format, and must not be reworded. They hold no name, so that an anonymous copy can keep them.
+ */
 const gaps = {
   rollout: "Rollouts in progress are simulated as if they were paused",
   starting: "Pods that are not ready now are simulated as ready",

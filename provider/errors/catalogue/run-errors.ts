@@ -1,6 +1,6 @@
 import { cliCommand, configSetCommand, pulumiPreview, pulumiUp } from "../commands";
 import { type Message, msg } from "../message";
-import { optional, optionalMessage } from "../error-entry";
+import { optional, type OptionalText, optionalMessage } from "../error-entry";
 
 const again = msg`run ${pulumiUp} again: it skips what is done.`;
 
@@ -49,7 +49,7 @@ export const runErrors = {
   HEALTH_CHECK_CLOSED: {
     title: "One of your health checks is failing.",
     why: ({ before = "", checks = "" }) => `The run stopped ${before}; ${checks}.`,
-    next: () =>
+    next: (_: { failingChecks?: OptionalText }) =>
       msg`Fix the cause, or correct the check in healthChecks, then ${again} If the running version is the cause, roll back, which does not wait for this check while it keeps failing. For the other ways out, see docs/operations.md in the package.`,
   },
   APPLICATION_NOT_READY: {

@@ -14,7 +14,6 @@ import { liveTableWidth } from "../../adapters/system/terminal";
 import type { Progress } from "../dependencies";
 import { parseUrn } from "../../model/urn";
 import { describeEvent, withNode } from "../../model/progress-event";
-import { withoutDurations } from "../../model/text";
 
 interface ProgressOptions extends EngineLogOptions {
   readonly stack?: CurrentStack | undefined;
@@ -126,7 +125,7 @@ function logDisplay(
   log: EngineLog,
   { inContext, now }: { inContext: (line: string) => string; now: () => number },
 ): Display {
-  const printed = new Map<string, { readonly withoutTimers: string; readonly at: number }>();
+  const printed = new Map<string, { readonly state: string | undefined; readonly at: number }>();
   let printedAt = now();
   let context = inContext("");
   const print = (line: string): void => {
@@ -137,13 +136,14 @@ function logDisplay(
   return {
     addRows: () => undefined,
     step: print,
-    update: ({ active, headline }) => {
+    update: ({ active, states, headline }) => {
       for (const node of printed.keys()) if (!active.has(node)) printed.delete(node);
       for (const [node, text] of active) {
-        const withoutTimers = withoutDurations(text);
+        const state = states.get(node);
         const before = printed.get(node);
-        if (before?.withoutTimers === withoutTimers && now() - before.at < heartbeatMs) continue;
-        printed.set(node, { withoutTimers, at: now() });
+        if (before !== undefined && before.state === state && now() - before.at < heartbeatMs)
+          continue;
+        printed.set(node, { state, at: now() });
         print(withNode(node, text));
       }
       if (context !== inContext("") && inContext("") !== "") print("");

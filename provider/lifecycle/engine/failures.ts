@@ -1,7 +1,7 @@
 import { joinMessages, type Message, msg, redactMessage } from "../../errors/message";
 import { type CurrentStack, render } from "../../errors/render";
 import { explain } from "../../errors/catalogue";
-import { adviceOf, UpgradeError } from "../../errors/upgrade-error";
+import { adviceOf, subjectsOf, UpgradeError } from "../../errors/upgrade-error";
 import { type ValidationError, invalidInputsError } from "../../inputs/validation-error";
 import type { Finding, Refusal } from "../../model/plan";
 import { mergeByNode } from "../../model/text";
@@ -24,6 +24,8 @@ export interface CheckProblem {
   readonly text: Message;
   /** Absent for a validation error. */
   readonly code?: string;
+  /** The nodes and objects that it is about. */
+  readonly subjects?: readonly (string | undefined)[];
   /** Gets its own lines, before the code. */
   readonly advice?: Message | undefined;
 }
@@ -48,7 +50,7 @@ export function failuresOfErrors(validationErrors: readonly ValidationError[]): 
 }
 
 export function failuresOfRefusals(refusals: readonly Refusal[]): CheckProblem[] {
-  return refusals.map(({ code, message }) => ({ text: message, code }));
+  return refusals.map(({ code, message, node }) => ({ text: message, code, subjects: [node] }));
 }
 
 /** Merges findings that differ only in their node. */
@@ -84,10 +86,15 @@ export function withoutRepeatedAdvice(
 }
 
 /** The check failure for an UpgradeError. */
-export function failureOfError({ code, values }: UpgradeError): CheckProblem {
+export function failureOfError(error: UpgradeError): CheckProblem {
+  const { code, values } = error;
   const { title, why } = explain(code, values);
   // Redacted separately, since redacting a truncated key removes everything after it.
-  return { text: msg`${title} ${redactMessage(why)} ${adviceOf(code, values)}`, code };
+  return {
+    text: msg`${title} ${redactMessage(why)} ${adviceOf(code, values)}`,
+    code,
+    subjects: subjectsOf(error),
+  };
 }
 
 /** Whether the cluster was only unreachable, so that a preview continues with old values. False if it denied access. */
@@ -114,8 +121,8 @@ export function describeFinding(finding: Finding): Message {
 }
 
 function findingAsProblem({ code, node, message, remedy }: Finding): CheckProblem {
-  const where = node === undefined || message.startsWith(`${node}: `) ? "" : `[${node}] `;
-  return { text: msg`${where}${message} ${remedy}`, code };
+  const where = node === undefined ? "" : `[${node}] `;
+  return { text: msg`${where}${message} ${remedy}`, code, subjects: [node] };
 }
 
 /** Throws UpgradeError if the inputs are invalid or unknown. */

@@ -1,7 +1,7 @@
 import { joinMessages, type Message } from "../../errors/message";
 import { redact } from "../../errors/redact";
 import { render } from "../../errors/render";
-import type { UpgradeError } from "../../errors/upgrade-error";
+import { subjectsOf, type UpgradeError } from "../../errors/upgrade-error";
 import { coerce } from "../../inputs/coerce";
 import { hooksArguments } from "../../inputs/hooks";
 import { parseRequest } from "../../inputs/parse-request";
@@ -24,6 +24,8 @@ import type { Properties } from "./outputs";
 /** Why a `pulumi up` failed without starting a run. */
 interface Refusal {
   readonly codes: readonly string[];
+  /** The nodes and objects that the codes are about. */
+  readonly subjects: readonly (string | undefined)[];
   readonly error: Message;
   /** For an unreachable cluster, whose Lease cannot serve. */
   readonly sent?: SentFailures | undefined;
@@ -49,7 +51,8 @@ export function notifyProblems(
 ): Promise<void> {
   const codes = problems.map(({ code }) => code ?? "INPUTS_WRONG");
   const error = joinMessages(problems.map(describeProblem), "\n");
-  return notifyRefusal(inputs, { codes, error }, dependencies);
+  const subjects = problems.flatMap((problem) => problem.subjects ?? []);
+  return notifyRefusal(inputs, { codes, subjects, error }, dependencies);
 }
 
 /** Reports the error of an update that started no run. Returns the outputs that it stores, if any. Never throws. */
@@ -66,7 +69,8 @@ export async function notifyError(
       return Promise.resolve();
     },
   };
-  await notifyRefusal(inputs, { codes: [error.code], error: error.text, sent }, dependencies);
+  const refusal = { codes: [error.code], subjects: subjectsOf(error), error: error.text, sent };
+  await notifyRefusal(inputs, refusal, dependencies);
   return stored;
 }
 
@@ -103,7 +107,12 @@ async function notifyRefusal(
   const reporter = dependencies.openProgress(textIn(inputs["__urn"]));
   await deliverFailure({ clock, external, reporter, kubernetes: cluster?.kubernetes }, webhooks, {
     notification: { moment: "refused", cluster: name, stack: stack?.name, outcome, summary, error },
-    cause: [request?.talosVersion, request?.kubernetesVersion, error].join(" "),
+    identity: [
+      request?.talosVersion,
+      request?.kubernetesVersion,
+      ...refusal.codes,
+      ...refusal.subjects,
+    ],
     sent,
   });
   cluster?.close();

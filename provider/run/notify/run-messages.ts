@@ -1,7 +1,7 @@
 import { catalogue, type ErrorCode } from "../../errors/catalogue";
 import { redact } from "../../errors/redact";
 import { render } from "../../errors/render";
-import type { UpgradeError } from "../../errors/upgrade-error";
+import { subjectsOf, type UpgradeError } from "../../errors/upgrade-error";
 import { isRebootOnly } from "../../model/plan";
 import type { HookMoment } from "../../model/request";
 import { perRun, type RunState } from "../run-state";
@@ -53,7 +53,7 @@ export async function notifyFailure(
   await Promise.all(deliveries(run));
   await deliverFailure(run.ports, distinctWebhooks(run.request.hooks.afterRun), {
     notification: { ...sender(run), ...facts, summary, error: text },
-    cause: redact(`${to} ${error.code} ${render(error.explanation)}`),
+    identity: [to, error.code, ...subjectsOf(error)],
     sent: run.sentFailures,
     // A receiver that has heard of this run waits for its end.
     isRequired: deliveries(run).length > 0 || run.progress.upgraded.size > 0,

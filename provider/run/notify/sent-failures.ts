@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
+import { redact } from "../../errors/redact";
 import { fieldsOf, parseJson } from "../../model/fields";
 import type { Request } from "../../model/request";
-import { withoutDurations } from "../../model/text";
 import { type Clock, isPortError, timeOfDay } from "../../ports";
 import { freeLease, type Leases, withAnnotations } from "../../ports/leases";
 import { deliver, type Notification, type Webhook, type WebhookPorts } from "./webhooks";
@@ -15,8 +15,8 @@ export interface SentFailures {
 
 interface Failure {
   readonly notification: Notification;
-  /** What makes it the same failure as an earlier one, apart from durations, times and counts. */
-  readonly cause: string;
+  /** What makes it the same failure as an earlier one: versions, codes and names, but no sentence. */
+  readonly identity: readonly (string | undefined)[];
   /** Without it, every failure is sent. */
   readonly sent: SentFailures | undefined;
   /** It is sent even if it repeats. */
@@ -30,7 +30,7 @@ const maxEntries = 32;
 export async function deliverFailure(
   ports: WebhookPorts & { readonly clock: Clock },
   webhooks: readonly Webhook[],
-  { notification, cause, sent, isRequired = false }: Failure,
+  { notification, identity, sent, isRequired = false }: Failure,
 ): Promise<void> {
   if (webhooks.length === 0) return;
   const now = timeOfDay(ports.clock);
@@ -40,7 +40,7 @@ export async function deliverFailure(
   );
   const deliveries = webhooks.map(async (webhook, index) => {
     // Not the whole URL: a digest would allow guessing its password.
-    const id = digest([index, new URL(webhook.url).host, withoutMeasurements(cause)].join());
+    const id = digest(redact([index, new URL(webhook.url).host, ...identity].join()));
     if (recent.has(id) && !isRequired) return false;
     const isDelivered = await deliver(ports, webhook, notification);
     if (isDelivered) recent.set(id, now);
@@ -55,13 +55,6 @@ export async function deliverFailure(
 /** After a success, the same failure is news again. Never throws. */
 export async function forgetFailures(sent: SentFailures | undefined): Promise<void> {
   await sent?.write("").catch(() => undefined);
-}
-
-/** Keeps the digits of names, versions and addresses. */
-function withoutMeasurements(text: string): string {
-  return withoutDurations(text)
-    .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z|\d+-\d{8}T\d{6}Z/g, "")
-    .replace(/(?<![\w.-])\d+(?:\.\d+)?(?![\w-]|\.\d)/g, "");
 }
 
 function digest(text: string): string {

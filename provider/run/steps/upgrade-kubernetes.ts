@@ -269,6 +269,7 @@ async function waitUntilDoneOrEnded(
       reporter.emit({
         kind: "status",
         text: `Kubernetes: no progress for ${describeDuration(unchangedMs)}: ${missing}`,
+        isTimer: true,
       });
   }
 }

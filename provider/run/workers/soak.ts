@@ -56,7 +56,12 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   try {
     for (let left = request.soakMs - passedMs; left > 0; left = until - clock.now()) {
       throwIfStopped(run, `during the soak period after ${after}`);
-      reporter.emit({ kind: "waiting", wait, reason: `${describeDuration(left)} left` });
+      reporter.emit({
+        kind: "waiting",
+        wait,
+        reason: `${describeDuration(left)} left`,
+        isTimer: true,
+      });
       await clock.sleep(Math.min(soakIntervalMs, left));
       await requireHealthChecks(run, `during the soak period after ${after}`);
     }

@@ -22,6 +22,20 @@ function start(kind: Hop["kind"] = "talos") {
 
 describe("trackActivity", () => {
   const status = (text: string) => ({ kind: "status", node: "w-1", text }) as const;
+
+  it("changes a node's state with news, but not with time or a timer", () => {
+    const { reporter, current, begin, pass } = start();
+    const stateAfter = (reason: string, more: { isTimer?: true } = {}) => {
+      pass(10);
+      reporter.emit({ kind: "waiting", wait: { node: "w-1", what: "the soak" }, reason, ...more });
+      return current().states.get("w-1");
+    };
+    begin("w-1", "settles");
+    assert.equal(stateAfter("2 pods left"), stateAfter("2 pods left"));
+    assert.notEqual(stateAfter("2 pods left"), stateAfter("1 pod left"));
+    assert.equal(stateAfter("20 s", { isTimer: true }), stateAfter("10 s", { isTimer: true }));
+  });
+
   const waiting = (what: string, reason: string) =>
     ({ kind: "waiting", wait: { node: "w-1", what }, reason }) as const;
   const hook = (what: string) =>

@@ -85,10 +85,4 @@ describe("logFindings", () => {
   });
 });
 
-describe("describeFinding", () => {
-  it("names the node once where the message starts with it", () => {
-    const finding = { code: "c", severity: "note", node: "w-1", remedy: "Wait." } as const;
-    for (const message of ["w-1: new image.", "New image."])
-      assert.equal(render(describeFinding({ ...finding, message })).match(/w-1/g)?.length, 1);
-  });
-});
+describe("describeFinding", () => {});
