@@ -24,14 +24,14 @@ import {
 import { warmUpMs } from "../health-checks/prometheus";
 import type { HealthCheck } from "../model/request";
 import { toleratedChecks } from "./begun-hop";
-import { type Condition, maxPassAgeMs } from "./conditions/await-conditions";
-import { requireConditions } from "./conditions/require-conditions";
-import { perRun, type RunState, downNodes } from "./run-state";
+import { type Condition, maxPassAgeMs } from "../verify/await-conditions";
+import { requireConditions } from "./require-conditions";
+import { perRun, type RunState } from "./run-state";
 import { stopError } from "./stopping";
 import { isRollback } from "../state/repair";
 import { getOrCreate } from "../model/memoize";
 import type { Focus } from "../observe/settled-workers";
-import { isTalosLagging } from "./node/static-pods";
+import { isTalosLagging } from "./workloads/static-pods";
 import { oneAtATime } from "./shared-observations";
 import { isRebootOnly } from "../model/plan";
 
@@ -106,7 +106,7 @@ export async function waitForChecks(
   if (result.kind === "passed") {
     const { results, leaderAndTerm } = result.value;
     // The checks skip nodes in flight.
-    if (checks === allChecks && consecutivePasses > 1 && downNodes(progress).size === 0)
+    if (checks === allChecks && consecutivePasses > 1 && progress.nodes.skipped.size === 0)
       progress.confirmed = { at: clock.now(), leaderAndTerm, isComplete: true };
     return results;
   }
@@ -167,14 +167,14 @@ export function checkNow(run: RunState, checks: readonly Check[], focus?: Focus)
 }
 
 async function checkOnce(run: RunState, checks: readonly Check[], focus?: Focus): Promise<Checked> {
-  const inFlightAtStart = downNodes(run.progress);
-  const outOfServiceAtStart = [...run.progress.outOfService];
+  const skippedAtStart = [...run.progress.nodes.skipped];
+  const outOfServiceAtStart = [...run.progress.nodes.outOfService];
   const snapshot = await run.observe(focus);
   const { talos, kubernetes } = run.ports;
   const expected = expectationOf(run, snapshot);
   // A node whose upgrade finished during the observation may have been read before it finished.
-  const inFlight = new Set([...expected.inFlight, ...inFlightAtStart]);
-  const outOfService = new Set([...run.progress.outOfService, ...outOfServiceAtStart]);
+  const inFlight = new Set([...expected.inFlight, ...skippedAtStart]);
+  const outOfService = new Set([...run.progress.nodes.outOfService, ...outOfServiceAtStart]);
   const subject = {
     snapshot,
     expected: { ...expected, inFlight, outOfService },
@@ -208,7 +208,7 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
       .filter((change) => "image" in change)
       .findLast((change) => !isRebootOnly(change))?.replacedExtensions,
     kubernetesVersion: run.progress.kubernetesVersion ?? requestedIfReached(run),
-    inFlight: withNewNodes(downNodes(run.progress), run.snapshot, now),
+    inFlight: withNewNodes(new Set(run.progress.nodes.skipped), run.snapshot, now),
   };
 }
 
@@ -278,7 +278,7 @@ function timeoutTracker(run: RunState): (failure: FailedCheck, failingMs: number
   return (failure, failingMs) => {
     const { check, monitoring } = failure;
     // A Prometheus with a local volume cannot return before its node does.
-    const awaitsNode = monitoring === "unavailable" && run.progress.inFlight.size > 0;
+    const awaitsNode = monitoring === "unavailable" && run.progress.nodes.inFlight.size > 0;
     const graceMs = Math.max(
       granted.get(check) ?? 0,
       awaitsNode ? failingMs + rescheduleMs : graceFor(failure, run),

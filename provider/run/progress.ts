@@ -81,6 +81,6 @@ export function containedFirst(
   { progress }: RunState,
   changes: readonly UpgradeNode[],
 ): readonly UpgradeNode[] {
-  const rank = ({ node }: UpgradeNode): number => (progress.outOfService.has(node) ? 0 : 1);
+  const rank = ({ node }: UpgradeNode): number => (progress.nodes.outOfService.has(node) ? 0 : 1);
   return changes.toSorted((left, right) => rank(left) - rank(right));
 }

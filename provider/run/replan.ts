@@ -30,7 +30,7 @@ export async function replan(run: RunState, focus?: Focus): Promise<void> {
     deadlineMs: readableMs,
     intervalMs,
     poll: async () => {
-      const snapshot = withInFlight(await observe(), run.snapshot, run.progress.inFlight);
+      const snapshot = withInFlight(await observe(), run.snapshot, run.progress.nodes.inFlight);
       const [node] = snapshot.unreadable;
       if (node !== undefined) {
         return { kind: "waiting", reason: `${node.name} cannot be read: ${node.reason}` };

@@ -22,6 +22,7 @@ import type { Node } from "../model/node";
 import type { RunEvent } from "../state/next-record";
 import { getOrCreate } from "../model/memoize";
 import type { SentFailures } from "./notify/sent-failures";
+import { NodeStatuses } from "./node-status";
 
 /** The inputs and dependencies of a run, assembled by the lifecycle. */
 export interface UpgradeRun {
@@ -113,12 +114,7 @@ interface Progress {
   readonly cleared: Set<string>;
   /** What each node must have again after its upgrade. */
   readonly workloadBaselines: Map<string, WorkloadBaseline>;
-  /** Names of the nodes that are being upgraded right now. */
-  readonly inFlight: Set<string>;
-  /** Names of the nodes that stay cordoned after their reboot, because they are being verified or have failed. */
-  readonly outOfService: Set<string>;
-  /** Names of the failed nodes that the checks of a rollback ignore. */
-  readonly excused: Set<string>;
+  readonly nodes: NodeStatuses;
   /** Present once the run rolls back: the node whose turn it is. */
   rollback?: { readonly node: string; readonly hasPassed: boolean; readonly isOffline: boolean };
   /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
@@ -161,9 +157,7 @@ export function newProgress(): Progress {
     workloadBaselines: new Map(),
     fallbacks: new Map(),
     cleared: new Set(),
-    inFlight: new Set(),
-    outOfService: new Set(),
-    excused: new Set(),
+    nodes: new NodeStatuses(),
     baseline: undefined,
     kubernetesVersion: undefined,
     hasUnverifiedKubernetes: false,
@@ -172,11 +166,6 @@ export function newProgress(): Progress {
     timings: [],
     checks: [],
   };
-}
-
-/** The nodes that are expected to be down or unhealthy now. */
-export function downNodes({ inFlight, outOfService, excused }: Progress): ReadonlySet<string> {
-  return new Set([...excused, ...[...inFlight].filter((node) => !outOfService.has(node))]);
 }
 
 /** Declares state that is private to a module and lasts for one run. Returns its accessor. */

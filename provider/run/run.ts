@@ -86,7 +86,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
   const planned = await upgrade.plan(before);
-  for (const { name } of before.nodes.filter(isContained)) progress.outOfService.add(name);
+  for (const { name } of before.nodes.filter(isContained)) progress.nodes.contain(name);
   return {
     ...upgrade,
     ports: { ...upgrade.ports, kubernetes: withUnevictedPods(kubernetes, upgrade.request) },

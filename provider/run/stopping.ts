@@ -92,3 +92,8 @@ export function stopError(
 export function isStop(error: unknown): boolean {
   return hasCode(error, "RUN_STOPPED", "LEASE_LOST");
 }
+
+/** Where a run stopped, for `stopError` and `throwIfStopped`. */
+export function beforeDown(node: string): string {
+  return `before ${node} went down`;
+}

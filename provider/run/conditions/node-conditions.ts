@@ -2,23 +2,23 @@ import type { Node } from "../../model/node";
 import { healthChecksPass } from "../checks";
 import { isDrainable } from "../drain/await-drainable";
 import { keepsQuorum } from "../etcd/quorum";
-import { storageIsSafe } from "../node/protect-storage";
-import { otherNodesAreHealthy } from "../node/verify-node";
-import { hasDisplacedPods } from "../node/workload-baseline";
-import type { Poll } from "../node/workload-recovery";
-import { addOnsAreSafe, resourcesAreHealthy } from "../node/workload-safety";
+import { storageIsSafe } from "../workloads/protect-storage";
+import { otherNodesAreHealthy } from "./other-nodes";
+import { hasDisplacedPods } from "../workloads/workload-baseline";
+import type { Poll } from "../workloads/workload-recovery";
+import { addOnsAreSafe, resourcesAreHealthy } from "../workloads/workload-safety";
 import { perRun, type RunState } from "../run-state";
-import { type Condition, maxPassAgeMs } from "./await-conditions";
-import { requireConditions } from "./require-conditions";
+import { type Condition, maxPassAgeMs } from "../../verify/await-conditions";
+import { requireConditions } from "../require-conditions";
 import { workHasFinished } from "../drain/await-work";
 import { stagedConfigurationIsChecked } from "./staged-configuration";
 import type { HealthCheck } from "../../model/request";
 import type { UpgradeNode } from "../../model/plan";
-import { newPoll } from "../node/workload-health";
+import { newPoll } from "../workloads/workload-health";
 import { asWaiting } from "../../verify/wait-for";
 import { runHealthChecks } from "../../health-checks/run-health-checks";
-import { stopError } from "../stopping";
-import { podsCanRestart } from "./pods-can-restart";
+import { beforeDown, stopError } from "../stopping";
+import { podsCanRestart } from "../workloads/pods-can-restart";
 
 /**
  * When the conditions are read: before the cordon, before the first eviction, and before the reboot. The only node of a
@@ -265,8 +265,4 @@ function unlessCaused(run: RunState, node: Node, condition: Condition<Poll>): Co
       return isCaused ? { kind: "passed" } : verdict;
     },
   };
-}
-
-export function beforeDown(node: string): string {
-  return `before ${node} went down`;
 }

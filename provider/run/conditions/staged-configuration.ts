@@ -5,9 +5,9 @@ import { readStaged } from "../../observe/configuration-reader";
 import { digestConfiguration } from "../../observe/staged-configuration";
 import type { TalosApi } from "../../ports";
 import { modeOf, redactValues, validateConfiguration } from "../../preflight/read-rejected";
-import { followNode } from "../node/follow-node";
+import { followNode } from "../follow-node";
 import { perRun, type RunState } from "../run-state";
-import type { Condition } from "./await-conditions";
+import type { Condition } from "../../verify/await-conditions";
 
 /** A configuration that is being tried makes the one on disk look staged, by default for a minute. */
 const tryModeMs = 90_000;

@@ -8,7 +8,7 @@ import type { UpgradeError } from "../../errors/upgrade-error";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
 import { callFailedError } from "../../verify/wait-for";
-import type { Condition } from "../conditions/await-conditions";
+import type { Condition } from "../../verify/await-conditions";
 import type { RunState } from "../run-state";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { observeWork } from "./await-work";
@@ -81,7 +81,7 @@ function delayPoller(
   let firstPods: ReadonlySet<string> | undefined;
   let allNodes: ReturnType<typeof viewOfNodes> | undefined;
   return async () => {
-    allNodes ??= viewOfNodes(await watched(kubernetes).nodes(), progress.inFlight);
+    allNodes ??= viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
     const listings = await Promise.all(
       remaining.map(async (node) => ({ node, pods: await evictablePods(kubernetes, node) })),
     );
@@ -146,7 +146,7 @@ function pdbLimit(
   if (!isNew && (isForced(request) || hasPreparingHook(request))) return undefined;
   if (outlook === "degraded") {
     // A replica may be waiting for a node in flight. Otherwise it gets only the time to restart a few times.
-    if (progress.inFlight.size > 0) return full;
+    if (progress.nodes.inFlight.size > 0) return full;
     return { limitMs: Math.min(request.timeouts.recoveryMs, full.limitMs) };
   }
   if (isNew) return full;

@@ -7,9 +7,8 @@ import { longestDrainMs } from "../../model/request";
 import { type PodFacts, PortError } from "../../ports";
 import { hasFinished, workloadOf } from "../../ports/inspection";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
-import { beforeDown } from "../conditions/node-conditions";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
+import { beforeDown, stopError } from "../stopping";
 import { othersInFlight } from "./drain";
 import { overruledError } from "./obstacles";
 
@@ -63,7 +62,7 @@ export async function detachAndAwaitReplacements(
     const error = overruledError(await kubernetes.nodes(node), node);
     if (error !== undefined) return { kind: "failed", error };
     // A replacement may need a node that is being upgraded too.
-    if (othersInFlight({ node, inFlight: progress.inFlight }) > 0) aloneSince = clock.now();
+    if (othersInFlight({ node, inFlight: progress.nodes.inFlight }) > 0) aloneSince = clock.now();
     const waitedMs = clock.now() - aloneSince;
     const delays: Delay[] = [];
     for (const surge of surges) {
@@ -129,7 +128,9 @@ async function pollSurge(
     .filter((each) => workloadName(each) === workloadName(pod) && each.uid !== pod.uid)
     .filter((each) => !each.isDetached && !each.terminating && !hasFinished(each));
   const ready = others.filter((each) => each.ready);
-  const isElsewhere = ready.some(({ node }) => node !== pod.node && !progress.inFlight.has(node));
+  const isElsewhere = ready.some(
+    ({ node }) => node !== pod.node && !progress.nodes.inFlight.has(node),
+  );
   if (isAvailable && ready.length >= wanted && isElsewhere) return undefined;
   // After a scale-down, the ReplicaSet may be content with its other pods on this node.
   const [sibling] = others;

@@ -6,7 +6,7 @@ import type { PodFacts } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import type { Node } from "../../model/node";
-import type { Condition, Verdict } from "../conditions/await-conditions";
+import type { Condition, Verdict } from "../../verify/await-conditions";
 import { getOrCreate } from "../../model/memoize";
 
 const intervalMs = 10_000;

@@ -153,7 +153,7 @@ export async function unavailableWorkloads(
     node,
     what: "its PodDisruptionBudgets to be listed",
     request: async () => {
-      const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.inFlight);
+      const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
       const all = await kubernetes.podsOnNode(node);
       const pods = all.filter((pod) => last.some((workload) => belongsTo(pod, workload)));
       const pdbs = await watched(kubernetes).pdbs(namespacesOf(pods));

@@ -11,7 +11,7 @@ import { namesOf, type Workload } from "./last-replicas";
 import { type PlacedPodFacts, workloadOf } from "../../ports/inspection";
 import { missingImageCause, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { isImageNotFound } from "../../disruption/startup/failing-pods";
-import { refuseObstacles } from "../conditions/pods-can-restart";
+import { refuseObstacles } from "../workloads/pods-can-restart";
 
 /** The scheduler prefers a node that has the image, but may still choose another. Each further node costs a download. */
 const maxNodesPerPod = 3;
@@ -115,7 +115,7 @@ function choosePulls(
   // The nodes that have yet to reboot are tainted, so the scheduler takes them last.
   const rank = (name: string): number => Number(pending.some((change) => change.node === name));
   const usable = run.snapshot.nodes
-    .filter(({ name }) => !run.progress.inFlight.has(name))
+    .filter(({ name }) => !run.progress.nodes.inFlight.has(name))
     .toSorted((left, right) => rank(left.name) - rank(right.name));
   return facts.pods
     .filter((pod) => pod.node === node && pod.ready && names.has(workloadName(pod)))

@@ -73,10 +73,10 @@ async function chooseSurges(run: RunState, node: string): Promise<readonly Surge
   const ready = groupBy(neighbours.flat().filter(isServingReplica), workloadName);
   const isLast = (workload: string): boolean =>
     (ready.get(workload) ?? []).every(
-      (pod) => pod.node === node || progress.inFlight.has(pod.node),
+      (pod) => pod.node === node || progress.nodes.inFlight.has(pod.node),
     );
   const pdbs = await kubernetes.pdbs(namespaces, { liveFor: pods });
-  const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.inFlight);
+  const nodes = viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
   const planner = createSurgePlanner(kubernetes, { request, nodes });
   const plan = await planner.plan({ node, pods, pdbs }, isLast);
 

@@ -84,12 +84,12 @@ export async function taintWaitingNodes(run: RunState): Promise<void> {
 
 /** While workers run in parallel, the plan may predate the end of one. */
 function waitingNodes(run: RunState): readonly UpgradeNode[] {
-  const { inFlight, begun } = run.progress;
+  const { nodes, begun } = run.progress;
   const started = new Set(begun.map(changeKey));
   return [
     ...pendingNodes(run, "upgrade-control-plane-node"),
     ...pendingNodes(run, "upgrade-worker"),
-  ].filter((change) => !inFlight.has(change.node) && !started.has(changeKey(change)));
+  ].filter((change) => !nodes.inFlight.has(change.node) && !started.has(changeKey(change)));
 }
 
 async function taint(run: RunState, changes: readonly UpgradeNode[]): Promise<void> {

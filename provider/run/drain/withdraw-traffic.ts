@@ -125,7 +125,9 @@ async function reconcile(withdrawal: Withdrawal): Promise<void> {
     return;
   }
   const pods = await Promise.all(namespaces.map((each) => kubernetes.podsIn(each, "watch")));
-  const others = nodes.filter((each) => each !== node && !run.progress.inFlight.has(each.name));
+  const others = nodes.filter(
+    (each) => each !== node && !run.progress.nodes.inFlight.has(each.name),
+  );
   const view = { others, pods: pods.flat() };
   if (withdrawal.lastOf.some((service) => targetRole(node, service, view) === "shared"))
     withdrawal.warmAt = clock.now() + warmUpMs;

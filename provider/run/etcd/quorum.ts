@@ -18,8 +18,8 @@ import { PortError } from "../../ports";
 import { waitForCatchUp } from "../../ports/waiting";
 import { asWaiting, reasonOf } from "../../verify/wait-for";
 import { isRecentlyConfirmed } from "../checks";
-import type { Condition, Verdict } from "../conditions/await-conditions";
-import { requireConditions } from "../conditions/require-conditions";
+import type { Condition, Verdict } from "../../verify/await-conditions";
+import { requireConditions } from "../require-conditions";
 import type { RunState } from "../run-state";
 import { handOffLeadership, leads, readEtcd } from "./leadership";
 

@@ -18,12 +18,12 @@ import { expectationOf } from "../checks";
 import { cordon } from "../drain/cordon";
 import { withdrawTraffic } from "../drain/withdraw-traffic";
 import { perRun, type RunState } from "../run-state";
-import { followNode } from "./follow-node";
+import { followNode } from "../follow-node";
 import type { NodeTurn } from "./node-turn";
-import { awaitOwnPods, hasPendingPods } from "./own-pods";
+import { awaitOwnPods, hasPendingPods } from "../workloads/own-pods";
 import { uncordon } from "./return-to-service";
 import { awaitNodeReady, checkReady } from "./verify-node";
-import { probeRecovery } from "./workload-baseline";
+import { probeRecovery } from "../workloads/workload-baseline";
 
 /** The failed nodes that are schedulable, because their pods can run nowhere else. */
 const neededNodes = perRun(() => new Set<string>());
@@ -88,9 +88,9 @@ export async function settleService(turn: NodeTurn, isBroken: boolean): Promise<
     if (!(failure instanceof UpgradeError)) throw failure;
     run.ports.reporter.warn(msg`${node.name}: ${withoutChanges(failure)}`);
   } finally {
-    run.progress.inFlight.delete(node.name);
+    run.progress.nodes.endTurn(node.name);
     if (turn.cordon === undefined && !turn.wasContained)
-      run.progress.outOfService.delete(node.name);
+      run.progress.nodes.returnToService(node.name);
   }
 }
 
@@ -100,7 +100,7 @@ async function contain(turn: NodeTurn): Promise<boolean> {
   if (await hasPendingPods(run, node.name)) return false;
   const isInService = turn.cordon === undefined;
   if (isInService) turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
-  run.progress.outOfService.add(node.name);
+  run.progress.nodes.contain(node.name);
   if (isInService) await withdrawTraffic(run, node.name);
   return true;
 }
@@ -109,7 +109,7 @@ async function contain(turn: NodeTurn): Promise<boolean> {
 export function containmentAdvice(run: RunState): Message | undefined {
   // Someone may have uncordoned a node in the meantime.
   const uncordoned = run.snapshot.nodes.filter(({ unschedulable }) => !unschedulable);
-  const contained = [...run.progress.outOfService].filter(
+  const contained = [...run.progress.nodes.outOfService].filter(
     (node) => !uncordoned.some(({ name, cordonState }) => name === node && cordonState),
   );
   const needed = [...neededNodes(run)];

@@ -10,13 +10,13 @@ import { drain } from "../drain/drain";
 import { requireDrainAllowed } from "../drain/drain-guards";
 import type { ReplacedPods } from "../drain/pods";
 import { taintWaitingNodes } from "../drain/taints";
-import { beforeDown, refreshNodeConditions } from "../conditions/node-conditions";
+import { refreshNodeConditions } from "../conditions/node-conditions";
 import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
-import { storeBeforeEviction } from "./stored-baselines";
-import { evictSurplusMembers } from "./surplus-members";
-import { awaitSwitchovers } from "./primaries";
-import { awaitDetached } from "./protect-storage";
+import { beforeDown, stopError } from "../stopping";
+import { storeBeforeEviction } from "../workloads/stored-baselines";
+import { evictSurplusMembers } from "../drain/surplus-members";
+import { awaitSwitchovers } from "../workloads/primaries";
+import { awaitDetached } from "../workloads/protect-storage";
 import { hasSingleNode } from "../drain/cordon";
 import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
 import { withReplacements } from "../drain/surge";
@@ -27,7 +27,7 @@ export function checkDrainAllowed(
   node: string,
 ): Promise<void> {
   const { drain: settings, allow, brokenPods, addOns } = request;
-  const { inFlight } = progress;
+  const { inFlight } = progress.nodes;
   const awaitsHook = hasPreparingHook(request);
   return requireDrainAllowed(ports, {
     node,
@@ -87,7 +87,7 @@ async function drainNode(
     allow,
     brokenPods: request.brokenPods,
     addOns: request.addOns,
-    inFlight: progress.inFlight,
+    inFlight: progress.nodes.inFlight,
     webhooks: webhooks ?? [],
     withoutTraffic: traffic.evictable,
     interruption: () => stopError(run, beforeDown(node)),

@@ -13,7 +13,7 @@ import { PortError, type Ports } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
-import { baselinePatch, emptyBaseline, releaseBaseline } from "./stored-baselines";
+import { baselinePatch, emptyBaseline, releaseBaseline } from "../workloads/stored-baselines";
 import type { NodeTurn } from "./node-turn";
 
 /**

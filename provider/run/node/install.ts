@@ -6,7 +6,7 @@ import { waitFor, withRetry } from "../../verify/wait-for";
 import { recordChange } from "../begun-hop";
 import { throwIfDeleted } from "../drain/cordon";
 import { recordAttempt, recordFallback } from "./fallback";
-import { bootIdWithRetry, followNode } from "./follow-node";
+import { bootIdWithRetry, followNode } from "../follow-node";
 import { installsWithReboot, needsInstaller, type NodeTurn } from "./node-turn";
 import { requireImage, storedName } from "./pull-image";
 import { awaitSafe } from "./boot-image";

@@ -5,7 +5,7 @@ import { isRebootOnly, takesLegacyPath, type UpgradeNode } from "../../model/pla
 import { finishes, installationValues } from "../../plan/pending-installations";
 import type { ReplacedPods } from "../drain/pods";
 import type { RunState } from "../run-state";
-import { type ExpectedSystem, expectedSystem } from "./follow-node";
+import { type ExpectedSystem, expectedSystem } from "../follow-node";
 
 /** One node's upgrade, and what its phases have done so far. */
 export interface NodeTurn {
@@ -70,7 +70,7 @@ export function newTurn(
     isSecondInstallation: false,
     isAttemptOpen: false,
     hasBooted: false,
-    wasContained: run.progress.outOfService.has(node.name),
+    wasContained: run.progress.nodes.outOfService.has(node.name),
     hasPinnedPods: false,
     openHooks: "none",
     cordon: undefined,

@@ -4,9 +4,9 @@ import { isRepairing } from "../begun-hop";
 import { restoreCordon } from "../drain/cordon";
 import { runHooks } from "../hooks";
 import type { RunState } from "../run-state";
-import { awaitOwnPods, hasPendingPods, requireOwnPods } from "./own-pods";
+import { awaitOwnPods, hasPendingPods, requireOwnPods } from "../workloads/own-pods";
 import { successOutcome } from "./return-to-service";
-import { confirmRecovery, probeRecovery, recordBaseline } from "./workload-baseline";
+import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/workload-baseline";
 import { isStop } from "../stopping";
 import { saveEvidence } from "./evidence";
 import { hasCode, type UpgradeError } from "../../errors/upgrade-error";
@@ -73,7 +73,7 @@ async function releaseOnceHealthy(run: RunState, node: Node): Promise<void> {
 
 async function uncordon(run: RunState, node: string): Promise<void> {
   await restoreCordon(run.ports, node);
-  run.progress.outOfService.delete(node);
+  run.progress.nodes.returnToService(node);
 }
 
 /** A killed run has missed these hooks. A failed one has run them with its error, which no longer holds. */

@@ -5,9 +5,9 @@ import { factsOfNode, notifyWebhooks, runCommandHooks } from "../hooks";
 import { pendingNodes } from "../progress";
 import type { RunState } from "../run-state";
 import type { NodeTurn } from "./node-turn";
-import { awaitOwnPods, requireOwnPods } from "./own-pods";
+import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
 import { awaitNodeReady, verifyClusterAfterNode } from "./verify-node";
-import { confirmRecovery, probeRecovery } from "./workload-baseline";
+import { confirmRecovery, probeRecovery } from "../workloads/workload-baseline";
 
 /** What a verification has left for after the uncordon, because some pods can run only on this node. */
 export interface Verification {
@@ -24,7 +24,7 @@ export interface Verification {
 export async function verify({ run, change, bootId }: NodeTurn): Promise<Verification> {
   const { node } = change;
   await awaitNodeReady(run, change, bootId);
-  run.progress.outOfService.add(node);
+  run.progress.nodes.startVerification(node);
   // Probed early, so that the workloads are confirmed in the same period as the checks, or as the node's own pods.
   let recoveredAt: number | undefined;
   const probe = async (): Promise<void> => {
@@ -80,17 +80,16 @@ export async function uncordon(
   try {
     await restoreCordon(run.ports, node.name, { wasCordoned, staysProtected });
   } finally {
-    run.progress.inFlight.delete(node.name);
-    run.progress.outOfService.delete(node.name);
+    run.progress.nodes.returnToService(node.name);
   }
 }
 
 /** A node stays protected from autoscalers only then, so that after a kill the next run has a reason to release it. */
 function hasPendingWorker(run: RunState): boolean {
-  const { inFlight, upgraded, rollback } = run.progress;
+  const { nodes, upgraded, rollback } = run.progress;
   if (rollback !== undefined) return false;
   return pendingNodes(run, "upgrade-worker").some(
-    ({ node, to }) => !inFlight.has(node) && upgraded.get(node)?.to !== to,
+    ({ node, to }) => !nodes.inFlight.has(node) && upgraded.get(node)?.to !== to,
   );
 }
 

@@ -13,17 +13,17 @@ import {
 } from "../drain/last-replicas";
 import { operatorSources, watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
-import { renewBackup, renewBackupBeforeDrain } from "../steps/back-up";
-import { awaitNodeConditions, beforeDown, observeHookEffects } from "../conditions/node-conditions";
+import { renewBackup, renewBackupBeforeDrain } from "../backup";
+import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
 import type { RunState } from "../run-state";
-import { throwIfStopped, isStop } from "../stopping";
-import { recordBaseline, requireRecovery } from "./workload-baseline";
+import { beforeDown, throwIfStopped, isStop } from "../stopping";
+import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 import { bootImage } from "./boot-image";
 import { requireImage } from "./pull-image";
 import { clearAfterUpgrade, recordFailedAttempt } from "./fallback";
 import { startNodeEvents } from "./node-events";
 import { pauseBefore, startPause } from "./pause-between-nodes";
-import { locatePrimaries } from "./primaries";
+import { locatePrimaries } from "../workloads/primaries";
 import { awaitNodeReady } from "./verify-node";
 import { type NodeTurn, startTurn } from "./node-turn";
 import { install } from "./install";
@@ -39,12 +39,7 @@ import {
 } from "./return-to-service";
 import { isNodeBroken, settleService } from "./containment";
 import { saveEvidence } from "./evidence";
-import {
-  keepPreviousConfiguration,
-  noteFailed,
-  notePassed,
-  prepareClearance,
-} from "../rollback/suspects";
+import { keepPreviousConfiguration, noteFailed, notePassed, prepareClearance } from "./suspects";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -78,7 +73,7 @@ export async function upgradeAndAwaitReplicas(
   const endWatch = watchPauses(
     countingDetachedPods(run),
     [...workloads, ...(await operatorSources(run.ports, node, knownAddOns(run.request)))],
-    () => run.snapshot.nodes.length === 1 && run.progress.inFlight.has(node),
+    () => run.snapshot.nodes.length === 1 && run.progress.nodes.inFlight.has(node),
   );
   try {
     await pullReplicaImages(run, node, workloads);
@@ -153,8 +148,7 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   // controllers/cri/image_gc.go).
   await requireImage(run, change, deadlineMs);
 
-  run.progress.inFlight.add(node.name);
-  run.progress.outOfService.delete(node.name);
+  run.progress.nodes.startUpgrade(node.name);
   // A request that fails may still have cordoned the node.
   turn.cordon = { wasCordoned: true };
   turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };

@@ -1,47 +1,12 @@
-import type { Node } from "../../model/node";
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { bootRemedy, describeStage, readPendingServices } from "../../ports/pending-services";
 import type { Ports } from "../../ports";
-import { checks, etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
-import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
-import { checkIntervalMs, checksFailedError, pollChecks, waitForChecks } from "../checks";
-import type { Condition } from "../conditions/await-conditions";
+import { checks } from "../../verify/checks";
+import { type PollResult, waitFor } from "../../verify/wait-for";
+import { checksFailedError, waitForChecks } from "../checks";
 import { findNode, throwIfDeleted } from "../drain/cordon";
 import type { RunState } from "../run-state";
 import type { NamedResult } from "../../verify/check";
-
-const safetyChecks = [nodesReady, machinesRunning, etcdMembers, etcdAlarms];
-
-/** Until the last check before the reboot, Talos may lag behind Kubernetes on the previous control-plane node. */
-export function otherNodesAreHealthy(
-  run: RunState,
-  { name: node, role }: Node,
-  isLast = true,
-): Condition {
-  // The member of a node that is rolled back may be down. The quorum guard checks the others.
-  const hasFailedMember = run.progress.rollback !== undefined && role === "controlplane";
-  const polled = {
-    checks: hasFailedMember ? [nodesReady, machinesRunning] : safetyChecks,
-    focus: { isSafetyCheck: true },
-    toleratesLag: !isLast,
-  };
-  const what = "every other node to be healthy";
-  return {
-    what,
-    intervalMs: checkIntervalMs,
-    // Another upgrade may be in progress. That takes minutes, during which the cluster may be unreachable.
-    deadline: {
-      ms: run.request.timeouts.verifyMs,
-      error: (reason, remedy) => checksFailedError({ what, node }, reason, remedy),
-    },
-    probe: async () => {
-      const result = await pollChecks(run, polled).catch(asWaiting);
-      if (result.kind !== "passed") return result;
-      const { lagging } = result;
-      return lagging === undefined ? { kind: "passed" } : { kind: "waiting", reason: lagging };
-    },
-  };
-}
 
 const intervalMs = 2_000;
 

@@ -14,7 +14,7 @@ import {
   checkBoot,
   newNameAt,
   otherNodeAt,
-} from "./follow-node";
+} from "../follow-node";
 import { isAtLeastMinor } from "../../model/version";
 import { describeDuration } from "../../model/text";
 

@@ -42,8 +42,8 @@ export function withOverdueWatch(begun: RunState): RunState {
 /** False while alerts may be real: after a node was overdue, and in a retry that has not got past its failure. */
 export function areAlertsExpected(run: RunState): boolean {
   if (watches(run).overdue.size > 0) return false;
-  const { inFlight, begun } = run.progress;
-  return run.unresolved?.failure === undefined || inFlight.size > 0 || begun.length > 0;
+  const { nodes, begun } = run.progress;
+  return run.unresolved?.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;
 }
 
 function follow(run: RunState, event: ProgressEvent): void {

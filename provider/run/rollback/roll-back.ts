@@ -14,8 +14,8 @@ import { saveEvidence } from "../node/evidence";
 import { annotate, recordAttempt } from "../node/fallback";
 import type { NodeTurn } from "../node/node-turn";
 import { closeHooks, returnToService, successOutcome, verify } from "../node/return-to-service";
-import { baselinePatch, releaseBaseline } from "../node/stored-baselines";
-import { recordBaseline, requireRecovery } from "../node/workload-baseline";
+import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
+import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 import { toUpgradeError } from "../run-result";
 import { perRun, type RunState } from "../run-state";
 import { backUpEtcd } from "../steps/back-up";
@@ -28,7 +28,7 @@ import {
   revertNode,
   stagePrevious,
 } from "./roll-back-node";
-import { findSuspects, type Suspect } from "./suspects";
+import { findSuspects, type Suspect } from "../node/suspects";
 import { removeTaints } from "../drain/taints";
 
 const refusals = perRun((): string[] => []);
@@ -64,7 +64,7 @@ export async function rollBackAfter(failed: RunState, error: UpgradeError): Prom
   if (rollbacks.length === 0) return error;
   // A node that cannot be rolled back must not hold up the others.
   const excused = suspects.map(({ turn }) => turn.node).filter(({ role }) => role === "worker");
-  for (const { name } of excused) run.progress.excused.add(name);
+  for (const { name } of excused) run.progress.nodes.excuse(name);
   return rollBack(run, rollbacks, summarize(error));
 }
 
@@ -102,7 +102,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   }
   // Other workers of the killed run may be cordoned too.
   for (const { name, cordonState } of nodes)
-    if (cordonState !== undefined) run.progress.outOfService.add(name);
+    if (cordonState !== undefined) run.progress.nodes.contain(name);
   const codes = new Set(rollbacks.map(({ open }) => open.rollback.code));
   throw await rollBack(run, rollbacks, `An earlier run failed with ${listed([...codes])}.`);
 }
@@ -166,7 +166,7 @@ async function rollBack(
   const names = rollbacks.map(({ open }) => open.node);
   const unhealthy = new Map<string, UpgradeError>();
   ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Roll back" });
-  for (const name of names) progress.excused.add(name);
+  for (const name of names) progress.nodes.excuse(name);
   try {
     if (!rollbacks.some(({ isOffline }) => isOffline)) await run.flushRecord?.();
     for (const rollback of rollbacks) await stagePrevious(rollback);
@@ -200,16 +200,15 @@ async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | unde
   const { progress, ports } = turn.run;
   progress.rollback = { node, hasPassed: open.rollback.hasPassed, isOffline };
   progress.confirmed = undefined;
-  progress.inFlight.add(node);
+  progress.nodes.startUpgrade(node);
   try {
     await revertNode(rollback);
-    progress.excused.delete(node);
     const problem = await problemOf(verify(turn).then((done) => returnToService(turn, done)));
-    if (problem === undefined) progress.outOfService.delete(node);
-    else progress.excused.add(node);
+    if (problem === undefined) progress.nodes.returnToService(node);
+    else progress.nodes.excuse(node);
     return problem;
   } finally {
-    progress.inFlight.delete(node);
+    progress.nodes.endTurn(node);
     ports.reporter.emit({ kind: "phase-started", of: "node", name: node, does: undefined });
   }
 }

@@ -1,7 +1,7 @@
 import { isOlder } from "../../model/version";
 import { begunRepair, isRepairing } from "../begun-hop";
-import { clearBaselines, hasStoredBaseline } from "../node/stored-baselines";
-import { recordBaseline, requireRecovery } from "../node/workload-baseline";
+import { clearBaselines, hasStoredBaseline } from "../workloads/stored-baselines";
+import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 import { requireNothing, type RunState, type Step } from "../run-state";
 import { backUpEtcd } from "./back-up";
 import { isRebootOnly } from "../../model/plan";

@@ -1,12 +1,12 @@
 import { fieldsOf, isReady } from "../../model/fields";
 import { nameOf } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
-import { requireConditions } from "../conditions/require-conditions";
+import { requireConditions } from "../require-conditions";
 import { isDrainable } from "../drain/await-drainable";
-import { awaitRebuilds } from "../node/protect-storage";
-import { addOnsAreSafeAtStart } from "../node/workload-safety";
+import { awaitRebuilds } from "../workloads/protect-storage";
+import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 import { requireNothing, type RunState, type Step } from "../run-state";
-import { recordCrashingPods } from "../node/crashing-pods";
+import { recordCrashingPods } from "../workloads/crashing-pods";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {

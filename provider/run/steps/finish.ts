@@ -19,8 +19,8 @@ import {
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { isRepairing } from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
-import { clearBaselines } from "../node/stored-baselines";
-import { requireRecovery } from "../node/workload-baseline";
+import { clearBaselines } from "../workloads/stored-baselines";
+import { requireRecovery } from "../workloads/workload-baseline";
 import { pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { throwIfStopped } from "../stopping";

@@ -2,7 +2,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { highestVersion, minorDistance, minorOf, type Version } from "../../model/version";
 import { requireBackup, requireNothing, type RunState, type Step } from "../run-state";
-import { recordBaseline } from "../node/workload-baseline";
+import { recordBaseline } from "../workloads/workload-baseline";
 import { hasClusterChanges } from "../../model/plan";
 import { factsOfRun, runHooks } from "../hooks";
 import { requireHealthChecks } from "../checks";
@@ -84,7 +84,7 @@ export const runUserHealthChecks: Step = {
   changesCluster: false,
   isDue: ({ request, planned, unresolved, progress }) =>
     request.healthChecks.length > 0 &&
-    (progress.outOfService.size === 0 || planned.plan.hops[0]?.kind === "kubernetes") &&
+    (progress.nodes.outOfService.size === 0 || planned.plan.hops[0]?.kind === "kubernetes") &&
     (hasClusterChanges(planned.plan) || unresolved?.isUnverified === true),
   precondition: () => undefined,
   deadlineMs: () => 0,

@@ -49,7 +49,7 @@ async function restoreAll(run: RunState): Promise<void> {
       continue;
     }
     await restoreCordon(run.ports, node);
-    run.progress.outOfService.delete(node);
+    run.progress.nodes.returnToService(node);
     await runHooks(run, { moment: "afterNode", node, outcome: "interrupted" });
   }
   try {

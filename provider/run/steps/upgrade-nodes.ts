@@ -5,7 +5,7 @@ import { collapseFullStops, reasonOf, UpgradeError } from "../../errors/upgrade-
 import { chooseControlPlaneNode } from "../etcd/leadership";
 import { pendingNodes, pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
-import { locatePrimaries } from "../node/primaries";
+import { locatePrimaries } from "../workloads/primaries";
 import { upgradeNodeAlone } from "../node/upgrade-node";
 import { dueSoak, soak } from "../workers/soak";
 import { isStop } from "../stopping";
@@ -34,7 +34,7 @@ async function upgradeNext(run: RunState, deadlineMs: number): Promise<void> {
   const isFirst = ![...run.progress.upgraded.values()].some(({ to }) => to === first.to);
   const due = isFirst && soaks(run) ? dueSoak(run) : undefined;
   if (due !== undefined) await soak(run, due.node, due.since);
-  const contained = pending(run).find(({ node }) => run.progress.outOfService.has(node));
+  const contained = pending(run).find(({ node }) => run.progress.nodes.outOfService.has(node));
   const change =
     contained ??
     (await chooseControlPlaneNode(

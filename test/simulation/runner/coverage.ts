@@ -37,7 +37,7 @@ export const unreached: Readonly<Record<string, string>> = {
   "cluster-changed": "the state of another cluster, which no scenario has",
   // Codes.
   APPLICATION_NOT_READY:
-    "a resource that stays unsafe, which test/unit/provider/run/node/workload-safety.test.ts covers",
+    "a resource that stays unsafe, which test/unit/provider/run/workloads/workload-safety.test.ts covers",
   POD_CANNOT_RESTART:
     "a deleted image or dependency, which test/simulation/cases/restarts.test.ts covers",
   STEP_WITHOUT_EFFECT: "an internal error: every expected failure of a step has its own code",

@@ -149,11 +149,11 @@ describe("a run that restarts the Prometheus of a check", () => {
   it("waits for a Prometheus that is down for as long as another node is being upgraded", async () => {
     const { clock, settle, start } = simulate({ sim, request: { healthChecks: checksOf("up") } });
     const send = (): ExternalResponse => {
-      if (clock.now() > 40 * minute) run.progress.inFlight.clear();
+      if (clock.now() > 40 * minute) run.progress.nodes.returnToService("demo-worker-1");
       return clock.now() > 42 * minute ? json({ data: empty }) : json({}, 503);
     };
     const run = await start({ external: { send } }).begin();
-    run.progress.inFlight.add("demo-worker-1");
+    run.progress.nodes.startUpgrade("demo-worker-1");
     await assert.doesNotReject(settle(requireHealthChecks(run, "before demo-worker-2 went down")));
   });
 });

@@ -100,13 +100,13 @@ describe("checkNow", () => {
     const run = await simulation.start().begin();
     const [node] = run.snapshot.nodes;
     assert.ok(node);
-    run.progress.inFlight.add(node.name);
+    run.progress.nodes.startUpgrade(node.name);
     await simulation.settle(
       run.ports.kubernetes.annotateNode(node.name, { [cordonAnnotation]: "false" }),
     );
     const observe: RunState["observe"] = async () => {
       const seen = await run.observe();
-      run.progress.inFlight.delete(node.name);
+      run.progress.nodes.returnToService(node.name);
       return seen;
     };
     const finishing = { ...run, observe };
@@ -167,7 +167,7 @@ describe("expectationOf", () => {
 
   it("skips an unreachable new machine, as well as nodes in flight", async () => {
     const run = await simulate().start().begin();
-    run.progress.inFlight.add("demo-worker-1");
+    run.progress.nodes.startUpgrade("demo-worker-1");
     const joined = { name: "demo-worker-9", address: "", role: undefined, reason: "no response" };
     const known = { name: "demo-worker-2", address: "", role: undefined, reason: "no response" };
     const { inFlight } = expectationOf(run, { ...run.snapshot, unreadable: [joined, known] });
@@ -180,7 +180,7 @@ describe("expectationOf", () => {
       .begin();
     run.progress.upgraded.set("demo-worker-1", { to: "1.12.11", image: "", previousBootId: "" });
     run.progress.upgraded.set("demo-worker-1", { to: "1.13.0", image: "", previousBootId: "" });
-    run.progress.inFlight.add("demo-worker-2");
+    run.progress.nodes.startUpgrade("demo-worker-2");
     const expected = expectationOf(run);
     assert.equal(expected.before, run.before);
     assert.equal(expected.talosVersions.get("demo-worker-1"), "1.13.0");

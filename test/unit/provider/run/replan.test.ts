@@ -29,7 +29,7 @@ describe("replan", () => {
     const node = sim.nodes.get("demo-worker-1");
     assert.ok(node !== undefined);
     node.isUp = false;
-    run.progress.inFlight.add(node.name);
+    run.progress.nodes.startUpgrade(node.name);
     const { lines } = run.planned.plan;
     await settle(replan(run));
     assert.ok(clock.now() < 10_000);

@@ -13,10 +13,10 @@ describe("newProgress", () => {
   it("shares nothing with the progress of another run", () => {
     const first = newProgress();
     first.notes.push("moved");
-    first.inFlight.add("cp-1");
+    first.nodes.startUpgrade("cp-1");
     const second = newProgress();
     assert.deepEqual(second.notes, []);
-    assert.equal(second.inFlight.size, 0);
+    assert.equal(second.nodes.inFlight.size, 0);
     assert.equal(second.backup, undefined);
   });
 });

@@ -9,7 +9,7 @@ import {
   refreshNodeConditions,
   observeHookEffects,
 } from "../../../../../provider/run/conditions/node-conditions";
-import { recordBaseline } from "../../../../../provider/run/node/workload-baseline";
+import { recordBaseline } from "../../../../../provider/run/workloads/workload-baseline";
 import type { RunState } from "../../../../../provider/run/run-state";
 import { installInventedOperator } from "../../../../../simulator/cluster/add-ons/invented-operator";
 import { armFault } from "../../../../../simulator/cluster/faults";

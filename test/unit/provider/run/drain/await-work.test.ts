@@ -4,7 +4,7 @@ import { readIdlePods, workHasFinished } from "../../../../../provider/run/drain
 import type { RunState } from "../../../../../provider/run/run-state";
 import { simulate } from "../../../../simulation/simulate";
 import { buildPodFacts } from "../pods";
-import { requireConditions } from "../../../../../provider/run/conditions/require-conditions";
+import { requireConditions } from "../../../../../provider/run/require-conditions";
 
 const minute = 60_000;
 

@@ -30,7 +30,7 @@ async function atFirstDrain(workers = 3, rook?: Parameters<typeof installRook>[1
   };
   const ports = { ...engine.ports, kubernetes: { ...real, setNodeTaint } };
   const run: RunState = { ...(await engine.begin()), ports };
-  run.progress.inFlight.add(first);
+  run.progress.nodes.startUpgrade(first);
   const warnings = () => ports.reporter.lines.filter(({ kind }) => kind === "warn");
   const tainted = () => taintedNodes(sim).filter((name) => name.includes("worker"));
   return { run, settle, api, warnings, tainted };
@@ -41,7 +41,7 @@ describe("taintWaitingNodes", () => {
     const { run, settle, api, tainted } = await atFirstDrain();
     await settle(Promise.all([taintWaitingNodes(run), taintWaitingNodes(run)]));
     assert.deepEqual(tainted(), [second, third]);
-    run.progress.inFlight.add(second);
+    run.progress.nodes.startUpgrade(second);
     await settle(taintWaitingNodes(run));
     assert.deepEqual(tainted(), [third]);
     assert.equal(await settle(removeTaints(run)), true);

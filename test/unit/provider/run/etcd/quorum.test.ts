@@ -16,7 +16,7 @@ import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { sampleError } from "../../../../support/sample-error";
 import type { Node } from "../../../../../provider/model/node";
-import { requireConditions } from "../../../../../provider/run/conditions/require-conditions";
+import { requireConditions } from "../../../../../provider/run/require-conditions";
 import { buildSnapshot, withEtcdView } from "../../../../support/snapshot-builder";
 
 async function guard(simulation: Simulation, run: RunState): Promise<void> {

@@ -261,7 +261,7 @@ describe("bootImage", () => {
     };
     const ports = { ...run.ports, talosctl: { ...talosctl, upgrade } };
     const turn = startTurn({ ...run, ports }, change, 1_800_000);
-    run.progress.inFlight.add(node.name);
+    run.progress.nodes.startUpgrade(node.name);
     await simulation.settle(withCordon(ports, node.name, () => bootImage(turn)));
     assert.ok(leaderAtUpgrade !== undefined && leaderAtUpgrade !== node.name);
   });

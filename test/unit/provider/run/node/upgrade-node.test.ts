@@ -108,7 +108,7 @@ describe("upgradeNode", () => {
     assert.ok(actions.indexOf("upgrade") > 0);
     assert.ok(actions.lastIndexOf("uncordon") > actions.lastIndexOf("upgrade"));
     assert.equal(run.progress.upgraded.get("demo-worker-1")?.to, "1.13.0");
-    assert.equal(run.progress.inFlight.size, 0);
+    assert.equal(run.progress.nodes.inFlight.size, 0);
     const observed = await simulation.settle(run.observe());
     assert.ok(
       observed.nodes.every(({ machineReady, kubernetesReady }) => machineReady && kubernetesReady),
@@ -264,7 +264,7 @@ describe("upgradeNode", () => {
     await assert.rejects(upgradeFirst(simulation, run, "upgrade-worker"), /DRAIN_BLOCKED/);
     assert.deepEqual(cordonedNodes(simulation.sim), []);
     assert.ok(!simulation.sim.log.some(({ action }) => /upgrade|reboot|down/.test(action)));
-    assert.equal(run.progress.inFlight.size, 0);
+    assert.equal(run.progress.nodes.inFlight.size, 0);
     assert.deepEqual(run.progress.timings, []);
   });
 

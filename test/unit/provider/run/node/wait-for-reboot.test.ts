@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { type CommandResult, PortError, type TalosApi } from "../../../../../provider/ports";
 import { fallbackOf } from "../../../../../provider/run/node/fallback";
-import type { ExpectedSystem } from "../../../../../provider/run/node/follow-node";
+import type { ExpectedSystem } from "../../../../../provider/run/follow-node";
 import { type Reboot, waitForReboot } from "../../../../../provider/run/node/wait-for-reboot";
 import { startCommand } from "../../../../../provider/run/talosctl-command";
 import { armFault } from "../../../../../simulator/cluster/faults";

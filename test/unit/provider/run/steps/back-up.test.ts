@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import { backUpEtcd, continueUnverified } from "../../../../../provider/run/steps/back-up";
 import type { BackupStorage } from "../../../../../provider/model/backup-settings";
+import { continueUnverified } from "../../../../../provider/run/backup";
+import { backUpEtcd } from "../../../../../provider/run/steps/back-up";
 import { simulate } from "../../../../simulation/simulate";
 import { assertLike } from "../../../../support/assert-like";
 import { buildCommandResult } from "../../../../support/command-result-builder";

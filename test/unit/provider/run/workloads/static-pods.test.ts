@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { type PodFacts, PortError } from "../../../../../provider/ports";
-import { isTalosLagging, recordStaticPods } from "../../../../../provider/run/node/static-pods";
+import {
+  isTalosLagging,
+  recordStaticPods,
+} from "../../../../../provider/run/workloads/static-pods";
 import { runUpgrade } from "../../../../../provider/run/run";
 import { newProgress, type RunState } from "../../../../../provider/run/run-state";
 import { assertDone } from "../../../../simulation/assertions";

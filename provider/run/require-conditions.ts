@@ -1,8 +1,8 @@
-import { newPoll } from "../node/workload-health";
-import type { Poll } from "../node/workload-recovery";
-import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
-import { awaitConditions, type Condition } from "./await-conditions";
+import { newPoll } from "./workloads/workload-health";
+import type { Poll } from "./workloads/workload-recovery";
+import type { RunState } from "./run-state";
+import { stopError } from "./stopping";
+import { awaitConditions, type Condition } from "../verify/await-conditions";
 
 /** `awaitConditions` in a run. `before` names the change that is waiting, such as `before cp-1 went down`. */
 export function requireConditions(

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import type { Message } from "../../../../../provider/errors/message";
-import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import { PortError, type Ports } from "../../../../../provider/ports";
+import type { Message } from "../../../../provider/errors/message";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { PortError, type Ports } from "../../../../provider/ports";
 import {
   awaitConditions,
   type Condition,
   type Verdict,
-} from "../../../../../provider/run/conditions/await-conditions";
-import { sampleError } from "../../../../support/sample-error";
-import { eventLines, type EmitProgress } from "../../../../../provider/model/progress-event";
+} from "../../../../provider/verify/await-conditions";
+import { sampleError } from "../../../support/sample-error";
+import { eventLines, type EmitProgress } from "../../../../provider/model/progress-event";
 
 /** Times are in seconds. A span includes its start, but not its end. */
 type Span = readonly [number, number];

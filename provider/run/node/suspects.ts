@@ -1,9 +1,9 @@
 import { hasCode } from "../../errors/upgrade-error";
 import { digestConfiguration } from "../../observe/staged-configuration";
 import { withRetry } from "../../verify/wait-for";
-import { isHealthyNow } from "../node/containment";
-import { followNode } from "../node/follow-node";
-import type { NodeTurn } from "../node/node-turn";
+import { isHealthyNow } from "./containment";
+import { followNode } from "../follow-node";
+import type { NodeTurn } from "./node-turn";
 import { perRun, type RunState } from "../run-state";
 
 /** A node whose change may have caused the run's failure. */

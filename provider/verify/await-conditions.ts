@@ -1,15 +1,15 @@
-import type { Message } from "../../errors/message";
-import type { UpgradeError } from "../../errors/upgrade-error";
-import { describeDuration } from "../../model/text";
-import type { Ports } from "../../ports";
+import type { Message } from "../errors/message";
+import type { UpgradeError } from "../errors/upgrade-error";
+import { describeDuration } from "../model/text";
+import type { Ports } from "../ports";
 import {
   adaptivePause,
   asWaiting,
   callFailedError,
   createStatusReporter,
   retryTimeoutMs,
-} from "../../verify/wait-for";
-import { startWait } from "../../model/progress-event";
+} from "./wait-for";
+import { startWait } from "../model/progress-event";
 
 /** Something that must hold before a change. `Reads` is what the probes of one round share. */
 export interface Condition<Reads = unknown> {

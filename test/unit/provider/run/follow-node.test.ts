@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
-import type { UpgradeNode } from "../../../../../provider/model/plan";
+import type { UpgradeNode } from "../../../../provider/model/plan";
 import {
   expectedSystem,
   followNode,
   checkBoot,
   ownBootId,
   otherNodeAt,
-} from "../../../../../provider/run/node/follow-node";
-import { pendingNodes } from "../../../../../provider/run/progress";
-import { armFault } from "../../../../../simulator/cluster/faults";
-import type { MachineStage } from "../../../../../provider/model/node";
-import { PortError } from "../../../../../provider/ports";
-import { simulate, type Simulation } from "../../../../simulation/simulate";
-import { buildNode, vanillaSchematicId } from "../../../../support/snapshot-builder";
+} from "../../../../provider/run/follow-node";
+import { pendingNodes } from "../../../../provider/run/progress";
+import { armFault } from "../../../../simulator/cluster/faults";
+import type { MachineStage } from "../../../../provider/model/node";
+import { PortError } from "../../../../provider/ports";
+import { simulate, type Simulation } from "../../../simulation/simulate";
+import { buildNode, vanillaSchematicId } from "../../../support/snapshot-builder";
 
 const elsewhere = "10.5.200.9";
 

@@ -9,7 +9,7 @@ import { type KubernetesApi, PortError } from "../../../../../provider/ports";
 import {
   recordBaseline,
   requireRecovery,
-} from "../../../../../provider/run/node/workload-baseline";
+} from "../../../../../provider/run/workloads/workload-baseline";
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../../../simulator/cluster/defects/inject-defect";
 import { simulate } from "../../../../simulation/simulate";

@@ -8,7 +8,7 @@ import { unlessPortError } from "../../ports";
 import { withRetry, waitFor } from "../../verify/wait-for";
 import { isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
-import { type RunState, downNodes } from "../run-state";
+import { type RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
@@ -311,7 +311,7 @@ async function findLosses(
       const all = run.progress.workloadBaselines.get(name) ?? emptyBaseline;
       const { ready, resources, health = {} } = partOf(all, { only, isNodeOnly });
       // Nodes that are down right now have taken replicas along, which are checked when those nodes are back.
-      const maxRequired = downNodes(run.progress).size > 0 && only === undefined ? 1 : Infinity;
+      const maxRequired = run.progress.nodes.skipped.size > 0 && only === undefined ? 1 : Infinity;
       const toleratesRollout = names.length > 1;
       return {
         node: name,

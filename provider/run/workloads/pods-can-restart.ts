@@ -10,10 +10,10 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { nothingUnresolved } from "../../model/unresolved";
 import { timeOfDay } from "../../ports";
 import { findRepair } from "../../state/repair";
-import { listPods } from "../node/workload-health";
-import { isBroken, type Poll } from "../node/workload-recovery";
+import { listPods } from "./workload-health";
+import { isBroken, type Poll } from "./workload-recovery";
 import type { RunState } from "../run-state";
-import type { Condition } from "./await-conditions";
+import type { Condition } from "../../verify/await-conditions";
 
 /** Every ready pod of the node could start again. It is waited for, since a release may be under way. */
 export function podsCanRestart(run: RunState, node: string): Condition<Poll> | undefined {

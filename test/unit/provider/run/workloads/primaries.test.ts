@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { PortError } from "../../../../../provider/ports";
 import { recordTimeline } from "../../../../../provider/report/timeline";
-import { locatePrimaries } from "../../../../../provider/run/node/primaries";
+import { locatePrimaries } from "../../../../../provider/run/workloads/primaries";
 import { runUpgrade } from "../../../../../provider/run/run";
 import {
   type CloudNativePgOptions,

@@ -4,8 +4,8 @@ import {
   clearBaselines,
   storeBaselines,
   storeBeforeEviction,
-} from "../../../../../provider/run/node/stored-baselines";
-import { recordBaseline } from "../../../../../provider/run/node/workload-baseline";
+} from "../../../../../provider/run/workloads/stored-baselines";
+import { recordBaseline } from "../../../../../provider/run/workloads/workload-baseline";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { simulate } from "../../../../simulation/simulate";
 

@@ -14,7 +14,7 @@ import type { WorkloadBaseline } from "../../model/fallback";
 import { describeDuration, listed } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
 import { isRepairing } from "../begun-hop";
-import type { Condition, Verdict } from "../conditions/await-conditions";
+import type { Condition, Verdict } from "../../verify/await-conditions";
 import { perRun, type RunState } from "../run-state";
 import { emptyBaseline, inheritedBaseline, storeAwaited } from "./stored-baselines";
 import { isUnverified } from "./workload-baseline";

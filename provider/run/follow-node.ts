@@ -1,13 +1,13 @@
-import type { UpgradeNode } from "../../model/plan";
-import { PortError, type Ports, type TalosApi, unlessPortError } from "../../ports";
-import { isSameUuid } from "../../observe/identity";
-import { UpgradeError } from "../../errors/upgrade-error";
-import type { FallbackKind } from "../../model/fallback";
-import { afterReplacement, extensionsWithout, schematicIn } from "../../model/images";
-import type { Node } from "../../model/node";
-import type { Request } from "../../model/request";
-import type { Version } from "../../model/version";
-import { type PollResult, withRetry } from "../../verify/wait-for";
+import type { UpgradeNode } from "../model/plan";
+import { PortError, type Ports, type TalosApi, unlessPortError } from "../ports";
+import { isSameUuid } from "../observe/identity";
+import { UpgradeError } from "../errors/upgrade-error";
+import type { FallbackKind } from "../model/fallback";
+import { afterReplacement, extensionsWithout, schematicIn } from "../model/images";
+import type { Node } from "../model/node";
+import type { Request } from "../model/request";
+import type { Version } from "../model/version";
+import { type PollResult, withRetry } from "../verify/wait-for";
 
 /**
  * Updates the change to the address at which its node responds with its own name. DHCP may assign a new one on reboot,

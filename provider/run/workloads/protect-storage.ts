@@ -10,8 +10,8 @@ import { readUncheckedStorage } from "../../storage/unchecked-storage";
 import { PortError, timeOfDay, unlessPortError } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { withRetry, reasonOf, waitFor } from "../../verify/wait-for";
-import type { Condition, Verdict } from "../conditions/await-conditions";
-import { requireConditions } from "../conditions/require-conditions";
+import type { Condition, Verdict } from "../../verify/await-conditions";
+import { requireConditions } from "../require-conditions";
 import type { Poll } from "./workload-recovery";
 import { configSetCommand } from "../../errors/commands";
 import { groupBy } from "../../model/text";
@@ -59,7 +59,7 @@ export function storageIsSafe(
     intervalMs: storageIntervalMs,
     deadline: { ms: waitMs, error },
     probe: async ({ reads, blockedMs }) => {
-      risks = await readRisks(run, reads.kubernetes, { node, down: [...progress.inFlight] });
+      risks = await readRisks(run, reads.kubernetes, { node, down: [...progress.nodes.inFlight] });
       // A rebuild is not over just because its status has become unclear.
       const awaited = risks.filter(
         (risk) => isAwaited(risk) || (isRecovering && risk.kind === "unclear"),

@@ -2,11 +2,11 @@ import { isSelected } from "../../model/kubernetes-objects";
 import { nameOf } from "../../model/text";
 import type { PodFacts } from "../../ports";
 import { waitFor, withRetry } from "../../verify/wait-for";
-import { namespacesOf } from "../drain/assess";
-import { pdbsOf } from "../drain/obstacles";
-import { evictablePods } from "../drain/pods";
+import { namespacesOf } from "./assess";
+import { pdbsOf } from "./obstacles";
+import { evictablePods } from "./pods";
 import type { RunState } from "../run-state";
-import { requireRecovery } from "./workload-baseline";
+import { requireRecovery } from "../workloads/workload-baseline";
 
 const scheduleMs = 60_000;
 

@@ -1,0 +1,39 @@
+import type { Node } from "../../model/node";
+import { etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
+import { asWaiting } from "../../verify/wait-for";
+import { checkIntervalMs, checksFailedError, pollChecks } from "../checks";
+import type { Condition } from "../../verify/await-conditions";
+import type { RunState } from "../run-state";
+
+const safetyChecks = [nodesReady, machinesRunning, etcdMembers, etcdAlarms];
+
+/** Until the last check before the reboot, Talos may lag behind Kubernetes on the previous control-plane node. */
+export function otherNodesAreHealthy(
+  run: RunState,
+  { name: node, role }: Node,
+  isLast = true,
+): Condition {
+  // The member of a node that is rolled back may be down. The quorum guard checks the others.
+  const hasFailedMember = run.progress.rollback !== undefined && role === "controlplane";
+  const polled = {
+    checks: hasFailedMember ? [nodesReady, machinesRunning] : safetyChecks,
+    focus: { isSafetyCheck: true },
+    toleratesLag: !isLast,
+  };
+  const what = "every other node to be healthy";
+  return {
+    what,
+    intervalMs: checkIntervalMs,
+    // Another upgrade may be in progress. That takes minutes, during which the cluster may be unreachable.
+    deadline: {
+      ms: run.request.timeouts.verifyMs,
+      error: (reason, remedy) => checksFailedError({ what, node }, reason, remedy),
+    },
+    probe: async () => {
+      const result = await pollChecks(run, polled).catch(asWaiting);
+      if (result.kind !== "passed") return result;
+      const { lagging } = result;
+      return lagging === undefined ? { kind: "passed" } : { kind: "waiting", reason: lagging };
+    },
+  };
+}
