@@ -29,6 +29,7 @@ import { readOwnPod } from "./lifecycle/connect/read-access";
 import { preflightUpgrade } from "./lifecycle/engine/preflight-upgrade";
 import { prepareTalosctl, withTalosctl } from "./lifecycle/connect/with-talosctl";
 import { countingSuspension, pacedClock, systemClock } from "./adapters/system/clock";
+import { isPulumiUp } from "./adapters/system/pulumi-command";
 import { withDetailedDiff } from "./adapters/system/detailed-diff";
 import {
   newHolder,
@@ -87,6 +88,7 @@ export const dependencies: Dependencies = {
   inputContext: readInputContext,
   openProgress: (urn, stack) => openProgress({ urn, stack }),
   withDetailedDiff,
+  isPulumiUp,
   openRunLog,
   openStopping: (request, reporter) => openStopping(request, { clock, reporter, source }),
   openCluster: (request, warn) => openCluster(request, { clock, files, warn }),

@@ -8,6 +8,7 @@ import {
 import { listed } from "../model/text";
 import { isOlder } from "../model/version";
 import type { StackUpdate } from "../ports/stacks";
+import { countsAgainst, versionsIn } from "../state/read-history";
 import { evaluateSoak, type Soak } from "./soak";
 import type { StoredCluster } from "./stack-state";
 import { buildTimeline, type Timeline } from "./timeline";
@@ -36,7 +37,8 @@ export function checkVersion(wanted: ComponentVersion, evidence: Evidence): Verd
   const { history, isUpdating } = cluster;
   const name = `${componentNames[wanted.component]} ${wanted.version}`;
   const timeline = history && { ...buildTimeline(history, updates), history };
-  const soak = timeline && evaluateSoak(wanted, { ...timeline, soakMs, now });
+  const isOnAllNodes = runsOnly(wanted, cluster);
+  const soak = timeline && evaluateSoak(wanted, { ...timeline, soakMs, now, isOnAllNodes });
   const rejected = history?.rejected?.find(isSameVersion(wanted));
   const isCleared = (rejected?.soakedSeconds ?? -1) * 1000 >= soakMs;
   if (soak === undefined && rejected !== undefined && !isCleared)
@@ -44,8 +46,10 @@ export function checkVersion(wanted: ComponentVersion, evidence: Evidence): Verd
       obstacle: untimed("blocked", `it rejected ${name}: ${rejected.reason}`),
       isSuspect: true,
     };
-  // A failure after the cluster has left a version says nothing about that version.
-  const failure = soak?.hasLeft || isCleared ? undefined : describeFailure(cluster);
+  // A failure after the cluster has begun to leave a version says nothing about that version.
+  const isUpgrading = soak !== undefined && hasBegunUpgrade(wanted, cluster);
+  const isExcused = soak?.hasLeft === true || isUpgrading || isCleared;
+  const failure = isExcused ? undefined : describeFailure(wanted, cluster);
   const pending = soak
     ? checkSoak(soak, name, { ...evidence, seen: timeline.seen })
     : describeMissing(wanted, name, cluster);
@@ -61,8 +65,24 @@ export function checkVersion(wanted: ComponentVersion, evidence: Evidence): Verd
   return { obstacle: isComplete ? undefined : pending, isSuspect };
 }
 
-function describeFailure({ fallbacks, history }: StoredCluster): string | undefined {
-  if (fallbacks.length > 0) return `${listed(fallbacks)} fell back`;
+function runsOnly({ component, version }: ComponentVersion, { outputs }: StoredCluster): boolean {
+  const running = versionsIn(outputs, component);
+  return running.length > 0 && running.every((each) => each === version);
+}
+
+/** Whether the last run has failed on the way to a newer version. */
+function hasBegunUpgrade({ component }: ComponentVersion, { history }: StoredCluster): boolean {
+  return (
+    history?.lastRun?.result === "failed" && history[component].at(-1)?.upgradeStarted !== undefined
+  );
+}
+
+function describeFailure(
+  wanted: ComponentVersion,
+  { fallbacks, history }: StoredCluster,
+): string | undefined {
+  const nodes = fallbacks.filter(countsAgainst(wanted)).map(({ node }) => node);
+  if (nodes.length > 0) return `${listed(nodes)} fell back`;
   if (history === undefined) return "its last run did not finish";
   const { result, code } = history.lastRun ?? {};
   if (result !== "failed") return undefined;

@@ -53,6 +53,8 @@ interface SoakFacts extends Timeline {
   readonly history: VersionHistory;
   readonly soakMs: number;
   readonly now: number;
+  /** Every node runs the version, whatever its record says. A failed upgrade can end the record, and be undone. */
+  readonly isOnAllNodes?: boolean;
 }
 
 /** Undefined if the cluster has no record of the version. */
@@ -60,11 +62,11 @@ export function evaluateSoak(wanted: ComponentVersion, facts: SoakFacts): Soak |
   const stays = listStays(facts.history, wanted);
   const isRejected = facts.history.rejected?.some(isSameVersion(wanted)) === true;
   const soak = evaluateStays(stays, facts, isRejected);
-  const isStillRunning = stays.at(-1)?.until === Infinity;
+  const isStillRunning = stays.at(-1)?.until === Infinity || facts.isOnAllNodes === true;
+  if (soak?.state !== "complete" || !isStillRunning) return soak;
+  if (facts.gaps.some(({ to }) => to === Infinity)) return { ...soak, state: "failing" };
   const isSeenLately = facts.seen.some((at) => facts.now - at <= maxObservationAgeMs);
-  if (soak?.state === "complete" && isStillRunning && !isSeenLately)
-    return { ...soak, state: "stale" };
-  return soak;
+  return isSeenLately ? soak : { ...soak, state: "stale" };
 }
 
 /** After a return to a version, the earlier stay counts until there is a problem. */

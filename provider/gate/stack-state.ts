@@ -14,8 +14,7 @@ export interface StoredCluster {
   /** The lowest running versions; empty while the resource is being created. */
   readonly running: TargetVersions;
   readonly history: VersionHistory | undefined;
-  /** Names of the nodes that fell back. */
-  readonly fallbacks: readonly string[];
+  readonly fallbacks: readonly { readonly node: string; readonly image: string }[];
   /** A `pulumi up` is working on it, or was killed while it did. */
   readonly isUpdating: boolean;
   /** The last `pulumi up` ended with an error, which may be a mere stop. */
@@ -68,7 +67,10 @@ function clusterOf(resource: Fields, isUpdating: boolean): StoredCluster {
     outputs,
     running: lowestIn(outputs),
     history: history && withRestarts(history, inputs["__restarts"]),
-    fallbacks: listOf(outputs["fallbacks"]).map(({ node }) => textIn(node) ?? "a node"),
+    fallbacks: listOf(outputs["fallbacks"]).map(({ node, image }) => ({
+      node: textIn(node) ?? "a node",
+      image: textIn(image) ?? "",
+    })),
     isUpdating,
     hasErrors,
   };

@@ -121,6 +121,8 @@ export interface Dependencies {
   readonly openProgress: (urn: string | undefined, stack?: CurrentStack) => Progress;
   /** Builds a `diff` result that shows these changes. If omitted, Pulumi compares the inputs itself. */
   readonly withDetailedDiff?: (inputs: ChangedInputs) => { readonly changes: boolean };
+  /** Whether the engine runs `pulumi up`, so that an update follows its preview. If omitted, none does. */
+  readonly isPulumiUp?: () => boolean;
   /** Opens the log for the output of a run's commands. If omitted, the output is discarded. */
   readonly openRunLog?: (path: string) => RunLog;
   /** Subscribes to stop requests, and starts the run's timeout. */

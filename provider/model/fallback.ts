@@ -33,6 +33,11 @@ export interface Fallback {
   readonly extensions?: readonly string[];
 }
 
+/** Whether the node was last seen down or without its configuration, so that nobody knows which system it runs. */
+export function isLostInUpgrade({ kind }: Pick<Fallback, "kind">): boolean {
+  return kind === "not-back" || kind === "maintenance";
+}
+
 /** Annotation of a Node that fell back; its value is the `Fallback` as JSON, without the node's name. */
 export const fallbackAnnotation = "talos-upgrade.pulumi.com/fallback";
 

@@ -130,7 +130,7 @@ export interface VersionSince {
   since: string;
   /** ISO 8601: when it began to install a newer version, other than an intermediate one; absent before that. */
   upgradeStarted?: string;
-  /** ISO 8601: the start of the run that left this version, or failed in trying to; absent before that. */
+  /** ISO 8601: the start of the run that left this version, or failed after some nodes had left it; absent before that. */
   until?: string;
 }
 

@@ -1,7 +1,9 @@
 import { type Fields, fieldsOf, isFields, listOf, textIn } from "../model/fields";
 import {
+  type Component,
   type ComponentVersion,
   components,
+  isSameVersion,
   type LastRun,
   maxBlipMs,
   type Outage,
@@ -11,28 +13,55 @@ import {
   type VersionHistory,
   type VersionSince,
 } from "../model/gate";
+import { installerContents } from "../model/images";
 import { isOlder, lowestVersion, parseVersion, type Version } from "../model/version";
 
 /** The length of each list in a history. */
 export const maxEntries = 20;
 export const maxRestarts = 50;
 
-/** The lowest versions in a cluster's outputs, including those of workers that were last seen earlier. */
+const versionKeys = {
+  talos: { ofCluster: "talosVersion", ofNode: "talosVersion" },
+  kubernetes: { ofCluster: "kubernetesVersion", ofNode: "kubeletVersion" },
+} as const;
+
+/** The versions in a cluster's outputs, including those of workers that were last seen earlier. */
+export function versionsIn(outputs: Fields, component: Component): readonly Version[] {
+  const { ofCluster, ofNode } = versionKeys[component];
+  const ofNodes = listOf(outputs["nodes"]).map((node) => node[ofNode]);
+  return [outputs[ofCluster], ...ofNodes].flatMap(versionIn);
+}
+
 export function lowestIn(outputs: Fields): TargetVersions {
-  const nodes = listOf(outputs["nodes"]);
-  const lowest = (ofCluster: string, ofNode: string) =>
-    lowestVersion([outputs[ofCluster], ...nodes.map((node) => node[ofNode])].flatMap(versionIn));
-  const talos = lowest("talosVersion", "talosVersion");
-  const kubernetes = lowest("kubernetesVersion", "kubeletVersion");
+  const talos = lowestVersion(versionsIn(outputs, "talos"));
+  const kubernetes = lowestVersion(versionsIn(outputs, "kubernetes"));
   return { ...(talos && { talos }), ...(kubernetes && { kubernetes }) };
 }
 
+/** A fallback counts against the Talos version of its image. If that is unknown, it counts against every version. */
+export function countsAgainst(
+  wanted: ComponentVersion,
+): (fallback: { readonly image: string }) => boolean {
+  return ({ image }) => {
+    const { version } = installerContents(image);
+    return version === undefined || isSameVersion(wanted)({ component: "talos", version });
+  };
+}
+
 /** Whether the stored history lacks the stored versions, which an update would verify and add. */
-export function isHistoryBehind(outputs: Fields): boolean {
+export function isHistoryBehind(
+  outputs: Fields,
+  fallbacks: readonly { readonly image: string }[],
+): boolean {
   const history = isFields(outputs["versionHistory"]) ? readHistory(outputs) : undefined;
-  if (history === undefined || listOf(outputs["fallbacks"]).length > 0) return false;
+  if (history === undefined) return false;
   const lowest = lowestIn(outputs);
-  return components.some((each) => lacksRecord(history[each], lowest[each]));
+  return components.some((component) => {
+    const version = lowest[component];
+    if (version === undefined || fallbacks.some(countsAgainst({ component, version })))
+      return false;
+    return lacksRecord(history[component], version);
+  });
 }
 
 /** Whether the lowest running version needs a new record. A node that joins with an older one does not count. */

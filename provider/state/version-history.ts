@@ -1,5 +1,5 @@
 import { desiredSystem, selects } from "../model/desired-system";
-import type { Fallback } from "../model/fallback";
+import { type Fallback, isLostInUpgrade } from "../model/fallback";
 import {
   type Component,
   type ComponentVersion,
@@ -10,6 +10,7 @@ import {
   type VersionSince,
 } from "../model/gate";
 import { installerContents } from "../model/images";
+import type { Node } from "../model/node";
 import type { Hop } from "../model/plan";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, unreadNodes } from "../model/snapshot";
@@ -25,7 +26,7 @@ import {
   type Version,
 } from "../model/version";
 import { withStop } from "./outages";
-import { lacksRecord, maxEntries, timesIn, withRestarts } from "./read-history";
+import { countsAgainst, lacksRecord, maxEntries, timesIn, withRestarts } from "./read-history";
 
 export interface Observation {
   readonly snapshot: ClusterSnapshot;
@@ -114,7 +115,7 @@ function withErasure(history: VersionHistory, time: string): VersionHistory {
   return { ...history, erasures: timesIn([...(history.erasures ?? []), time]) };
 }
 
-/** Ends the records that the run was leaving. If it was not merely killed, rejects all that it had begun to install. */
+/** Ends the records that nodes have left. If it was not merely killed, rejects all that it had begun to install. */
 function withFailure(history: VersionHistory, seen: Observation, started: string): VersionHistory {
   const { code } = history.lastRun ?? {};
   const begun = listUnverified(history, seen);
@@ -122,13 +123,20 @@ function withFailure(history: VersionHistory, seen: Observation, started: string
     const newer = begun.filter(
       (each) => each.component === component && isOlder(record.version, each.version),
     );
+    const hasLeft = newer.length > 0 && mayRunNewer({ component, version: record.version }, seen);
     return {
       ...(newer.some(isFinal(history)) && { upgradeStarted: started }),
-      ...(newer.length > 0 && { until: started }),
+      ...(hasLeft && { until: started }),
       ...record,
     };
   });
   return withRejected(ended, code ? begun : [], `its upgrade failed with ${code}`, seen.now);
+}
+
+function mayRunNewer({ component, version }: ComponentVersion, seen: Observation): boolean {
+  const { snapshot, fallbacks } = seen;
+  if (snapshot.unreadable.length > 0 || fallbacks.some(isLostInUpgrade)) return true;
+  return runningVersions(snapshot, component).some((each) => isOlder(version, each));
 }
 
 /** A problem in an intermediate hop is none of the requested version. */
@@ -195,7 +203,9 @@ function withVersions(
     const started = hasStarted && { upgradeStarted: at };
     if (isPassed({ component, version })) return { ...started, until: at, ...record };
     if (newer.length > 0) return { ...started, ...record };
-    return record.until === undefined ? { version, since: record.since } : record;
+    // While the last run has failed, `upgradeStarted` shows later stacks that it failed on a newer version.
+    const isSettled = record.until === undefined && stored.lastRun?.result !== "failed";
+    return isSettled ? { version, since: record.since } : record;
   });
   const rejected = history.rejected?.filter((each) => !isIntermediate(each));
   history = { ...history, rejected: rejected?.length ? rejected : undefined };
@@ -206,11 +216,12 @@ function withVersions(
   }
   const rollbacks = listRollbacks(history, seen);
   for (const { reason, ...each } of rollbacks) history = withRejected(history, [each], reason, now);
-  if (!isVerified || fallbacks.length > 0 || snapshot.unreadable.length > 0) return history;
+  if (!isVerified || snapshot.unreadable.length > 0) return history;
   for (const component of components) {
     const [records, version] = [history[component], lowestRunning(snapshot, component)];
     if (version === undefined || !lacksRecord(records, version)) continue;
     if (rollbacks.some(isSameVersion({ component, version }))) continue;
+    if (fallbacks.some(countsAgainst({ component, version }))) continue;
     history = { ...history, [component]: [...records, { version, since: now }].slice(-maxEntries) };
   }
   return history;
@@ -229,9 +240,8 @@ function listRollbacks(history: VersionHistory, seen: Observation) {
       const to = node[versionKeys[component]];
       const from = parseVersion(stored.get(node.name)?.[versionKeys[component]] ?? "") ?? to;
       if (!isOlder(to, from)) return [];
-      const isManaged = selects(request, node, request) && node.lock === undefined;
-      const talos = isManaged ? desiredSystem(node, request).talosVersion : undefined;
-      const desired = (component === "talos" ? talos : request.kubernetesVersion) ?? to;
+      const desired =
+        component === "talos" ? desiredTalos(node, request) : (request.kubernetesVersion ?? to);
       const isKept = !isOlder(desired, from) && running.some((each) => !isOlder(each, from));
       return isKept ? [] : { component, from, to, reason: `${node.name} was rolled back` };
     });
@@ -246,11 +256,40 @@ function listRollbacks(history: VersionHistory, seen: Observation) {
           reason: "a rollback was requested",
         })),
   );
-  return [...done, ...planned].flatMap(({ component, from, to, reason }) =>
-    [from, ...history[component].map(({ version }) => version)]
-      .filter((version) => isOlder(to, version) && !isOlder(from, version))
-      .map((version) => ({ component, version, reason })),
+  return [...done, ...planned, ...listHeldBack(history, seen)].flatMap(
+    ({ component, from, to, reason }) =>
+      [from, ...history[component].map(({ version }) => version)]
+        .filter((version) => isOlder(to, version) && !isOlder(from, version))
+        .map((version) => ({ component, version, reason })),
   );
+}
+
+/**
+ * The nodes that the request keeps below the Talos version that is soaking. An observation between a manual rollback
+ * and its override takes the node for a reinstalled one, so only this shows the rollback.
+ */
+export function listHeldBack(
+  history: VersionHistory | undefined,
+  { snapshot, request }: Pick<Observation, "snapshot" | "request">,
+) {
+  const record = history?.talos.at(-1);
+  if (record === undefined || record.until !== undefined || request.talosVersion === undefined)
+    return [];
+  const isBelow = (version: Version): boolean => isOlder(version, record.version);
+  return snapshot.nodes
+    .filter((node) => isBelow(node.talosVersion) && isBelow(desiredTalos(node, request)))
+    .map(({ name, talosVersion }) => ({
+      component: "talos" as const,
+      from: record.version,
+      to: talosVersion,
+      reason: `${name} is held at Talos ${talosVersion}`,
+    }));
+}
+
+/** The Talos version that the node runs once the request is applied. */
+function desiredTalos(node: Node, request: Request): Version {
+  const isManaged = selects(request, node, request) && node.lock === undefined;
+  return (isManaged ? desiredSystem(node, request).talosVersion : undefined) ?? node.talosVersion;
 }
 
 /** A worker that is switched off and skipped counts with the versions that it last reported. */

@@ -7,7 +7,7 @@ import {
 } from "../../backup/directory/persistent-directory";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isHistoryBehind, timesIn, withRestarts } from "../../state/read-history";
-import { historyAfterObservation } from "../../state/version-history";
+import { historyAfterObservation, listHeldBack } from "../../state/version-history";
 import { parseRequest } from "../../inputs/parse-request";
 import { unknownValue } from "../../inputs/unknown-values";
 import { fieldsOf, isFields, textIn } from "../../model/fields";
@@ -64,6 +64,7 @@ import {
   logPending,
   logUnknownInputs,
   warnUnreachable,
+  warnUpdateWillFail,
 } from "./log-preview";
 import { confirmProblem, describeOutage } from "./observe-health";
 import { inProject } from "../../gate/stack-names";
@@ -284,9 +285,10 @@ async function checkRequest(
     return problems.length > 0 ? { failures: problems } : computeInputs(preview, request);
   } catch (thrown) {
     if (!(thrown instanceof UpgradeError)) throw thrown;
-    const isUpdate = storedUid !== undefined && checked?.isPreview === false;
-    if (isUnreachable(thrown) && request.onUnreachable === "fail" && isUpdate) {
+    const mustFail = isUnreachable(thrown) && request.onUnreachable === "fail";
+    if (mustFail && storedUid !== undefined && checked && leadsToUpdate(checked, dependencies)) {
       checked.unreachable = thrown;
+      if (checked.isPreview) warnUpdateWillFail(progress, thrown);
       return { computed: { plan: [], clusterUid: storedUid } };
     }
     const error = await withLastBackup(thrown, { request, clusterUid: storedUid }, dependencies);
@@ -298,6 +300,11 @@ async function checkRequest(
   } finally {
     await progress.end();
   }
+}
+
+/** The preview of a `pulumi up` must pass, or its update could not store that the cluster is unreachable. */
+function leadsToUpdate({ isPreview }: Checked, { isPulumiUp }: Dependencies): boolean {
+  return !isPreview || isPulumiUp?.() === true;
 }
 
 /** A blocker must not fail a scheduled job for an upgrade that would not start anyway. */
@@ -353,6 +360,7 @@ async function hasChanges(
       isPending(preview, state) ||
       isOutdated(matched, state, toLiveState(preview.snapshot)) ||
       hasStaleGateOutputs(olds, preview) ||
+      listHeldBack(state.versionHistory, { ...preview, request }).length > 0 ||
       (await hasHealthChanged({ request, state, preview }, context))
     );
   } catch (error) {
@@ -400,7 +408,7 @@ function hasStaleGateOutputs(olds: Properties, { snapshot, state, gate }: Previe
   if (isFields(olds["gate"])) return true;
   // An update would add no version then, and every preview would show it again.
   if (snapshot.unreadable.length > 0) return false;
-  return isHistoryBehind(olds) && state.fallbacks.length === 0;
+  return isHistoryBehind(olds, state.fallbacks);
 }
 
 function isPending(

@@ -178,3 +178,10 @@ function fallbackRefusals(planned: Planned): readonly Message[] {
   const refusals = planned.kind === "refused" ? planned.refusals : [];
   return refusals.flatMap(({ code, message }) => (code === "NODE_FELL_BACK_BEFORE" ? message : []));
 }
+
+/** For the preview of a `pulumi up` with `onUnreachable: fail`. */
+export function warnUpdateWillFail(progress: Progress, error: UpgradeError): void {
+  progress.warn(
+    msg`Unless the cluster is back by then, the update will record for later stacks that it is unreachable, and fail. ${describeProblem(failureOfError(error))}`,
+  );
+}

@@ -1,3 +1,4 @@
+import { isLostInUpgrade } from "../../model/fallback";
 import type { Planned } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
 import type { Request } from "../../model/request";
@@ -40,7 +41,7 @@ export async function planUpgrade(
     changed: state.unresolved.hop?.nodes,
     areHooksPending: state.unresolved.areHooksPending,
   });
-  const isSettled = !state.unresolved.isUnverified && state.fallbacks.length === 0;
+  const isSettled = !state.unresolved.isUnverified && !state.fallbacks.some(isLostInUpgrade);
   const isRefusedForNothing = isSettled && isOnlyOutage(planned, snapshot, request);
   if (isRefusedForNothing) return { kind: "plan", plan: planned.plan };
   return withRecoveryFirst(planned, { snapshot, request, rollbacks: state.rollbacks });

@@ -1,3 +1,4 @@
+import type { ErrorCode } from "../../errors/catalogue";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { toWire } from "../../adapters/system/to-wire";
 import { type Gate, type LastRun, openOutage, type VersionHistory } from "../../model/gate";
@@ -13,6 +14,7 @@ import { isStop } from "../../run/stopping";
 import type { RunResult } from "../../run/run-result";
 import { fallbacksToStore } from "../../state/fallbacks";
 import { withHealth, withObservation, withStop } from "../../state/outages";
+import { withRestarts } from "../../state/read-history";
 import {
   historyAfterObservation,
   historyAfterRun,
@@ -94,12 +96,42 @@ export function recordRun(
   const observation = { ...toObservation(initial, clock), snapshot, fallbacks };
   const lastRun = { ...classify(result, state.unresolved.hasBegun), time: observation.now };
   const run = { before, hop, lastRun, started: new Date(startedAt).toISOString() };
-  const history = historyAfterRun(initial.history, run, observation);
-  // A run succeeds without the nodes that it skips.
-  if (lastRun.result === "succeeded")
-    return withHealth(history, describeDownNodes(snapshot), observation.now);
-  const isUnhealthy = lastRun.result === "refused" && lastRun.code?.startsWith("HEALTH_CHECK");
-  return isUnhealthy ? withHealth(history, "a health check fails", observation.now) : history;
+  // A node that recovers during the run leaves no restart, and may have been down since the previous observation.
+  const wasDown = !state.unresolved.hasBegun && describeDownNodes(before) !== undefined;
+  const earlier = initial.history && withRestarts(initial.history, wasDown ? [run.started] : []);
+  const history = historyAfterRun(earlier, run, observation);
+  const problem = problemAfter(result);
+  // Only a run that has succeeded has passed every check, so no other ends an outage.
+  if (problem === undefined && result.kind === "failed") return history;
+  return withHealth(history, problem, observation.now);
+}
+
+/** The errors with which a run finds the cluster unhealthy, as opposed to being unable to change it. */
+const unhealthyCodes: readonly ErrorCode[] = [
+  "CHECKS_FAILED",
+  "COMPONENT_NOT_READY",
+  "LAST_REPLICA_NOT_BACK",
+  "NODE_HAS_LESS",
+  "NODE_IN_MAINTENANCE",
+  "NODE_NOT_BACK",
+  "ROLLBACK_UNFINISHED",
+  "SOAK_FAILED",
+  "WORKERS_FAILED",
+];
+
+/** Why the run has left the cluster unhealthy; undefined if it has seen no problem. It is stored in clear text. */
+function problemAfter(result: RunResult): string | undefined {
+  // Even a run that succeeds may have skipped nodes that are down.
+  const downNodes = describeDownNodes(result.snapshot);
+  if (result.kind === "done") return downNodes;
+  const { error } = result;
+  // A stop can come while a healthy node restarts.
+  if (isStop(error)) return describeDownNodes(result.before) && downNodes;
+  if (error.code.startsWith("HEALTH_CHECK")) return "a health check fails";
+  return (
+    downNodes ??
+    (unhealthyCodes.includes(error.code) ? `a run failed with ${error.code}` : undefined)
+  );
 }
 
 function classify(result: RunResult, hadBegun: boolean): Omit<LastRun, "time"> {

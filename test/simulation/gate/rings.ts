@@ -1,5 +1,6 @@
 import { pauseUpgrades } from "../../../cli/pause";
 import { defaultLease } from "../../../provider/inputs/defaults";
+import { createLifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import type { Gate, VersionHistory } from "../../../provider/model/gate";
 import { simulationEpoch, virtualClock } from "../../../simulator/cluster/clocks";
 import { createCluster } from "../../../simulator/cluster/create-cluster";
@@ -9,7 +10,7 @@ import { openStack, readerOf, type StoredStack } from "../fleet/backend";
 import { startProcess } from "../runner/engine-process";
 import { openNetwork } from "../runner/failing-ports";
 import { talosconfig } from "../runner/fixture";
-import { up } from "../runner/pulumi";
+import { preview, refresh, up } from "../runner/pulumi";
 
 export const hourMs = 3_600_000;
 
@@ -66,6 +67,24 @@ async function openRing(
     healthChecks: [{ command: ["is-well"], timeout: "1m" }],
     ...options.request,
   };
+  const inputs = (isPreview: boolean) => ({
+    ...access,
+    ...request,
+    __urn: stack.urn,
+    __run: { isPreview },
+  });
+  const start = (): ReturnType<typeof startProcess> =>
+    startProcess({
+      ...{ sim: ring.sim, files, network: ring.network, name: `${name}-${clock.now()}` },
+      onLine: ({ kind, text }) => {
+        ring.lines.push(`${kind}: ${text}`);
+        ring.onLine(text);
+      },
+      external: {
+        run: () => (ring.isWell() ? undefined : { exitCode: 1, outcome: "it failed" }),
+      },
+      ...(follows && { stacks: readerOf(follows) }),
+    });
   const ring = {
     ...{ sim, stack, files, request, newCluster },
     network: openNetwork(),
@@ -82,30 +101,29 @@ async function openRing(
       const target = { leases: ports.leases, clock: ports.clock, request: defaultLease };
       return runInVirtualTime({ clock }, pauseUpgrades(target, { by: "alice", reason: "" }));
     },
+    /** `pulumi refresh`. The gate's list of updates does not have it. */
+    refresh: () => runInVirtualTime({ clock }, refresh(start().lifecycle, stack.state)),
+    /** The preview of `pulumi up` or of `pulumi preview`. Resolves to its plan or its failures. */
+    preview: (command: "up" | "preview") => {
+      const lifecycle = createLifecycle({
+        ...start().dependencies,
+        isPulumiUp: () => command === "up",
+      });
+      return runInVirtualTime({ clock }, preview(lifecycle, stack.state, inputs(true)));
+    },
     /** One `pulumi up --skip-preview`. Resolves to `ok`, `killed` or the error code. */
     up: async (change: object = {}): Promise<string> => {
       Object.assign(request, change);
       ring.lines = [];
       const startedAt = clock.now();
-      const engine = startProcess({
-        ...{ sim: ring.sim, files, network: ring.network, name: `${name}-${startedAt}` },
-        onLine: ({ kind, text }) => {
-          ring.lines.push(`${kind}: ${text}`);
-          ring.onLine(text);
-        },
-        external: {
-          run: () => (ring.isWell() ? undefined : { exitCode: 1, outcome: "it failed" }),
-        },
-        ...(follows && { stacks: readerOf(follows) }),
-      });
+      const engine = start();
       const killed = new Promise<undefined>((end) => {
         ring.kill = () => {
           engine.kill();
           end(undefined);
         };
       });
-      const news = { ...access, ...request, __urn: stack.urn, __run: { isPreview: false } };
-      const update = up(stack.begin(engine.lifecycle), stack.state, news);
+      const update = up(stack.begin(engine.lifecycle), stack.state, inputs(false));
       const outcome = await runInVirtualTime({ clock }, Promise.race([update, killed]));
       if (outcome === undefined) return "killed";
       stack.end(startedAt, outcome.kind === "done");

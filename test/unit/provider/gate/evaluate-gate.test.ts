@@ -85,8 +85,16 @@ describe("evaluateGate", () => {
     ],
     [
       "an outage after its soak and the move",
-      stateOf(ran({ "1.13.0": 1, "1.13.2": 8 }, { ...outage(9), ...kubernetesLeft })),
+      stateOf({
+        ...ran({ "1.13.0": 1, "1.13.2": 8 }, { ...outage(9), ...kubernetesLeft }),
+        kubernetesVersion: "1.35.2",
+      }),
       "open",
+    ],
+    [
+      "an outage after a record has ended whose version still runs",
+      stateOf(ran({ "1.13.0": 1, "1.13.2": 8 }, { ...outage(9), ...kubernetesLeft })),
+      "waiting",
     ],
     [
       "an outage that began before it moved on",

@@ -51,7 +51,10 @@ describe("readStackState", () => {
     const text = JSON.stringify({ deployment: { resources } });
     const state = readStackState({ kind: "state", text });
     assert.ok(state.kind === "clusters");
-    assert.deepEqual(state.clusters[0]?.fallbacks, ["worker-1", "a node"]);
+    assert.deepEqual(
+      state.clusters[0]?.fallbacks.map(({ node }) => node),
+      ["worker-1", "a node"],
+    );
   });
 });
 

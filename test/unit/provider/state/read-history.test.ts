@@ -75,12 +75,21 @@ describe("isHistoryBehind", () => {
     ["a record that has ended", [{ ...record, until: time(2) }], {}, true],
     ["a newer version", [record], { talosVersion: "1.13.9" }, true],
     ["an older node", [record], { nodes: [{ talosVersion: "1.13.0" }] }, false],
-    ["a fallback", [], { fallbacks: [{}] }, false],
     ["state without a history", [], { versionHistory: undefined }, false],
   ] as const)
     it(`is ${expected} for ${what}`, () => {
       const outputs = { talosVersion: "1.13.4", versionHistory: { talos: records }, ...more };
-      assert.equal(isHistoryBehind(outputs), expected);
+      assert.equal(isHistoryBehind(outputs, []), expected);
+    });
+
+  for (const [what, image, expected] of [
+    ["the running version", "ghcr.io/siderolabs/installer:v1.13.4", false],
+    ["an unknown version", "", false],
+    ["another version", "ghcr.io/siderolabs/installer:v1.13.9", true],
+  ] as const)
+    it(`is ${expected} without a record, after a fallback from ${what}`, () => {
+      const outputs = { talosVersion: "1.13.4", versionHistory: { talos: [] } };
+      assert.equal(isHistoryBehind(outputs, [{ image }]), expected);
     });
 });
 
