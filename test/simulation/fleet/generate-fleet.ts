@@ -20,6 +20,40 @@ type Move = Pick<FleetScenario, "from" | "to" | "next" | "via">;
 /** The same seed always gives the same scenario. */
 export function generateFleet(seed: number): FleetScenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
+  const scenario = drawScenario(random, seed);
+  return seed < firstRecoverySeed ? scenario : withRecovery(random, scenario);
+}
+
+/** Seeds from here on add refreshes and automatic rollbacks. The lower ones keep the scenarios that have found bugs. */
+export const firstRecoverySeed = 100_001;
+
+function withRecovery(random: Random, scenario: FleetScenario): FleetScenario {
+  const { from, to, via, rings } = scenario;
+  const canary = { ...rings.canary, refreshes: happens(random, 60) };
+  const canRollBack =
+    from.talos !== to.talos && via === undefined && scenario.regression !== undefined;
+  if (!canRollBack || !happens(random, 70)) return { ...scenario, rings: { ...rings, canary } };
+  const regression: Regression = {
+    ring: "canary",
+    component: "talos",
+    version: to.talos,
+    symptom: "check",
+    onset: "first-node",
+    delayMs: 0,
+    reaction: {
+      ...justRepair,
+      unattendedHours: oneOf(random, [2, 3, scenario.soakHours + 3]),
+      rollback: happens(random, 70) ? "revert" : "none",
+      raisesKubernetes: happens(random, 50),
+      remedy: "next-patch",
+    },
+  };
+  const healthChecks = [{ command: ["is-well"], timeout: "30s" }];
+  const settings = { ...canary.settings, healthChecks, rollbackOnFailure: true };
+  return { ...scenario, regression, rings: { ...rings, canary: { ...canary, settings } } };
+}
+
+function drawScenario(random: Random, seed: number): FleetScenario {
   const move = drawMove(random);
   // An outage of one hour is a blip only in a soak of 20 hours or more.
   const soakHours = choose(random, [

@@ -262,13 +262,15 @@ function rollbackRequest(
   const { component, symptom } = regression;
   const kind = regression.reaction.rollback;
   const previous = fleet.scenario.from[component];
+  if (kind === "revert" && affected.length === 0)
+    return { ...current, [`${component}Version`]: previous };
   const printed = truth.jobs.findLast(
     ({ rollbackCommands }) => rollbackCommands !== undefined,
   )?.rollbackCommands;
   if (kind === "printed-commands" && printed !== undefined)
     return withConfigCommands(current, printed);
   const allowed = withAllowed(current, ["downgrade", "downgrade-manifests"]);
-  if (kind === "downgrade" || affected.length === 0)
+  if (kind === "downgrade" || kind === "revert" || affected.length === 0)
     return { ...allowed, [`${component}Version`]: previous };
   const all = [...fixture.sim.nodes.keys()];
   const last = symptom === "fallback" || symptom === "not-ready" ? all.slice(-1) : [];

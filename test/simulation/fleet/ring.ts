@@ -7,7 +7,7 @@ import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { cordonedNodes } from "../node-objects";
 import { type Network, openNetwork } from "../runner/failing-ports";
 import { type Fixture, openFixture } from "../runner/fixture";
-import { type Outcome, reasonIn, up } from "../runner/pulumi";
+import { type Outcome, reasonIn, refresh, up } from "../runner/pulumi";
 import { reasonsOf, type Running, startWork } from "../runner/runs";
 import type { TraceEvent } from "../runner/timeline";
 import { scenarioOf } from "../scenario/scenario";
@@ -32,6 +32,7 @@ export interface Ring {
   readonly openCluster: (versions: Versions) => Promise<Fixture>;
   readonly hasPreview: boolean;
   readonly locksDeadWorkers: boolean;
+  readonly refreshes: boolean;
   readonly stack: StoredStack;
   readonly truth: RingTruth;
   readonly network: Network;
@@ -96,6 +97,7 @@ export async function openRing(
     openCluster,
     hasPreview,
     locksDeadWorkers,
+    refreshes: scenario.rings[name].refreshes ?? false,
     stack: openStack(name, clock),
     truth,
     network: openNetwork(),
@@ -143,6 +145,7 @@ export function startJob(ring: Ring, canary: Ring): void {
     fixture,
     { name, network, external, stacks: readerOf(canary.stack) },
     async (lifecycle) => {
+      if (ring.refreshes) await refresh(lifecycle, stack.state);
       const refusal = ring.hasPreview ? await previewFailure(lifecycle, stack, news) : undefined;
       const outcome = refusal ?? (await up(stack.begin(lifecycle), stack.state, news));
       if (ring.job !== job) return;

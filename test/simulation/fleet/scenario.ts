@@ -61,6 +61,8 @@ export interface RingScenario {
   /** Whether its `pulumi up` starts with a preview. The template's workflows skip it. */
   readonly hasPreview: boolean;
   readonly locksDeadWorkers?: boolean;
+  /** Whether its job is `pulumi up --refresh`. */
+  readonly refreshes?: boolean;
   /** Arguments of the resource, without versions and credentials. */
   readonly settings: Properties;
 }
@@ -92,7 +94,9 @@ export interface Reaction {
   readonly waitHours: number;
   /** Whether upgrades are paused for two hours. */
   readonly pauses: boolean;
-  readonly rollback: "none" | "printed-commands" | "override-one" | "override-all" | "downgrade";
+  /** `revert` requests the previous version, and allows a downgrade only if no run has rolled the node back. */
+  readonly rollback:
+    "none" | "revert" | "printed-commands" | "override-one" | "override-all" | "downgrade";
   /** Whether a newer Kubernetes is requested together with a rollback of Talos. */
   readonly raisesKubernetes: boolean;
   /**

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { firstRecoverySeed } from "./generate-fleet";
 import { failingSeeds, tallyFleets, tallyLines } from "./tally";
 
 /** For `npm run test:all`. To run more, see `npm run simulate -- --help`. */
@@ -47,5 +48,16 @@ describe("simulated fleets from seeds", () => {
       required.filter((name) => !tally.situations.has(name)),
       [],
     );
+  });
+
+  it("30 scenarios with refreshes and automatic rollbacks violate no invariant", async () => {
+    const tally = await tallyFleets(firstRecoverySeed, 30);
+    assert.deepEqual(failingSeeds(tally), [], tallyLines(tally).join("\n"));
+    for (const name of [
+      "rolled back by a run",
+      "open after a reverted request",
+      "open after refreshes",
+    ])
+      assert.ok(tally.situations.has(name), name);
   });
 });

@@ -54,6 +54,7 @@ export function situationsIn(truth: FleetTruth): readonly string[] {
         );
       return [
         ...(job.result === "stopped" || job.result === "killed" ? [job.result] : []),
+        ...(job.codes.includes("ROLLED_BACK") ? ["rolled back by a run"] : []),
         ...covering(ring, job).map(({ kind }) => `job during ${kind}`),
         ...(goal !== undefined && goal.required.length > 0 ? [`${goal.invariant} in ${name}`] : []),
         ...closures.map(({ invariant }) => `${invariant} applies`),
@@ -93,6 +94,8 @@ function openedDespite({ scenario, canary }: FleetTruth, { start }: Job): readon
     "a failed preview": jobs.some((job) => job.result === "failed" && !job.isRecorded),
     "an outage": canary.periods.some((each) => each.until < start && isOutage(each)),
     "raising both versions": from.talos !== to.talos && from.kubernetes !== to.kubernetes,
+    refreshes: scenario.rings.canary.refreshes === true,
+    "a reverted request": scenario.regression?.reaction.rollback === "revert",
     "sparse jobs": quietHours > soakHours,
     "a skipped version": moveOn?.by === "skip",
   };

@@ -28,6 +28,7 @@ export function checkProgress(truth: FleetTruth, name: RingName): readonly Viola
       checkPause(ring, job) ??
       checkWindow(ring, job) ??
       checkIdleJob(ring, job) ??
+      checkRejected(ring, job) ??
       checkJob(truth, ring, job);
     return finding === undefined ? [] : [{ ...finding, ring: name, at: job.end }];
   });
@@ -98,6 +99,21 @@ function checkIdleJob(ring: RingTruth, job: Job): Finding | undefined {
   return { invariant: "outage-is-a-warning", detail: `an idle job ${describeEnd(job)}` };
 }
 
+/** Whether an earlier job has rolled a node back from the version of this change. */
+function isRejected({ rollbacks }: RingTruth, job: Job, { component, to }: Change): boolean {
+  if (job.request["rollbackOnFailure"] !== true) return false;
+  return rollbacks.some(
+    (each) => each.component === component && each.from === to && each.at <= job.start,
+  );
+}
+
+function checkRejected(ring: RingTruth, job: Job): Finding | undefined {
+  const repeated = during(ring.changes, job).find((change) => isRejected(ring, job, change));
+  if (repeated === undefined) return undefined;
+  const detail = `changed ${describeChange(repeated)}, although that version was rolled back`;
+  return { invariant: "retry-takes-no-node", detail };
+}
+
 function checkJob(truth: FleetTruth, ring: RingTruth, job: Job): Finding | undefined {
   if (job.result === "killed") return undefined;
   const goal = goalOf(truth, ring, job);
@@ -139,6 +155,7 @@ export function goalOf(truth: FleetTruth, ring: RingTruth, job: Job): Goal | und
   if (isWindowClosed(job) || periods.some((each) => !each.isRegression || leavesTraces(each)))
     return undefined;
   const pending = pendingAt(ring, job.request, job.start);
+  if (pending.some((change) => isRejected(ring, job, change))) return undefined;
   const rollbacks = pending.filter((change) => !isUpgrade(change));
   if (rollbacks.length > 0) return { invariant: "rollback-gets-through", required: rollbacks };
   const isOpen =
