@@ -19,6 +19,7 @@ export const releaseCommits = [
   "ce5ae69be9ebaee3c386f9d020da43e5a87cd46e",
   "617ebe96951b481b2b0ff2e2858e9baadc704400",
   "bd259aea0c00b2c74ccdb13e5044814b52f2b1dc",
+  "be6a3cf623100bf10db7b9b44d509b4598590281",
 ] as const;
 
 /**
