@@ -188,6 +188,8 @@ export interface Node {
   readonly cordonState: string | undefined;
   /** Talos' own drain left its annotation `talos.dev/cordoned`. */
   readonly cordonedByTalos: boolean;
+  /** Present if the Node has `talosctlCordonAnnotation`. */
+  readonly cordonedByTalosctl?: true;
   /** Present if the Node has `waitingTaint`. */
   readonly hasWaitingTaint?: true;
   /** Present if the Node has `autoscalerAnnotation`. */
@@ -309,6 +311,12 @@ export const waitingTaint = {
 
 /** Annotation that Talos sets on a Node that its own drain cordoned (node_apply.go, v1.9 to v1.14). */
 export const talosCordonAnnotation = "talos.dev/cordoned";
+
+/**
+ * Newer releases of talosctl annotate the cordon of their own drain with this. Talos never removes that cordon
+ * (siderolabs/talos c9c11bef, pkg/machinery/constants/constants.go).
+ */
+export const talosctlCordonAnnotation = "talos.dev/client-cordoned";
 
 /** Whether the node is schedulable once the cordons of a killed run are undone, which a run does first. */
 export function takesPods({

@@ -9,6 +9,7 @@ import {
   type Node,
   type Schematic,
   talosCordonAnnotation,
+  talosctlCordonAnnotation,
   controlPlaneNames,
 } from "../model/node";
 import type { ClusterSnapshot, ComponentPod } from "../model/snapshot";
@@ -68,6 +69,7 @@ export function buildNode(sources: NodeSources): Node {
     unschedulable: kubernetes.unschedulable,
     cordonState: annotations[cordonAnnotation],
     cordonedByTalos: annotations[talosCordonAnnotation] === "true",
+    ...(annotations[talosctlCordonAnnotation] === "true" && { cordonedByTalosctl: true as const }),
     ...(kubernetes.hasWaitingTaint && { hasWaitingTaint: kubernetes.hasWaitingTaint }),
     ...(autoscalerAnnotation in annotations && { isProtectedFromAutoscalers: true as const }),
     labels: kubernetes.labels,

@@ -10,7 +10,7 @@ import { groupBy, listed } from "../../model/text";
 import { desiredSystem, selects } from "../../model/desired-system";
 import { keepsConfigurations } from "../../backup/previous-configurations";
 import { fateOfStaged } from "../../plan/reboot-refusals";
-import { describeFields } from "../../model/node";
+import { describeFields, talosctlCordonAnnotation } from "../../model/node";
 import { coversDowngrade } from "../../model/allow";
 
 /**
@@ -142,13 +142,24 @@ function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean 
 
 /** Manually cordoned nodes stay cordoned (siderolabs/talos-controller-manager#31). */
 export function manualCordons({ snapshot }: Facts): readonly Finding[] {
-  return snapshot.nodes.filter(isCordonedByHuman).map(({ name }) => ({
+  return snapshot.nodes.filter(isCordonedByHuman).map(({ name, cordonedByTalosctl }) => ({
     code: "cordoned-by-human",
     severity: "note",
     node: name,
     message: "This node is already cordoned and stays cordoned after the upgrade.",
     remedy: `To make it schedulable again: kubectl uncordon ${name}.`,
+    ...(cordonedByTalosctl && describeTalosctlCordon(name)),
   }));
+}
+
+/** The cordon is kept: talosctl may still be running, and its annotation outlasts `kubectl uncordon`. */
+function describeTalosctlCordon(node: string): Pick<Finding, "severity" | "message" | "remedy"> {
+  return {
+    severity: "warning",
+    message:
+      "A talosctl command cordoned this node, and was interrupted or is still running. The node stays cordoned after the upgrade.",
+    remedy: `Once talosctl has ended, make the node schedulable again:\n  kubectl uncordon ${node} && kubectl annotate node ${node} ${talosctlCordonAnnotation}-`,
+  };
 }
 
 /** Unreachable workers that this upgrade skips. */

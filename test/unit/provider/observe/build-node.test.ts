@@ -55,6 +55,10 @@ describe("buildNode", () => {
     assert.deepEqual([ours.cordonState, ours.cordonedByTalos], ["false", false]);
     const theirs = await joined("worker", { "talos.dev/cordoned": "true" });
     assert.deepEqual([theirs.cordonState, theirs.cordonedByTalos], [undefined, true]);
+    const { cordonedByTalos, cordonedByTalosctl } = await joined("worker", {
+      "talos.dev/client-cordoned": "true",
+    });
+    assert.deepEqual([cordonedByTalos, cordonedByTalosctl], [false, true]);
   });
 });
 

@@ -213,6 +213,19 @@ describe("the findings", () => {
     ]);
   });
 
+  it("warn of the cordon of an interrupted talosctl, with the command that clears it", () => {
+    const snapshot = withNode(buildSnapshot(), worker, {
+      unschedulable: true,
+      cordonedByTalosctl: true,
+    });
+    const findings = findingsOf(buildFacts({ snapshot, pods: [] }));
+    assert.deepEqual(summarize(findings), [`warning cordoned-by-human ${worker}`]);
+    assert.match(
+      render(findings[0]?.remedy ?? ""),
+      /^ +kubectl uncordon .* talos\.dev\/client-cordoned-$/m,
+    );
+  });
+
   it("can be sorted together with other findings", () => {
     const finding = { code: "a", node: undefined, message: "Seen.", remedy: "Act." } as const;
     const note = { ...finding, severity: "note" } as const;
