@@ -28,6 +28,7 @@ import { applyProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
 import { providerCallWrapper, readCurrentStack } from "../connect/stack-context";
 import type { Dependencies } from "../dependencies";
+import { awaitNewCluster } from "./await-new-cluster";
 import { changedInputs } from "./changed-inputs";
 import { compareWithPreview } from "./compare-with-preview";
 import { withLastBackup } from "./add-last-backup";
@@ -263,6 +264,8 @@ async function checkRequest(
     if (refused.length > 0) return { failures: refused };
     await checkBackupDirectory(request, dependencies);
     if (request.backupVerification === "restore") await dependencies.restorations.assertReady();
+    if (storedUid === undefined && checked?.isUpdate === true)
+      await awaitNewCluster(request, progress, dependencies);
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
     const isPreview = checked?.isPreview === true;
     await compareWithPreview(preview, { request, isPreview }, dependencies);
