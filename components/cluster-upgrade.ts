@@ -12,6 +12,7 @@ import {
   type UpgradeReport,
   type VersionHistory,
 } from "../provider";
+import { outputAt, parseOutputPath } from "../provider/model/output-path";
 
 /** The arguments of TalosClusterVersion, and optionally the stack that provisioned the cluster. */
 export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {
@@ -21,7 +22,7 @@ export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {
    * with a warning. Default: none.
    */
   clusterStack?: pulumi.Input<string>;
-  /** Names of the outputs of `clusterStack`, if they differ from the defaults. */
+  /** Names of the outputs of `clusterStack`, if they differ from the defaults. Each may be a path into a nested output, such as `talos.client.config`. */
   clusterStackOutputs?: ClusterStackOutputs;
 }
 
@@ -31,6 +32,13 @@ export interface ClusterUpgradeArgs extends TalosClusterVersionArgs {
  * update could downgrade the cluster.
  */
 export class ClusterUpgrade extends pulumi.ComponentResource {
+  /**
+   * The plugin's component has a type of its own.
+   *
+   * @internal
+   */
+  static readonly componentType: string = "talos:index:ClusterUpgrade";
+
   /** The resource that performs the upgrade. */
   public readonly cluster: TalosClusterVersion;
   /** Lowest Talos version that a node runs. */
@@ -57,7 +65,7 @@ export class ClusterUpgrade extends pulumi.ComponentResource {
   public readonly clusterUid: pulumi.Output<string>;
 
   constructor(name: string, args: ClusterUpgradeArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("talos:index:ClusterUpgrade", name, {}, opts);
+    super(new.target.componentType, name, {}, opts);
     const { clusterStack, clusterStackOutputs, ...request } = args;
     const reference =
       clusterStack === undefined
@@ -164,27 +172,29 @@ export function readClusterStack(
   stack: pulumi.StackReference,
   names: ClusterStackOutputs,
 ): ProvisionedCluster {
-  const version = (output: string) => stack.getOutput(output).apply(textOrUndefined);
-  const secret = (output: string): pulumi.Output<string | undefined> =>
-    pulumi.secret(stack.getOutput(output).apply(textOrUndefined));
+  // The plugin may receive the names as outputs.
+  const pathOf = (name: keyof ClusterStackOutputs) =>
+    pulumi.output(names).apply((paths) => paths[name] ?? name);
+  const read = (name: keyof ClusterStackOutputs) =>
+    pathOf(name).apply((path) => readText(stack, path));
   return {
-    talosconfig: () => requireTalosconfig(stack, secret, names.talosconfig ?? "talosconfig"),
-    kubeconfig: () => secret(names.kubeconfig ?? "kubeconfig"),
-    source: (name) => ({ kind: "stack", stack: stack.name, output: names[name] ?? name }),
+    talosconfig: () => requireTalosconfig(stack, read("talosconfig"), pathOf("talosconfig")),
+    kubeconfig: () => pulumi.secret(read("kubeconfig")),
+    source: (name) => ({ kind: "stack", stack: stack.name, output: pathOf(name) }),
     declared: pulumi.output({
       stack: stack.name,
-      talosVersion: version(names.talosVersion ?? "talosVersion"),
-      kubernetesVersion: version(names.kubernetesVersion ?? "kubernetesVersion"),
+      talosVersion: read("talosVersion"),
+      kubernetesVersion: read("kubernetesVersion"),
     }),
   };
 }
 
 function requireTalosconfig(
   stack: pulumi.StackReference,
-  secret: (output: string) => pulumi.Output<string | undefined>,
-  output: string,
+  content: pulumi.Output<string | undefined>,
+  path: pulumi.Output<string>,
 ): pulumi.Output<string> {
-  return pulumi.all([secret(output), stack.name]).apply(([text, name]) => {
+  return pulumi.all([pulumi.secret(content), stack.name, path]).apply(([text, name, output]) => {
     if (text !== undefined) return text;
     throw programError(
       `The stack ${name} has no output "${output}" with a talosconfig. Export it there as a secret, or name the right output in clusterStackOutputs.talosconfig.`,
@@ -192,8 +202,14 @@ function requireTalosconfig(
   });
 }
 
-function textOrUndefined(value: unknown): string | undefined {
-  return typeof value === "string" ? value : undefined;
+/** Reads only the output that the path starts with, so that the result is secret only if that one is. */
+function readText(stack: pulumi.StackReference, path: string): pulumi.Output<string | undefined> {
+  const [first = path] = parseOutputPath(path);
+  const outputs = pulumi.all({ [path]: stack.getOutput(path), [first]: stack.getOutput(first) });
+  return outputs.apply((values) => {
+    const value = outputAt(values, path);
+    return typeof value === "string" ? value : undefined;
+  });
 }
 
 interface LiveVersions {

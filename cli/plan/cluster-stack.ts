@@ -1,6 +1,7 @@
 import { rememberSecrets } from "../../provider/errors/redact";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { fieldsOf, textIn } from "../../provider/model/fields";
+import { outputAt } from "../../provider/model/output-path";
 import type { CredentialSource } from "../../provider/model/request";
 import { readSetting } from "../../provider/settings/program-sources";
 import { type PulumiOptions, readStackOutputs } from "./run-pulumi";
@@ -41,7 +42,7 @@ export async function resolveClusterStack(
   const sources: Record<string, CredentialSource> = {};
   for (const name of lacking) {
     const output = textIn(names[name]) ?? name;
-    const value = textIn(outputs[output]);
+    const value = textIn(outputAt(outputs, output));
     if (value !== undefined) {
       rememberSecrets(value);
       resolved.set(name, { kind: "plain", value });

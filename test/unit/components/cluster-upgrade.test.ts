@@ -98,6 +98,17 @@ describe("readClusterStack", () => {
     });
   });
 
+  it("follows paths into nested outputs, and keeps a secret one secret", async () => {
+    const nested = { talos: { client: { config: "secret" } }, versions: [{ talos: "1.12.0" }] };
+    recordResources({ outputs: nested, secretOutputNames: ["talos"] });
+    const stack = new pulumi.StackReference("stack", { name: "org/p/s" });
+    const names = { talosconfig: "talos.client.config", talosVersion: "versions[0].talos" };
+    const { talosconfig, declared } = readClusterStack(stack, names);
+    assert.equal(await valueOf(talosconfig()), "secret");
+    assert.equal((await valueOf(declared)).talosVersion, "1.12.0");
+    assert.deepEqual([await isSecret(talosconfig()), await isSecret(declared)], [true, false]);
+  });
+
   it("does not require a kubeconfig", async () => {
     recordResources({ outputs, secretOutputNames: [] });
     const stack = new pulumi.StackReference("stack", { name: "org/p/s" });
