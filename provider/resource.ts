@@ -15,6 +15,7 @@ import { argumentsWith } from "./inputs/argument-traits";
 import { splitNames } from "./model/text";
 import { unreadSafetySettings, warnOfIgnoredSettings } from "./settings";
 import { configurationOwner } from "./settings/configuration-owner";
+import { namespaceOf } from "./settings/settings-namespace";
 import { secretInputs } from "./settings/secret-arguments";
 import { shell } from "./shell";
 
@@ -298,7 +299,7 @@ export interface DrainArgs {
 
 /** Timeouts for each kind of step, in seconds or as a duration such as `"30m"`. */
 export interface TimeoutsArgs {
-  /** `talosctl health` at the start. Default 300. */
+  /** `talosctl health` at the start. Also how long the first `pulumi up` with `clientConfiguration` waits for a new cluster. Default 300. */
   healthSeconds?: pulumi.Input<number | string>;
   /** The etcd snapshot. Default 600. */
   backupSeconds?: pulumi.Input<number | string>;
@@ -654,6 +655,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
         __run: {
           isPreview: pulumi.runtime.isDryRun(),
           organization: readOrganization(),
+          namespace: namespaceOf(args),
           owner: configurationOwner(clientConfiguration !== undefined),
         },
       },

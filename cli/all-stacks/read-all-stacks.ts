@@ -22,7 +22,7 @@ import { groupBy } from "../../provider/model/text";
 import { parseVersion, type Version } from "../../provider/model/version";
 import type { Files } from "../../provider/ports";
 import type { ExportStack, ReadUpdates } from "../../provider/ports/stacks";
-import { nearestProjectFile, readStackSettings } from "../plan/stack-file";
+import { findProject, nearestProjectFile, readStackSettings } from "../plan/stack-file";
 import { stackFilePath } from "../versions/write-stack-file";
 import { noSignals, readSignals, type StoredSignals } from "./stored-signals";
 
@@ -132,6 +132,8 @@ function aliasesOf(names: readonly string[]): ReadonlyMap<string, string> {
 
 interface Project {
   readonly name: string;
+  /** The namespace of the settings, if the program names one. */
+  readonly namespace: string | undefined;
   readonly fileOf: (stack: string) => string;
 }
 
@@ -145,8 +147,10 @@ async function readProject({ directory, files }: StackSources): Promise<Project>
   }
   const read = fromYaml(found.text, maxFileLength, (yaml) => yamlValue(yaml));
   const fields = fieldsOf(read.kind === "value" ? read.value : undefined);
+  const project = await findProject(found.path, files).catch(() => undefined);
   return {
     name: textIn(fields["name"]) ?? "",
+    namespace: project?.program?.namespace,
     fileOf: (stack) => stackFilePath(stack, found.path, fields),
   };
 }
@@ -168,7 +172,7 @@ async function readStackFile(
     const text = await files.readText(path);
     // A program that sets its arguments in code has a file without settings, or none.
     if (text === undefined || !/^config:\s/m.test(text)) return { settings: {} };
-    const read = readStackSettings(text, project.name);
+    const read = readStackSettings(text, project.name, project.namespace);
     if (read.kind === "unusable") return { settings: {}, problem: `${name}: ${read.problem}` };
     const plain = [...read.settings].flatMap(([key, setting]) =>
       setting.kind === "plain" ? [[key, setting.value] as const] : [],

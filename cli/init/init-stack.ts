@@ -14,12 +14,14 @@ import { withoutArguments } from "../lease";
 import { findStack, type StackSource } from "../plan/find-stack";
 import { readRequestFrom } from "../plan/plan-request";
 import { changeStackConfig } from "../plan/run-pulumi";
-import { accessSettings, findProject, readStackSettings } from "../plan/stack-file";
+import { accessSettings, findProject, type Project, readStackSettings } from "../plan/stack-file";
 import { contextNames, onlyContext } from "./only-context";
 
 interface Init {
   /** The stack's settings before the command. */
   readonly settings: ReadonlyMap<string, unknown>;
+  /** The prefix of their keys, such as `upgrade:`. Empty in the project's namespace. */
+  readonly prefix: string;
   readonly programDirectory: string;
   readonly request: Request;
   readonly given: ParsedArguments;
@@ -41,18 +43,20 @@ export async function prepareInit(
     return { kind: "invalid", validationErrors: [{ property: "--stack", reason }] };
   }
   const project = await findProject(stack.path, systemFiles);
-  const settings = plainSettings(stack, project.name);
+  const settings = plainSettings(stack, project);
+  const namespace = project.program?.namespace;
+  const prefix = namespace === undefined ? "" : `${namespace}:`;
   // A new stack names no cluster yet, so the default talosconfig applies to it even with --stack.
   const source = { ...stack, isSelected: true };
   const read = await readRequestFrom(source, given, { ...search, ...withoutArguments() });
   if (read.kind === "invalid") return read;
   const { request } = read;
-  const init = { settings, programDirectory: project.directory, request, given, terminal };
+  const init = { settings, prefix, programDirectory: project.directory, request, given, terminal };
   return { kind: "ready", run: () => initStack(init) };
 }
 
-function plainSettings({ text }: StackSource, project: string): ReadonlyMap<string, unknown> {
-  const read = readStackSettings(text, project);
+function plainSettings({ text }: StackSource, project: Project): ReadonlyMap<string, unknown> {
+  const read = readStackSettings(text, project.name, project.program?.namespace);
   const entries = read.kind === "settings" ? [...read.settings] : [];
   return new Map(entries.map(([name, each]) => [name, each.kind === "plain" && each.value]));
 }
@@ -150,6 +154,8 @@ async function storeRunningVersions(init: Init, names: readonly VersionName[]): 
   ];
 }
 
-function configure({ given, terminal }: Init, args: readonly string[], value?: string) {
+/** The last word is the setting's name. */
+function configure({ given, terminal, prefix }: Init, words: readonly string[], value?: string) {
+  const args = words.with(-1, `${prefix}${words.at(-1) ?? ""}`);
   return changeStackConfig({ stack: given.texts.get("stack"), args, value }, terminal);
 }

@@ -11,7 +11,7 @@ import type { ParsedArguments } from "../command-line/command";
 import type { CommandProgress } from "../command-line/progress";
 import type { CommandTarget } from "../command-line/terminal";
 import { readStackConfig, selectedStackName } from "./run-pulumi";
-import { type Arguments, nearestProjectFile } from "./stack-file";
+import { type Arguments, findProject, nearestProjectFile } from "./stack-file";
 
 /** Where a command looks for its stack. */
 export interface StackSearch {
@@ -94,8 +94,10 @@ async function enterStack(
     files,
   );
   rememberPulumiSecrets(secrets, written);
-  if (stack !== "" && target !== undefined)
-    target.stack = { name: stack, file, ...writtenSettings(written) };
+  if (stack !== "" && target !== undefined) {
+    const found = project && (await findProject(project.path, files).catch(() => undefined));
+    target.stack = { name: stack, file, ...writtenSettings(written, found?.program?.namespace) };
+  }
   return written.misplaced;
 }
 

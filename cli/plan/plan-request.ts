@@ -4,7 +4,7 @@ import type { ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { applyProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";
-import { passAllSettingsAdvice, readProgramSources } from "../../provider/settings/program-sources";
+import { passAllSettingsAdvice } from "../../provider/settings/program-sources";
 import {
   describeMisplaced,
   describeUnreadSettings,
@@ -146,13 +146,13 @@ async function readStack(
 ): Promise<Stack> {
   const { files, settings: wanted, progress } = options;
   const project = await findProject(path, files);
-  const read = readStackSettings(text, project.name);
+  const { program } = project;
+  const read = readStackSettings(text, project.name, program?.namespace);
   if (read.kind === "unusable") {
     const values = { path: name, problem: read.problem, cause: "content" };
     throw new UpgradeError("STACK_FILE_UNUSABLE", { values });
   }
   const replaced = replacedArguments(given);
-  const program = readProgramSources(project.directory);
   const followsReference =
     !given.texts.has("stack-file") &&
     !replaced.has("clusterStack") &&

@@ -3,7 +3,11 @@ import { z } from "zod";
 import { argumentNames } from "../../provider/inputs/arguments-schema";
 import { argumentsOfComponent, suggestArgument } from "../../provider/inputs/schema-errors";
 import { isFields } from "../../provider/model/fields";
-import { type ProgramSources, readSetting } from "../../provider/settings/program-sources";
+import {
+  type ProgramSources,
+  readProgramSources,
+  readSetting,
+} from "../../provider/settings/program-sources";
 import {
   fromYaml,
   maxFileLength,
@@ -42,6 +46,8 @@ export interface Project {
   readonly name: string;
   /** Absolute path of the program's directory, against which relative paths in settings are resolved. */
   readonly directory: string;
+  /** Undefined if the program does not use this package directly. */
+  readonly program: ProgramSources | undefined;
 }
 
 const schema = z.object({ name: z.string(), main: z.string().optional() });
@@ -61,7 +67,8 @@ export async function findProject(
   const project = schema.safeParse(readYaml(found.text));
   if (!project.success) throw unusable(found.path, "it is not a Pulumi project: it has no name");
   const { name, main } = project.data;
-  return { name, directory: programDirectory(dirname(found.path), main) };
+  const directory = programDirectory(dirname(found.path), main);
+  return { name, directory, program: readProgramSources(directory) };
 }
 
 interface ProjectFile {
@@ -87,7 +94,7 @@ export async function nearestProjectFile(
 function programDirectory(root: string, main: string | undefined): string {
   if (main === undefined || main === "") return root;
   const path = isAbsolute(main) ? main : resolve(root, main);
-  return /\.[cm]?[jt]s$/.test(path) ? dirname(path) : path;
+  return /\.(?:[cm]?[jt]s|py)$/.test(path) ? dirname(path) : path;
 }
 
 function readYaml(text: string): unknown {
@@ -188,11 +195,11 @@ type StackSettings =
   | { readonly kind: "unusable"; readonly problem: string };
 
 /**
- * Parses Pulumi.<stack>.yaml. Returns the settings in the project's namespace, or else in the namespace that sets the
- * versions, keyed by name. Scalars stay strings, so that 1.30 does not become 1.3. A key without a namespace belongs to
+ * Parses Pulumi.<stack>.yaml. Returns the settings in the namespace that the program names, or else in the one that sets the
+ * versions, preferably the project's. They are keyed by name. Scalars stay strings, so that 1.30 does not become 1.3. A key without a namespace belongs to
  * the project (pulumi v3.259.0 sdk/go/common/workspace/loaders.go).
  */
-export function readStackSettings(text: string, project: string): StackSettings {
+export function readStackSettings(text: string, project: string, named?: string): StackSettings {
   const read = fromYaml(text, maxFileLength, (yaml) => ({
     error: yamlDocument(yaml).errors[0],
     typed: configOf(yaml, "core"),
@@ -216,7 +223,7 @@ export function readStackSettings(text: string, project: string): StackSettings 
   });
   const naming = settings.filter(({ name }) => /^(?:talos|kubernetes)Version$/.test(name));
   const isProjects = naming.some(({ namespace }) => namespace === project);
-  const chosen = isProjects ? project : (naming[0]?.namespace ?? project);
+  const chosen = named ?? (isProjects ? project : (naming[0]?.namespace ?? project));
   const ours = settings.filter(({ namespace }) => namespace === chosen);
   return {
     kind: "settings",

@@ -35,13 +35,18 @@ interface Edit {
   readonly text: string;
 }
 
-/** The text of a Pulumi.<stack>.yaml with these versions. Every other character stays. */
-export function withStackVersions(text: string, project: string, versions: StackVersions): Edited {
+/** The text of a Pulumi.<stack>.yaml with these versions. Every other character stays. `namespace` is the one that the program names. */
+export function withStackVersions(
+  text: string,
+  project: string,
+  versions: StackVersions,
+  namespace?: string,
+): Edited {
   return versionSettings.reduce<Edited>(
     (edited, name) => {
       const version = versions[name];
       if (version === undefined || edited.kind === "refused") return edited;
-      const setting = { project, name, version };
+      const setting = { project, namespace, name, version };
       const read = fromYaml(edited.text, maxFileLength, (yaml) => withSetting(yaml, setting));
       return read.kind === "value" ? read.value : refused(`it ${read.problem}`);
     },
@@ -51,6 +56,7 @@ export function withStackVersions(text: string, project: string, versions: Stack
 
 interface Setting {
   readonly project: string;
+  readonly namespace: string | undefined;
   readonly name: VersionSetting;
   readonly version: Version;
 }
@@ -95,7 +101,11 @@ function keyOf({ key }: Entry): string {
 }
 
 /** The setting's key, or the one to add. The namespace is chosen as `readStackSettings` chooses it. */
-function chooseKey(keys: readonly string[], { project, name }: Setting): string | Refused {
+function chooseKey(
+  keys: readonly string[],
+  { project, namespace, name }: Setting,
+): string | Refused {
+  if (namespace !== undefined && namespace !== project) return `${namespace}:${name}`;
   const nameOf = (key: string): string => key.replace(/^.*:/, "");
   const namespaceOf = (key: string): string => /^([^:]*):/.exec(key)?.[1] ?? project;
   const named = (names: readonly string[]): string[] =>

@@ -5,12 +5,12 @@ import { type Fields, fieldsOf } from "../../provider/model/fields";
 import { fromYaml, maxFileLength, yamlValue } from "../../provider/model/parse-yaml";
 import { isOlder, parseVersion } from "../../provider/model/version";
 import { FileError } from "../../provider/ports/file-error";
-import { readProgramSources } from "../../provider/settings/program-sources";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { StackSource } from "../plan/find-stack";
 import {
   findProject,
   nearestProjectFile,
+  type Project,
   readStackSettings,
   type StackSetting,
   useOf,
@@ -62,16 +62,16 @@ export async function writeStackVersions(
   try {
     const text = await systemFiles.readText(path);
     if (text === undefined) throw refuse("there is no such file");
-    const edited = withStackVersions(text, project.name, versions);
+    const { program } = project;
+    const edited = withStackVersions(text, project.name, versions, program?.namespace);
     if (edited.kind === "refused") throw refuse(edited.problem);
-    const program = readProgramSources(project.directory);
     for (const name of versionSettings.filter((each) => versions[each] !== undefined)) {
       if (useOf(name, program) !== "argument" || program?.replaces(name) === true)
         throw refuse(`the program does not take ${name} from the stack's settings`);
-      const origin = otherOrigin(name, { ...target, text, project: project.name, projectFields });
+      const origin = otherOrigin(name, { ...target, text, project, projectFields });
       if (origin !== undefined) throw refuse(`${name} ${origin}`);
     }
-    const previous = previousVersions(text, project.name, versions);
+    const previous = previousVersions(text, project, versions);
     if (edited.text === text) return { file, versions, previous, changed: false };
     const destination = await resolveFile(path);
     // An atomic rename would replace it regardless.
@@ -83,7 +83,7 @@ export async function writeStackVersions(
   }
 }
 
-function previousVersions(text: string, project: string, versions: StackVersions): StackVersions {
+function previousVersions(text: string, project: Project, versions: StackVersions): StackVersions {
   const entries = versionSettings.flatMap((name) => {
     const setting = versions[name] === undefined ? undefined : settingIn(text, project, name);
     const version = setting?.kind === "plain" ? parseVersion(String(setting.value)) : undefined;
@@ -127,7 +127,7 @@ export function stackFilePath(stack: string, projectPath: string, project: Field
 interface Origins extends StackTarget {
   /** Of the stack's file. */
   readonly text: string;
-  readonly project: string;
+  readonly project: Project;
   /** The contents of Pulumi.yaml. */
   readonly projectFields: Fields;
 }
@@ -137,7 +137,10 @@ function otherOrigin(name: VersionSetting, origins: Origins): string | undefined
   const { source, isFile, profile, text, project, projectFields } = origins;
   const inFile = settingIn(text, project, name);
   if (inFile !== undefined) return undefined;
-  if (Object.keys(fieldsOf(projectFields["config"])).some((key) => key.split(":").at(-1) === name))
+  const namespace = project.program?.namespace ?? project.name;
+  const isSetting = (key: string): boolean =>
+    namespace === project.name ? key.split(":").at(-1) === name : key === `${namespace}:${name}`;
+  if (Object.keys(fieldsOf(projectFields["config"])).some(isSetting))
     return "comes from Pulumi.yaml";
   if (settingIn(source.text, project, name) !== undefined)
     return "comes from outside this file, such as an ESC environment";
@@ -147,8 +150,8 @@ function otherOrigin(name: VersionSetting, origins: Origins): string | undefined
     : undefined;
 }
 
-function settingIn(text: string, project: string, name: string): StackSetting | undefined {
-  const read = readStackSettings(text, project);
+function settingIn(text: string, project: Project, name: string): StackSetting | undefined {
+  const read = readStackSettings(text, project.name, project.program?.namespace);
   return read.kind === "settings" ? read.settings.get(name) : undefined;
 }
 

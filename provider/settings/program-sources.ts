@@ -1,15 +1,18 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { unlessThrown } from "../errors/unless-thrown";
+import { type PluginProgram, readPluginProgram } from "./plugin-program";
 
 /** What to change in a program that reads only some settings. */
 export const passAllSettingsAdvice =
-  "To pass on all settings, give the resource stackSettings() from pulumi-talos-upgrade as its arguments.";
+  "To pass on all settings, give the resource stackSettings() from pulumi-talos-upgrade as its arguments, or settingsNamespace in other languages.";
 
 /** Which settings a Pulumi program reads, judging by its source. */
 export interface ProgramSources {
   /** Whether it reads every setting of the stack. */
   readonly takesAll: boolean;
+  /** The namespace from which it takes all arguments, if it names exactly one. */
+  readonly namespace?: string | undefined;
   /** Whether it contains the name in quotes, as code that reads a setting does. */
   readonly names: (setting: string) => boolean;
   /** Whether it may read the setting in its namespace. */
@@ -32,8 +35,12 @@ interface NamespacedSetting {
 /** Reads the program in a directory. Undefined if it does not import this package directly. */
 export function readProgramSources(directory: string): ProgramSources | undefined {
   const text = sourcesOf(directory).join("\n");
-  if (!/["']pulumi-talos-upgrade(?:\/components)?["']/.test(text)) return undefined;
+  if (!/["']pulumi-talos-upgrade(?:\/components)?["']/.test(text)) {
+    const program = readPluginProgram(directory);
+    return program && pluginSources(program);
+  }
   return {
+    namespace: onlyOne(stackSettingsCalls(text).map(literalNamespace)),
     takesAll: /\b(?:stackSettings|allConfig)\b/.test(text),
     names: (setting) => isQuotedIn(text, setting),
     reads: (setting) => isTakenByStackSettings(text, setting) || isReadByName(text, setting),
@@ -43,6 +50,39 @@ export function readProgramSources(directory: string): ProgramSources | undefine
   };
 }
 
+function pluginSources({ text, namespaces }: PluginProgram): ProgramSources {
+  // YAML refers to a setting as ${name} or ${namespace:name}.
+  const names = (setting: string): boolean =>
+    isQuotedIn(text.replace(/\$\{([\w:-]+)/g, '"$1"'), setting);
+  return {
+    takesAll: namespaces.length > 0,
+    namespace: onlyOne(namespaces),
+    names,
+    reads: ({ namespace, name, isProject, hasVersions }) => {
+      const isLikely = isProject || hasVersions;
+      if (namespaces.some((each) => (each === undefined ? isLikely : each === namespace)))
+        return true;
+      // Unlike in TypeScript, how a program opens a namespace is not recognized.
+      return names(`${namespace}:${name}`) || ((isLikely || names(namespace)) && names(name));
+    },
+    owns: () => false,
+    replaces: () => false,
+  };
+}
+
+function onlyOne(namespaces: readonly (string | undefined)[]): string | undefined {
+  return new Set(namespaces).size === 1 ? namespaces[0] : undefined;
+}
+
+/** The text of the options of each call. */
+function stackSettingsCalls(text: string): readonly string[] {
+  return Array.from(text.matchAll(/\bstackSettings\(([^)]*)/g), ([, options = ""]) => options);
+}
+
+function literalNamespace(options: string): string | undefined {
+  return /\bnamespace:\s*["'`]([\w.-]+)["'`]/.exec(options)?.[1];
+}
+
 /** The rest of the object literal, across objects nested one level deep. */
 const afterSpread = String.raw`\.\.\.stackSettings\([^)]*\)(?:[^{}]|\{[^{}]*\})*?`;
 
@@ -50,14 +90,11 @@ function isTakenByStackSettings(
   text: string,
   { namespace, isProject, hasVersions }: NamespacedSetting,
 ): boolean {
-  const calls = Array.from(
-    text.matchAll(/\bstackSettings\(([^)]*)/g),
-    ([, options = ""]) => options,
-  );
+  const calls = stackSettingsCalls(text);
   const isLikely = isProject || hasVersions;
   if (calls.length === 0) return /\b(?:stackSettings|allConfig)\b/.test(text) && isLikely;
   return calls.some((options) => {
-    const literal = /\bnamespace:\s*["'`]([\w.-]+)["'`]/.exec(options)?.[1];
+    const literal = literalNamespace(options);
     if (literal !== undefined) return literal === namespace;
     const isComputed = /namespace|\.\.\.|^\s*[^\s{]/.test(options);
     return isComputed ? isLikely : isProject;

@@ -73,18 +73,17 @@ function findMisplaced({ name, fields }: YamlFile, projectName: string): readonl
   ];
 }
 
-/** The cluster's settings, for commands that edit them. They are in the namespace that has the versions. */
-export function writtenSettings({
-  projectName,
-  own,
-  inherited,
-}: StackFiles): Pick<CurrentStack, "namespace" | "settings"> {
+/** The cluster's settings, for commands that edit them. They are in the namespace that the program names, or else in the one that has the versions. */
+export function writtenSettings(
+  { projectName, own, inherited }: StackFiles,
+  named?: string,
+): Pick<CurrentStack, "namespace" | "settings"> {
   const all = Object.entries({ ...inherited, ...own });
   const versioned = all.flatMap(
     ([key]) => /^(.+):(?:talos|kubernetes)Version$/.exec(key)?.[1] ?? [],
   );
   const [only = projectName, ...others] = new Set(versioned);
-  const namespace = others.length === 0 ? only : projectName;
+  const namespace = named ?? (others.length === 0 ? only : projectName);
   const settings = all
     .filter(([key]) => key.startsWith(`${namespace}:`))
     .map(([key, written]): [string, WrittenSetting] => {

@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { TalosClusterVersionArgs } from "../resource";
 import { readSetting } from "./program-sources";
 import { isSecretSetting } from "./secret-arguments";
+import { withNamespace } from "./settings-namespace";
 
 /** Which settings of a stack are arguments. */
 export interface StackSettingsOptions {
@@ -25,5 +26,6 @@ export function stackSettings({
     const value = readSetting(name, text);
     return [[name, isSecretSetting(key) ? pulumi.secret(value) : value] as const];
   });
-  return Object.fromEntries(settings);
+  const args = Object.fromEntries(settings);
+  return namespace === pulumi.getProject() ? args : withNamespace(args, namespace);
 }

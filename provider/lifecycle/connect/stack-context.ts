@@ -19,16 +19,20 @@ export function providerCallWrapper(
 ): <Args extends readonly unknown[], Result>(
   method: (dependencies: Dependencies, ...args: Args) => Promise<Result>,
 ) => Method<Args, Result> {
-  // Only `check` receives it.
+  // Only `check` receives these. The namespaces of the settings are by URN.
   let organization: string | undefined;
+  const namespaces = new Map<unknown, string | undefined>();
   return (method) =>
     async (...args) => {
       rememberSecrets(JSON.stringify(args));
       const properties = args.filter(isFields);
-      organization ??= textIn(fieldsOf(properties.at(-1)?.["__run"])["organization"]);
+      const { __run: run, __urn: urn } = properties.at(-1) ?? {};
+      organization ??= textIn(fieldsOf(run)["organization"]);
+      if (run !== undefined) namespaces.set(urn, textIn(fieldsOf(run)["namespace"]));
+      const program = { organization, namespace: namespaces.get(urn) };
       let stack: CurrentStack | undefined;
       try {
-        stack = await readStackContext(properties, organization, dependencies);
+        stack = await readStackContext(properties, program, dependencies);
         return await method(forStack(dependencies, stack), ...args);
       } catch (error) {
         if (!(error instanceof Error)) throw error;
@@ -52,7 +56,7 @@ function forStack(dependencies: Dependencies, stack: CurrentStack | undefined): 
 /** Learns from the properties of a provider call which values are secret, and which stack its advice is for. */
 async function readStackContext(
   properties: readonly Fields[],
-  organization: string | undefined,
+  { organization, namespace }: Readonly<Record<"organization" | "namespace", string | undefined>>,
   dependencies: Pick<Dependencies, "files" | "inputContext">,
 ): Promise<CurrentStack | undefined> {
   const urn = properties.findLast((each) => "__urn" in each)?.["__urn"];
@@ -64,7 +68,7 @@ async function readStackContext(
   // A self-managed backend has only the organization "organization".
   const isQualified = organization !== undefined && organization !== "organization";
   const name = isQualified ? `${organization}/${stack}` : stack;
-  return stack === "" ? undefined : { name, ...writtenSettings(written) };
+  return stack === "" ? undefined : { name, ...writtenSettings(written, namespace) };
 }
 
 /** The name and the files of the stack that a resource belongs to. */

@@ -65,7 +65,11 @@ describe("findProject", () => {
 
   it("takes the nearest project above the stack's file", async () => {
     const texts = { "/srv/cluster/Pulumi.yaml": "name: near", "/srv/Pulumi.yaml": "name: far" };
-    assert.deepEqual(await find(texts), { name: "near", directory: "/srv/cluster" });
+    assert.deepEqual(await find(texts), {
+      name: "near",
+      directory: "/srv/cluster",
+      program: undefined,
+    });
     assert.deepEqual(await find({ "/srv/Pulumi.yml": "name: far\nruntime: nodejs" }), {
       name: "far",
       directory: "/srv",

@@ -64,6 +64,15 @@ describe("writing the versions of a stack", () => {
     assert.equal(fs.readFileSync(at("stacks/Pulumi.dev.yml"), "utf8"), after);
   });
 
+  it("writes into the namespace that the program names, and keeps the program's own versions", async () => {
+    put("index.ts", 'import "pulumi-talos-upgrade"; stackSettings({ namespace: "upgrade" });');
+    const withUpgrade = (text: string) =>
+      before + text.replace("config:\r\n", "").replaceAll("p:", "upgrade:");
+    put("Pulumi.dev.yaml", withUpgrade(before));
+    await writeStackVersions(named(withUpgrade(before)), versions);
+    assert.equal(fs.readFileSync(at("Pulumi.dev.yaml"), "utf8"), withUpgrade(after));
+  });
+
   it("does not rewrite a file that has the versions", async () => {
     put("Pulumi.dev.yaml", after);
     const { ino } = fs.statSync(at("Pulumi.dev.yaml"));

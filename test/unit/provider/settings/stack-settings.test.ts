@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import { isSecret } from "@pulumi/pulumi";
+import { namespaceOf } from "../../../../provider/settings/settings-namespace";
 import { stackSettings } from "../../../../provider/settings/stack-settings";
 import { recordResources, valueOf } from "../../components/support/record-resources";
 
@@ -55,6 +56,8 @@ describe("stackSettings", () => {
 
   it("takes another namespace", () => {
     pulumi.runtime.setAllConfig({ "cluster:storage": "wait", "project:storage": "nfs" });
-    assert.deepEqual(stackSettings({ namespace: "cluster" }), { storage: "wait" });
+    const args = { ...stackSettings({ namespace: "cluster" }) };
+    assert.deepEqual(Object.entries(args), [["storage", "wait"]]);
+    assert.equal(namespaceOf(args), "cluster");
   });
 });
