@@ -32,30 +32,43 @@ export interface RunningVersions {
   /** The lowest version of an API server, without `v`. For generating configurations. */
   kubernetesVersion: string;
   /** By address. For a machine in maintenance mode, `installerImage` is empty, and so is `patches` unless `configurations` has the machine. */
-  nodes: Record<string, { installerImage: string; patches: string[] }>;
+  nodes: Record<string, RunningNode>;
+}
+
+/** What one node runs. */
+interface RunningNode {
+  /** Its installer image. */
+  installerImage: string;
+  /** Configuration patches with its current images. Apply them last. */
+  patches: string[];
 }
 
 /**
  * Reads each node's current Kubernetes images and installer through the Talos API, for the program that owns the machine
  * configurations. Unlike the outputs of a stack, the result is also right after an update that failed or was killed.
  * In a preview it is unknown while a machine does not respond.
+ *
+ * Use the result only to apply configurations, never for a machine's user data or boot image. It changes with every
+ * upgrade, and Pulumi would then replace every machine, which destroys the cluster. Set `ignoreChanges` for both on
+ * the machines, and `protect`.
  */
 export function runningVersions(args: RunningVersionsArgs): pulumi.Output<RunningVersions> {
   noteRunningVersions();
-  const { clientConfiguration, endpoints = [], waitSeconds = 300, ...rest } = args;
+  const { clientConfiguration, endpoints = [], ...rest } = args;
   const talosconfig =
     args.talosconfig ??
     (clientConfiguration &&
       talosconfigOf("cluster", clientConfiguration, endpoints, "runningVersions"));
   const given = pulumi.output({ ...rest, talosconfig });
   // Credentials are secret. Versions and images are not, and configurations that hold them are secret anyway.
-  return pulumi.unsecret(given.apply((resolved) => read(resolved, waitSeconds * 1_000)));
+  return pulumi.unsecret(given.apply(read));
 }
 
 type Resolved = pulumi.Unwrap<Omit<RunningVersionsArgs, "clientConfiguration" | "endpoints">>;
 
-async function read(args: Resolved, waitMs: number): Promise<RunningVersions> {
-  const { context, nodes: addresses, initial } = args;
+async function read(args: Resolved): Promise<RunningVersions> {
+  const { context, nodes: addresses, initial, waitSeconds = 300 } = args;
+  const waitMs = waitSeconds * 1_000;
   const talosconfig = credentialOf(args);
   const isPreview = pulumi.runtime.isDryRun();
   // Loaded on demand: most programs never call this.

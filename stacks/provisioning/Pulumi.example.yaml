@@ -6,6 +6,9 @@ config:
   # The versions of a new cluster. With with-upgrade.ts, also the versions to upgrade to.
   talos-provisioning:talosVersion: 1.13.14
   talos-provisioning:kubernetesVersion: 1.36.8
+  # With machines.ts: the image that new machines boot, and their network. Upgrades need no new image.
+  # talos-provisioning:bootImage: "123456789"
+  # talos-provisioning:networkId: 1234567
   # The installer of new machines, without a tag.
   talos-provisioning:installer: factory.talos.dev/metal-installer/376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba
   talos-provisioning:machines:

@@ -10,12 +10,12 @@ interface Machine {
 
 const config = new pulumi.Config();
 const clusterName = config.require("clusterName");
-const machines = config.requireObject<Machine[]>("machines");
+export const machines = config.requireObject<Machine[]>("machines");
 const ownPatches = (config.getObject<object[]>("patches") ?? []).map((patch) =>
   JSON.stringify(patch),
 );
 
-const versions = {
+export const versions = {
   talosVersion: config.require("talosVersion"),
   kubernetesVersion: config.require("kubernetesVersion"),
 };
@@ -39,7 +39,10 @@ function installerPatch(talosVersion: string): string {
   );
 }
 
-function generate({ role }: Machine, wanted: pulumi.Input<typeof versions>): pulumi.Output<string> {
+export function generate(
+  { role }: Machine,
+  wanted: pulumi.Input<typeof versions>,
+): pulumi.Output<string> {
   const { talosVersion, kubernetesVersion } = pulumi.output(wanted);
   return talos.machine.getConfigurationOutput({
     clusterName,
@@ -53,6 +56,7 @@ function generate({ role }: Machine, wanted: pulumi.Input<typeof versions>): pul
 }
 
 // The configurations get the versions that the nodes run now. The stack's own versions reach only a new cluster.
+// Never use `running` for a machine's user data or boot image: every upgrade would replace the machine. See machines.ts.
 export const running = runningVersions({
   clientConfiguration,
   endpoints,

@@ -19,6 +19,8 @@ const own = [
   "clusterName",
   "clusterEndpoint",
   "versionContract",
+  "bootImage",
+  "networkId",
   "installer",
   "machines",
   "patches",

@@ -1,26 +1,33 @@
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import { setImage } from "../../../simulator/in-process/talosctl/upgrade-kubernetes";
-import { type Engine, openEngine, succeed } from "./support/engine";
+import { type Engine, fail, openEngine, succeed } from "./support/engine";
 import { type Fixture, mutationsOf, openFixture, runningOn } from "./support/fixture";
 import { newMachineEndpoint } from "./support/new-machine";
 import type { StandInSettings } from "./support/talos-provider";
 
-/** Compiles a copy of stacks/provisioning, with the stand-in as `@pulumiverse/talos`. */
+/** Compiles a copy of stacks/provisioning, with stand-ins for its providers. */
 async function compileExample(directory: string, main: string): Promise<string> {
   const root = projectRoot();
   const program = join(directory, "program");
-  const standIn = join(program, "node_modules/@pulumiverse/talos");
   cpSync(join(root, "stacks/provisioning"), program, { recursive: true });
-  mkdirSync(standIn, { recursive: true });
-  const entry = resolve(__dirname, "support/talos-provider.js");
-  writeFileSync(join(standIn, "package.json"), JSON.stringify({ main: entry }));
+  for (const [name, file] of [
+    ["@pulumiverse/talos", "talos-provider.js"],
+    ["@pulumi/hcloud", "cloud-provider.js"],
+  ] as const) {
+    const standIn = join(program, "node_modules", name);
+    mkdirSync(standIn, { recursive: true });
+    const manifest = JSON.stringify({ main: resolve(__dirname, "support", file) });
+    writeFileSync(join(standIn, "package.json"), manifest);
+  }
   symlinkSync(root, join(program, "node_modules/pulumi-talos-upgrade"));
-  symlinkSync(join(root, "node_modules/@pulumi"), join(program, "node_modules/@pulumi"));
+  const sdk = "node_modules/@pulumi/pulumi";
+  symlinkSync(join(root, sdk), join(program, sdk));
+  writeFileSync(join(program, "with-machines.ts"), 'import "./with-upgrade"; import "./machines";');
   await execa(join(root, "node_modules/.bin/tsc"), ["-p", program]);
   writeFileSync(join(program, "package.json"), JSON.stringify({ main }));
   const runtime = "{ name: nodejs, options: { typescript: false } }";
@@ -75,6 +82,19 @@ function useExample(main: string) {
   return {
     fixture: () => fixture,
     nodes,
+    machineIds: () => {
+      const { checkpoint } = JSON.parse(engine.state("provisioning")) as {
+        checkpoint: { latest: { resources: readonly { type: string; id: string }[] } };
+      };
+      const servers = checkpoint.latest.resources.filter(({ type }) => type.endsWith(":Server"));
+      return servers.map(({ id }) => id).toSorted();
+    },
+    /** Removes a resource option from the compiled machines.ts. */
+    dropOption: (option: RegExp) => {
+      const file = join(fixture.engine.directory, "program/machines.js");
+      writeFileSync(file, readFileSync(file, "utf8").replace(option, ""));
+    },
+    upFails: async () => fail(await engine.run("provisioning", "up", "--yes", "--skip-preview")),
     /** The Kubernetes versions in the configurations, in order. */
     configured: () =>
       nodes().flatMap(({ machineConfig }) => machineConfig.match(/(?<=\/kube\S+:v)\S+/g) ?? []),
@@ -166,5 +186,38 @@ describe("engine: stacks/provisioning with the upgrade in the same program", () 
     await up(request("1.35.1"));
     assert.deepEqual(new Set(configured()), new Set(["1.35.1"]));
     assert.ok(runningOn(fixture()).every((line) => line.endsWith(" 1.35.1")));
+  });
+});
+
+describe("engine: stacks/provisioning with machines that a new image or new user data replaces", () => {
+  const { fixture, machineIds, dropOption, up, upFails } = useExample("with-machines.js");
+  const request = (kubernetesVersion: string, bootImage: string) => ({
+    ...fixture().settings,
+    networkId: 1,
+    kubernetesVersion,
+    bootImage,
+  });
+  let created: readonly string[];
+
+  it("keeps every machine through an upgrade and a change of the boot image", async () => {
+    await up(request("1.34.1", "first"));
+    created = machineIds();
+    assert.equal(created.length, 2);
+    await up(request("1.35.1", "first"));
+    assert.ok(runningOn(fixture()).every((line) => line.endsWith(" 1.35.1")));
+    await up(request("1.35.1", "second"));
+    assert.deepEqual(machineIds(), created);
+  });
+
+  it("refuses to replace them without ignoreChanges", async () => {
+    dropOption(/ignoreChanges: \[.*?\],/);
+    assert.match(await upFails(), /protect/);
+    assert.deepEqual(machineIds(), created);
+  });
+
+  it("would replace them for their user data alone without either option", async () => {
+    dropOption(/protect: true/);
+    await up(request("1.35.1", "first"));
+    assert.equal(new Set([...created, ...machineIds()]).size, 4);
   });
 });
