@@ -68,6 +68,46 @@ function pulumiRelease(version: string): Release {
   };
 }
 
+/** A language host of Pulumi, for tests of the plugin. An installation of Pulumi on PATH has all of them. */
+function languageHost(language: string, version: string): Tool {
+  return {
+    name: `pulumi-language-${language}`,
+    version,
+    wanted: "of any version",
+    accepts: () => true,
+    versionCommand: undefined,
+    companions: [],
+    variables: [{ name: `PULUMI_TALOS_UPGRADE_${language.toUpperCase()}_HOST`, isExact: true }],
+    release: undefined,
+    builds: [],
+    packageFiles: [],
+  };
+}
+
+function hostBuild(language: string, goPackage: string): GoBuild {
+  const program = `pulumi-language-${language}`;
+  return { module: program, package: goPackage, program, tags: "", linkerFlags: "-w -s" };
+}
+
+const pythonHostVersion = "3.125.0";
+
+export const pythonHost: Tool = {
+  ...languageHost("python", pythonHostVersion),
+  companions: ["pulumi-language-python-exec"],
+  release: pulumiRelease(pythonHostVersion),
+  condaPackage: "pulumi-sdk-python",
+};
+
+export const goHost: Tool = {
+  ...languageHost("go", languageHostVersion),
+  builds: [hostBuild("go", "github.com/pulumi/pulumi/sdk/v3/go/pulumi-language-go")],
+};
+
+export const yamlHost: Tool = {
+  ...languageHost("yaml", "1.36.0"),
+  builds: [hostBuild("yaml", "github.com/pulumi/pulumi-yaml/cmd/pulumi-language-yaml")],
+};
+
 const buildable = ["1.9.5", "1.10.0", "1.11.0", "1.12.0", "1.13.0"];
 
 /** The talosctl of one exact version. */

@@ -1,4 +1,4 @@
-import { downloadSource, goBuildSource } from "./install-tool";
+import { condaSource, downloadSource, goBuildSource } from "./install-tool";
 import { cacheSource, environmentSource, pathSource } from "./look-up";
 import { currentHost, type Progress, type HostEnvironment } from "./environment";
 import {
@@ -14,21 +14,32 @@ import {
   currentPulumi,
   etcd,
   etcdutl,
+  goHost,
   kubeApiserver,
   pulumi,
+  pythonHost,
   talosctl,
   versitygw,
+  yamlHost,
 } from "./catalogue";
 
 /** Sources of an installed tool, in order of precedence. */
 export const lookUps: readonly ToolSource[] = [environmentSource, pathSource, cacheSource];
 
 /** Downloads and builds come last. */
-export const allWays: readonly ToolSource[] = [...lookUps, downloadSource, goBuildSource];
+export const allWays: readonly ToolSource[] = [
+  ...lookUps,
+  downloadSource,
+  condaSource,
+  goBuildSource,
+];
 
 /** These install nothing, and reject if the binary is missing. */
 export const findPulumi = installationOf(pulumi);
 export const findCurrentPulumi = installationOf(currentPulumi);
+export const findPythonHost = installationOf(pythonHost);
+export const findGoHost = installationOf(goHost);
+export const findYamlHost = installationOf(yamlHost);
 export const findAge = installationOf(age);
 export const findEtcd = pathOf(etcd);
 export const findEtcdutl = pathOf(etcdutl);
@@ -139,6 +150,7 @@ const allNeeds: readonly Need[] = [
   ...[pulumi, ...testVersions.map(talosctl), etcd, kubeApiserver, etcdutl, versitygw].map(
     (tool) => ({ tool }),
   ),
+  { tool: pythonHost },
   { tool: age, without: "The tests of encryption run without the real age." },
 ];
 
@@ -157,6 +169,8 @@ export const purposes: Readonly<Record<string, readonly Need[]>> = {
   matrix: [
     ...allNeeds,
     { tool: currentPulumi },
+    { tool: goHost },
+    { tool: yamlHost },
     ...furtherVersions.map((version) => ({ tool: talosctl(version) })),
     { tool: talosctl(joiningVersion), without: matrixWithout },
   ],

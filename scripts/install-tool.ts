@@ -18,7 +18,7 @@ import {
   type Tool,
   type ToolSource,
 } from "./tool";
-import { cacheSource, examine, markInstalled } from "./look-up";
+import { cacheSource, examine, findExecutables, markInstalled } from "./look-up";
 import { loadSetUp } from "./load-set-up";
 
 /** Downloads the official release. Accepts it only with the published SHA-256. */
@@ -84,6 +84,38 @@ async function writeEntries(entries: Extract, directory: string): Promise<void> 
     } else {
       entry.resume();
     }
+  }
+}
+
+/** Takes the binaries from a package of conda-forge. micromamba verifies it against the channel's SHA-256. */
+export const condaSource: ToolSource = { name: "conda-forge", resolve: installFromConda };
+
+async function installFromConda(tool: Tool, host: HostEnvironment): Promise<Outcome> {
+  const { condaPackage } = tool;
+  if (condaPackage === undefined) return missing(`no package is known for ${tool.name}`);
+  const [micromamba] = findExecutables("micromamba", host.environment);
+  if (micromamba === undefined) return missing("no micromamba on PATH");
+  const spec = `${condaPackage}=${tool.version}`;
+  const fill = async (directory: string): Promise<void> => {
+    const prefix = join(directory, "environment");
+    const flags = ["--yes", "--quiet", "--no-deps", "--override-channels", "--channel=conda-forge"];
+    const result = await execa(micromamba, ["create", ...flags, "--prefix", prefix, spec], {
+      reject: false,
+      extendEnv: false,
+      env: host.environment,
+    });
+    if (result.failed) throw new Error(`micromamba failed: ${lastLine(result.stderr)}`);
+    for (const name of [tool.name, ...tool.companions])
+      await copyFile(join(prefix, "bin", name), join(directory, name));
+    await rm(prefix, { recursive: true });
+  };
+  try {
+    const title = `installation of ${spec} from conda-forge`;
+    return found(
+      await install(tool, host, (directory) => host.progress.step(title, () => fill(directory))),
+    );
+  } catch (error) {
+    return missing(error instanceof Error ? error.message : String(error));
   }
 }
 

@@ -119,6 +119,7 @@ type VersionResult = { readonly version: string } | { readonly problem: string }
 
 /** Uses a temporary home directory, so that nothing is left behind. */
 async function readVersion(binary: string, tool: Tool): Promise<VersionResult> {
+  if (tool.versionCommand === undefined) return { version: tool.version };
   const home = await mkdtemp(join(tmpdir(), "version-"));
   try {
     const { arguments: args, pattern } = tool.versionCommand;

@@ -8,16 +8,16 @@ export interface Tool {
   /** The suitable versions, for messages. */
   readonly wanted: string;
   readonly accepts: (version: string) => boolean;
-  /** How to read the binary's version. */
-  readonly versionCommand: {
-    readonly arguments: readonly string[];
-    readonly pattern: RegExp;
-  };
+  /** How to read the binary's version. Undefined if it cannot report one, so that any is accepted. */
+  readonly versionCommand:
+    { readonly arguments: readonly string[]; readonly pattern: RegExp } | undefined;
   /** Other binaries that this one needs, in the same directory or on PATH. */
   readonly companions: readonly string[];
   readonly variables: readonly PathVariable[];
   /** Undefined if there is no release with a published SHA-256. */
   readonly release: Release | undefined;
+  /** The conda-forge package that has the binary and its companions. */
+  readonly condaPackage?: string;
   readonly builds: readonly GoBuild[];
   /** Files that an installed npm package provides if the release or the build lacks them. */
   readonly packageFiles: readonly { readonly file: string; readonly from: string }[];
