@@ -20,8 +20,10 @@ const allowed = [
     [
       "provider/(index|inputs/(backup-arguments|defaults|fields|schema-errors|validation-error))",
       "provider/ports/(leases|object-counts)",
+      "provider/model/output-path",
     ],
   ],
+  ["plugin", ["provider/index", "components"]],
   ["stacks", ["provider/index", "components"]],
   // A rule that the provider shared with the simulator could be wrong in both without a test failing.
   ["simulator/(cluster|invariants)", ["simulator/cluster", "provider/model"]],

@@ -49,7 +49,7 @@ export default typescriptEslint.config(
   },
   {
     // Rules that need type information are slow, so they apply only to the code that is shipped.
-    files: ["{provider,components,cli}/**/*.ts"],
+    files: ["{provider,components,plugin,cli}/**/*.ts"],
     languageOptions: { parserOptions: { project: "tsconfig.build.json" } },
     rules: {
       "@typescript-eslint/await-thenable": "error",

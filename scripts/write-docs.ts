@@ -24,11 +24,12 @@ import { builtInMatrix } from "../provider/releases/matrix";
 import { steps } from "../provider/run/steps";
 import { checks } from "../provider/verify/checks";
 import { type VerificationLevel, verificationLevels } from "../provider/model/backup-settings";
+import { pluginSchema, pluginSchemaPath } from "./plugin-schema";
 import { projectRoot } from "./project-root";
 import { type Member, readChoices, readDeclaration } from "./read-declaration";
 import { renovatePreset, renovatePresetPath } from "./renovate-preset";
 
-/** Writes the generated pages and the Renovate preset into the repository. */
+/** Writes the generated pages, the Renovate preset and the plugin's schema into the repository. */
 async function writeDocs(root: string): Promise<void> {
   for (const [path, text] of await generatedPages()) await writeFile(join(root, path), text);
 }
@@ -47,10 +48,12 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
       [path, await format(text, { parser: "markdown", printWidth: 100 })] as const,
   );
   const preset = JSON.stringify(renovatePreset(builtInMatrix), null, 2);
+  const schema = JSON.stringify(pluginSchema(), null, 2);
   return new Map([
     ...(await Promise.all(formatted)),
     ["docs/upgrade.svg", upgradePicture()],
     [renovatePresetPath, await format(preset, { parser: "json", printWidth: 100 })],
+    [pluginSchemaPath, await format(schema, { parser: "json", printWidth: 100 })],
   ]);
 }
 

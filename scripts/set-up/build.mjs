@@ -92,7 +92,9 @@ function stampFile(root, kind) {
 export function sourceStamp(root, kind) {
   const settings = ["tsconfig.json", projects.build, "package.json", "package-lock.json"];
   // The compiler copies the JSON files that sources import.
-  const data = filesBelow(root, "provider").filter((path) => path.endsWith(".json"));
+  const data = ["provider", "plugin"]
+    .flatMap((directory) => filesBelow(root, directory))
+    .filter((path) => path.endsWith(".json"));
   return hashFiles(root, [...sourceFiles(root, projects[kind]), ...data, ...settings]);
 }
 

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";
 import { allCommands } from "../../../cli/all-commands";
+import schema from "../../../plugin/schema.json";
 import { bundledAddOns } from "../../../provider/add-ons/catalogue";
 import { catalogue } from "../../../provider/errors/catalogue";
 import { steps } from "../../../provider/run/steps";
@@ -89,6 +90,11 @@ export function publicSurface(): readonly string[] {
     ...Object.keys(catalogue).map((code) => `error ${code}`),
     ...Object.values(steps).flatMap((fixture) => fixture.map(({ name }) => `step ${name}`)),
     ...Object.keys(bin).map((name) => `bin ${name}`),
+    // Generated SDKs name their classes after these.
+    ...Object.keys({ ...schema.resources, ...schema.types }).map((token) => `plugin ${token}`),
+    ...Object.entries(schema.resources).flatMap(([token, { inputProperties }]) =>
+      Object.keys(inputProperties).map((name) => `plugin ${token} input ${name}`),
+    ),
     // npm runs its lifecycle scripts itself; users do not type them.
     ...Object.keys(scripts)
       .filter((name) => !/^(pre|post)?(prepare|pack)$/.test(name))

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { projectRoot } from "../../../scripts/project-root";
 import { buildCopy } from "../../unit/cli/rehearse/build-copy";
+import { startS3Server } from "../../unit/provider/backup/stores/s3-server";
 import { newProject } from "../engine/support/new-project";
 import { openFixture } from "../engine/support/fixture";
 
@@ -37,7 +38,14 @@ describe("the package as npm packs it", function () {
     assert.ok(first);
     packed = first;
     writeFileSync(join(dir, "package.json"), '{ "name": "empty", "private": true }');
-    const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
+    // With --engine-strict, it fails if npm resolves any dependency to a version that has left this Node.js.
+    const flags = [
+      "--ignore-scripts",
+      "--prefer-offline",
+      "--no-audit",
+      "--no-fund",
+      "--engine-strict",
+    ];
     await run("npm", ["install", join(dir, packed.filename), ...flags], { cwd: dir });
   });
 
@@ -116,6 +124,30 @@ describe("the package as npm packs it", function () {
     }
   });
 
+  it("writes to S3 with the version of the AWS SDK that npm has chosen for this Node.js", async () => {
+    const server = await startS3Server();
+    try {
+      const store = join(installed, "dist/provider/backup/stores/s3-store.js");
+      const program = `
+        const store = await require(${JSON.stringify(store)}).openS3Store(
+          ${JSON.stringify(await server.newBucket())},
+          { clock: { now: Date.now }, variables: process.env },
+        );
+        await store.write("backup", require("node:stream").Readable.from([Buffer.from("stored")]), {});
+        console.log(await require("node:stream/consumers").text(store.read("backup")));
+        await store.close();`;
+      const { accessKeyId, secretAccessKey } = server.credentials;
+      const env = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey };
+      const { stdout } = await run(process.execPath, ["-e", `(async () => {${program}})()`], {
+        cwd: dir,
+        env,
+      });
+      assert.equal(stdout, "stored\n");
+    } finally {
+      await server.close();
+    }
+  });
+
   it("is imported by CommonJS", async () => {
     const program = `
       const { TalosClusterVersion } = require("pulumi-talos-upgrade");
@@ -162,7 +194,13 @@ describe("the package as npm packs it", function () {
     assert.deepEqual(program.match(/\bexport .*/g), [
       "export const lastUpgrade = cluster.lastUpgrade;",
     ]);
-    writeFileSync(join(dir, "program.ts"), program);
+    const existing = `
+      import type { Output, Resource } from "@pulumi/pulumi";
+      type Credentials = Record<"caCertificate" | "clientCertificate" | "clientKey", string>;
+      declare const secrets: { clientConfiguration: Output<Credentials> };
+      declare const endpoints: string[];
+      declare const bootstrap: Resource;`;
+    writeFileSync(join(dir, "program.ts"), existing + program);
     await compile("--module", "nodenext", "--skipLibCheck");
   });
 

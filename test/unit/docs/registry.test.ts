@@ -27,6 +27,7 @@ const directories = [
   "components",
   "contributing",
   "docs",
+  "plugin",
   "provider",
   "scripts",
   "stacks",

@@ -8,8 +8,8 @@ import { isFields } from "../../../provider/model/fields";
 import { projectRoot } from "../../../scripts/project-root";
 import { inputContext, minimalInputs } from "../provider/inputs/minimal-inputs";
 
-/** Top-level keys of the examples that are not settings: machine configurations, Kubernetes objects. */
-const otherFormats = ["machine", "apiVersion", "spec"];
+/** Top-level keys of the examples that are not settings: machine configurations, Kubernetes objects, parts of a Pulumi.yaml. */
+const otherFormats = ["machine", "apiVersion", "spec", "plugins", "resources"];
 
 /** A valid key for the placeholder `age1…`. */
 const recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";

@@ -1,0 +1,48 @@
+import { appendFileSync, copyFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { findGoHost, findYamlHost } from "../../../scripts/find-tools";
+import { projectRoot } from "../../../scripts/project-root";
+import {
+  assertUpgraded,
+  type GuidedProject,
+  openGuidedProject,
+  recordAndPreview,
+} from "../plugin/guided-project";
+
+const languages = [
+  {
+    runtime: "go",
+    findHost: findGoHost,
+    writeProgram: async ({ directory, guide, shell }: GuidedProject) => {
+      writeFileSync(join(directory, "main.go"), guide("Go", "go"));
+      // The engine's module pins the SDK and its dependencies.
+      for (const file of ["go.mod", "go.sum"])
+        copyFileSync(join(projectRoot(), "scripts/tools/pulumi", file), join(directory, file));
+      await shell(
+        "go mod edit -droptool github.com/pulumi/pulumi/pkg/v3/cmd/pulumi && go mod tidy",
+      );
+    },
+  },
+  {
+    runtime: "yaml",
+    findHost: findYamlHost,
+    writeProgram: ({ directory, guide }: GuidedProject) => {
+      appendFileSync(join(directory, "Pulumi.yaml"), guide("YAML", "yaml"));
+    },
+  },
+];
+
+describe("the plugin in a program that follows the guide", () => {
+  for (const { runtime, findHost, writeProgram } of languages)
+    it(`previews and upgrades with the runtime ${runtime}`, async () => {
+      const project = await openGuidedProject(runtime, await findHost());
+      try {
+        await writeProgram(project);
+        await recordAndPreview(project);
+        await project.shell("pulumi up --skip-preview");
+        await assertUpgraded(project);
+      } finally {
+        project.close();
+      }
+    });
+});
