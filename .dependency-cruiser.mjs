@@ -1,5 +1,5 @@
 // What each directory may import besides itself. The first matching row applies.
-const core = "provider/(model|errors|ports)";
+const core = "provider/(model|errors|ports|workloads/pod)";
 const stages = "provider/(?!adapters|lifecycle)";
 
 const allowed = [
@@ -7,6 +7,7 @@ const allowed = [
   ["provider/shell", []],
   ["provider/(model|ports)", [core, "provider/backup/ports"]],
   ["provider/adapters", [core]],
+  ["provider/workloads", [core]],
   // The only place where ports meet adapters.
   ["provider/lifecycle", ["provider"]],
   ["provider/running-versions", [stages, "provider/lifecycle/connect/read-running-versions"]],

@@ -1,3 +1,5 @@
+import type { Replicas } from "./model/kubernetes-objects";
+import type { Controller, PodFacts } from "./workloads/pod";
 import type { Message } from "./errors/message";
 import { redact } from "./errors/redact";
 import type { Fields } from "./model/fields";
@@ -268,39 +270,6 @@ export interface NodeEvent {
   readonly at: number;
 }
 
-export interface PodFacts {
-  readonly namespace: string;
-  readonly name: string;
-  readonly uid: string;
-  readonly node: string;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly images: readonly string[];
-  readonly phase: string;
-  readonly ready: boolean;
-  readonly isMirror: boolean;
-  /** Present for a running mirror pod: when its newest container started, in milliseconds since 1970. */
-  readonly startedAt?: number;
-  /** Kind and name of the controlling owner. */
-  readonly controller: { readonly kind: string; readonly name: string } | undefined;
-  /** The API version of the controller; absent for the workloads of `apps/v1` and for core objects. */
-  readonly controllerApiVersion?: string;
-  readonly hasLocalData: boolean;
-  readonly terminating: boolean;
-  readonly finalizers: readonly string[];
-  /** The scheduler may put it on a cordoned node. */
-  readonly toleratesCordon: boolean;
-  /** Present if it is not restarted, like pods of Jobs and CI runners. `willFinish` also knows the exceptions. */
-  readonly runsToCompletion?: true;
-  /** Present during a run if `drain.leave` selects it. */
-  readonly staysOnNode?: true;
-  /** Present if `drain.surge` has taken it out of its ReplicaSet. `controller` and `labels` are as before that. */
-  readonly isDetached?: true;
-  /** Why it makes no progress towards Ready, such as `Unschedulable` or `CrashLoopBackOff`; absent otherwise. */
-  readonly stalled?: string;
-  /** Present while it terminates: how long it may take. */
-  readonly deletionGraceSeconds?: number;
-}
-
 export interface PdbFacts {
   readonly namespace: string;
   readonly name: string;
@@ -318,7 +287,7 @@ export interface PdbFacts {
   /** The expected number of pods, from the PDB's status, excluding finished pods. */
   readonly expectedPods: number;
   /** The controller that created it and may delete it; undefined if a user created it. */
-  readonly controller: PodFacts["controller"];
+  readonly controller: Controller | undefined;
   /** Pods that it selects and that are not ready; absent if there are none. */
   readonly unreadyPods?: readonly PodFacts[];
   /** Unselected pods that share a controller with selected ones; absent if there are none. */
@@ -350,6 +319,9 @@ export interface ObjectSelection {
   readonly namesOnly?: boolean;
 }
 
+/** The pods of one namespace, of one node, or by default all. */
+export type PodSelection = Pick<ObjectSelection, "namespace" | "node">;
+
 export type WorkloadKind = "Deployment" | "DaemonSet" | "ReplicaSet" | "StatefulSet";
 
 /**
@@ -377,6 +349,8 @@ export interface KubernetesApi {
   systemPods(source?: ReadSource): Promise<readonly PodFacts[]>;
   podsOnNode(node: string): Promise<readonly PodFacts[]>;
   podsIn(namespace: string, source?: ReadSource): Promise<readonly PodFacts[]>;
+  /** A live list in large pages. Unlike the other reads of pods, it does not make a watch catch up. */
+  listPods(selection: PodSelection): Promise<readonly PodFacts[]>;
   /**
    * The PodDisruptionBudgets of these namespaces; by default, of all. With `liveFor`, a watch's copy is used only if
    * the API server has as many PDBs, and the same ones for these pods. That costs the same in a cluster of any size.
@@ -412,11 +386,7 @@ export interface KubernetesApi {
   /** Whether the user of our kubeconfig may patch the pods of a namespace; with "", of all. */
   mayPatchPods(namespace: string): Promise<boolean>;
   /** A workload's desired and ready replicas; undefined if it does not exist. */
-  workload(
-    kind: WorkloadKind,
-    namespace: string,
-    name: string,
-  ): Promise<{ desired: number; ready: number } | undefined>;
+  workload(kind: WorkloadKind, namespace: string, name: string): Promise<Replicas | undefined>;
 }
 
 export interface Clock {

@@ -1,7 +1,8 @@
 import type { AddOn, Advice, PdbRelease, PodMatcher, PodRule, PrimaryRule } from "../model/add-on";
 import { isSelected, parseLabelSelector } from "../model/kubernetes-objects";
 import { memoize } from "../model/memoize";
-import type { PdbFacts, PodFacts } from "../ports";
+import type { PdbFacts } from "../ports";
+import type { PodFacts } from "../workloads/pod";
 
 type Pod = Pick<PodFacts, "namespace" | "labels" | "controller">;
 export type NamedPod = Pod & Pick<PodFacts, "name">;

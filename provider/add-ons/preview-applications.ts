@@ -1,9 +1,7 @@
-import { exemptCommand } from "../disruption/resource-health";
 import type { Finding, Plan } from "../model/plan";
 import type { Request } from "../model/request";
 import { describeDuration, listed, groupBy } from "../model/text";
-import { type KubernetesApi, type PodFacts, PortError } from "../ports";
-import { hasFinished } from "../ports/inspection";
+import { type KubernetesApi, PortError } from "../ports";
 import { knownAddOns } from "./catalogue";
 import { applicationName, findAdvice } from "./match";
 import {
@@ -14,6 +12,8 @@ import {
   unsafeReason,
 } from "./resources";
 import { findUncheckedApplications, uncheckedAdvice } from "./unchecked";
+import { hasFinished, type PodFacts } from "../workloads/pod";
+import { exemptCommand } from "../workloads/resource-health";
 
 interface PreviewInput {
   readonly plan: Pick<Plan, "changes">;

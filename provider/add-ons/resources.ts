@@ -1,4 +1,3 @@
-import { isHealthIgnored } from "../disruption/resource-health";
 import { compileExpression } from "../health-checks/expression";
 import type { AddOn, ResourceRule } from "../model/add-on";
 import { type Fields, fieldsOf, textIn } from "../model/fields";
@@ -6,6 +5,7 @@ import { memoize } from "../model/memoize";
 import { nameOf } from "../model/text";
 import { type KubernetesApi, PortError } from "../ports";
 import { belongsTo, type NamedPod } from "./match";
+import { isHealthIgnored } from "../workloads/resource-health";
 
 /** A custom resource with the rule of its add-on. */
 export interface AddOnResource {

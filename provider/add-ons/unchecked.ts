@@ -1,4 +1,3 @@
-import { isHealthIgnored } from "../disruption/resource-health";
 import { configSetCommand } from "../errors/commands";
 import { msg } from "../errors/message";
 import type { AddOn, Unchecked } from "../model/add-on";
@@ -7,6 +6,7 @@ import type { Request } from "../model/request";
 import { nameOf } from "../model/text";
 import { applicationName, fillIn, findAddOn, type NamedPod } from "./match";
 import { type AddOnResource, dependsOn, isTrue } from "./resources";
+import { isHealthIgnored } from "../workloads/resource-health";
 
 /** An application whose objects do not show whether its data is replicated. */
 interface UncheckedApplication extends Unchecked {

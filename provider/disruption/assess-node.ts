@@ -4,8 +4,8 @@ import type { AddOn } from "../model/add-on";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Request } from "../model/request";
 import { groupBy, nameOf } from "../model/text";
-import type { PdbFacts, PodFacts } from "../ports";
-import { canBeBlockedBy, isCoveredBy, needsEviction, workloadOf } from "../ports/inspection";
+import type { PdbFacts } from "../ports";
+import { canBeBlockedBy, isCoveredBy } from "../ports/inspection";
 import {
   type BlockingPdb,
   isReleasedByOperator,
@@ -13,16 +13,18 @@ import {
   pdbOutlook,
   toleratedDisruptions,
 } from "./pdb-outlook";
+import { isServing, needsEviction, type PodFacts } from "../workloads/pod";
+import { workloadName } from "../workloads/workload";
 
-/** What the caller knows of the cluster. Whatever it leaves out is assumed not to stand in the way. */
+/** What the caller knows of the cluster. Anything that it omits is assumed not to block the drain. */
 export interface ClusterView<Pod extends PodFacts> {
   readonly request: Pick<Request, "drain" | "allow" | "brokenPods"> &
     Partial<Pick<Request, "unevictedPods" | "addOns">>;
   /** Every Node. `takesPods`: it is Ready and not cordoned, or is being upgraded. */
   readonly nodes?: readonly { readonly name: string; readonly takesPods: boolean }[];
-  /** At least those in the namespaces of the node's pods. */
+  /** Must include the PDBs in the namespaces of the node's pods. */
   readonly pdbs: readonly PdbFacts[];
-  /** Those of a node's pods whose replacements cannot be scheduled. */
+  /** Returns the pods whose replacements cannot be scheduled. */
   readonly unschedulablePods?: (pods: readonly Pod[]) => readonly PodFacts[];
   /** Whether the workload, such as `Deployment default/web`, has no ready replica on another node. */
   readonly isOnlyOn?: (node: string, workload: string) => boolean;
@@ -37,10 +39,10 @@ export type Obstacle =
       readonly kind: "overlapping-pdbs";
       readonly outlook: "never";
       readonly pods: readonly PodFacts[];
-      /** `default/all and default/web` */
+      /** The names of the PDBs, such as `default/all and default/web`. */
       readonly pdbs: string;
     }
-  /** More of the PDB's pods than it lets be down cannot run on another node. */
+  /** The PDB would block the drain, because too many of its pods fit on no other node. */
   | ({ readonly kind: "no-place"; readonly outlook: "never" } & PdbCoverage);
 
 /** A pod that a drain setting forbids to evict. */
@@ -75,8 +77,9 @@ export function assessNode<Pod extends PodFacts>(
   view: ClusterView<Pod>,
 ): Assessment<Pod> {
   const { request, nodes } = view;
-  const disrupted = podsOnNode.filter(needsEviction);
-  const evicted = disrupted.filter(({ labels }) => !isSelected(request.unevictedPods, labels));
+  const evicted = podsOnNode.filter(
+    (pod) => needsEviction(pod) && !isSelected(request.unevictedPods, pod.labels),
+  );
   const namespaces = new Set(evicted.map(({ namespace }) => namespace));
   const pdbs = isSingleNode(nodes ?? []) ? [] : view.pdbs;
   const drain: Drain<Pod> = {
@@ -86,9 +89,9 @@ export function assessNode<Pod extends PodFacts>(
     addOns: knownAddOns(request),
     isAlone: nodes?.every(({ name, takesPods }) => name === node || !takesPods) ?? false,
   };
-  const staying = evicted.filter(({ terminating }) => !terminating);
+  const running = evicted.filter(({ terminating }) => !terminating);
   const coverages = drain.pdbs
-    .map((pdb) => ({ pdb, pods: staying.filter((pod) => canBeBlockedBy(pod, pdb)) }))
+    .map((pdb) => ({ pdb, pods: running.filter((pod) => canBeBlockedBy(pod, pdb)) }))
     .filter(({ pods }) => pods.length > 0);
   return {
     node,
@@ -98,9 +101,9 @@ export function assessNode<Pod extends PodFacts>(
       ...coverages.flatMap((coverage) => pdbObstacles(coverage, drain)),
     ],
     evicted,
-    outages: findOutages(disrupted, coverages, drain),
+    outages: findOutages(podsOnNode, coverages, drain),
     isAlone: drain.isAlone,
-    needsReplacements: coverages.some((coverage) => mustMove(coverage, drain).length > 0),
+    needsReplacements: coverages.some((coverage) => podsToReplace(coverage, drain).length > 0),
   };
 }
 
@@ -139,15 +142,10 @@ export function hasRemainingPeer(
     .some((pdb) => {
       const here = podsOnNode.filter((each) => each.ready && isCoveredBy(each, pdb));
       if (pdb.currentHealthy > here.length) return true;
-      const isShared = here.some((each) => workloadName(each) !== workloadName(pod));
-      return isShared && pdb.disruptionsAllowed > 0 && pdb.disruptionsAllowed < here.length;
+      const hasOtherWorkload = here.some((each) => workloadName(each) !== workloadName(pod));
+      const leaveInTurn = pdb.disruptionsAllowed > 0 && pdb.disruptionsAllowed < here.length;
+      return hasOtherWorkload && leaveInTurn;
     });
-}
-
-/** Such as `Deployment default/web`, or `Pod default/debug` for a pod without a controller. */
-export function workloadName(pod: PodFacts): string {
-  const { kind, name } = workloadOf(pod) ?? { kind: "Pod", name: pod.name };
-  return `${kind} ${pod.namespace}/${name}`;
 }
 
 interface Drain<Pod extends PodFacts> extends ClusterView<Pod> {
@@ -165,10 +163,10 @@ function protectionsOf<Pod extends PodFacts>(
   const outlook = willFinish(addOns, pod) ? "finishing" : "never";
   const isBare = settings.barePods === "refuse" && pod.controller === undefined;
   const hasData = settings.localData === "refuse" && pod.hasLocalData;
-  return [
-    ...(isBare ? ["drain.barePods" as const] : []),
-    ...(hasData ? ["drain.localData" as const] : []),
-  ].map((setting) => ({ kind: "protected", outlook, pod, setting }));
+  const protections: ProtectedPod[] = [];
+  if (isBare) protections.push({ kind: "protected", outlook, pod, setting: "drain.barePods" });
+  if (hasData) protections.push({ kind: "protected", outlook, pod, setting: "drain.localData" });
+  return protections;
 }
 
 function overlappingPdbs(pods: readonly PodFacts[], pdbs: readonly PdbFacts[]): Obstacle[] {
@@ -190,20 +188,21 @@ function pdbObstacles<Pod extends PodFacts>(
   drain: Drain<Pod>,
 ): readonly Obstacle[] {
   const { pdb } = coverage;
-  const outlook =
-    pdb.disruptionsAllowed < 1
-      ? pdbOutlook(coverage, drain.addOns, drain.request.brokenPods)
-      : undefined;
-  const blocking: Obstacle[] = outlook ? [{ kind: "pdb", outlook, ...coverage }] : [];
-  // Another node would not help a PDB that requires every replica.
-  if ((outlook === "never" || outlook === "operator") && !drain.isAlone) return blocking;
-  const pods = unschedulable(mustMove(coverage, drain), drain);
+  const blocking: Obstacle[] = [];
+  if (pdb.disruptionsAllowed < 1) {
+    const outlook = pdbOutlook(coverage, drain.addOns, drain.request.brokenPods);
+    blocking.push({ kind: "pdb", outlook, ...coverage });
+    const requiresEveryReplica = outlook === "never" || outlook === "operator";
+    // Free capacity on another node would not help such a PDB.
+    if (requiresEveryReplica && !drain.isAlone) return blocking;
+  }
+  const pods = unschedulable(podsToReplace(coverage, drain), drain);
   if (pods.length === 0 || pods.length <= disruptionLimit(coverage, drain)) return blocking;
   return [{ kind: "no-place", outlook: "never", pdb, pods }, ...blocking];
 }
 
-/** Empty unless the PDB waits for a replacement before it lets the last of these pods go. */
-function mustMove<Pod extends PodFacts>(
+/** The covered pods, if the PDB needs a ready replacement before the last of them can be evicted. Otherwise empty. */
+function podsToReplace<Pod extends PodFacts>(
   coverage: PdbCoverage<Pod>,
   drain: Drain<Pod>,
 ): readonly Pod[] {
@@ -213,7 +212,7 @@ function mustMove<Pod extends PodFacts>(
   return pods.length > disruptionLimit(coverage, drain) ? pods : [];
 }
 
-/** Without a node for its replicas, a PDB does not recover. */
+/** How many of the PDB's pods can be evicted without a replacement. With no other node, the PDB never recovers. */
 function disruptionLimit<Pod extends PodFacts>(coverage: PdbCoverage, drain: Drain<Pod>): number {
   return drain.isAlone
     ? coverage.pdb.disruptionsAllowed
@@ -229,32 +228,39 @@ function unschedulable<Pod extends PodFacts>(
   return unschedulablePods?.(pods) ?? [];
 }
 
-/** `disrupted` includes the pods that stay on the node, since they go down with it. */
+/** Whether the pod is a replica of a service, so that its loss can be an outage. It may not be ready. */
+export function isServiceReplica(pod: PodFacts, addOns: readonly AddOn[]): boolean {
+  if (!needsEviction(pod) || pod.controller === undefined) return false;
+  return !willFinish(addOns, pod) && !isPerNode(addOns, pod);
+}
+
+/** Pods that `drain.leave` selects count too, since they go down with the node. */
 function findOutages<Pod extends PodFacts>(
-  disrupted: readonly Pod[],
+  podsOnNode: readonly Pod[],
   coverages: readonly PdbCoverage<Pod>[],
   drain: Drain<Pod>,
 ): ReadonlyMap<string, readonly Pod[]> {
-  const isServing = (pod: Pod): boolean =>
-    pod.ready &&
-    !pod.terminating &&
-    !willFinish(drain.addOns, pod) &&
-    pod.controller !== undefined &&
-    !isPerNode(drain.addOns, pod);
-  // A PDB that lets some replicas go but not all makes the drain wait for replacements, unless force-drain overrides it.
-  const isMovedInTurn = (replicas: readonly Pod[]): boolean =>
-    !drain.request.allow.includes("force-drain") &&
-    coverages.some((coverage) => {
-      const covered = replicas.filter((pod) => coverage.pods.includes(pod)).length;
-      // A PDB on the primary alone holds it until one of the other replicas has moved and taken over.
-      const letsSomeGo =
-        covered < replicas.length || toleratedDisruptions(coverage, drain.addOns) > 0;
-      return coverage.pdb.disruptionsAllowed < covered && letsSomeGo;
-    }) &&
-    unschedulable(replicas, drain).length < replicas.length;
-  return new Map(
-    [...groupBy(disrupted.filter(isServing), workloadName)].filter(
-      ([name, replicas]) => drain.isOnlyOn?.(drain.node, name) === true && !isMovedInTurn(replicas),
-    ),
-  );
+  const serving = podsOnNode.filter((pod) => isServing(pod) && isServiceReplica(pod, drain.addOns));
+  const outages = new Map<string, readonly Pod[]>();
+  for (const [workload, replicas] of groupBy(serving, workloadName)) {
+    const isOnlyHere = drain.isOnlyOn?.(drain.node, workload) === true;
+    if (isOnlyHere && !areMovedInTurn(replicas, coverages, drain)) outages.set(workload, replicas);
+  }
+  return outages;
+}
+
+/** Whether a PDB makes the drain wait for the replacement of one replica before it evicts the last. */
+function areMovedInTurn<Pod extends PodFacts>(
+  replicas: readonly Pod[],
+  coverages: readonly PdbCoverage<Pod>[],
+  drain: Drain<Pod>,
+): boolean {
+  if (drain.request.allow.includes("force-drain")) return false;
+  const holdsSomeBack = (coverage: PdbCoverage<Pod>): boolean => {
+    const covered = replicas.filter((pod) => coverage.pods.includes(pod)).length;
+    if (covered <= coverage.pdb.disruptionsAllowed) return false;
+    // A PDB on the primary alone holds it until one of the other replicas has moved and taken over.
+    return covered < replicas.length || toleratedDisruptions(coverage, drain.addOns) > 0;
+  };
+  return coverages.some(holdsSomeBack) && unschedulable(replicas, drain).length < replicas.length;
 }

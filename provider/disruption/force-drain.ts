@@ -1,7 +1,9 @@
 import { nameOf } from "../model/text";
-import type { PdbFacts, PodFacts } from "../ports";
+import type { PdbFacts } from "../ports";
 import { canBeBlockedBy, isCoveredBy } from "../ports/inspection";
-import { workloadName } from "./assess-node";
+import type { PodFacts } from "../workloads/pod";
+import { workloadName } from "../workloads/workload";
+import { isStalled } from "../workloads/failing-pods";
 
 /** Admission webhooks are called before any PDB is consulted (k8s.io/apiserver: webhook/errors/statuserror.go). */
 export function isDeniedByWebhook(refusal = ""): boolean {
@@ -52,5 +54,5 @@ export function mustAwaitMember(
 }
 
 function countStalled({ unreadyPods = [] }: PdbFacts): number {
-  return unreadyPods.filter(({ stalled }) => stalled !== undefined).length;
+  return unreadyPods.filter((pod) => isStalled(pod)).length;
 }

@@ -1,8 +1,13 @@
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
-import { isSelected, type LabelSelector, parseLabelSelector } from "../model/kubernetes-objects";
+import {
+  isSelected,
+  type LabelSelector,
+  metadataOf,
+  parseLabelSelector,
+} from "../model/kubernetes-objects";
 import { exclusionLabel } from "../model/node";
-import type { KubernetesApi, KubernetesNodeFacts, PodFacts } from "../ports";
-import { metadataOf } from "./workload-owners";
+import type { KubernetesApi, KubernetesNodeFacts } from "../ports";
+import { isServing, type PodFacts } from "../workloads/pod";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -64,7 +69,7 @@ function annotatedSelectors({ metadata }: Fields): readonly LabelSelector[] {
 }
 
 export function isBackend(pod: PodFacts, { namespace, selector }: LoadBalancer): boolean {
-  if (!pod.ready || pod.terminating) return false;
+  if (!isServing(pod)) return false;
   return pod.namespace === namespace && isSelected(selector, pod.labels);
 }
 

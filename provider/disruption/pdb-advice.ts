@@ -5,17 +5,20 @@ import { type Message, msg } from "../errors/message";
 import { shellQuote } from "../errors/shell-quote";
 import type { Request } from "../model/request";
 import { counted, listed, nameOf } from "../model/text";
-import type { PdbFacts, PodFacts } from "../ports";
+import type { PdbFacts } from "../ports";
 import type { BlockingPdb, PdbCoverage } from "./pdb-outlook";
+import type { PodFacts } from "../workloads/pod";
+import { stallReason } from "../workloads/failing-pods";
 
 /** Why the PDB blocks, as a clause. */
 export function describeBlockingPdb({ pdb, pods, outlook }: BlockingPdb): string {
   const blocks = `PodDisruptionBudget ${nameOf(pdb)} blocks the eviction of ${listed(pods.map(nameOf))}`;
   if (outlook === "finishing") return `${blocks} until it has finished`;
   if (pdb.hasNoLimit) return `${blocks}: it sets neither minAvailable nor maxUnavailable`;
-  const unready = unreadyReplicas(pdb).map(({ name, stalled }) =>
-    stalled === undefined ? name : `${name} (${stalled})`,
-  );
+  const unready = unreadyReplicas(pdb).map((pod) => {
+    const reason = stallReason(pod);
+    return reason === undefined ? pod.name : `${pod.name} (${reason})`;
+  });
   // The API server evicts an unready pod only while a PDB needs ready pods and has them.
   if (pdb.desiredHealthy === 0 && blocksOnlyUnready({ pdb, pods }))
     return `${blocks}: it also protects pods that are not ready${unready.length === 0 ? "" : `: ${listed(unready)}`}`;
@@ -121,7 +124,7 @@ function repairAdvice(pdb: PdbFacts): string {
 }
 
 function unschedulable(pdb: PdbFacts): PodFacts | undefined {
-  return unreadyReplicas(pdb).find(({ stalled }) => stalled === "Unschedulable");
+  return unreadyReplicas(pdb).find((pod) => stallReason(pod) === "Unschedulable");
 }
 
 function unreadyReplicas({ unreadyPods = [], siblingPods = [] }: PdbFacts): readonly PodFacts[] {

@@ -1,9 +1,10 @@
 import { findPdbRelease, findPrimaryRule, willFinish } from "../add-ons/match";
 import type { AddOn, PrimaryRule } from "../model/add-on";
-import { isSelected } from "../model/kubernetes-objects";
 import type { Request } from "../model/request";
-import type { PdbFacts, PodFacts } from "../ports";
+import type { PdbFacts } from "../ports";
 import { operatorOf } from "../ports/inspection";
+import type { PodFacts } from "../workloads/pod";
+import { isStalled } from "../workloads/failing-pods";
 
 /** What has to happen before a PodDisruptionBudget that allows no disruption permits the eviction of its pods. */
 export type Outlook =
@@ -73,11 +74,6 @@ export function toleratedDisruptions({ pdb, pods }: PdbCoverage, addOns: readonl
   // Some operators require every replica for as long as the application recovers.
   const afterRecovery = findPdbRelease(addOns, pdb, pods) === undefined ? 0 : 1;
   return Math.max(disruptionsAllowed, expectedPods - desiredHealthy, afterRecovery);
-}
-
-/** Whether an unready pod is not expected to become ready. */
-export function isStalled(pod: PodFacts, brokenPods: Request["brokenPods"]): boolean {
-  return pod.stalled !== undefined || isSelected(brokenPods, pod.labels);
 }
 
 /** Defined if the PDB covers only a primary, and so opens when another pod takes that role. */

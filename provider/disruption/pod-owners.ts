@@ -1,17 +1,16 @@
 import { knownAddOns } from "../add-ons/catalogue";
 import { findAddOn, willFinish } from "../add-ons/match";
 import { findResourceRule, isTrue } from "../add-ons/resources";
-import type { ResourceRule } from "../model/add-on";
+import type { AddOn, ResourceRule } from "../model/add-on";
 import type { Request } from "../model/request";
-import { type KubernetesApi, type PodFacts, PortError } from "../ports";
-import { needsEviction } from "../ports/inspection";
+import { needsEviction, type PodFacts } from "../workloads/pod";
 import {
-  describeOwner,
-  type Owner,
-  type OwnerLookup,
-  ownerLookup,
   scopeFor,
-} from "./workload-owners";
+  WorkloadCache,
+  type WorkloadReads,
+  unlessUnreadable,
+} from "../workloads/workload-cache";
+import { controllerOf, describeWorkload, type WorkloadRef } from "../workloads/workload";
 
 /** What the resources that own a pod, directly or not, say about it. */
 export interface PodOwners {
@@ -30,12 +29,13 @@ export type OwnersByPod = ReadonlyMap<string, PodOwners>;
  * request for other pods. Throws PortError if the API server is unreachable.
  */
 export async function readPodOwners(
-  kubernetes: Pick<KubernetesApi, "objects">,
+  kubernetes: WorkloadReads,
   request: Pick<Request, "addOns">,
   pods: readonly PodFacts[],
 ): Promise<OwnersByPod> {
   const addOns = knownAddOns(request);
-  const lookup = ownerLookup(kubernetes, addOns, scopeFor(pods.map(({ node }) => node)));
+  const scope = scopeFor(pods.map(({ node }) => node));
+  const cache = new WorkloadCache(kubernetes, scope, (pod) => willFinish(addOns, pod));
   const relevant = pods
     .filter(needsEviction)
     .filter(
@@ -44,7 +44,11 @@ export async function readPodOwners(
     );
   const entries = await Promise.all(
     relevant.map(async (pod) => {
-      const owners = await evaluateOwners(lookup, await readAncestry(lookup, pod));
+      const owners = await evaluateOwners(
+        cache,
+        addOns,
+        await cache.ancestry(controllerOf(pod)).catch(unlessUnreadable),
+      );
       return owners === undefined ? [] : [[pod.uid, owners] as const];
     }),
   );
@@ -55,26 +59,14 @@ function describesEviction({ stopsOnEviction, refusesEviction }: ResourceRule): 
   return (stopsOnEviction ?? refusesEviction) !== undefined;
 }
 
-/** A kind that cannot be listed, for example because its conversion webhook is down, must not stop the upgrade. */
-async function readAncestry(
-  { ancestry }: OwnerLookup,
-  { controller, controllerApiVersion: apiVersion, namespace }: PodFacts,
-): Promise<readonly Owner[]> {
-  // Without an API version, the controller is a workload of apps/v1, or a pod such as a Spark driver.
-  if (controller === undefined || controller.kind === "Pod") return [];
-  return ancestry({ ...controller, namespace, apiVersion }).catch((error: unknown) => {
-    if (error instanceof PortError && error.kind !== "unreachable") return [];
-    throw error;
-  });
-}
-
 async function evaluateOwners(
-  { addOns, objectOf }: OwnerLookup,
-  ancestry: readonly Owner[],
+  cache: WorkloadCache,
+  addOns: readonly AddOn[],
+  ancestry: readonly WorkloadRef[],
 ): Promise<PodOwners | undefined> {
   const top = ancestry.at(-1);
   if (top === undefined) return undefined;
-  const objects = await Promise.all(ancestry.map(objectOf));
+  const objects = await Promise.all(ancestry.map((owner) => cache.objectOf(owner)));
   const holds = (expression: (rule: ResourceRule) => string | undefined): boolean =>
     ancestry.some((owner, index) => {
       const rule = findResourceRule(addOns, owner)?.rule;
@@ -86,7 +78,7 @@ async function evaluateOwners(
     holds(({ stopsOnEviction }) => negated(stopsOnEviction)) && "moves",
   ] as const;
   return {
-    top: describeOwner(top),
+    top: describeWorkload(top),
     isIdle: holds(({ idle, busy }) => idle ?? negated(busy)),
     eviction: effects.find((effect) => effect !== false),
   };

@@ -1,11 +1,11 @@
 import { knownAddOns } from "../add-ons/catalogue";
 import { findPodRule, willFinish } from "../add-ons/match";
 import { isSelected } from "../model/kubernetes-objects";
-import type { PodFacts } from "../ports";
-import { needsEviction } from "../ports/inspection";
-import { type ClusterView, workloadName } from "./assess-node";
-import { isStalled } from "./pdb-outlook";
+import type { ClusterView } from "./assess-node";
 import type { OwnersByPod } from "./pod-owners";
+import { isStalled } from "../workloads/failing-pods";
+import { needsEviction, type PodFacts } from "../workloads/pod";
+import { workloadName } from "../workloads/workload";
 
 /** A pod that will end by itself, and whose work is lost if it is stopped before. */
 export interface RunningWork {

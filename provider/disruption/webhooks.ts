@@ -1,7 +1,8 @@
 import { shellQuote } from "../errors/shell-quote";
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
 import { isSelected, type LabelSelector } from "../model/kubernetes-objects";
-import type { KubernetesApi, PodFacts } from "../ports";
+import type { KubernetesApi } from "../ports";
+import type { PodFacts } from "../workloads/pod";
 
 type Labels = Readonly<Record<string, string>>;
 

@@ -35,6 +35,11 @@ export function configSetCommand(
   return configCommand(path, { kind: "set", value: JSON.stringify(value) });
 }
 
+/** Sets a timeout, whose argument is in seconds, to twice the time that was not enough. */
+export function doubleTimeoutCommand(path: string, waitedMs: number): Message {
+  return configSetCommand(path, (2 * waitedMs) / 1_000);
+}
+
 /** Sets a list to these entries, and keeps those that the stack has, except `without`. */
 export function configMergeCommand(
   path: string,

@@ -1,4 +1,4 @@
-import { type Fields, fieldsOf } from "./fields";
+import { type Fields, fieldsOf, textIn } from "./fields";
 
 /** Powers of ten and of two that a suffix stands for (Kubernetes: apimachinery pkg/api/resource/suffix.go). */
 const tens: ReadonlyMap<string, number> = new Map([
@@ -190,4 +190,13 @@ export function replicaCounts(kind: string, { spec, status }: Fields): Replicas 
   return kind === "DaemonSet"
     ? { desired: Number(desiredNumberScheduled), ready: Number(numberReady) }
     : { desired: Number(fieldsOf(spec)["replicas"] ?? 1), ready: Number(readyReplicas) };
+}
+
+export function metadataOf({ metadata }: Fields, field: "namespace" | "name" | "uid"): string {
+  return textIn(fieldsOf(metadata)[field]) ?? "";
+}
+
+/** Whether the object was deleted, and waits for its finalizers. */
+export function isDeleted({ metadata }: Fields): boolean {
+  return fieldsOf(metadata)["deletionTimestamp"] !== undefined;
 }

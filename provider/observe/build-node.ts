@@ -14,11 +14,12 @@ import {
 } from "../model/node";
 import type { ClusterSnapshot, ComponentPod } from "../model/snapshot";
 import { parseBuildVersion, type Version } from "../model/version";
-import type { ExtensionFacts, KubernetesNodeFacts, PodFacts } from "../ports";
+import type { ExtensionFacts, KubernetesNodeFacts } from "../ports";
 import type { Candidate } from "./find-candidates";
 import type { NodeIdentity, TalosNodeFacts } from "./read-node";
 import { readUpgradeAnnotations } from "../state/fallbacks";
 import { readRebootAnnotations } from "../model/reboot-request";
+import type { PodFacts } from "../workloads/pod";
 
 /** What Talos and Kubernetes report about one node. */
 interface NodeSources {

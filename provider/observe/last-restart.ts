@@ -1,6 +1,7 @@
 import type { Node } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
-import type { KubernetesNodeFacts, PodFacts } from "../ports";
+import type { KubernetesNodeFacts } from "../ports";
+import { lastStartedAt, type PodFacts } from "../workloads/pod";
 
 /** A new node becomes Ready, and starts its containers, within this time. */
 const joinMs = 15 * 60_000;
@@ -10,7 +11,7 @@ export function findLastRestart(
   nodes: readonly Pick<Node, "name" | "components">[],
   facts: {
     readonly kubernetesNodes: readonly Pick<KubernetesNodeFacts, "name" | "times" | "ready">[];
-    readonly systemPods: readonly Pick<PodFacts, "node" | "labels" | "startedAt">[];
+    readonly systemPods: readonly Pick<PodFacts, "node" | "labels" | "isMirror" | "containers">[];
   },
 ): Pick<ClusterSnapshot, "lastRestart"> {
   // A node that is not Ready is an outage. It restarts when it recovers.
@@ -21,8 +22,9 @@ export function findLastRestart(
     if (times === undefined) return [];
     const starts = components.flatMap((component) =>
       facts.systemPods
-        .filter(({ node, labels }) => node === name && labels["k8s-app"] === component.name)
-        .flatMap(({ startedAt }) => startedAt ?? []),
+        .filter(({ node, isMirror }) => node === name && isMirror)
+        .filter(({ labels }) => labels["k8s-app"] === component.name)
+        .flatMap((pod) => lastStartedAt(pod) ?? []),
     );
     return [times.readyChanged, ...starts].filter((at) => at > times.created + joinMs);
   });

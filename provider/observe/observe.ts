@@ -2,7 +2,7 @@ import { UpgradeError, unreadableNodeError } from "../errors/upgrade-error";
 import type { Node, UnreadableNode } from "../model/node";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot, EtcdView } from "../model/snapshot";
-import { type KubernetesNodeFacts, type PodFacts, PortError, type Ports } from "../ports";
+import { type KubernetesNodeFacts, PortError, type Ports } from "../ports";
 import { requestLimiter } from "../ports/requests";
 import { allMembers, presentMembers } from "./discovered-members";
 import { type EtcdViewAt, readEtcdViews } from "./read-etcd-views";
@@ -23,6 +23,7 @@ import {
 } from "./find-candidates";
 import { groupBy, byName } from "../model/text";
 import { digestConfiguration } from "./staged-configuration";
+import type { PodFacts } from "../workloads/pod";
 
 interface ObservePorts extends Pick<Ports, "talos" | "clock"> {
   readonly kubernetes: ClusterReadPorts["kubernetes"];

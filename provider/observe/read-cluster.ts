@@ -2,12 +2,12 @@ import {
   type DiscoveredMember,
   type KubernetesApi,
   type KubernetesNodeFacts,
-  type PodFacts,
   PortError,
   type TalosApi,
 } from "../ports";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { Focus } from "./settled-workers";
+import type { PodFacts } from "../workloads/pod";
 
 /** The cluster-wide reads of an observation. Each fails with CLUSTER_UNREACHABLE. */
 export interface ClusterReads extends KubernetesReads {

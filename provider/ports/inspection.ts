@@ -1,5 +1,6 @@
-import type { PdbFacts, PodFacts } from "../ports";
+import type { PdbFacts } from "../ports";
 import type { NodeCapacityFacts, PersistentVolumeFacts, PodScheduling } from "./scheduling";
+import type { PodFacts } from "../workloads/pod";
 
 /** A partition of a node. */
 export interface VolumeFacts {
@@ -105,15 +106,6 @@ export interface KubernetesInspection {
   refusal(manifest: ManifestFacts): Promise<string | undefined>;
 }
 
-/**
- * Whether a pod must be evicted before its node goes down. Mirror pods, DaemonSet pods and finished pods need not be.
- * Shared by the drain and the preflight checks.
- */
-export function needsEviction(pod: Pick<PodFacts, "isMirror" | "controller" | "phase">): boolean {
-  if (pod.isMirror || pod.controller?.kind === "DaemonSet") return false;
-  return !hasFinished(pod);
-}
-
 /** Whether a PDB covers a pod. */
 export function isCoveredBy(
   { namespace, name }: Pick<PodFacts, "namespace" | "name">,
@@ -139,16 +131,4 @@ export function operatorOf(
 ): string | undefined {
   const controllers = [pdb, ...pods].flatMap(({ controller }) => controller?.kind ?? []);
   return controllers.find((kind) => !builtInKinds.includes(kind));
-}
-
-/** A pod that has finished holds no resources and needs no eviction. */
-export function hasFinished({ phase }: Pick<PodFacts, "phase">): boolean {
-  return phase === "Succeeded" || phase === "Failed";
-}
-
-/** The Deployment of a ReplicaSet's pod, so that both halves of a rollout count as one workload; else its controller. */
-export function workloadOf({ controller, labels }: PodFacts): PodFacts["controller"] {
-  const suffix = `-${labels["pod-template-hash"] ?? "/"}`;
-  if (controller?.kind !== "ReplicaSet" || !controller.name.endsWith(suffix)) return controller;
-  return { kind: "Deployment", name: controller.name.slice(0, -suffix.length) };
 }

@@ -1,9 +1,4 @@
-import {
-  assessNode,
-  type Assessment,
-  hasRemainingPeer,
-  workloadName,
-} from "../disruption/assess-node";
+import { type Assessment, assessNode, hasRemainingPeer } from "../disruption/assess-node";
 import { groupBy, nameOf } from "../model/text";
 import { type PlacedPodFacts, isCoveredBy } from "../ports/inspection";
 import { clusterNodes, type Facts, rebootedNodes, isSingleNode } from "./facts";
@@ -11,6 +6,8 @@ import { strandedPodFinder } from "./placement";
 import { getOrCreate } from "../model/memoize";
 import { plannedSurge } from "./surge";
 import { leaveInTurn, remainingPdbs } from "../disruption/surge/plan-surge";
+import { workloadName } from "../workloads/workload";
+import { isServing } from "../workloads/pod";
 
 export type NodeAssessment = Assessment<PlacedPodFacts>;
 
@@ -28,10 +25,7 @@ function assessAll(facts: Facts): readonly NodeAssessment[] {
   const detached = pods.filter(({ isDetached }) => isDetached);
   const pdbs = (facts.pdbs ?? []).filter((pdb) => !detached.some((pod) => isCoveredBy(pod, pdb)));
   const byNode = groupBy(pods, ({ node }) => node);
-  const ready = groupBy(
-    pods.filter((pod) => pod.ready && !pod.terminating),
-    workloadName,
-  );
+  const ready = groupBy(pods.filter(isServing), workloadName);
   const nodeOf = new Map(pods.map((pod) => [nameOf(pod), pod.node]));
   const covering = pdbs.flatMap((pdb) =>
     pdb.pods.map((name) => ({ pdb, node: nodeOf.get(nameOf({ namespace: pdb.namespace, name })) })),

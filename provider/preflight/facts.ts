@@ -34,6 +34,7 @@ import { isAtLeastMinor } from "../model/version";
 import { minorNumber } from "../releases/matrix";
 import type { Deployments } from "../disruption/surge/read-deployments";
 import type { LoadBalancer } from "../disruption/load-balancers";
+import type { WorkloadReads } from "../workloads/workload-cache";
 
 /** A failed read. The checks that depend on it are skipped. */
 export interface FailedRead {
@@ -231,7 +232,8 @@ export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): reado
 export interface PreflightPorts {
   readonly talos: Pick<TalosApi, "machineConfiguration" | "persistentConfiguration"> &
     TalosInspection;
-  readonly kubernetes: Pick<KubernetesApi, "pdbs" | "objects"> &
+  readonly kubernetes: Pick<KubernetesApi, "pdbs"> &
+    WorkloadReads &
     Omit<KubernetesInspection, "pdbsOver">;
   readonly clock: Pick<Clock, "now">;
 }

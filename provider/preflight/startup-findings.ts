@@ -6,16 +6,18 @@ import {
   startAdvice,
 } from "../disruption/startup/exemptions";
 import { findStartObstacles } from "../disruption/startup/start-obstacles";
-import { describeOwner, ownerLookup } from "../disruption/workload-owners";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Finding } from "../model/plan";
 import { groupBy, listed } from "../model/text";
-import type { KubernetesApi, PodFacts } from "../ports";
 import { listingOnce } from "../ports/requests";
 import { type PreflightInput, rebootedNodes } from "./facts";
+import { isServing, type PodFacts } from "../workloads/pod";
+import { willFinish } from "../add-ons/match";
+import { describeWorkload } from "../workloads/workload";
+import { WorkloadCache, type WorkloadReads } from "../workloads/workload-cache";
 
 interface StartupInput extends Pick<PreflightInput, "snapshot" | "plan" | "request"> {
-  readonly kubernetes: Pick<KubernetesApi, "objects">;
+  readonly kubernetes: WorkloadReads;
   /** Lists all pods. */
   readonly pods: () => Promise<readonly PodFacts[]>;
   readonly repair?: PendingRepair | undefined;
@@ -28,23 +30,17 @@ export async function startupFindings(input: StartupInput): Promise<readonly Fin
   const { request, snapshot, repair, now } = input;
   const rebooted = new Set(rebootedNodes(input).map(({ name }) => name));
   if (rebooted.size === 0) return [];
-  const kubernetes = listingOnce(input.kubernetes);
+  const kubernetes = { ...input.kubernetes, ...listingOnce(input.kubernetes) };
   const pods = (await input.pods())
-    .filter(({ node, ready, terminating }) => rebooted.has(node) && ready && !terminating)
-    .filter(({ labels }) => !isSelected(request.brokenPods, labels))
-    .map(({ namespace, name, node, controller, controllerApiVersion: apiVersion }) => {
-      const owner = controller && { ...controller, namespace, apiVersion };
-      return { namespace, name, node, owner };
-    });
-  const owners = ownerLookup(kubernetes, knownAddOns(request), "cluster");
+    .filter((pod) => rebooted.has(pod.node) && isServing(pod))
+    .filter(({ labels }) => !isSelected(request.brokenPods, labels));
+  const addOns = knownAddOns(request);
+  const workloads = new WorkloadCache(kubernetes, "cluster", (pod) => willFinish(addOns, pod));
   const suspects = nodesToRepair(snapshot.nodes, repair);
-  const obstacles = await findStartObstacles(
-    { kubernetes, owners, scope: "cluster", now, suspects },
-    pods,
-  );
+  const obstacles = await findStartObstacles({ kubernetes, workloads, now, suspects }, pods);
   // A blocker would refuse the whole plan. The run still stops before any other node with such a pod.
   const hasRepair = repair !== undefined || [...suspects].some((name) => rebooted.has(name));
-  const byWorkload = groupBy(obstacles, ({ workload }) => describeOwner(workload));
+  const byWorkload = groupBy(obstacles, ({ workload }) => describeWorkload(workload));
   return [...byWorkload].map(([name, group]): Finding => {
     const [first] = group;
     const nodes = [...new Set(group.map(({ node }) => node))].toSorted();

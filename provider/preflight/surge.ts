@@ -1,4 +1,3 @@
-import { workloadName } from "../disruption/assess-node";
 import {
   type Candidate,
   findCandidates,
@@ -23,8 +22,10 @@ import {
 } from "./facts";
 import { schedulerFor } from "./placement";
 import type { PdbCoverage } from "../disruption/pdb-outlook";
+import { isKind, workloadName, workloadOf } from "../workloads/workload";
+import { isServing, type PodFacts } from "../workloads/pod";
 
-/** Reads the Deployments that `drain.surge` would act on. Without the setting they serve only to suggest it. */
+/** Reads the Deployments that `drain.surge` would act on. If the setting is off, they are needed only to suggest it. */
 export async function readSurgeFacts(
   input: PreflightInput & Pick<Facts, "pods" | "pdbs">,
   attempt: Attempts,
@@ -46,7 +47,7 @@ function candidatesByNode(
   if (isSingleNode(facts)) return new Map();
   const { request, pods = [] } = facts;
   const pdbs = (facts.pdbs ?? []).filter(({ disruptionsAllowed }) => disruptionsAllowed < 1);
-  const serving = pods.filter(({ ready, terminating }) => ready && !terminating);
+  const serving = pods.filter(isServing);
   const byNode = groupBy(serving, ({ node }) => node);
   const byWorkload = groupBy(serving, workloadName);
   return new Map(
@@ -58,17 +59,20 @@ function candidatesByNode(
   );
 }
 
+/** Several rules use the plans, which are costly in a large cluster. */
 const plans = new WeakMap<Facts, ReadonlyMap<string, SurgePlan>>();
 
-/** Without the setting, the plan that `drain.surge: true` would have. */
+/** What `drain.surge` does on the node, or what `drain.surge: true` would do if the setting is off. */
 function possibleSurge(facts: Facts, node: string): SurgePlan {
   return getOrCreate(plans, facts, planAll).get(node) ?? new Map();
 }
 
 function planAll(facts: Facts): ReadonlyMap<string, SurgePlan> {
   const { request, deployments = new Map(), pods = [] } = facts;
+  // An empty selector matches every pod.
+  const surge = request.drain.surge ?? {};
   const view = {
-    request: { ...request, drain: { ...request.drain, surge: request.drain.surge ?? {} } },
+    request: { ...request, drain: { ...request.drain, surge } },
     deployments,
     replicas: groupBy(pods, workloadName),
     scheduler: schedulerFor(facts, { needsReady: false }),
@@ -82,25 +86,31 @@ export function plannedSurge(facts: Facts, node: string): SurgePlan {
   return facts.request.drain.surge === undefined ? new Map() : possibleSurge(facts, node);
 }
 
-/** With the setting, why it does not help these workloads: sentences that each start with a space. */
+/**
+ * Explains why `drain.surge` does not help the workloads of these pods, in sentences that each start with a space. Empty
+ * if the setting is off.
+ */
 export function describeSurgeObstacles(
   facts: Facts,
   node: string,
-  workloads: readonly string[],
+  pods: readonly PodFacts[],
 ): string {
   if (facts.request.drain.surge === undefined) return "";
   const plan = possibleSurge(facts, node);
-  const byReason = groupBy([...new Set(workloads)], (workload) => {
-    const outcome = workload.startsWith("Deployment ") ? plan.get(workload) : "kind";
-    return outcome === undefined || outcome === "surges" ? "" : surgeObstacles[outcome];
+  const unhelped: { workload: string; reason: string }[] = [];
+  for (const [workload, [pod]] of groupBy(pods, workloadName)) {
+    const outcome = isKind(workloadOf(pod), "Deployment") ? plan.get(workload) : "kind";
+    if (outcome !== undefined && outcome !== "surges")
+      unhelped.push({ workload, reason: surgeObstacles[outcome] });
+  }
+  const sentences = [...groupBy(unhelped, ({ reason }) => reason)].map(([reason, group]) => {
+    const workloads = listed(group.map(({ workload }) => workload));
+    return ` No replacement starts first for ${workloads}: ${reason}.`;
   });
-  return [...byReason]
-    .filter(([reason]) => reason !== "")
-    .map(([reason, names]) => ` No replacement starts first for ${listed(names)}: ${reason}.`)
-    .join("");
+  return sentences.join("");
 }
 
-/** Without the setting, those of the workloads that it would help. */
+/** The workloads that `drain.surge` would keep available. Empty if the setting is already on. */
 export function helpedBySurge(
   facts: Facts,
   node: string,
@@ -110,7 +120,7 @@ export function helpedBySurge(
   return workloads.filter((workload) => possibleSurge(facts, node).get(workload) === "surges");
 }
 
-/** Without the setting, whether it would let the drain pass the PDB. */
+/** Whether `drain.surge` would let the drain pass the PDB. False if the setting is already on. */
 export function isOpenedBySurge(facts: Facts, node: string, { pdb, pods }: PdbCoverage): boolean {
   if (facts.request.drain.surge !== undefined) return false;
   return remainingPdbs([pdb], pods, possibleSurge(facts, node)).length === 0;

@@ -1,19 +1,18 @@
-import { newPoll } from "./workloads/workload-health";
-import type { Poll } from "./workloads/workload-recovery";
 import type { RunState } from "./run-state";
 import { stopError } from "./stopping";
 import { awaitConditions, type Condition } from "../verify/await-conditions";
+import { type CachedReads, newCachedReads } from "./workloads/cached-reads";
 
 /** `awaitConditions` in a run. `before` names the change that is waiting, such as `before cp-1 went down`. */
 export function requireConditions(
   run: RunState,
-  conditions: readonly (Condition<Poll> | undefined)[],
+  conditions: readonly (Condition<CachedReads> | undefined)[],
   { node, before }: { readonly node?: string | undefined; readonly before: string },
-): Promise<Poll> {
+): Promise<CachedReads> {
   return awaitConditions(run.ports, {
     node,
     conditions: conditions.filter((condition) => condition !== undefined),
-    newReads: () => newPoll(run),
+    newReads: () => newCachedReads(run),
     interruption: () => stopError(run, before),
   });
 }

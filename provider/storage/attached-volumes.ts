@@ -1,21 +1,21 @@
 import { type Fields, fieldsOf } from "../model/fields";
-import { claimsOf } from "../model/kubernetes-objects";
 import { type KubernetesApi, isPortError } from "../ports";
+import { isActive, type PodFacts } from "../workloads/pod";
 
 /** Volumes that are still attached to a drained node, except those of pods that stay on it. Throws PortError. */
 export async function attachedVolumes(
-  kubernetes: Pick<KubernetesApi, "objects">,
+  kubernetes: Pick<KubernetesApi, "objects" | "listPods">,
   node: string,
 ): Promise<readonly string[]> {
-  const list = async (apiVersion: string, kind: string, of: { readonly node?: string } = {}) =>
-    (await kubernetes.objects({ apiVersion, kind, ...of })) ?? [];
+  const list = async (apiVersion: string, kind: string) =>
+    (await kubernetes.objects({ apiVersion, kind })) ?? [];
   const attached = (await list("storage.k8s.io/v1", "VolumeAttachment"))
     .filter(
       (one) => specOf(one)["nodeName"] === node && fieldsOf(one["status"])["attached"] === true,
     )
     .map((one) => String(fieldsOf(specOf(one)["source"])["persistentVolumeName"]));
   if (attached.length === 0) return [];
-  const claims = new Set((await list("v1", "Pod", { node })).flatMap(claimsInUseBy));
+  const claims = new Set((await kubernetes.listPods({ node })).flatMap(claimsInUseBy));
   if (claims.size === 0) return attached;
   // If PersistentVolumes cannot be listed, all volumes are waited for.
   const volumes = (await list("v1", "PersistentVolume").catch(unlessForbidden)) ?? [];
@@ -31,13 +31,9 @@ export function unlessForbidden(error: unknown): undefined {
   throw error;
 }
 
-/** Empty for a finished or terminating pod. */
-function claimsInUseBy(pod: Fields): readonly string[] {
-  const { name, namespace, deletionTimestamp } = fieldsOf(pod["metadata"]);
-  const { phase } = fieldsOf(pod["status"]);
-  if (deletionTimestamp !== undefined || phase === "Succeeded" || phase === "Failed") return [];
-  const volumes = (specOf(pod)["volumes"] ?? []) as Parameters<typeof claimsOf>[1];
-  return claimsOf(String(name), volumes).map((claim) => claimKey({ namespace, name: claim }));
+function claimsInUseBy(pod: PodFacts): readonly string[] {
+  const { namespace, mountedClaims = [] } = pod;
+  return isActive(pod) ? mountedClaims.map((name) => claimKey({ namespace, name })) : [];
 }
 
 function claimKey({ namespace, name }: Fields): string {

@@ -1,7 +1,6 @@
 import { groupBy, listed } from "../model/text";
 import { configSetCommand } from "../errors/commands";
 import { msg } from "../errors/message";
-import { fieldsOf, listOf } from "../model/fields";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Finding, Plan } from "../model/plan";
 import { hasPreparingHook, type Request } from "../model/request";
@@ -85,7 +84,7 @@ interface PreviewInput {
   >;
   /** Wall-clock time, in milliseconds since 1970. */
   readonly now: number;
-  readonly cluster: { readonly kubernetes: Pick<KubernetesApi, "objects"> };
+  readonly cluster: { readonly kubernetes: Pick<KubernetesApi, "objects" | "listPods"> };
 }
 
 /** Findings for volumes that a pending reboot would make unavailable or put at risk, or that cannot be read. */
@@ -105,7 +104,7 @@ export async function previewStorage({
     ),
   );
   const evictsManager = (node: string): Promise<boolean> =>
-    evictsInstanceManager(kubernetes, node, request.unevictedPods).catch(() => false);
+    evictsInstanceManager(cluster.kubernetes, node, request.unevictedPods).catch(() => false);
   const findings: Finding[] = [];
   for (const node of nodes) {
     let risks: readonly StorageRisk[];
@@ -128,16 +127,14 @@ export async function previewStorage({
 
 /** Longhorn blocks a drain through the PDB of its instance manager, unless `drain.leave` selects that pod. */
 async function evictsInstanceManager(
-  kubernetes: StorageReads,
+  kubernetes: Pick<KubernetesApi, "listPods">,
   node: string,
   unevictedPods: Request["unevictedPods"],
 ): Promise<boolean> {
-  const pods = await kubernetes.objects({ apiVersion: "v1", kind: "Pod", node });
-  return (pods ?? []).some(({ metadata }) => {
-    const { ownerReferences, labels } = fieldsOf(metadata);
-    const isManager = listOf(ownerReferences).some(({ kind }) => kind === "InstanceManager");
-    return isManager && !isSelected(unevictedPods, fieldsOf(labels) as Record<string, string>);
-  });
+  return (await kubernetes.listPods({ node })).some(
+    ({ controller, labels }) =>
+      controller?.kind === "InstanceManager" && !isSelected(unevictedPods, labels),
+  );
 }
 
 /** Merges a finding that applies to several nodes. */

@@ -1,13 +1,13 @@
 import { cordonAnnotation, type Node, talosCordonAnnotation } from "../../provider/model/node";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
 import {
-  PortError,
   type Clock,
   type KubernetesApi,
   type KubernetesNodeFacts,
-  type PodFacts,
+  PortError,
   type TalosApi,
 } from "../../provider/ports";
+import type { PodFacts } from "../../provider/workloads/pod";
 
 export interface ClusterPorts {
   readonly talos: TalosApi;
@@ -153,6 +153,7 @@ export function buildPod(
     ready: pod.ready,
     isMirror: pod.component !== "kube-proxy",
     controller: undefined,
+    containers: [],
     hasLocalData: false,
     terminating: false,
     finalizers: [],

@@ -15,6 +15,7 @@ import type { PreflightInput, PreflightPorts } from "../../provider/preflight/fa
 import { buildPdbFacts } from "../unit/provider/run/pods";
 import { buildRequest } from "./request-builder";
 import { buildSnapshot } from "./snapshot-builder";
+import { readsFrom } from "./pods";
 
 /** The current time in all preflight tests, in milliseconds since 1970. */
 export const now = 1_800_000_000_000;
@@ -92,6 +93,7 @@ export function buildPlacedPod(name: string, facts: Partial<PlacedPodFacts> = {}
     ready: true,
     isMirror: false,
     controller: { kind: "ReplicaSet", name: "web" },
+    containers: [],
     hasLocalData: false,
     terminating: false,
     finalizers: [],
@@ -203,7 +205,7 @@ export function portsOf(cluster: PreflightCluster): PreflightPorts {
     },
     kubernetes: {
       pdbs: () => Promise.resolve(cluster.pdbs),
-      objects: () => Promise.resolve(undefined),
+      ...readsFrom(() => Promise.resolve(undefined)),
       pods: () => Promise.resolve(cluster.pods),
       capacities: () => Promise.resolve(cluster.capacities),
       persistentVolumes: () => Promise.resolve(cluster.persistentVolumes),

@@ -1,4 +1,3 @@
-import { workloadName } from "../../../provider/disruption/assess-node";
 import { createScheduler } from "../../../provider/disruption/scheduling/scheduler";
 import {
   findCandidates,
@@ -11,9 +10,9 @@ import { cordonAnnotation, takesPods } from "../../../provider/model/node";
 import type { SurgeObstacle } from "../../../provider/model/surge";
 import { groupBy, nameOf } from "../../../provider/model/text";
 import type { KubernetesApi } from "../../../provider/ports";
-import { workloadOf } from "../../../provider/ports/inspection";
 import type { LiveWorkloads } from "./copy-workloads";
 import type { CopiedWorkload } from "./schema";
+import { isKind, workloadName, workloadOf } from "../../../provider/workloads/workload";
 
 /**
  * Records which Deployments `drain.surge` does not apply to. A copy has no strategies, quotas or requests from which the
@@ -38,7 +37,7 @@ async function planDeployments(
   kubernetes: KubernetesApi,
   { pods, pdbs, nodes, volumes, request }: LiveWorkloads,
 ): Promise<ReadonlyMap<string, SurgeObstacle | "surges">> {
-  const owned = pods.filter((pod) => workloadOf(pod)?.kind === "Deployment");
+  const owned = pods.filter((pod) => isKind(workloadOf(pod), "Deployment"));
   const replicas = groupBy(owned, workloadName);
   const scheduler = createScheduler({
     pods,

@@ -10,9 +10,8 @@ import {
   assessNode,
   coversOneApplication,
   obstaclesOfKind,
-  workloadName,
 } from "../../../provider/disruption/assess-node";
-import { isReleasedByOperator, isStalled } from "../../../provider/disruption/pdb-outlook";
+import { isReleasedByOperator } from "../../../provider/disruption/pdb-outlook";
 import { selectsNode, toleratesNode } from "../../../provider/disruption/scheduling/node-rules";
 import type { AddOn } from "../../../provider/model/add-on";
 import { isSelected } from "../../../provider/model/kubernetes-objects";
@@ -20,7 +19,7 @@ import type { Request } from "../../../provider/model/request";
 import { findRunningWork } from "../../../provider/disruption/running-work";
 import { groupBy, nameOf } from "../../../provider/model/text";
 import type { PdbFacts } from "../../../provider/ports";
-import { needsEviction, type PlacedPodFacts, workloadOf } from "../../../provider/ports/inspection";
+import type { PlacedPodFacts } from "../../../provider/ports/inspection";
 import type {
   NodeCapacityFacts,
   PersistentVolumeFacts,
@@ -28,6 +27,9 @@ import type {
 } from "../../../provider/ports/scheduling";
 import type { Gaps } from "./not-simulated";
 import type { CopiedPdb, CopiedPod, CopiedWorkload } from "./schema";
+import { isStalled } from "../../../provider/workloads/failing-pods";
+import { needsEviction } from "../../../provider/workloads/pod";
+import { isStateful, workloadName, workloadOf } from "../../../provider/workloads/workload";
 
 /** What is read of the workloads of a live cluster. */
 export interface LiveWorkloads {
@@ -122,14 +124,10 @@ function groupPods(pods: readonly PlacedPodFacts[]): readonly Group[] {
 }
 
 function identityOf(pod: PlacedPodFacts): Identity {
-  const { namespace } = pod;
-  const { kind, name } = workloadOf(pod) ?? { kind: "Pod", name: pod.name };
-  if (kind === "Deployment" || kind === "StatefulSet" || kind === "Pod")
-    return { kind, namespace, name };
-  // Such as those of Argo Rollouts. Reports name them without their hash, too.
-  if (kind === "ReplicaSet")
-    return { kind: "Deployment", namespace, name: name.replace(/-[a-z0-9]{5,10}$/, "") };
-  return { kind: "Operator", namespace, name };
+  const workload = workloadOf(pod);
+  const { kind, namespace, name } = workload;
+  if (kind === "StatefulSet" || kind === "Pod") return { kind, namespace, name };
+  return { kind: isStateful(workload) ? "Operator" : "Deployment", namespace, name };
 }
 
 function sortPods(group: Group, live: LiveWorkloads): SortedGroup {

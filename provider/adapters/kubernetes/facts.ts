@@ -13,26 +13,14 @@ import { getOrCreate, memoize } from "../../model/memoize";
 import { waitingTaint } from "../../model/node";
 import { groupBy } from "../../model/text";
 import { parseVersion } from "../../model/version";
-import {
-  type PdbFacts,
-  type KubernetesNodeFacts,
-  type PodFacts,
-  PortError,
-  type Taint,
-} from "../../ports";
-import { hasFinished, type PlacedPodFacts } from "../../ports/inspection";
-import {
-  type Capacity,
-  cordonTaint,
-  type NodeCapacityFacts,
-  type PersistentVolumeFacts,
-  tolerates,
-} from "../../ports/scheduling";
+import { type KubernetesNodeFacts, type PdbFacts, PortError, type Taint } from "../../ports";
+import type { PlacedPodFacts } from "../../ports/inspection";
+import type { Capacity, NodeCapacityFacts, PersistentVolumeFacts } from "../../ports/scheduling";
 import { placementFacts } from "./placement-facts";
-import { beforeDetachment } from "./detached-pods";
+import { podFacts, readController, timeOf } from "./pod-facts";
+import { hasFinished, isActive, type PodFacts } from "../../workloads/pod";
 
 const controlPlaneLabel = "node-role.kubernetes.io/control-plane";
-const mirrorAnnotation = "kubernetes.io/config.mirror";
 const plainVersion = /^v?\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?/;
 
 /**
@@ -59,7 +47,7 @@ export function nodeFacts(node: V1Node): KubernetesNodeFacts {
     name,
     addresses: addressesOf(node),
     role: node.metadata?.labels?.[controlPlaneLabel] === undefined ? "worker" : "controlplane",
-    ready: hasCondition(node.status?.conditions, "Ready"),
+    ready: ready?.status === "True",
     unschedulable: node.spec?.unschedulable ?? false,
     kubeletVersion: kubeletVersion ?? "0.0.0",
     systemUuid: node.status?.nodeInfo?.systemUUID ?? "",
@@ -67,14 +55,10 @@ export function nodeFacts(node: V1Node): KubernetesNodeFacts {
     osImage,
     labels: node.metadata?.labels ?? {},
     annotations: node.metadata?.annotations ?? {},
-    ...(!Number.isNaN(created + readyChanged) && { times: { created, readyChanged } }),
+    ...(created !== undefined &&
+      readyChanged !== undefined && { times: { created, readyChanged } }),
     ...(node.spec?.taints?.some(isTaint(waitingTaint)) === true && { hasWaitingTaint: true }),
   };
-}
-
-/** The client's types say `Date`, but responses are plain JSON. NaN if there is no time. */
-function timeOf(time: Date | string | undefined): number {
-  return new Date(time ?? Number.NaN).getTime();
 }
 
 /** Key and effect identify a taint (Kubernetes: staging/src/k8s.io/api/core/v1/taint.go, MatchTaint). */
@@ -90,80 +74,6 @@ function addressesOf(node: V1Node): string[] {
   );
 }
 
-export function podFacts(pod: V1Pod): PodFacts {
-  const attached = beforeDetachment(pod);
-  if (attached !== undefined) return { ...podFacts(attached), isDetached: true };
-  const { apiVersion = "v1" } =
-    pod.metadata?.ownerReferences?.find((owner) => owner.controller) ?? {};
-  const isMirror = pod.metadata?.annotations?.[mirrorAnnotation] !== undefined;
-  const starts = (isMirror ? (pod.status?.containerStatuses ?? []) : [])
-    .map(({ state }) => timeOf(state?.running?.startedAt))
-    .filter(Number.isFinite);
-  return {
-    namespace: pod.metadata?.namespace ?? "",
-    name: pod.metadata?.name ?? "",
-    uid: pod.metadata?.uid ?? "",
-    node: pod.spec?.nodeName ?? "",
-    labels: pod.metadata?.labels ?? {},
-    images: (pod.spec?.containers ?? []).map(({ image }) => image ?? ""),
-    phase: pod.status?.phase ?? "",
-    ready: hasCondition(pod.status?.conditions, "Ready"),
-    isMirror,
-    ...(starts.length > 0 && { startedAt: Math.max(...starts) }),
-    controller: controllerOf(pod),
-    ...(!["v1", "apps/v1"].includes(apiVersion) && { controllerApiVersion: apiVersion }),
-    hasLocalData: (pod.spec?.volumes ?? []).some((volume) => volume.emptyDir !== undefined),
-    terminating: pod.metadata?.deletionTimestamp !== undefined,
-    finalizers: pod.metadata?.finalizers ?? [],
-    toleratesCordon: tolerates(pod.spec?.tolerations ?? [], cordonTaint),
-    ...progressOf(pod),
-  };
-}
-
-function progressOf(
-  pod: V1Pod,
-): Pick<PodFacts, "runsToCompletion" | "stalled" | "deletionGraceSeconds"> {
-  const stalled = stallReason(pod);
-  const deletionGraceSeconds = pod.metadata?.deletionGracePeriodSeconds;
-  return {
-    ...(runsToCompletion(pod) ? { runsToCompletion: true } : {}),
-    ...(stalled === undefined ? {} : { stalled }),
-    ...(deletionGraceSeconds === undefined ? {} : { deletionGraceSeconds }),
-  };
-}
-
-/** `kubectl run` and `kubectl debug` give long-lived pods the same restart policies. */
-function runsToCompletion(pod: V1Pod): boolean {
-  const owner = controllerOf(pod)?.kind;
-  if (owner === "Job") return true;
-  if (!["Never", "OnFailure"].includes(pod.spec?.restartPolicy ?? "")) return false;
-  if (owner !== undefined) return true;
-  const isInteractive = pod.spec?.containers.some(({ tty }) => tty === true) ?? false;
-  return !isInteractive && pod.metadata?.labels?.["run"] !== pod.metadata?.name;
-}
-
-const failedStart = /BackOff$|^ErrImage|^InvalidImageName$|^CreateContainer(?:Config)?Error$/;
-
-function stallReason({ status }: V1Pod): string | undefined {
-  const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
-  if (scheduled?.status === "False") return scheduled.reason ?? "Unschedulable";
-  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]
-    .map(({ state }) => state?.waiting?.reason ?? "")
-    .find((reason) => failedStart.test(reason));
-}
-
-function controllerOf({ metadata }: V1Pod | V1PodDisruptionBudget): PodFacts["controller"] {
-  const controller = metadata?.ownerReferences?.find((owner) => owner.controller === true);
-  return controller && { kind: controller.kind, name: controller.name };
-}
-
-function hasCondition(
-  conditions: readonly { readonly type: string; readonly status: string }[] | undefined,
-  type: string,
-): boolean {
-  return conditions?.some((each) => each.type === type && each.status === "True") ?? false;
-}
-
 /** Stands for a pod's controller where a label is expected. No label has this name. */
 const byOwner = "(owner)";
 
@@ -174,7 +84,8 @@ function indexPods(pods: readonly PodFacts[]) {
   const groups = memoize(Infinity, (label) =>
     groupBy(
       pods,
-      (pod) => `${pod.namespace} ${label === byOwner ? ownerKey(pod) : (pod.labels[label] ?? "")}`,
+      (pod) =>
+        `${pod.namespace} ${label === byOwner ? controllerKey(pod) : (pod.labels[label] ?? "")}`,
     ),
   );
   return (namespace: string, label = "", value = "") =>
@@ -191,13 +102,12 @@ export function pdbFacts(pdb: V1PodDisruptionBudget, pods: readonly PodFacts[]):
   const matching = podsWith(namespace, label, value).filter((pod) =>
     isSelected(selector, pod.labels),
   );
-  const isAlive = (pod: PodFacts): boolean => !pod.terminating && !hasFinished(pod);
-  const selected = new Set(matching.filter(isAlive));
-  const owners = new Set([...selected].map(ownerKey));
+  const selected = new Set(matching.filter(isActive));
+  const owners = new Set([...selected].map(controllerKey));
   const unreadyPods = [...selected].filter(({ ready }) => !ready);
   const siblingPods = [...owners]
     .flatMap((owner) => podsWith(namespace, byOwner, owner))
-    .filter((pod) => pod.controller !== undefined && isAlive(pod) && !selected.has(pod));
+    .filter((pod) => pod.controller !== undefined && isActive(pod) && !selected.has(pod));
   // For an integer minAvailable the controller expects every matching pod, even one that has finished and will never
   // be ready again (Kubernetes: pkg/controller/disruption/disruption.go, getExpectedPodCount).
   const finished = typeof minAvailable === "number" ? matching.filter(hasFinished).length : 0;
@@ -220,11 +130,11 @@ export function pdbFacts(pdb: V1PodDisruptionBudget, pods: readonly PodFacts[]):
       pdb.spec?.unhealthyPodEvictionPolicy === "AlwaysAllow" ||
       (desiredHealthy > 0 && currentHealthy >= desiredHealthy),
     expectedPods: (pdb.status?.expectedPods ?? 0) - finished + detached.length,
-    controller: controllerOf(pdb),
+    controller: readController(pdb),
   };
 }
 
-function ownerKey({ controller }: PodFacts): string {
+function controllerKey({ controller }: PodFacts): string {
   return `${controller?.kind ?? ""}/${controller?.name ?? ""}`;
 }
 

@@ -10,15 +10,14 @@ import { type Fields, fieldsOf, parseJson } from "../../model/fields";
 import { replicaCounts } from "../../model/kubernetes-objects";
 import {
   type EvictionResult,
+  isPortError,
   type KubernetesApi,
   type KubernetesNodeFacts,
-  type ReadSource,
   type NodeEvent,
-  type PodFacts,
   PortError,
+  type ReadSource,
   type Taint,
   unlessPortError,
-  isPortError,
 } from "../../ports";
 import type { ServiceProxy } from "../../ports/services";
 import {
@@ -49,13 +48,14 @@ import {
   nodeFacts,
   persistentVolumeFacts,
   placedPodFacts,
-  podFacts,
 } from "./facts";
+import { podFacts } from "./pod-facts";
 import { objectLister, checkPermission } from "./kubernetes-inspection";
 import { serviceProxy } from "./service-proxy";
 import { createWatches, type Watches } from "./watches";
 import { groupBy, nameOf } from "../../model/text";
 import { detachmentPatch } from "./detached-pods";
+import type { PodFacts } from "../../workloads/pod";
 
 export type { KubernetesApiOptions };
 
@@ -203,6 +203,9 @@ async function patchNode({ client, watches }: Access, node: string, body: object
   watches?.nodes.witness(fieldsOf(parseJson(patched)));
 }
 
+/** Pods are the most numerous kind, and much smaller than a Secret or a custom resource can be. */
+const podsPerPage = 1_000;
+
 function podCalls(access: Access) {
   const { client, read } = access;
   const convert = (pod: V1Pod): PodFacts => {
@@ -217,6 +220,12 @@ function podCalls(access: Access) {
   return {
     systemPods: (source) => podsIn("kube-system", source),
     podsIn,
+    listPods: ({ namespace, node }) => {
+      const scope = namespace === undefined ? "" : `/namespaces/${segment(namespace)}`;
+      const fieldSelector = node === undefined ? undefined : `spec.nodeName=${node}`;
+      const options = { fieldSelector, limit: podsPerPage, convert: podFacts };
+      return read("list pods", (open) => listAll(open, `/api/v1${scope}/pods`, options));
+    },
     podsOnNode: (node) =>
       read(`list pods of node ${node}`, (open) =>
         listAll(open, "/api/v1/pods", { fieldSelector: `spec.nodeName=${node}`, convert }),

@@ -1,9 +1,11 @@
 import type { V1Node, V1Pod, V1PodDisruptionBudget } from "@kubernetes/client-node";
 import { getOrCreate } from "../../model/memoize";
-import type { Clock, KubernetesNodeFacts, KubernetesWatch, PodFacts } from "../../ports";
-import { nodeFacts, podFacts } from "./facts";
+import type { Clock, KubernetesNodeFacts, KubernetesWatch } from "../../ports";
+import { nodeFacts } from "./facts";
+import { podFacts } from "./pod-facts";
 import { Informer } from "./informer";
 import type { LazyClient } from "./lazy-client";
+import type { PodFacts } from "../../workloads/pod";
 
 /** The resources whose lists grow with the cluster, and that a run reads for every node. */
 export interface Watches extends KubernetesWatch {

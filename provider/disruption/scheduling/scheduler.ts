@@ -2,7 +2,7 @@ import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
 import type { Request } from "../../model/request";
 import { groupBy, nameOf } from "../../model/text";
-import { hasFinished, needsEviction, type PlacedPodFacts } from "../../ports/inspection";
+import type { PlacedPodFacts } from "../../ports/inspection";
 import {
   type Capacity,
   cordonTaint,
@@ -14,6 +14,7 @@ import { reachesVolume, selectsNode, toleratesNode } from "./node-rules";
 import { createPodRules, type NodeFilter } from "./pod-rules";
 import { getOrCreate } from "../../model/memoize";
 import { templateHashLabel } from "../../model/surge";
+import { isActive, needsEviction } from "../../workloads/pod";
 
 /** Predicts where the replacements of evicted pods can run while their node is cordoned. Pass it the pods of its input, not copies. */
 export interface Scheduler {
@@ -130,9 +131,7 @@ interface Cluster {
 function indexCluster(input: SchedulerInput): Cluster {
   const addOns = knownAddOns(input);
   // Pods that are about to end only delay a replacement.
-  const pods = input.pods.filter(
-    (pod) => !hasFinished(pod) && !pod.terminating && !willFinish(addOns, pod),
-  );
+  const pods = input.pods.filter((pod) => isActive(pod) && !willFinish(addOns, pod));
   const byNode = groupBy(pods, ({ node }) => node);
   const byClaim = groupBy(input.persistentVolumes, ({ claim }) => (claim ? nameOf(claim) : ""));
   const usages = new Map<number, ReadonlyMap<string, Capacity>>();

@@ -5,8 +5,8 @@ import type { Node } from "../../model/node";
 import type { Request } from "../../model/request";
 import { nameOf } from "../../model/text";
 import type { Version } from "../../model/version";
-import type { Owner } from "../workload-owners";
 import type { StartObstacle } from "./start-obstacles";
+import type { WorkloadRef } from "../../workloads/workload";
 
 /** A rollback, or the replacement of the version on which a run has failed. */
 export interface PendingRepair {
@@ -28,7 +28,7 @@ export function nodesToRepair(
 
 export function isLossAccepted(
   { loseWorkloads = [] }: Pick<Request, "loseWorkloads">,
-  workload: Owner,
+  workload: WorkloadRef,
 ): boolean {
   return loseWorkloads.includes(nameOf(workload));
 }

@@ -1,9 +1,9 @@
-import { type Fields, fieldsOf, textIn } from "../../model/fields";
+import { type Fields, fieldsOf } from "../../model/fields";
 import { groupBy } from "../../model/text";
-import { podIdentity } from "../workload-owners";
+import type { PodFacts } from "../../workloads/pod";
 
-function revisionOf(pod: Fields): string {
-  return podIdentity(pod).labels["controller-revision-hash"] ?? "";
+function revisionOf({ labels }: PodFacts): string {
+  return labels["controller-revision-hash"] ?? "";
 }
 
 /**
@@ -23,14 +23,14 @@ export function keepsRevision(pod: string, { spec, status }: Fields): boolean {
 }
 
 /** The pods of a StatefulSet or DaemonSet that have its newest template. Empty if that is unclear. */
-export function updatedPods({ status }: Fields, pods: readonly Fields[]): readonly Fields[] {
+export function updatedPods({ status }: Fields, pods: readonly PodFacts[]): readonly PodFacts[] {
   const { updateRevision, updatedNumberScheduled } = fieldsOf(status);
   if (updateRevision !== undefined) return pods.filter((pod) => revisionOf(pod) === updateRevision);
   // A DaemonSet only counts them, but it has created its youngest pod from that template.
-  const createdAt = ({ metadata }: Fields): string =>
-    textIn(fieldsOf(metadata)["creationTimestamp"]) ?? "";
-  const latest = pods.map(createdAt).toSorted().at(-1);
+  const latest = pods.toSorted((a, b) => (a.createdAt ?? 0) - (b.createdAt ?? 0)).at(-1);
   const revisions = [...groupBy(pods, revisionOf).values()];
-  const newest = revisions.filter((group) => group.some((pod) => createdAt(pod) === latest));
+  const newest = revisions.filter((group) =>
+    group.some((pod) => pod.createdAt === latest?.createdAt),
+  );
   return newest.find((group) => group.length === updatedNumberScheduled) ?? [];
 }

@@ -1,25 +1,18 @@
 import { shellQuote } from "../../errors/shell-quote";
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
-import { replicaCounts } from "../../model/kubernetes-objects";
-import { type KubernetesApi, unlessPortError, type PodFacts } from "../../ports";
-import {
-  isKind,
-  isServing,
-  isTerminating,
-  metadataOf,
-  type Owner,
-  type OwnerLookup,
-  podIdentity,
-  type Scope,
-} from "../workload-owners";
+import { isDeleted, metadataOf, replicaCounts } from "../../model/kubernetes-objects";
+import { type KubernetesApi, unlessPortError } from "../../ports";
 import {
   type Dependency,
   dependencyVersions,
   listContainers,
   listDependencies,
 } from "./dependencies";
-import { failureReason, isCrashLooping, missingImages } from "./failing-pods";
 import { keepsRevision, updatedPods } from "./revisions";
+import { failureReason, isCrashLooping, missingImages } from "../../workloads/failing-pods";
+import { isServing, type PodFacts } from "../../workloads/pod";
+import { controllerOf, isKind, workloadOf, type WorkloadRef } from "../../workloads/workload";
+import { WorkloadCache } from "../../workloads/workload-cache";
 
 interface Cause {
   /** A clause, such as `its ConfigMap settings does not exist`. */
@@ -30,29 +23,23 @@ interface Cause {
 
 /** Why a pod that is ready now would not start again. */
 export interface StartObstacle extends Cause {
-  readonly workload: Owner;
+  readonly workload: WorkloadRef;
   readonly node: string;
 }
 
 export interface StartReads {
   /** Must cache its responses. */
   readonly kubernetes: Pick<KubernetesApi, "objects">;
-  readonly owners: OwnerLookup;
-  readonly scope: Scope;
+  readonly workloads: WorkloadCache;
   /** The time of day. */
   readonly now: number;
   /** The nodes that an upgrade may have broken. A pod that fails there says nothing about its template. */
   readonly suspects: ReadonlySet<string>;
 }
 
-export interface ReadyPod extends Pick<PodFacts, "namespace" | "name" | "node"> {
-  /** Its controller. */
-  readonly owner: Owner | undefined;
-}
-
 interface Replacement {
-  readonly pod: ReadyPod;
-  readonly owner: Owner;
+  readonly pod: PodFacts;
+  readonly owner: WorkloadRef;
   /** The owner's object. */
   readonly controller: Fields;
   /** A StatefulSet will not use its newest template for it. */
@@ -66,7 +53,7 @@ interface Replacement {
  */
 export async function findStartObstacles(
   reads: StartReads,
-  pods: readonly ReadyPod[],
+  pods: readonly PodFacts[],
 ): Promise<readonly StartObstacle[]> {
   const obstacles = pods.map(async (pod): Promise<readonly StartObstacle[]> => {
     const replacement = await readReplacement(reads, pod);
@@ -75,25 +62,27 @@ export async function findStartObstacles(
       (await findLostDependency(reads, replacement)) ??
       findRejection(replacement) ??
       (await findFailingSibling(reads, replacement));
-    if (cause === undefined || isCrashLooping(await readPod(reads, pod), reads.now)) return [];
-    return [{ ...cause, workload: await reads.owners.topOwner(replacement.owner), node: pod.node }];
+    if (cause === undefined || isCrashLooping(pod, reads.now)) return [];
+    return [{ ...cause, workload: await reads.workloads.resolve(workloadOf(pod)), node: pod.node }];
   });
   return (await Promise.all(obstacles)).flat();
 }
 
-async function readPod({ owners }: StartReads, { namespace, name }: ReadyPod): Promise<Fields> {
-  return (await owners.objectOf({ apiVersion: "v1", kind: "Pod", namespace, name })) ?? {};
+async function readRawPod(
+  { workloads }: StartReads,
+  { namespace, name }: PodFacts,
+): Promise<Fields> {
+  return (await workloads.objectOf({ apiVersion: "v1", kind: "Pod", namespace, name })) ?? {};
 }
 
-async function readReplacement(reads: StartReads, pod: ReadyPod): Promise<Replacement | undefined> {
-  const { owner } = pod;
-  if (owner === undefined || !isKind(owner, "ReplicaSet", "StatefulSet", "DaemonSet"))
-    return undefined;
-  const controller = await reads.owners.objectOf(owner);
-  if (controller === undefined || isTerminating(controller)) return undefined;
+async function readReplacement(reads: StartReads, pod: PodFacts): Promise<Replacement | undefined> {
+  const owner = controllerOf(pod);
+  if (!isKind(owner, "ReplicaSet", "StatefulSet", "DaemonSet")) return undefined;
+  const controller = await reads.workloads.objectOf(owner);
+  if (controller === undefined || isDeleted(controller)) return undefined;
   const { template, volumeClaimTemplates } = fieldsOf(controller["spec"]);
   const isHeldBack = owner.kind === "StatefulSet" && keepsRevision(pod.name, controller);
-  const spec = fieldsOf(fieldsOf(isHeldBack ? await readPod(reads, pod) : template)["spec"]);
+  const spec = fieldsOf(fieldsOf(isHeldBack ? await readRawPod(reads, pod) : template)["spec"]);
   // A StatefulSet's claim replaces a volume of the same name.
   const claims = listOf(volumeClaimTemplates).map((each) => metadataOf(each, "name"));
   const volumes = [
@@ -117,7 +106,7 @@ async function findLostDependency(
 }
 
 async function readDependency(
-  { kubernetes, scope }: StartReads,
+  { kubernetes, workloads }: StartReads,
   namespace: string,
   { kind, name, keys }: Dependency,
 ): Promise<Fields | "missing" | "unknown"> {
@@ -125,7 +114,7 @@ async function readDependency(
     apiVersion: dependencyVersions[kind],
     kind,
     namespace,
-    name: scope === "node" || keys.length > 0 ? name : undefined,
+    name: workloads.scope === "node" || keys.length > 0 ? name : undefined,
     namesOnly: kind !== "PersistentVolumeClaim" && keys.length === 0,
   });
   const objects = await unlessPortError(listing, "not-permitted", "unsupported", "other");
@@ -148,7 +137,7 @@ async function checkDependency(
   }
   const remedy = "Restore it, or remove the reference to it.";
   if (object === "missing") return { reason: `its ${kind} ${name} does not exist`, remedy };
-  if (kind === "PersistentVolumeClaim" && isTerminating(object)) {
+  if (kind === "PersistentVolumeClaim" && isDeleted(object)) {
     return {
       reason: `its ${kind} ${name} was deleted, and lasts only as long as the pod`,
       remedy:
@@ -178,15 +167,15 @@ async function findFailingSibling(
   reads: StartReads,
   replacement: Replacement,
 ): Promise<Cause | undefined> {
-  const { owner, controller } = replacement;
+  const { pod, owner, controller } = replacement;
   // Listing the siblings costs as much as their namespace, so it takes a reason.
   const { ready, desired } = replicaCounts(owner.kind, controller);
   const { updatedNumberScheduled, currentNumberScheduled } = fieldsOf(controller["status"]);
   const isRolledOut =
     owner.kind === "DaemonSet" && updatedNumberScheduled === currentNumberScheduled;
   if (ready >= desired || isRolledOut) return undefined;
-  const all = await reads.owners.podsOf(await reads.owners.topOwner(owner));
-  const pods = all.filter((pod) => !isTerminating(pod));
+  const all = await reads.workloads.podsOf(await reads.workloads.resolve(workloadOf(pod)));
+  const pods = all.filter(({ terminating }) => !terminating);
   return findStuckRollout(reads, replacement, pods) ?? findMissingImage(replacement, pods);
 }
 
@@ -194,14 +183,14 @@ async function findFailingSibling(
 function findStuckRollout(
   { now, suspects }: StartReads,
   { owner, controller, isHeldBack }: Replacement,
-  pods: readonly Fields[],
+  pods: readonly PodFacts[],
 ): Cause | undefined {
   if (owner.kind === "ReplicaSet" || isHeldBack) return undefined;
   const updated = updatedPods(controller, pods);
   if (updated.some((pod) => failureReason(pod, now) === undefined)) return undefined;
-  const failing = updated.find((pod) => !suspects.has(podIdentity(pod).node));
+  const failing = updated.find((pod) => !suspects.has(pod.node));
   if (failing === undefined) return undefined;
-  const name = metadataOf(failing, "name");
+  const { name } = failing;
   const target = shellQuote(`${owner.kind.toLowerCase()}/${owner.name}`);
   const namespace = `-n ${shellQuote(owner.namespace)}`;
   return {
@@ -212,13 +201,13 @@ function findStuckRollout(
 
 function findMissingImage(
   { pod, owner, spec }: Replacement,
-  pods: readonly Fields[],
+  pods: readonly PodFacts[],
 ): Cause | undefined {
   const missing = pods.flatMap(missingImages);
   const mayFindCopy =
     owner.kind === "DaemonSet" ||
     listOf(spec["volumes"]).some((volume) => "persistentVolumeClaim" in volume) ||
-    pods.some((each) => isServing(each) && podIdentity(each).node !== pod.node);
+    pods.some((each) => isServing(each) && each.node !== pod.node);
   const container = listContainers(spec).find(
     ({ image, imagePullPolicy }) =>
       missing.includes(String(image)) && (imagePullPolicy === "Always" || !mayFindCopy),

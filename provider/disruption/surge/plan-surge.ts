@@ -3,18 +3,15 @@ import { isPerNode } from "../../add-ons/match";
 import { isSelected } from "../../model/kubernetes-objects";
 import type { SurgeObstacle } from "../../model/surge";
 import { groupBy } from "../../model/text";
-import type { PdbFacts, PodFacts } from "../../ports";
-import {
-  canBeBlockedBy,
-  hasFinished,
-  isCoveredBy,
-  type PlacedPodFacts,
-  workloadOf,
-} from "../../ports/inspection";
-import { type ClusterView, workloadName } from "../assess-node";
-import { isReleasedByOperator, isStalled } from "../pdb-outlook";
+import type { PdbFacts } from "../../ports";
+import { canBeBlockedBy, isCoveredBy, type PlacedPodFacts } from "../../ports/inspection";
+import type { ClusterView } from "../assess-node";
+import { isReleasedByOperator } from "../pdb-outlook";
 import type { Scheduler } from "../scheduling/scheduler";
 import type { Deployments } from "./read-deployments";
+import { isStalled } from "../../workloads/failing-pods";
+import { isActive, isServing, type PodFacts } from "../../workloads/pod";
+import { isKind, workloadName, workloadOf } from "../../workloads/workload";
 
 type Settings = ClusterView<PodFacts>["request"];
 
@@ -32,7 +29,7 @@ export interface Candidate<Pod extends PodFacts> {
 export type SurgePlan = ReadonlyMap<string, SurgeObstacle | "surges">;
 
 export function isServingReplica(pod: PodFacts): boolean {
-  return pod.ready && !pod.terminating && workloadOf(pod)?.kind === "Deployment";
+  return isServing(pod) && isKind(workloadOf(pod), "Deployment");
 }
 
 /** Whether the drain evicts a workload's ready pods on one node in turn, and their replacements can start elsewhere. */
@@ -123,7 +120,7 @@ export function findOwnObstacle(
   if (deployment.obstacle !== undefined) return deployment.obstacle;
   if (pod.toleratesCordon) return "cordon";
   const isFailing = (each: PodFacts): boolean =>
-    !each.ready && !each.terminating && !hasFinished(each) && isStalled(each, request.brokenPods);
+    !each.ready && isActive(each) && isStalled(each, request.brokenPods);
   return replicas.get(workloadName(pod))?.some(isFailing) ? "failing" : undefined;
 }
 

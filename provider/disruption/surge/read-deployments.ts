@@ -2,10 +2,11 @@ import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
 import { getOrCreate } from "../../model/memoize";
 import { type SurgeObstacle, templateHashLabel } from "../../model/surge";
 import { groupBy } from "../../model/text";
-import { type KubernetesApi, type PodFacts, unlessPortError } from "../../ports";
-import { workloadOf } from "../../ports/inspection";
-import { workloadName } from "../assess-node";
+import { type KubernetesApi, unlessPortError } from "../../ports";
 import { type QuotaCharge, quotaCharges } from "./quotas";
+import type { PodFacts } from "../../workloads/pod";
+import { workloadName, workloadOf } from "../../workloads/workload";
+import { metadataOf } from "../../model/kubernetes-objects";
 
 /** What a Deployment and the objects around it say about an additional pod, wherever that would run. */
 export interface DeploymentFacts {
@@ -52,7 +53,7 @@ function createLister(kubernetes: Reads, isClusterWide: boolean): List {
     const byNamespace = await getOrCreate(lists, `${kind} ${scope ?? ""}`, async () => {
       const apiVersion = kind === "Deployment" ? "apps/v1" : "v1";
       const objects = await kubernetes.objects({ apiVersion, kind, namespace: scope });
-      return groupBy(objects ?? [], ({ metadata }) => String(fieldsOf(metadata)["namespace"]));
+      return groupBy(objects ?? [], (object) => metadataOf(object, "namespace"));
     });
     return byNamespace.get(namespace) ?? [];
   };
@@ -69,7 +70,7 @@ async function readDeployment(list: List, pod: PodFacts): Promise<DeploymentFact
 
 async function findObstacle(list: List, pod: PodFacts): Promise<SurgeObstacle | undefined> {
   const { namespace, labels } = pod;
-  const deployment = findNamed(await list("Deployment", namespace), workloadOf(pod)?.name);
+  const deployment = findNamed(await list("Deployment", namespace), workloadOf(pod).name);
   if (deployment === undefined) return "kind";
   const spec = fieldsOf(fieldsOf(fieldsOf(deployment["spec"])["template"])["spec"]);
   if (textIn(spec["nodeName"]) !== undefined) return "placement";
@@ -133,6 +134,6 @@ function isShared(accessModes: readonly unknown[]): boolean {
   return accessModes.includes("ReadWriteMany") || accessModes.join() === "ReadOnlyMany";
 }
 
-function findNamed(objects: readonly Fields[], name: string | undefined): Fields | undefined {
-  return objects.find(({ metadata }) => fieldsOf(metadata)["name"] === name);
+function findNamed(objects: readonly Fields[], name: string): Fields | undefined {
+  return objects.find((object) => metadataOf(object, "name") === name);
 }

@@ -138,6 +138,7 @@ async function checkCluster(
         persistentConfiguration: (node) => talos.persistentConfiguration(node),
       },
       kubernetes: {
+        ...kubernetes,
         ...inspection.kubernetes,
         // The namespaces that have a PDB may be readable although the whole cluster is not.
         pdbs: () =>
@@ -145,7 +146,6 @@ async function checkCluster(
             (pods) => inspection.kubernetes.pdbsOver(pods),
             () => kubernetes.pdbs(),
           ),
-        objects: (selection) => kubernetes.objects(selection),
       },
       clock,
     },

@@ -4,8 +4,8 @@ import type { AddOnReleases } from "../../model/add-on";
 import { parseImageReference } from "../../model/images";
 import type { Finding, UpgradeKubernetes } from "../../model/plan";
 import { compareVersions, minorOf } from "../../model/version";
-import { hasFinished } from "../../ports/inspection";
 import { type Facts, kubernetesMoves } from "../facts";
+import { hasFinished } from "../../workloads/pod";
 
 interface Release {
   readonly minor: string;

@@ -2,10 +2,10 @@ import { configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
 import type { Finding } from "../../model/plan";
 import { approximately, planDuration } from "../../plan/lines/estimate";
-import { hasFinished } from "../../ports/inspection";
 import type { Capacity } from "../../ports/scheduling";
 import { assessNodes } from "../assess-nodes";
 import type { Facts } from "../facts";
+import { hasFinished } from "../../workloads/pod";
 
 /** The default `maxUnavailable` of a Deployment. */
 const maxShare = 0.25;

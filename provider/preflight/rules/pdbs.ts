@@ -1,5 +1,5 @@
 import { type Message, msg } from "../../errors/message";
-import { assessNode, obstaclesOfKind, workloadName } from "../../disruption/assess-node";
+import { assessNode, obstaclesOfKind } from "../../disruption/assess-node";
 import {
   addOnAdvice,
   describeBlockingPdb,
@@ -15,6 +15,7 @@ import { operatorOf } from "../../ports/inspection";
 import { assessNodes, type NodeAssessment } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { describeSurgeObstacles, isOpenedBySurge, surgeAdvice } from "../surge";
+import { isKind, workloadName, workloadOf } from "../../workloads/workload";
 
 /**
  * PodDisruptionBudgets that would hold up a drain (tuppr#575, ionfury/homelab#1647,
@@ -95,8 +96,8 @@ function blockedFinding(blocking: BlockingPdb, node: string, facts: Facts): Find
     const workloads = pods.map(workloadName);
     let advice = pdbRemedy(blocking, facts.request);
     if (isOpenedBySurge(facts, node, blocking)) advice = msg`${surgeAdvice(workloads)} ${advice}`;
-    const deployments = workloads.filter((name) => name.startsWith("Deployment "));
-    const message = finding.message + describeSurgeObstacles(facts, node, deployments);
+    const ofDeployments = pods.filter((pod) => isKind(workloadOf(pod), "Deployment"));
+    const message = finding.message + describeSurgeObstacles(facts, node, ofDeployments);
     return { ...finding, message, ...verdict(facts, advice, isCertain) };
   }
   const remedy =

@@ -6,7 +6,7 @@ import {
   findPrimaryRule,
   willFinish,
 } from "../../add-ons/match";
-import { obstaclesOfKind, type ProtectedPod, workloadName } from "../../disruption/assess-node";
+import { obstaclesOfKind, type ProtectedPod } from "../../disruption/assess-node";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
 import { configSetCommand } from "../../errors/commands";
 import { msg } from "../../errors/message";
@@ -14,12 +14,13 @@ import { isSelected } from "../../model/kubernetes-objects";
 import { type Finding, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook, longestDrainMs } from "../../model/request";
 import { counted, describeDuration, groupBy, listed, nameOf } from "../../model/text";
-import type { PodFacts } from "../../ports";
-import { needsEviction, type PlacedPodFacts } from "../../ports/inspection";
+import type { PlacedPodFacts } from "../../ports/inspection";
 import { assessNodes } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves } from "../facts";
 import { schedulerFor } from "../placement";
 import { describeSurgeObstacles, helpedBySurge, surgeAdvice } from "../surge";
+import { needsEviction, type PodFacts } from "../../workloads/pod";
+import { workloadName } from "../../workloads/workload";
 
 /** Pods that the drain settings forbid to evict. Those that run to completion are waited for. */
 export function refusedPods(facts: Facts): readonly Finding[] {
@@ -158,13 +159,14 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
   return assessNodes(facts).flatMap(({ node, outages }) => {
     const lost = [...outages.keys()].toSorted();
     if (lost.length === 0) return [];
+    const replicas = lost.flatMap((workload) => outages.get(workload) ?? []);
     const helped = helpedBySurge(facts, node, lost);
     const remedy = "Run a second replica on another node, or expect these services to pause.";
     return {
       code: "last-replica",
       severity: "warning",
       node,
-      message: `All ready replicas of ${listed(lost)} are on this node. The drain evicts them, or they go down with it.${describeSurgeObstacles(facts, node, lost)}`,
+      message: `All ready replicas of ${listed(lost)} are on this node. The drain evicts them, or they go down with it.${describeSurgeObstacles(facts, node, replicas)}`,
       remedy: helped.length === 0 ? remedy : msg`${remedy} ${surgeAdvice(helped)}`,
       pauses: lost,
     };

@@ -3,9 +3,10 @@ import type { Node } from "../../model/node";
 import { type Finding, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
-import { needsEviction, type PlacedPodFacts } from "../../ports/inspection";
+import type { PlacedPodFacts } from "../../ports/inspection";
 import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
 import { rescheduleCheck } from "../placement";
+import { isServing, needsEviction } from "../../workloads/pod";
 
 /**
  * Fail-closed admission webhooks that would lock the run out. While such a webhook has no ready pod, the API server
@@ -16,9 +17,7 @@ export function failClosedWebhooks(facts: Facts): readonly Finding[] {
   const { webhooks = [], pods } = facts;
   if (pods === undefined) return [];
   return webhooks.flatMap((webhook) => {
-    const ready = pods.filter(
-      (pod) => pod.ready && !pod.terminating && servesWebhook(pod, webhook),
-    );
+    const ready = pods.filter((pod) => isServing(pod) && servesWebhook(pod, webhook));
     for (const node of rebootedNodes(facts)) {
       const problem = problemOn(node, { webhook, ready, facts });
       if (problem !== undefined) return [findingOf(webhook, problem, facts)];

@@ -1,11 +1,10 @@
 import type { Node } from "../../model/node";
 import { healthChecksPass } from "../checks";
-import { isDrainable } from "../drain/await-drainable";
+import { drainIsUnblocked } from "../drain/await-drainable";
 import { keepsQuorum } from "../etcd/quorum";
 import { storageIsSafe } from "../workloads/protect-storage";
 import { otherNodesAreHealthy } from "./other-nodes";
-import { hasDisplacedPods } from "../workloads/workload-baseline";
-import type { Poll } from "../workloads/workload-recovery";
+import { readDisplacement } from "../workloads/workload-baseline";
 import { addOnsAreSafe, resourcesAreHealthy } from "../workloads/workload-safety";
 import { perRun, type RunState } from "../run-state";
 import { type Condition, maxPassAgeMs } from "../../verify/await-conditions";
@@ -14,11 +13,11 @@ import { workHasFinished } from "../drain/await-work";
 import { stagedConfigurationIsChecked } from "./staged-configuration";
 import type { HealthCheck } from "../../model/request";
 import type { UpgradeNode } from "../../model/plan";
-import { newPoll } from "../workloads/workload-health";
 import { asWaiting } from "../../verify/wait-for";
 import { runHealthChecks } from "../../health-checks/run-health-checks";
 import { beforeDown, stopError } from "../stopping";
 import { podsCanRestart } from "../workloads/pods-can-restart";
+import { type CachedReads, newCachedReads } from "../workloads/cached-reads";
 
 /**
  * When the conditions are read: before the cordon, before the first eviction, and before the reboot. The only node of a
@@ -26,7 +25,7 @@ import { podsCanRestart } from "../workloads/pods-can-restart";
  */
 export type Moment = "before" | "cordoned" | "undrained" | "drained";
 
-type Created = Condition<Poll> | undefined;
+type Created = Condition<CachedReads> | undefined;
 
 interface NodeCondition {
   /** Returns undefined if the settings or the node's role make it unnecessary. */
@@ -55,7 +54,7 @@ const nodeConditions = {
   },
   pdbsAndProtectedWork: {
     create: (run, { name }, moment) =>
-      isDrainable(run, [name], moment === "before" ? "node" : "cordoned"),
+      drainIsUnblocked(run, [name], moment === "before" ? "node" : "cordoned"),
     afterCordon: "read",
     afterDrain: "skip",
     afterHook: "read",
@@ -154,7 +153,7 @@ export async function awaitNodeConditions(
   run: RunState,
   node: Node,
   moment: Moment,
-): Promise<Poll> {
+): Promise<CachedReads> {
   if (moment === "before") hookEffects(run).delete(node.name);
   const reads = await awaitEntries(run, node, moment, entries);
   passedAt(run).set(node.name, run.ports.clock.now());
@@ -178,7 +177,7 @@ async function awaitEntries(
   node: Node,
   moment: Moment,
   due: readonly NodeCondition[],
-): Promise<Poll> {
+): Promise<CachedReads> {
   const conditions: Created[] = [];
   if (hookEffects(run).has(node.name)) {
     await readHookEffects(run, node);
@@ -208,7 +207,7 @@ export function observeHookEffects(run: RunState, node: Node): Promise<void> {
 async function readHookEffects(run: RunState, node: Node): Promise<void> {
   const effects = hookEffects(run).get(node.name);
   if (effects === undefined || run.ports.clock.now() - effects.endedAt > hookEffectMs) return;
-  const context = { reads: newPoll(run), wasWaiting: false, blockedMs: 0 };
+  const context = { reads: newCachedReads(run), wasWaiting: false, blockedMs: 0 };
   for (const entry of entries.filter(({ afterHook }) => afterHook === "unless-caused")) {
     const condition = await entry.create(run, node, "cordoned");
     // What cannot be read is not excused.
@@ -225,7 +224,7 @@ async function readHookEffects(run: RunState, node: Node): Promise<void> {
 }
 
 /** Always passes. During a long wait, it sees the effects that take a moment to show. */
-function observerOfHookEffects(run: RunState, node: Node): Condition<Poll> {
+function observerOfHookEffects(run: RunState, node: Node): Condition<CachedReads> {
   const createdAt = run.ports.clock.now();
   return {
     what: "the effects of its hooks to be read",
@@ -254,14 +253,18 @@ function gateIsOpen(run: RunState, { name }: Node): Created {
   };
 }
 
-function unlessCaused(run: RunState, node: Node, condition: Condition<Poll>): Condition<Poll> {
+function unlessCaused(
+  run: RunState,
+  node: Node,
+  condition: Condition<CachedReads>,
+): Condition<CachedReads> {
   let isCaused: boolean | undefined;
   return {
     ...condition,
     probe: async (context) => {
       const verdict = await condition.probe(context);
       if (verdict.kind !== "waiting") return verdict;
-      isCaused ??= await hasDisplacedPods(run, context.reads, node.name);
+      isCaused ??= (await readDisplacement(run, context.reads, node.name)) !== "placed";
       return isCaused ? { kind: "passed" } : verdict;
     },
   };

@@ -2,8 +2,9 @@ import { assessNode, type Assessment, type ClusterView } from "../../disruption/
 import { createScheduler, type Scheduler } from "../../disruption/scheduling/scheduler";
 import { cordonAnnotation, takesPods } from "../../model/node";
 import { nameOf } from "../../model/text";
-import type { KubernetesApi, KubernetesNodeFacts, PodFacts } from "../../ports";
+import type { KubernetesApi, KubernetesNodeFacts } from "../../ports";
 import type { SchedulingFacts } from "../../ports/scheduling";
+import type { PodFacts } from "../../workloads/pod";
 
 export type LiveView = ClusterView<PodFacts>;
 

@@ -3,7 +3,7 @@ import { willFinish } from "../../add-ons/match";
 import { assessNode, type Obstacle } from "../../disruption/assess-node";
 import { describeBlockingPdb } from "../../disruption/pdb-advice";
 import { type BlockingPdb, statusLagMs } from "../../disruption/pdb-outlook";
-import { configSetCommand } from "../../errors/commands";
+import { doubleTimeoutCommand } from "../../errors/commands";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
@@ -27,6 +27,18 @@ const intervalMs = 10_000;
  */
 export type Phase = "start" | "node" | "cordoned";
 
+/** What one wait remembers between its polls. */
+interface DrainWait {
+  readonly nodes: readonly string[];
+  readonly phase: Phase;
+  /** The nodes that had a delay in the previous poll. */
+  delayed: readonly string[];
+  /** The UIDs of the pods in the first poll. */
+  firstPods?: ReadonlySet<string>;
+  /** Which nodes take pods, as of the first poll. */
+  view?: ReturnType<typeof viewOfNodes>;
+}
+
 /** Something that would block the drain of a node and is expected to resolve itself. */
 interface Delay {
   readonly node: string;
@@ -37,12 +49,12 @@ interface Delay {
 }
 
 /**
- * Nothing that resolves itself would block the drain of the nodes: protected pods that will finish, and
- * PodDisruptionBudgets that will allow disruptions again. Fails with DRAIN_BLOCKED or DRAIN_REFUSED at the deadline.
+ * The condition that no temporary obstacle would block the drain of the nodes: a protected pod that will finish, or a
+ * PodDisruptionBudget that will allow disruptions again. Fails with DRAIN_BLOCKED or DRAIN_REFUSED at the deadline.
  */
-export function isDrainable(run: RunState, nodes: readonly string[], phase: Phase): Condition {
+export function drainIsUnblocked(run: RunState, nodes: readonly string[], phase: Phase): Condition {
   const { drain, timeouts } = run.request;
-  const poll = delayPoller(run, nodes, phase);
+  const state: DrainWait = { nodes, phase, delayed: [] };
   const what = phase === "start" ? "the nodes to be drainable" : "it to be drainable";
   return {
     what,
@@ -53,13 +65,14 @@ export function isDrainable(run: RunState, nodes: readonly string[], phase: Phas
       error: (reason) => callFailedError(`${listed(nodes)}: waited for ${what}: ${reason}`),
     },
     probe: async ({ blockedMs }) => {
-      const all = await poll();
-      const error = all.find((delay) => blockedMs >= delay.limitMs && delay.error)?.error;
-      if (error !== undefined) return { kind: "failed", error };
-      const delays = all.filter(({ limitMs }) => blockedMs < limitMs);
-      if (delays.length === 0) return { kind: "passed" };
-      const upToMs = Math.max(...delays.map(({ limitMs }) => limitMs));
-      return { kind: "waiting", reason: describe(delays), upToMs };
+      const delays = await readDelays(run, state);
+      state.delayed = [...new Set(delays.map(({ node }) => node))];
+      for (const { limitMs, error } of delays)
+        if (blockedMs >= limitMs && error !== undefined) return { kind: "failed", error };
+      const awaited = delays.filter(({ limitMs }) => blockedMs < limitMs);
+      if (awaited.length === 0) return { kind: "passed" };
+      const upToMs = Math.max(...awaited.map(({ limitMs }) => limitMs));
+      return { kind: "waiting", reason: describe(awaited), upToMs };
     },
   };
 }
@@ -68,44 +81,36 @@ function describe(delays: readonly Delay[]): string {
   return listed([...new Set(delays.map(({ reason }) => reason))]);
 }
 
-/** Each poll reads only the nodes that still had a delay in the one before, if any had. */
-function delayPoller(
-  run: RunState,
-  nodes: readonly string[],
-  phase: Phase,
-): () => Promise<readonly Delay[]> {
+async function readDelays(run: RunState, state: DrainWait): Promise<readonly Delay[]> {
   const { request, progress } = run;
   const { kubernetes } = run.ports;
+  const { phase } = state;
+  state.view ??= viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
+  // While some nodes are delayed, the others are not read again.
+  const nodes = state.delayed.length > 0 ? state.delayed : state.nodes;
+  const listings = await Promise.all(
+    nodes.map(async (node) => ({ node, pods: await evictablePods(kubernetes, node) })),
+  );
+  const allPods = listings.flatMap(({ pods }) => pods);
+  if (phase === "start") await observeWork(run, allPods);
+  const firstPods = (state.firstPods ??= new Set(allPods.map(({ uid }) => uid)));
+  // The PDBs are read live, because a stale watch could hide a replica that is recovering.
+  const pdbs =
+    nodes.length > 1
+      ? await kubernetes.pdbs()
+      : await kubernetes.pdbs(namespacesOf(allPods), { liveFor: allPods });
+  const view = { request, nodes: state.view };
+  const { remainingPdbs } = createSurgePlanner(kubernetes, view);
   const addOns = knownAddOns(request);
-  let remaining = nodes;
-  let firstPods: ReadonlySet<string> | undefined;
-  let allNodes: ReturnType<typeof viewOfNodes> | undefined;
-  return async () => {
-    allNodes ??= viewOfNodes(await watched(kubernetes).nodes(), progress.nodes.inFlight);
-    const listings = await Promise.all(
-      remaining.map(async (node) => ({ node, pods: await evictablePods(kubernetes, node) })),
-    );
-    const all = listings.flatMap(({ pods }) => pods);
-    if (phase === "start") await observeWork(run, all);
-    // A busy node gets new short-lived pods all the time. Only the cordon ends that.
-    const first = (firstPods ??= new Set(all.map(({ uid }) => uid)));
-    // Live, because a stale watch could hide a replica that is recovering.
-    const pdbs =
-      remaining.length > 1
-        ? await kubernetes.pdbs()
-        : await kubernetes.pdbs(namespacesOf(all), { liveFor: all });
-    const view = { request, nodes: allNodes };
-    const { remainingPdbs } = createSurgePlanner(kubernetes, view);
-    const delays: Delay[] = [];
-    for (const { node, pods } of listings) {
-      const awaited = pods.filter((pod) => !willFinish(addOns, pod) || first.has(pod.uid));
-      const relevant = await remainingPdbs({ node, pods, pdbs });
-      const { obstacles } = assessNode(node, awaited, { ...view, pdbs: relevant });
-      delays.push(...obstacles.flatMap((each) => delayFor(run, each, { node, phase }) ?? []));
-    }
-    remaining = delays.length === 0 ? nodes : [...new Set(delays.map(({ node }) => node))];
-    return delays;
-  };
+  const delays: Delay[] = [];
+  for (const { node, pods } of listings) {
+    // A busy node gets new short-lived pods all the time. Only the cordon ends that, so they are not waited for.
+    const awaited = pods.filter((pod) => !willFinish(addOns, pod) || firstPods.has(pod.uid));
+    const relevant = await remainingPdbs({ node, pods, pdbs });
+    const { obstacles } = assessNode(node, awaited, { ...view, pdbs: relevant });
+    delays.push(...obstacles.flatMap((each) => delayFor(run, each, { node, phase }) ?? []));
+  }
+  return delays;
 }
 
 function delayFor(
@@ -123,12 +128,13 @@ function delayFor(
   const limit = pdbLimit(run, obstacle, phase);
   if (limit === undefined) return undefined;
   const { limitMs, setting } = limit;
-  const longer = setting && configSetCommand(setting, limitMs / 500);
-  const isTried = isForced(request) || obstacle.outlook === "if-configured";
-  const error = isTried
-    ? undefined
-    : blockedError(obstacle, { node, afterMs: limitMs, longer }, request);
-  return { node, reason: describeBlockingPdb(obstacle), limitMs, error };
+  const reason = describeBlockingPdb(obstacle);
+  // The drain may still succeed: it can delete the pods, or the operator may release them after the cordon.
+  if (isForced(request) || obstacle.outlook === "if-configured")
+    return { node, reason, limitMs, error: undefined };
+  const longer = setting && doubleTimeoutCommand(setting, limitMs);
+  const error = blockedError(obstacle, { node, afterMs: limitMs, longer }, request);
+  return { node, reason, limitMs, error };
 }
 
 /** How long to wait for the PDB to allow a disruption; undefined if it does not delay the node in this phase. */
@@ -143,12 +149,15 @@ function pdbLimit(
   if (outlook === "recovering") return full;
   // A PDB that only started blocking during the run is likely to reopen.
   const isNew = progress.baseline?.blockingPdbs.has(nameOf(pdb)) === false;
-  if (!isNew && (isForced(request) || hasPreparingHook(request))) return undefined;
+  const mayBeOvercome = isForced(request) || hasPreparingHook(request);
+  if (mayBeOvercome && !isNew) return undefined;
   if (outlook === "degraded") {
     // A replica may be waiting for a node in flight. Otherwise it gets only the time to restart a few times.
     if (progress.nodes.inFlight.size > 0) return full;
     return { limitMs: Math.min(request.timeouts.recoveryMs, full.limitMs) };
   }
   if (isNew) return full;
-  return phase === "start" && outlook !== "if-configured" ? { limitMs: statusLagMs } : undefined;
+  if (phase !== "start" || outlook === "if-configured") return undefined;
+  // The PDB seems to block for good, but its status may only lag behind an eviction.
+  return { limitMs: statusLagMs };
 }

@@ -1,16 +1,18 @@
-import { workloadName } from "../../disruption/assess-node";
 import { configSetCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
 import { describeDuration, listed } from "../../model/text";
 import { longestDrainMs } from "../../model/request";
-import { type PodFacts, PortError } from "../../ports";
-import { hasFinished, workloadOf } from "../../ports/inspection";
+import { PortError } from "../../ports";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { beforeDown, stopError } from "../stopping";
 import { othersInFlight } from "./drain";
 import { overruledError } from "./obstacles";
+import { isActive, type PodFacts } from "../../workloads/pod";
+import { workloadName, workloadOf } from "../../workloads/workload";
+import { replicaCounts } from "../../model/kubernetes-objects";
+import { stallReason } from "../../workloads/failing-pods";
 
 const intervalMs = 2_000;
 /** Gives proxies time to learn the new endpoint before they lose the old one. */
@@ -115,18 +117,18 @@ async function pollSurge(
   { pod, readyBefore }: Surge,
 ): Promise<Delay | undefined> {
   const { namespace } = pod;
-  const { name = "" } = workloadOf(pod) ?? {};
+  const { name } = workloadOf(pod);
   const selection = { apiVersion: "apps/v1", kind: "Deployment", namespace, name };
   const [deployment] = (await kubernetes.objects(selection)) ?? [];
   if (deployment === undefined) return undefined;
   // An autoscaler may have scaled it down meanwhile.
-  const desired = Number(fieldsOf(deployment["spec"])["replicas"] ?? 1);
+  const desired = replicaCounts("Deployment", deployment).desired;
   const wanted = Math.min(readyBefore, desired);
   if (wanted === 0) return undefined;
   const isAvailable = Number(fieldsOf(deployment["status"])["availableReplicas"] ?? 0) >= wanted;
   const others = (await kubernetes.podsIn(namespace, isAvailable ? "live" : "watch"))
     .filter((each) => workloadName(each) === workloadName(pod) && each.uid !== pod.uid)
-    .filter((each) => !each.isDetached && !each.terminating && !hasFinished(each));
+    .filter((each) => !each.isDetached && isActive(each));
   const ready = others.filter((each) => each.ready);
   const isElsewhere = ready.some(
     ({ node }) => node !== pod.node && !progress.nodes.inFlight.has(node),
@@ -150,7 +152,8 @@ function explainDelay(
   wanted: number,
 ): Omit<Delay, "pod"> {
   const unready = others.find(({ ready }) => !ready);
-  if (unready?.stalled !== undefined) return { reason: `pod ${unready.name}: ${unready.stalled}` };
+  const stall = unready && stallReason(unready);
+  if (unready && stall) return { reason: `pod ${unready.name}: ${stall}` };
   if (others.length < wanted) {
     const conditions = listOf(fieldsOf(status)["conditions"]);
     const failure = conditions.find(({ type }) => type === "ReplicaFailure");

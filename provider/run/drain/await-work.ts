@@ -1,13 +1,13 @@
-import { workloadName } from "../../disruption/assess-node";
 import { readPodOwners } from "../../disruption/pod-owners";
 import { findRunningWork, type RunningWork } from "../../disruption/running-work";
 import { listed } from "../../model/text";
-import type { PodFacts } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import type { Node } from "../../model/node";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { getOrCreate } from "../../model/memoize";
+import type { PodFacts } from "../../workloads/pod";
+import { workloadName } from "../../workloads/workload";
 
 const intervalMs = 10_000;
 /** Each record is a write to the Lease. */

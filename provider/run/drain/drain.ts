@@ -1,6 +1,6 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { findPodRule, willFinish } from "../../add-ons/match";
-import { type Assessment, obstaclesOfKind, workloadName } from "../../disruption/assess-node";
+import { type Assessment, obstaclesOfKind } from "../../disruption/assess-node";
 import {
   isDeniedByWebhook,
   mustAwaitMember,
@@ -11,7 +11,6 @@ import { describeBlockingPdb } from "../../disruption/pdb-advice";
 import { statusLagMs } from "../../disruption/pdb-outlook";
 import { readPodOwners } from "../../disruption/pod-owners";
 import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
-import { configSetCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type DrainRequest, type Hazard, longestDrainMs, type Request } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
@@ -20,7 +19,6 @@ import {
   type KubernetesApi,
   type KubernetesNodeFacts,
   type PdbFacts,
-  type PodFacts,
   PortError,
   type Ports,
 } from "../../ports";
@@ -43,6 +41,9 @@ import {
 import { evictableNow } from "./webhook-pods";
 import { watched } from "../../ports/requests";
 import { createReplicaTurns, type ReplicaTurns } from "./replica-turns";
+import type { PodFacts } from "../../workloads/pod";
+import { workloadName } from "../../workloads/workload";
+import { doubleTimeoutCommand } from "../../errors/commands";
 
 const intervalMs = 1_000;
 const maxBackoffMs = 15_000;
@@ -440,7 +441,7 @@ async function timeoutError(
   if (pods.length === 0) return undefined;
   const rounds = Math.max(1, Math.floor(elapsedMs / settings.timeoutMs));
   const afterMs = rounds * settings.timeoutMs;
-  const longer = configSetCommand("drain.timeoutSeconds", settings.timeoutMs / 500);
+  const longer = doubleTimeoutCommand("drain.timeoutSeconds", settings.timeoutMs);
   const admitted = pods.filter(({ uid }) => !isDeniedByWebhook(backoffs.get(uid)?.reason));
   const [blocking] = obstaclesOfKind(await assess(kubernetes, drain, admitted), "pdb");
   if (blocking !== undefined)

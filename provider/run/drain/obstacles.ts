@@ -11,8 +11,9 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { cordonAnnotation, lockAnnotation } from "../../model/node";
 import type { Request } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
-import type { PdbFacts, KubernetesNodeFacts, PodFacts } from "../../ports";
+import type { KubernetesNodeFacts, PdbFacts } from "../../ports";
 import { canBeBlockedBy } from "../../ports/inspection";
+import type { PodFacts } from "../../workloads/pod";
 
 /** DRAIN_REFUSED. `waitedMs` is for a pod that was given time to finish. */
 export function refusedError(

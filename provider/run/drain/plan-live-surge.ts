@@ -1,4 +1,3 @@
-import { workloadName } from "../../disruption/assess-node";
 import { createScheduler } from "../../disruption/scheduling/scheduler";
 import {
   type Candidate,
@@ -11,8 +10,10 @@ import {
 import { readDeployments } from "../../disruption/surge/read-deployments";
 import { isSelected } from "../../model/kubernetes-objects";
 import { groupBy } from "../../model/text";
-import { type KubernetesApi, type PdbFacts, type PodFacts, unlessPortError } from "../../ports";
+import { type KubernetesApi, type PdbFacts, unlessPortError } from "../../ports";
 import type { PlacedPodFacts } from "../../ports/inspection";
+import type { PodFacts } from "../../workloads/pod";
+import { workloadName } from "../../workloads/workload";
 
 /** The settings, and which nodes take pods. */
 interface Cluster {

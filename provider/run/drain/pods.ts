@@ -1,8 +1,10 @@
-import type { KubernetesApi, PodFacts } from "../../ports";
-import { needsEviction, canBeBlockedBy } from "../../ports/inspection";
+import type { KubernetesApi } from "../../ports";
+import { canBeBlockedBy } from "../../ports/inspection";
 import { namespacesOf } from "./assess";
 import type { Request } from "../../model/request";
 import { isSelected } from "../../model/kubernetes-objects";
+import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
+import { controllerOf, describeWorkload } from "../../workloads/workload";
 
 /** Flags the pods that `drain.leave` selects, so that no drain evicts them or waits for them. */
 export function withUnevictedPods(
@@ -44,9 +46,9 @@ export function recordEviction(
   pod: PodFacts,
   onNode: readonly PodFacts[],
 ): void {
-  const controller = controllerOf(pod);
-  if (controller === undefined || replaced.has(controller)) return;
-  const own = onNode.filter((other) => controllerOf(other) === controller);
+  const controller = controllerName(pod);
+  if (pod.controller === undefined || replaced.has(controller)) return;
+  const own = onNode.filter((other) => controllerName(other) === controller);
   replaced.set(controller, new Set(own.map(({ uid }) => uid)));
 }
 
@@ -56,7 +58,7 @@ export function recordEviction(
  */
 export function isReplacement(pod: PodFacts, replaced: ReplacedPods): boolean {
   if (!pod.toleratesCordon) return false;
-  const before = replaced.get(controllerOf(pod) ?? "");
+  const before = replaced.get(controllerName(pod));
   return before !== undefined && !before.has(pod.uid);
 }
 
@@ -70,9 +72,7 @@ export async function podsToEvict(
 ): Promise<readonly PodFacts[]> {
   const pods = await evictablePods(kubernetes, node);
   // An unready pod does not count towards a PDB.
-  const serving = pods.filter(
-    (pod) => pod.ready && !pod.terminating && isReplacement(pod, replaced),
-  );
+  const serving = pods.filter((pod) => isServing(pod) && isReplacement(pod, replaced));
   const pdbs = serving.length === 0 ? [] : await kubernetes.pdbs(namespacesOf(serving));
   const needed = pdbs.flatMap((pdb) => {
     const covered = serving.filter((pod) => canBeBlockedBy(pod, pdb));
@@ -81,6 +81,6 @@ export async function podsToEvict(
   return pods.filter((pod) => !isReplacement(pod, replaced) || needed.includes(pod));
 }
 
-function controllerOf({ namespace, controller }: PodFacts): string | undefined {
-  return controller && `${controller.kind} ${namespace}/${controller.name}`;
+function controllerName(pod: PodFacts): string {
+  return describeWorkload(controllerOf(pod));
 }

@@ -1,17 +1,22 @@
-import { workloadName } from "../../disruption/assess-node";
 import { isSelected } from "../../model/kubernetes-objects";
 import { groupBy } from "../../model/text";
-import { type PodFacts, PortError } from "../../ports";
+import { PortError } from "../../ports";
 import type { SchedulingFacts } from "../../ports/scheduling";
 import { pendingNodes } from "../progress";
 import { perRun, type RunState } from "../run-state";
 import { describeOutcome } from "../talosctl-command";
 import { liveScheduler } from "./assess";
-import { namesOf, type Workload } from "./last-replicas";
-import { type PlacedPodFacts, workloadOf } from "../../ports/inspection";
+import type { PlacedPodFacts } from "../../ports/inspection";
 import { missingImageCause, type StartObstacle } from "../../disruption/startup/start-obstacles";
-import { isImageNotFound } from "../../disruption/startup/failing-pods";
 import { refuseObstacles } from "../workloads/pods-can-restart";
+import { isImageNotFound } from "../../workloads/failing-pods";
+import type { PodFacts } from "../../workloads/pod";
+import {
+  describeWorkload,
+  workloadName,
+  workloadOf,
+  type WorkloadRef,
+} from "../../workloads/workload";
 
 /** The scheduler prefers a node that has the image, but may still choose another. Each further node costs a download. */
 const maxNodesPerPod = 3;
@@ -42,7 +47,7 @@ interface NeededImage {
 export async function pullReplicaImages(
   run: RunState,
   node: string,
-  workloads: readonly Workload[],
+  workloads: readonly WorkloadRef[],
 ): Promise<void> {
   if (workloads.length === 0 || run.snapshot.nodes.length < 2) return;
   const { kubernetes, clock, reporter } = run.ports;
@@ -72,14 +77,9 @@ export async function pullReplicaImages(
   const obstacles: StartObstacle[] = [];
   for (const each of needed) {
     const { pod, image } = each;
-    const owner = workloadOf(pod);
-    if (owner === undefined || isSelected(run.request.brokenPods, pod.labels)) continue;
+    if (isSelected(run.request.brokenPods, pod.labels)) continue;
     if (isUnobtainable(run, each) && (await findsOwnCopy(run, each)))
-      obstacles.push({
-        ...missingImageCause(image),
-        node,
-        workload: { ...owner, namespace: pod.namespace },
-      });
+      obstacles.push({ ...missingImageCause(image), node, workload: workloadOf(pod) });
   }
   refuseObstacles(run, node, obstacles);
 }
@@ -103,11 +103,11 @@ async function findsOwnCopy(
 
 function choosePulls(
   run: RunState,
-  given: { node: string; workloads: readonly Workload[]; facts: SchedulingFacts<PodFacts> },
+  given: { node: string; workloads: readonly WorkloadRef[]; facts: SchedulingFacts<PodFacts> },
 ): readonly NeededImage[] {
   const { node, workloads, facts } = given;
   const { schedulableNodes } = liveScheduler({ ...facts, addOns: run.request.addOns });
-  const names = new Set(workloads.map((workload) => namesOf([workload])));
+  const names = new Set(workloads.map(describeWorkload));
   const pending = [
     ...pendingNodes(run, "upgrade-worker"),
     ...pendingNodes(run, "upgrade-control-plane-node"),

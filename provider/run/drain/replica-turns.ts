@@ -1,8 +1,9 @@
-import { workloadName } from "../../disruption/assess-node";
 import { isServingReplica } from "../../disruption/surge/plan-surge";
 import { groupBy } from "../../model/text";
-import type { PodFacts, Ports, ReadSource } from "../../ports";
-import { hasFinished } from "../../ports/inspection";
+import type { Ports, ReadSource } from "../../ports";
+import { isActive, type PodFacts } from "../../workloads/pod";
+import { workloadName } from "../../workloads/workload";
+import { isStalled } from "../../workloads/failing-pods";
 
 /** A ReplicaSet that has created no pod by then cannot, for example because of a quota. */
 const creationMs = 20_000;
@@ -95,7 +96,7 @@ async function mayFollow(
     isLast = ready <= 1;
     if (ready >= Math.max(2, readyBefore) || elapsed >= (isLast ? 1 : 0.5)) continue;
     const unready = pods.filter((pod) => !pod.ready && !known.has(pod.uid));
-    if (unready.some(({ stalled }) => stalled === undefined)) return false;
+    if (unready.some((pod) => !isStalled(pod))) return false;
     if (unready.length === 0 && ports.clock.now() - turn.at < creationMs) return false;
   }
   if (isLast) {
@@ -113,7 +114,5 @@ async function readReplicas(
 ): Promise<readonly PodFacts[]> {
   const workload = workloadName(sibling);
   const pods = await kubernetes.podsIn(sibling.namespace, source);
-  return pods.filter(
-    (pod) => !pod.terminating && !hasFinished(pod) && workloadName(pod) === workload,
-  );
+  return pods.filter((pod) => isActive(pod) && workloadName(pod) === workload);
 }

@@ -1,19 +1,19 @@
-import { workloadName } from "../../disruption/assess-node";
 import { isServingReplica, leaveInTurn } from "../../disruption/surge/plan-surge";
 import { msg } from "../../errors/message";
 import { UpgradeError, withoutChanges, hasCode } from "../../errors/upgrade-error";
 import { isSelected } from "../../model/kubernetes-objects";
 import { surgeObstacles } from "../../model/surge";
 import { groupBy, listed } from "../../model/text";
-import type { KubernetesApi, PodFacts, Ports } from "../../ports";
+import type { KubernetesApi, Ports } from "../../ports";
 import { watched } from "../../ports/requests";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { detachAndAwaitReplacements, type Surge } from "./await-replacements";
-import { namesOf, type Workload } from "./last-replicas";
 import { createSurgePlanner } from "./plan-live-surge";
 import { evictablePods } from "./pods";
+import type { PodFacts } from "../../workloads/pod";
+import { describeWorkload, workloadName, type WorkloadRef } from "../../workloads/workload";
 
 /** The Deployments whose detached pod is serving. */
 const surging = perRun(() => new Set<string>());
@@ -118,7 +118,8 @@ export function countingDetachedPods(run: RunState): Ports {
   const { kubernetes } = run.ports;
   const workload: KubernetesApi["workload"] = async (kind, namespace, name) => {
     const counts = await kubernetes.workload(kind, namespace, name);
-    if (counts === undefined || !surging(run).has(`${kind} ${namespace}/${name}`)) return counts;
+    if (counts === undefined || !surging(run).has(describeWorkload({ kind, namespace, name })))
+      return counts;
     return { ...counts, ready: counts.ready + 1 };
   };
   return { ...run.ports, kubernetes: { ...kubernetes, workload } };
@@ -132,8 +133,8 @@ export function countingDetachedPods(run: RunState): Ports {
 export async function certainOutages(
   { ports, request, snapshot }: RunState,
   node: string,
-  workloads: readonly Workload[],
-): Promise<readonly Workload[]> {
+  workloads: readonly WorkloadRef[],
+): Promise<readonly WorkloadRef[]> {
   const hasDeployment = workloads.some(({ kind }) => kind === "Deployment");
   if (!hasDeployment || snapshot.nodes.length < 2) return workloads;
   const pods = await withRetry(ports, {
@@ -143,7 +144,7 @@ export async function certainOutages(
   });
   const replicas = groupBy(pods.filter(isServingReplica), workloadName);
   return workloads.filter((workload) => {
-    const here: readonly PodFacts[] = replicas.get(namesOf([workload])) ?? [];
+    const here: readonly PodFacts[] = replicas.get(describeWorkload(workload)) ?? [];
     const surges = here.some(({ labels }) => isSelected(request.drain.surge, labels));
     return !surges && !leaveInTurn(here, request);
   });

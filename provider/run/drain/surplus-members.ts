@@ -1,12 +1,13 @@
 import { isSelected } from "../../model/kubernetes-objects";
 import { nameOf } from "../../model/text";
-import type { PodFacts } from "../../ports";
 import { waitFor, withRetry } from "../../verify/wait-for";
 import { namespacesOf } from "./assess";
 import { pdbsOf } from "./obstacles";
 import { evictablePods } from "./pods";
 import type { RunState } from "../run-state";
 import { requireRecovery } from "../workloads/workload-baseline";
+import { isServing, type PodFacts } from "../../workloads/pod";
+import { isKind, parseWorkloadKey, workloadKey, workloadOf } from "../../workloads/workload";
 
 const scheduleMs = 60_000;
 
@@ -34,12 +35,11 @@ export async function evictSurplusMembers(
 async function findSurplusMembers(run: RunState, node: string): Promise<readonly PodFacts[]> {
   const { kubernetes } = run.ports;
   const sets = Object.entries(run.progress.workloadBaselines.get(node)?.ready ?? {}).filter(
-    ([key, ready]) => key.startsWith("StatefulSet ") && ready > 2,
+    ([key, ready]) => isKind(parseWorkloadKey(key), "StatefulSet") && ready > 2,
   );
   if (sets.length === 0) return [];
   const pods = (await evictablePods(kubernetes, node)).filter(
-    ({ ready, terminating, labels }) =>
-      ready && !terminating && !isSelected(run.request.brokenPods, labels),
+    (pod) => isServing(pod) && !isSelected(run.request.brokenPods, pod.labels),
   );
   const surplus = sets.flatMap(([key, ready]) => {
     const members = pods.filter((pod) => setKey(pod) === key);
@@ -58,8 +58,8 @@ async function isUnschedulable(run: RunState, evicted: PodFacts): Promise<boolea
     intervalMs: 5_000,
     poll: async () => {
       const pods = await run.ports.kubernetes.podsIn(evicted.namespace);
-      const { node = "", stalled } = pods.find(({ name }) => name === evicted.name) ?? {};
-      if (node === "" && stalled === undefined)
+      const { node = "", unscheduled } = pods.find(({ name }) => name === evicted.name) ?? {};
+      if (node === "" && unscheduled === undefined)
         return { kind: "waiting", reason: "it has no node" };
       return { kind: "passed", value: node === "" };
     },
@@ -67,6 +67,6 @@ async function isUnschedulable(run: RunState, evicted: PodFacts): Promise<boolea
   return result.kind === "passed" && result.value;
 }
 
-function setKey({ namespace, controller }: PodFacts): string {
-  return `${controller?.kind} ${namespace}/${controller?.name}`;
+function setKey(pod: PodFacts): string {
+  return workloadKey(workloadOf(pod));
 }

@@ -1,5 +1,7 @@
 import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
-import type { KubernetesApi, PodFacts } from "../../ports";
+import type { KubernetesApi } from "../../ports";
+import type { PodFacts } from "../../workloads/pod";
+import { isStalled } from "../../workloads/failing-pods";
 
 /**
  * The pods that can be evicted now without taking a fail-closed webhook down early. A webhook's pods are evicted one at
@@ -25,10 +27,10 @@ export async function evictableNow(
     const peers = (await kubernetes.podsIn(pod.namespace)).filter(
       (peer) => isPeer(peer) && !peer.terminating,
     );
-    const isStarting = (peer: PodFacts): boolean =>
-      peer.stalled === undefined && ["Pending", "Running"].includes(peer.phase);
+    const mayBecomeReady = (peer: PodFacts): boolean =>
+      !isStalled(peer) && ["Pending", "Running"].includes(peer.phase);
     const isLast = !peers.some(({ ready }) => ready);
-    if (!(awaitsReplicas && isLast && peers.some(isStarting))) evictable.push(pod);
+    if (!(awaitsReplicas && isLast && peers.some(mayBecomeReady))) evictable.push(pod);
   }
   return evictable;
 }

@@ -6,11 +6,12 @@ import {
 } from "../../disruption/load-balancers";
 import { exclusionLabel } from "../../model/node";
 import { listed, nameOf } from "../../model/text";
-import { type KubernetesNodeFacts, type PodFacts, unlessPortError } from "../../ports";
+import { type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import { watched } from "../../ports/requests";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import { getOrCreate } from "../../model/memoize";
+import type { PodFacts } from "../../workloads/pod";
 
 // Kubernetes does not report when a load balancer has applied a change, so these are fixed times.
 /** From the label until the eviction of a pod that gets traffic only through this node. */

@@ -1,9 +1,12 @@
 import { reasonOf } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, textIn } from "../../model/fields";
 import type { Node } from "../../model/node";
-import { type ContainerFacts, type PodFacts, type Ports, timeOfDay } from "../../ports";
+import { type ContainerFacts, type Ports, timeOfDay } from "../../ports";
 import { isUp } from "../../ports/pending-services";
 import { withinDeadline } from "../../ports/waiting";
+import type { PodFacts } from "../../workloads/pod";
+import { nameOf } from "../../model/text";
+import { stallReason } from "../../workloads/failing-pods";
 
 type SourcePorts = Pick<Ports, "talos" | "kubernetes" | "clock">;
 type Target = Pick<Node, "name" | "address">;
@@ -111,8 +114,8 @@ function isUnready({ ready, phase }: PodFacts): boolean {
   return !ready && phase !== "Succeeded";
 }
 
-function describePod({ namespace, name, phase, ready, stalled }: PodFacts): string {
-  return `${namespace}/${name} ${stalled ?? phase} ${ready ? "ready" : "not ready"}`;
+function describePod(pod: PodFacts): string {
+  return `${nameOf(pod)} ${stallReason(pod) ?? pod.phase} ${pod.ready ? "ready" : "not ready"}`;
 }
 
 function describeEvent({ lastTimestamp, metadata, type, reason, message }: Fields): string {

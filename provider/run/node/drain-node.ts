@@ -1,6 +1,6 @@
 import type { Node } from "../../model/node";
 import { readFailClosedWebhooks } from "../../disruption/webhooks";
-import type { KubernetesApi, PodFacts } from "../../ports";
+import type { KubernetesApi } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { withRetry } from "../../verify/wait-for";
 import { releaseWorkers } from "../drain/autoscalers";
@@ -20,6 +20,7 @@ import { awaitDetached } from "../workloads/protect-storage";
 import { hasSingleNode } from "../drain/cordon";
 import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
 import { withReplacements } from "../drain/surge";
+import type { PodFacts } from "../../workloads/pod";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(

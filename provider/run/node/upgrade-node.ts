@@ -1,17 +1,11 @@
-import { knownAddOns } from "../../add-ons/catalogue";
 import { UpgradeError, reasonOf } from "../../errors/upgrade-error";
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { warnOfRemainingWork } from "../drain/await-work";
 import { pullReplicaImages } from "../drain/pull-replica-images";
 import { cordon } from "../drain/cordon";
 import { requireNoCoveredPod } from "../drain/drain-guards";
-import {
-  awaitOtherReplicas,
-  namesOf,
-  unavailableWorkloads,
-  type Workload,
-} from "../drain/last-replicas";
-import { operatorSources, watchPauses } from "../drain/watch-pauses";
+import { awaitOtherReplicas, namesOf, unavailableWorkloads } from "../drain/last-replicas";
+import { watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
 import { renewBackup, renewBackupBeforeDrain } from "../backup";
 import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
@@ -40,6 +34,7 @@ import {
 import { isNodeBroken, settleService } from "./containment";
 import { saveEvidence } from "./evidence";
 import { keepPreviousConfiguration, noteFailed, notePassed, prepareClearance } from "./suspects";
+import type { WorkloadRef } from "../../workloads/workload";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -59,7 +54,7 @@ export async function upgradeNodeAlone(
 export async function upgradeAndAwaitReplicas(
   run: RunState,
   change: UpgradeNode,
-  { last, deadlineMs }: { last: readonly Workload[]; deadlineMs: number },
+  { last, deadlineMs }: { last: readonly WorkloadRef[]; deadlineMs: number },
 ): Promise<void> {
   const { node } = change;
   const { reporter } = run.ports;
@@ -71,8 +66,8 @@ export async function upgradeAndAwaitReplicas(
     );
   }
   const endWatch = watchPauses(
-    countingDetachedPods(run),
-    [...workloads, ...(await operatorSources(run.ports, node, knownAddOns(run.request)))],
+    { ports: countingDetachedPods(run), request: run.request },
+    workloads,
     () => run.snapshot.nodes.length === 1 && run.progress.nodes.inFlight.has(node),
   );
   try {

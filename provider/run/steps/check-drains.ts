@@ -1,8 +1,7 @@
-import { fieldsOf, isReady } from "../../model/fields";
 import { nameOf } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
 import { requireConditions } from "../require-conditions";
-import { isDrainable } from "../drain/await-drainable";
+import { drainIsUnblocked } from "../drain/await-drainable";
 import { awaitRebuilds } from "../workloads/protect-storage";
 import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 import { requireNothing, type RunState, type Step } from "../run-state";
@@ -40,7 +39,7 @@ async function checkAll(run: RunState): Promise<void> {
       before: "before it changed anything",
     });
     await awaitRebuilds(run, rebootedNodes(run));
-    await requireConditions(run, [isDrainable(run, rebootedNodes(run), "start")], {
+    await requireConditions(run, [drainIsUnblocked(run, rebootedNodes(run), "start")], {
       node: "cluster",
       before: "before it changed anything",
     });
@@ -51,13 +50,12 @@ async function checkAll(run: RunState): Promise<void> {
     request: async () => {
       const { kubernetes } = run.ports;
       const blocking = (await kubernetes.pdbs()).filter((pdb) => pdb.disruptionsAllowed < 1);
-      const all = { apiVersion: "v1", kind: "Pod", namespace: undefined };
-      const pods = hasLeftoverCordon ? [] : ((await kubernetes.objects(all)) ?? []);
+      const pods = hasLeftoverCordon ? [] : await kubernetes.listPods({});
       recordCrashingPods(run, pods);
-      const unready = pods.filter((pod) => !isReady(pod));
+      const unready = pods.filter(({ ready }) => !ready);
       return {
         blockingPdbs: new Set(blocking.map(nameOf)),
-        unreadyPods: new Set(unready.map(({ metadata }) => String(fieldsOf(metadata)["uid"]))),
+        unreadyPods: new Set(unready.map(({ uid }) => uid)),
       };
     },
   });

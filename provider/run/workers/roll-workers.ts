@@ -14,7 +14,7 @@ import { isStop, throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
 import { dueSoak, soak } from "./soak";
 import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
-import type { Workload } from "../drain/last-replicas";
+import type { WorkloadRef } from "../../workloads/workload";
 
 /** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
 const minPauseMs = 1_000;
@@ -209,7 +209,7 @@ function refuseRepeat({ run, done, gone }: Roll, next: UpgradeNode): void {
   });
 }
 
-function start(roll: Roll, change: UpgradeNode, last: readonly Workload[]): void {
+function start(roll: Roll, change: UpgradeNode, last: readonly WorkloadRef[]): void {
   const lane: Lane = {
     change,
     isLast: last.length > 0,
@@ -225,7 +225,7 @@ function start(roll: Roll, change: UpgradeNode, last: readonly Workload[]): void
 async function upgradeWorker(
   { run, deadlineMs }: Roll,
   change: UpgradeNode,
-  last: readonly Workload[],
+  last: readonly WorkloadRef[],
 ): Promise<void> {
   const { node } = change;
   try {

@@ -7,13 +7,13 @@ import { requireHealthChecks } from "../checks";
 import { removeTaints } from "../drain/taints";
 import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
-import { newPoll } from "../workloads/workload-health";
-import { podIdentity, scopeFor } from "../../disruption/workload-owners";
-import { restartCount } from "../workloads/workload-recovery";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { startWait } from "../../model/progress-event";
+import { restartCount } from "../../workloads/pod";
+import { scopeFor } from "../../workloads/workload-cache";
+import { newCachedReads } from "../workloads/cached-reads";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -94,9 +94,9 @@ function readRestarts(run: RunState, nodes: readonly string[]) {
     node: "cluster",
     what: "Kubernetes to list its pods",
     request: async () => {
-      const reads = newPoll(run, scopeFor(nodes));
-      const pods = (await reads.kubernetes.objects({ apiVersion: "v1", kind: "Pod" })) ?? [];
-      const restarts = new Map(pods.map((pod) => [nameOf(podIdentity(pod)), restartCount(pod)]));
+      const reads = newCachedReads(run, scopeFor(nodes));
+      const pods = await reads.workloads.allPods();
+      const restarts = new Map(pods.map((pod) => [nameOf(pod), restartCount(pod)]));
       return { reads, restarts };
     },
   });

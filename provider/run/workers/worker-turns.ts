@@ -5,15 +5,17 @@ import type { Parallelism } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { groupReader } from "../../plan/requested";
 import { nameOf } from "../../model/text";
-import type { PdbFacts, KubernetesApi, PodFacts } from "../../ports";
+import type { KubernetesApi, PdbFacts } from "../../ports";
 import { disruptedPods } from "../drain/pods";
-import { lastReplicas, awaitOtherReplicas, namesOf, type Workload } from "../drain/last-replicas";
+import { awaitOtherReplicas, lastReplicas, namesOf } from "../drain/last-replicas";
 import { sharedResource } from "../workloads/workload-health";
 import { parallelStorageRisks } from "../workloads/protect-storage";
 import { withRetry } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { canBeBlockedBy } from "../../ports/inspection";
 import { namespacesOf } from "../drain/assess";
+import type { PodFacts } from "../../workloads/pod";
+import type { WorkloadRef } from "../../workloads/workload";
 
 /** The inputs for choosing the next worker. */
 export interface Turns {
@@ -94,7 +96,7 @@ export function workerLimit(
 
 type WorkerTurn =
   /** `last` lists the workloads that are unavailable while the node is down. */
-  | { readonly kind: "go"; readonly last: readonly Workload[] }
+  | { readonly kind: "go"; readonly last: readonly WorkloadRef[] }
   | { readonly kind: "wait"; readonly reason: string };
 
 /**

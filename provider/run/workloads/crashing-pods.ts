@@ -1,28 +1,27 @@
-import { isCrashLooping } from "../../disruption/startup/failing-pods";
-import { controllerOf, isServing, metadataOf, ownerKey } from "../../disruption/workload-owners";
-import type { Fields } from "../../model/fields";
 import { timeOfDay } from "../../ports";
 import { perRun, type RunState } from "../run-state";
-import type { Poll } from "./workload-recovery";
+import { isCrashLooping } from "../../workloads/failing-pods";
+import { isServing, type PodFacts } from "../../workloads/pod";
+import { controllerOf, workloadKey, workloadOf } from "../../workloads/workload";
+import type { CachedReads } from "./cached-reads";
 
-/** The controllers that had a pod in a crash loop when the run began; undefined if the run has not looked. */
+/** The controllers that had a pod in a crash loop when the run began; undefined if the run has not read them. */
 const atStart = perRun((): { controllers?: ReadonlySet<string> } => ({}));
 
 /** A pod that moves gets a new UID, and keeps crashing. */
-function controllerKey(pod: Fields): string {
-  const controller = controllerOf(pod);
-  return controller === undefined ? metadataOf(pod, "uid") : ownerKey(controller);
+function controllerKey(pod: PodFacts): string {
+  return workloadKey(controllerOf(pod));
 }
 
 /** Call with all pods, before the run's first change. */
-export function recordCrashingPods(run: RunState, pods: readonly Fields[]): void {
+export function recordCrashingPods(run: RunState, pods: readonly PodFacts[]): void {
   const now = timeOfDay(run.ports.clock);
   const crashing = pods.filter((pod) => isCrashLooping(pod, now));
   atStart(run).controllers = new Set(crashing.map(controllerKey));
 }
 
 /** Whether the pod is in a crash loop that the run has not caused. It may be Ready between two crashes. */
-export function isStillCrashing(run: RunState, pod: Fields): boolean {
+export function isStillCrashing(run: RunState, pod: PodFacts): boolean {
   const predatesRun =
     atStart(run).controllers?.has(controllerKey(pod)) ?? run.progress.begun.length === 0;
   return predatesRun && isCrashLooping(pod, timeOfDay(run.ports.clock));
@@ -31,12 +30,10 @@ export function isStillCrashing(run: RunState, pod: Fields): boolean {
 /** The number of ready pods in this pod's workload, without those that are still crashing. Infinity if none was. */
 export async function countSteadyReplicas(
   run: RunState,
-  { owners }: Poll,
-  pod: Fields,
+  { workloads }: CachedReads,
+  pod: PodFacts,
 ): Promise<number> {
-  const owner = owners.directOwner(pod);
-  if (owner === undefined || atStart(run).controllers?.has(controllerKey(pod)) !== true)
-    return Infinity;
-  const pods = await owners.podsOf(await owners.topOwner(owner));
+  if (atStart(run).controllers?.has(controllerKey(pod)) !== true) return Infinity;
+  const pods = await workloads.podsOf(await workloads.resolve(workloadOf(pod)));
   return pods.filter((each) => isServing(each) && !isStillCrashing(run, each)).length;
 }

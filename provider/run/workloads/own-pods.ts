@@ -1,10 +1,7 @@
-import { parseOwnerKey, podIdentity } from "../../disruption/workload-owners";
 import { unlessPortError } from "../../ports";
 import type { RunState } from "../run-state";
-import { emptyBaseline } from "./stored-baselines";
-import { requireRecovery } from "./workload-baseline";
-import { newPoll } from "./workload-health";
-import { isActive, isNodeBound } from "./workload-recovery";
+import { readDisplacement, requireRecovery } from "./workload-baseline";
+import { newCachedReads } from "./cached-reads";
 
 /** How long pods that can run only on a node wait for its DaemonSets, which may in turn need one of them. */
 const pinnedWaitMs = 180_000;
@@ -41,14 +38,7 @@ export async function awaitOwnPods(
 
 /** Whether a workload that the node ran lacks a pod for which there is no other node. False if that cannot be read. */
 export async function hasPendingPods(run: RunState, node: string): Promise<boolean> {
-  const { ready } = run.progress.workloadBaselines.get(node) ?? emptyBaseline;
-  const { owners } = newPoll(run);
-  for (const [key, count] of Object.entries(ready)) {
-    const owner = parseOwnerKey(key);
-    if (isNodeBound(owner)) continue;
-    const pods = ((await unlessPortError(owners.podsOf(owner))) ?? []).filter(isActive);
-    const scheduled = pods.filter((pod) => podIdentity(pod).node !== "").length;
-    if (scheduled < Math.min(count, pods.length)) return true;
-  }
-  return false;
+  return (
+    (await unlessPortError(readDisplacement(run, newCachedReads(run), node))) === "unscheduled"
+  );
 }

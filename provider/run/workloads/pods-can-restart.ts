@@ -1,22 +1,17 @@
 import { isLossAccepted, nodesToRepair, startAdvice } from "../../disruption/startup/exemptions";
 import { findStartObstacles, type StartObstacle } from "../../disruption/startup/start-obstacles";
-import {
-  describeOwner,
-  controllerOf,
-  isServing,
-  podIdentity,
-} from "../../disruption/workload-owners";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { nothingUnresolved } from "../../model/unresolved";
 import { timeOfDay } from "../../ports";
 import { findRepair } from "../../state/repair";
-import { listPods } from "./workload-health";
-import { isBroken, type Poll } from "./workload-recovery";
 import type { RunState } from "../run-state";
 import type { Condition } from "../../verify/await-conditions";
+import { isServing } from "../../workloads/pod";
+import { describeWorkload } from "../../workloads/workload";
+import { type CachedReads, isBroken } from "./cached-reads";
 
 /** Every ready pod of the node could start again. It is waited for, since a release may be under way. */
-export function podsCanRestart(run: RunState, node: string): Condition<Poll> | undefined {
+export function podsCanRestart(run: RunState, node: string): Condition<CachedReads> | undefined {
   const suspects = suspectsInRun(run);
   if (suspects.has(node)) return undefined;
   const { recoveryMs } = run.request.timeouts;
@@ -26,11 +21,11 @@ export function podsCanRestart(run: RunState, node: string): Condition<Poll> | u
     intervalMs: 10_000,
     deadline: { ms: recoveryMs, error: () => restartError(run, node, obstacles) },
     probe: async ({ reads }) => {
-      const pods = (await listPods(reads, [node]))
-        .filter((pod) => isServing(pod) && !isBroken(reads, pod))
-        .map((pod) => ({ ...podIdentity(pod), owner: controllerOf(pod) }));
+      const pods = (await reads.workloads.podsOn([node])).filter(
+        (pod) => isServing(pod) && !isBroken(reads, pod),
+      );
       const now = timeOfDay(run.ports.clock);
-      const found = await findStartObstacles({ ...reads, scope: "node", now, suspects }, pods);
+      const found = await findStartObstacles({ ...reads, now, suspects }, pods);
       obstacles = found.filter(({ workload }) => !isLossAccepted(run.request, workload));
       if (obstacles.length === 0) return { kind: "passed" };
       return { kind: "waiting", reason: describeObstacles(obstacles), upToMs: recoveryMs };
@@ -72,7 +67,8 @@ function restartError(
 
 function describeObstacles(obstacles: readonly StartObstacle[]): string {
   const clauses = obstacles.map(
-    ({ workload, reason }) => `${describeOwner(workload)} would not come back, because ${reason}`,
+    ({ workload, reason }) =>
+      `${describeWorkload(workload)} would not come back, because ${reason}`,
   );
   return [...new Set(clauses)].join("; ");
 }

@@ -1,12 +1,11 @@
 import { knownAddOns } from "../../add-ons/catalogue";
-import { applicationName, findAddOn, findPrimaryRule, type NamedPod } from "../../add-ons/match";
+import { applicationName, findAddOn, findPrimaryRule } from "../../add-ons/match";
 import type { UpgradeError } from "../../errors/upgrade-error";
 import { groupBy, listed } from "../../model/text";
-import { type PodFacts, PortError } from "../../ports";
-import { hasFinished } from "../../ports/inspection";
+import { PortError } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
-import { podIdentity } from "../../disruption/workload-owners";
+import { isActive, type PodFacts } from "../../workloads/pod";
 
 /** Pods by the namespace and name of their application. */
 type Applications = ReadonlyMap<string, readonly PodFacts[]>;
@@ -93,15 +92,14 @@ async function readApplications(run: RunState): Promise<Applications> {
   const { kubernetes } = run.ports;
   const known = searched(run);
   const addOns = knownAddOns(run.request);
-  const isMember = (pod: NamedPod): boolean => findAddOn(addOns, pod)?.primary !== undefined;
+  const isMember = (pod: PodFacts): boolean => findAddOn(addOns, pod)?.primary !== undefined;
   if (known.namespaces === undefined) {
-    const all = await kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace: undefined });
-    const members = (all ?? []).map(podIdentity).filter(isMember);
+    const members = (await kubernetes.listPods({})).filter(isMember);
     known.namespaces = [...new Set(members.map(({ namespace }) => namespace))];
   }
   const pods = await Promise.all(known.namespaces.map((name) => kubernetes.podsIn(name)));
   return groupBy(
-    pods.flat().filter((pod) => !pod.terminating && !hasFinished(pod) && isMember(pod)),
+    pods.flat().filter((pod) => isActive(pod) && isMember(pod)),
     (pod) => `${pod.namespace}/${applicationName(addOns, pod)}`,
   );
 }

@@ -12,10 +12,10 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { withRetry, reasonOf, waitFor } from "../../verify/wait-for";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { requireConditions } from "../require-conditions";
-import type { Poll } from "./workload-recovery";
-import { configSetCommand } from "../../errors/commands";
+import { doubleTimeoutCommand } from "../../errors/commands";
 import { groupBy } from "../../model/text";
 import { listingOnce } from "../../ports/requests";
+import type { CachedReads } from "./cached-reads";
 
 const storageIntervalMs = 10_000;
 // Rook refreshes the status of Ceph once a minute, and reopens its PDBs sooner.
@@ -32,7 +32,7 @@ export function storageIsSafe(
   run: RunState,
   node: string,
   { warns }: { readonly warns: boolean },
-): Condition<Poll> | undefined {
+): Condition<CachedReads> | undefined {
   const { request, progress } = run;
   if (request.storage === "off") return undefined;
   const { waitMs } = request.drain;
@@ -51,7 +51,7 @@ export function storageIsSafe(
   };
   const error = (reason: string): UpgradeError => {
     const command = risks.find(isTemporary)?.command ?? "kubectl get pods -A";
-    const longer = configSetCommand("drain.waitSeconds", waitMs / 500);
+    const longer = doubleTimeoutCommand("drain.waitSeconds", waitMs);
     return new UpgradeError("STORAGE_NOT_READY", { values: { node, reason, command, longer } });
   };
   return {

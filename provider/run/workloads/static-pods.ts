@@ -1,5 +1,6 @@
-import { type PodFacts, unlessPortError } from "../../ports";
+import { unlessPortError } from "../../ports";
 import { perRun, type RunState } from "../run-state";
+import { lastStartedAt, type PodFacts } from "../../workloads/pod";
 
 /** Twice the interval at which Talos reads the status of static pods. A longer disagreement is no lag. */
 const maxLagMs = 30_000;
@@ -15,7 +16,7 @@ const reboots = perRun(() => new Map<string, Reboot>());
 
 /** Call just before a control-plane node reboots. */
 export async function recordStaticPods(run: RunState, node: string): Promise<void> {
-  const starts = (await readStaticPods(run, node)).map(({ startedAt }) => startedAt ?? Infinity);
+  const starts = (await readStaticPods(run, node)).map((pod) => lastStartedAt(pod) ?? Infinity);
   reboots(run).set(node, { lastStart: starts.length === 0 ? Infinity : Math.max(...starts) });
 }
 
@@ -27,8 +28,8 @@ export async function isTalosLagging(run: RunState, node: string): Promise<boole
   const reboot = reboots(run).get(node);
   if (reboot === undefined) return false;
   const pods = await readStaticPods(run, node);
-  const isNew = ({ ready, startedAt = 0 }: PodFacts): boolean =>
-    ready && startedAt > reboot.lastStart;
+  const isNew = (pod: PodFacts): boolean =>
+    pod.ready && (lastStartedAt(pod) ?? 0) > reboot.lastStart;
   if (pods.length === 0 || !pods.every(isNew)) return false;
   const now = run.ports.clock.now();
   return now - (reboot.lagsSince ??= now) <= maxLagMs;

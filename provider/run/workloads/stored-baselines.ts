@@ -6,13 +6,13 @@ import {
   type WorkloadBaseline,
 } from "../../model/fallback";
 import { type Fields, fieldsOf, parseJson, textIn } from "../../model/fields";
-import { parseQuantity } from "../../model/kubernetes-objects";
+import { metadataOf, parseQuantity } from "../../model/kubernetes-objects";
 import { unlessPortError } from "../../ports";
 import { createQueue } from "../../ports/waiting";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
-import { isStateful, metadataOf, parseOwnerKey } from "../../disruption/workload-owners";
 import { hasUnverifiedAttempt } from "../../state/fallbacks";
+import { isStateful, parseWorkloadKey } from "../../workloads/workload";
 
 export const emptyBaseline: WorkloadBaseline = { ready: {}, resources: {} };
 
@@ -197,7 +197,7 @@ export function merge(
 }
 
 function statefulPart({ ready, health }: WorkloadBaseline): WorkloadBaseline {
-  const stateful = Object.entries(ready).filter(([key]) => isStateful(parseOwnerKey(key)));
+  const stateful = Object.entries(ready).filter(([key]) => isStateful(parseWorkloadKey(key)));
   return merge(emptyBaseline, { ready: Object.fromEntries(stateful), health });
 }
 

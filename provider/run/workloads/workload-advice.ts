@@ -1,25 +1,22 @@
 import { knownAddOns } from "../../add-ons/catalogue";
 import { findAddOn, findAdvice } from "../../add-ons/match";
-import { exemptCommand } from "../../disruption/resource-health";
 import { configMergeCommand, configSetCommand } from "../../errors/commands";
 import type { Message } from "../../errors/message";
 import type { ErrorValues } from "../../errors/error-entry";
-import type { Fields } from "../../model/fields";
 import type { Request } from "../../model/request";
 import { nameOf } from "../../model/text";
-import { podIdentity } from "../../disruption/workload-owners";
-import { isStarting, type Loss } from "./workload-recovery";
+import type { Loss } from "./workload-recovery";
+import { isStarting } from "../../workloads/failing-pods";
+import { exemptCommand } from "../../workloads/resource-health";
+import type { PodFacts } from "../../workloads/pod";
 
 /** What add-ons advise for pods that run but are not ready, in full sentences. */
 export function unreadyAdvice(request: Request, losses: readonly Loss[]): readonly string[] {
   const pods = losses.flatMap(({ workloads }) => workloads).flatMap((each) => each.unreadyPods);
-  return pods
-    .filter(isStarting)
-    .map(podIdentity)
-    .flatMap((pod) => {
-      const advice = findAdvice(knownAddOns(request), pod, "unready");
-      return advice === undefined ? [] : `Pod ${nameOf(pod)} is not ready. ${advice}`;
-    });
+  return pods.filter(isStarting).flatMap((pod) => {
+    const advice = findAdvice(knownAddOns(request), pod, "unready");
+    return advice === undefined ? [] : `Pod ${nameOf(pod)} is not ready. ${advice}`;
+  });
 }
 
 /** What the user can do about these losses, and the settings with which the next run does not wait for them. */
@@ -31,7 +28,7 @@ export function recoveryAdvice(
   // A pod that the upgrade took down is not ignored, since its siblings would be taken down next.
   const flaky = isSoak ? losses.flatMap(({ workloads }) => workloads) : [];
   const unready = flaky.flatMap((each) => each.unreadyPods);
-  const pods = unready.some((pod) => upgraded.includes(podIdentity(pod).node)) ? [] : unready;
+  const pods = unready.some((pod) => upgraded.includes(pod.node)) ? [] : unready;
   const isOnlyStatus = losses.every(({ workloads }) => workloads.length === 0);
   const [unhealthy] = isOnlyStatus ? losses.flatMap((loss) => loss.unhealthy) : [];
   const resources = losses.flatMap((loss) => loss.resources.map(({ name }) => name));
@@ -50,8 +47,7 @@ export function recoveryAdvice(
 /** Labels that name an application, best first. */
 const nameLabels = ["strimzi.io/name", "app.kubernetes.io/name", "app", "k8s-app", "name"];
 
-function brokenPodsAdvice(request: Request, unready: readonly Fields[]): Message {
-  const pods = unready.map(podIdentity);
+function brokenPodsAdvice(request: Request, pods: readonly PodFacts[]): Message {
   const labels = pods.map((pod) => pod.labels);
   const known = pods.flatMap((pod) => findAddOn(knownAddOns(request), pod)?.nameLabel ?? []);
   const key = [...known, ...nameLabels].find((name) => labels.every((each) => name in each));

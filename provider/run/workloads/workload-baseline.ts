@@ -1,4 +1,3 @@
-import { configSetCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { describeDuration, groupBy, listed } from "../../model/text";
 import type { Amounts, WorkloadBaseline } from "../../model/fallback";
@@ -12,38 +11,31 @@ import { type RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { emptyBaseline, holdsCopies, loadBaseline, merge, parseAmounts } from "./stored-baselines";
 import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
-import {
-  findUnhealthyResources,
-  listPods,
-  newPoll,
-  readResourceHealth,
-  warnUnreadable,
-} from "./workload-health";
-import {
-  isServing,
-  isStateful,
-  metadataOf,
-  ownerKey,
-  parseOwnerKey,
-  podIdentity,
-  scopeFor,
-} from "../../disruption/workload-owners";
+import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
 import {
   daemonSetShortfall,
-  isActive,
-  isBroken,
-  isNodeBound,
-  isReplicated,
   type Loss,
-  recoveryWatch,
   podShortfall,
-  type Poll,
-  readyReplicas,
+  recoveryWatch,
   replicaShortfall,
   type Shortfall,
 } from "./workload-recovery";
 import { countSteadyReplicas, isStillCrashing } from "./crashing-pods";
 import { isLossAccepted } from "../../disruption/startup/exemptions";
+import { metadataOf } from "../../model/kubernetes-objects";
+import { isActive, isServing, type PodFacts } from "../../workloads/pod";
+import {
+  controllerOf,
+  isNodeBound,
+  isReplicated,
+  isStateful,
+  parseWorkloadKey,
+  workloadKey,
+  workloadOf,
+} from "../../workloads/workload";
+import { scopeFor } from "../../workloads/workload-cache";
+import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
+import { doubleTimeoutCommand } from "../../errors/commands";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.
@@ -56,7 +48,7 @@ interface BaselineOptions {
   /** The nodes are about to be upgraded. */
   readonly isRetry?: boolean;
   /** A poll that has just been made, and saves requests. */
-  readonly reads?: Poll;
+  readonly reads?: CachedReads;
 }
 
 /**
@@ -75,23 +67,23 @@ export async function recordBaseline(
     node: nodes.length === 1 ? listed(nodes) : "cluster",
     what: "Kubernetes to report what is ready",
     request: async () => {
-      const poll = unused ?? newPoll(run, scopeFor(nodes));
+      const reads = unused ?? newCachedReads(run, scopeFor(nodes));
       unused = undefined;
-      const found = await readNodes(poll, nodes);
-      const all = found.some(({ object }) => holdsCopies(object)) ? await listNodes(poll) : [];
+      const found = await readNodes(reads, nodes);
+      const all = found.some(({ object }) => holdsCopies(object)) ? await listNodes(reads) : [];
       const read = await Promise.all(
         found.map(async (node) => {
           const pods = node.pods.filter(
-            (pod) => isServing(pod) && !isBroken(poll, pod) && !isStillCrashing(run, pod),
+            (pod) => isServing(pod) && !isBroken(reads, pod) && !isStillCrashing(run, pod),
           );
           const [ready, health] = await Promise.all([
-            countReady(run, poll, { pods, withReplicas }),
-            withReplicas ? readResourceHealth(poll, pods) : {},
+            countReady(run, reads, { pods, withReplicas }),
+            withReplicas ? readResourceHealth(reads, pods) : {},
           ]);
           return { ...node, ready, health, stored: loadBaseline(run, node.object, all) };
         }),
       );
-      if (withReplicas) warnUnreadable(run, poll.owners.unreadable);
+      if (withReplicas) warnUnreadable(run, reads.workloads.unreadable);
       return read;
     },
   });
@@ -106,7 +98,7 @@ export async function recordBaseline(
     const applies = isRetry || withFallback.every((node) => node.name !== name);
     const earlier = (applies ? stored : undefined) ?? emptyBaseline;
     const expected = Object.entries(earlier.ready).filter(
-      ([key]) => !(isRetry && isPartRepair) || isNodeBound(parseOwnerKey(key)),
+      ([key]) => !(isRetry && isPartRepair) || isNodeBound(parseWorkloadKey(key)),
     );
     // What this node's own upgrade has degraded must recover with its repair.
     const isPostponed = awaitsRepair && !(isRetry && isUnverified(run, name));
@@ -124,32 +116,49 @@ export function isUnverified({ before }: RunState, node: string): boolean {
   return before.nodes.some(({ name, attempt, fallback }) => name === node && (attempt ?? fallback));
 }
 
-/** Whether a pod that was evicted from the node has no replacement on any node yet. */
-export async function hasDisplacedPods(run: RunState, poll: Poll, node: string): Promise<boolean> {
+/**
+ * What became of the pods that were evicted from the node: `unscheduled` if a replacement fits on no node, `missing` if
+ * a workload has created too few, and otherwise `placed`. Throws PortError.
+ */
+export async function readDisplacement(
+  run: RunState,
+  { workloads }: CachedReads,
+  node: string,
+): Promise<"placed" | "missing" | "unscheduled"> {
   const { ready } = run.progress.workloadBaselines.get(node) ?? emptyBaseline;
-  const missing = Object.entries(ready).map(async ([key, count]) => {
-    const owner = parseOwnerKey(key);
-    if (isNodeBound(owner)) return false;
-    const pods = (await poll.owners.podsOf(owner)).filter(isActive);
-    return pods.filter((pod) => podIdentity(pod).node !== "").length < count;
-  });
-  return (await Promise.all(missing)).includes(true);
+  let isMissing = false;
+  for (const [key, expected] of Object.entries(ready)) {
+    const workload = parseWorkloadKey(key);
+    if (isNodeBound(workload)) continue;
+    const pods = (await workloads.podsOf(workload)).filter(isActive);
+    const scheduled = pods.filter((pod) => pod.node !== "").length;
+    if (scheduled >= expected) continue;
+    if (scheduled < pods.length) return "unscheduled";
+    isMissing = true;
+  }
+  return isMissing ? "missing" : "placed";
 }
 
 async function countReady(
   run: RunState,
-  poll: Poll,
-  { pods, withReplicas }: { readonly pods: readonly Fields[]; readonly withReplicas: boolean },
+  reads: CachedReads,
+  { pods, withReplicas }: { readonly pods: readonly PodFacts[]; readonly withReplicas: boolean },
 ): Promise<Amounts> {
-  const counts = pods.map(async (pod): Promise<[string, number][]> => {
-    const direct = poll.owners.directOwner(pod);
-    if (direct === undefined || (isReplicated(direct) && !withReplicas)) return [];
-    const owner = await poll.owners.topOwner(direct);
-    if (isNodeBound(owner)) return [[ownerKey(owner), 1]];
-    const ready = await readyReplicas(poll, owner);
-    return [[ownerKey(owner), Math.min(ready, await countSteadyReplicas(run, poll, pod))]];
-  });
-  return Object.fromEntries((await Promise.all(counts)).flat());
+  const { workloads } = reads;
+  const counts = pods
+    .filter((pod) => !workloads.willFinish(pod))
+    .filter((pod) => withReplicas || !isReplicated(controllerOf(pod)))
+    .map(async (pod): Promise<[string, number]> => {
+      let workload = await workloads.resolve(workloadOf(pod));
+      if (isNodeBound(workload)) return [workloadKey(workload), 1];
+      // A ReplicaSet outlives a Deployment that was deleted with --cascade=orphan.
+      if ((await workloads.replicas(workload)) === undefined) workload = controllerOf(pod);
+      const { ready = 0, desired = 0 } = (await workloads.replicas(workload)) ?? {};
+      // During a rollout, more pods than desired can be ready.
+      const steady = Math.min(ready, desired, await countSteadyReplicas(run, reads, pod));
+      return [workloadKey(workload), steady];
+    });
+  return Object.fromEntries(await Promise.all(counts));
 }
 
 type RecoveryCode = "NODE_HAS_LESS" | "SOAK_FAILED";
@@ -280,7 +289,7 @@ export async function requireRecovery(
       missing: reason,
       ...(cordoned.length === 0 ? {} : { cordoned: cordoned.map(({ name }) => name).join(" ") }),
       ...(isRecovering
-        ? { recovering: "yes", longer: configSetCommand("drain.waitSeconds", waitedMs / 500) }
+        ? { recovering: "yes", longer: doubleTimeoutCommand("drain.waitSeconds", waitedMs) }
         : {}),
       ...recoveryAdvice(run.request, losses, {
         isSoak: code === "SOAK_FAILED",
@@ -299,8 +308,8 @@ async function findLosses(
   names: readonly string[],
   { only, isNodeOnly }: RecoveryOptions,
 ): Promise<readonly Loss[]> {
-  const poll = newPoll(run, scopeFor(names));
-  const found = await readNodes(poll, names);
+  const reads = newCachedReads(run, scopeFor(names));
+  const found = await readNodes(reads, names);
   const changes = isRepairing(run) ? (pendingHop(run.planned.plan)?.changes ?? []) : [];
   const unrepaired = changes
     .flatMap((change) => ("node" in change ? change.node : []))
@@ -316,12 +325,12 @@ async function findLosses(
       return {
         node: name,
         isDeleted: node === undefined,
-        workloads: await lostWorkloads(poll, withoutAcceptedLosses(run.request, ready), {
+        workloads: await lostWorkloads(reads, withoutAcceptedLosses(run.request, ready), {
           node,
           maxRequired,
           toleratesRollout,
         }),
-        unhealthy: await findUnhealthyResources(poll, health, unrepaired),
+        unhealthy: await findUnhealthyResources(reads, health, unrepaired),
         resources: node === undefined ? [] : lostResources(run.request, resources, node),
       };
     }),
@@ -334,14 +343,14 @@ async function findLosses(
 
 function withoutAcceptedLosses(request: Request, baseline: Amounts): Amounts {
   return Object.fromEntries(
-    Object.entries(baseline).filter(([key]) => !isLossAccepted(request, parseOwnerKey(key))),
+    Object.entries(baseline).filter(([key]) => !isLossAccepted(request, parseWorkloadKey(key))),
   );
 }
 
 function partOf(all: WorkloadBaseline, { only, isNodeOnly }: RecoveryOptions): WorkloadBaseline {
   if (only !== undefined) return { ...emptyBaseline, ready: { [only]: all.ready[only] ?? 0 } };
   if (isNodeOnly !== true) return all;
-  const own = Object.entries(all.ready).filter(([key]) => isNodeBound(parseOwnerKey(key)));
+  const own = Object.entries(all.ready).filter(([key]) => isNodeBound(parseWorkloadKey(key)));
   return { ready: Object.fromEntries(own), resources: all.resources };
 }
 
@@ -354,25 +363,22 @@ interface Expectation {
 }
 
 async function lostWorkloads(
-  poll: Poll,
+  reads: CachedReads,
   baseline: Amounts,
   { node, maxRequired, toleratesRollout }: Expectation,
 ): Promise<readonly Shortfall[]> {
-  const podsByOwner = groupBy(node?.pods ?? [], (pod) => {
-    const owner = poll.owners.directOwner(pod);
-    return owner === undefined ? "" : ownerKey(owner);
-  });
+  const podsByOwner = groupBy(node?.pods ?? [], (pod) => workloadKey(controllerOf(pod)));
   const shortfalls = await Promise.all(
     Object.entries(baseline).map(async ([key, count]) => {
       // An earlier release stored ReplicaSets, which a rollout may have replaced since.
-      const owner = await poll.owners.topOwner(parseOwnerKey(key));
+      const owner = await reads.workloads.resolve(parseWorkloadKey(key));
       // The stateless replicas of a deleted node may not all fit elsewhere.
       const required = node === undefined && !isStateful(owner) ? 1 : Math.min(count, maxRequired);
-      if (!isNodeBound(owner)) return replicaShortfall(poll, owner, required);
+      if (!isNodeBound(owner)) return replicaShortfall(reads, owner, required);
       const here = podsByOwner.get(key) ?? [];
       if (node === undefined || here.some(isServing)) return undefined;
       const shortfall = owner.kind === "Pod" ? podShortfall : daemonSetShortfall;
-      return shortfall(poll, owner, { node: node.name, here, toleratesRollout });
+      return shortfall(reads, owner, { node: node.name, here, toleratesRollout });
     }),
   );
   return shortfalls.filter((shortfall) => shortfall !== undefined);
@@ -393,19 +399,19 @@ function lostResources(request: Request, baseline: Amounts, node: LiveNode): Los
 
 interface LiveNode {
   readonly name: string;
-  readonly pods: readonly Fields[];
+  readonly pods: readonly PodFacts[];
   readonly resources: Amounts;
   readonly object: Fields;
 }
 
-async function listNodes({ kubernetes }: Poll, name?: string): Promise<readonly Fields[]> {
+async function listNodes({ kubernetes }: CachedReads, name?: string): Promise<readonly Fields[]> {
   return (await kubernetes.objects({ apiVersion: "v1", kind: "Node", name })) ?? [];
 }
 
-async function readNodes(poll: Poll, names: readonly string[]): Promise<LiveNode[]> {
+async function readNodes(reads: CachedReads, names: readonly string[]): Promise<LiveNode[]> {
   const only = names.length === 1 ? names[0] : undefined;
-  const [nodes, pods] = await Promise.all([listNodes(poll, only), listPods(poll, names)]);
-  const podsByNode = groupBy(pods, (pod) => podIdentity(pod).node);
+  const [nodes, pods] = await Promise.all([listNodes(reads, only), reads.workloads.podsOn(names)]);
+  const podsByNode = groupBy(pods, ({ node }) => node);
   return nodes.flatMap((object) => {
     const name = metadataOf(object, "name");
     if (!names.includes(name)) return [];

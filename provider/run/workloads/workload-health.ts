@@ -1,4 +1,3 @@
-import { knownAddOns } from "../../add-ons/catalogue";
 import {
   type AddOnResource,
   type AddOnResources,
@@ -8,75 +7,61 @@ import {
   unsafeReason,
 } from "../../add-ons/resources";
 import { findUncheckedApplications } from "../../add-ons/unchecked";
+import type { AddOn } from "../../model/add-on";
+import type { ResourceHealth } from "../../model/fallback";
+import { metadataOf } from "../../model/kubernetes-objects";
+import { groupBy, listed, nameOf } from "../../model/text";
+import { unlessForbidden } from "../../storage/attached-volumes";
+import { withRetry } from "../../verify/wait-for";
+import { perRun, type RunState } from "../run-state";
+import type { UnhealthyResource } from "./workload-recovery";
+import { isActive, isServing, type PodFacts } from "../../workloads/pod";
 import {
   apiGroup,
   healthBaseline,
   healthRegressions,
   isHealthIgnored,
-} from "../../disruption/resource-health";
-import type { ResourceHealth } from "../../model/fallback";
-import { type Fields, fieldsOf } from "../../model/fields";
-import { replicaCounts } from "../../model/kubernetes-objects";
-import { memoize } from "../../model/memoize";
-import { groupBy, listed, nameOf } from "../../model/text";
-import { PortError, type WorkloadKind } from "../../ports";
-import { unlessForbidden } from "../../storage/attached-volumes";
-import { withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
+} from "../../workloads/resource-health";
 import {
-  describeOwner,
+  controllerOf,
+  describeWorkload,
   isKind,
-  isServing,
-  metadataOf,
-  type Owner,
-  ownerKey,
-  ownerLookup,
-  type OwnerLookup,
-  parseOwnerKey,
-  podIdentity,
-  type PodKeys,
-  type Scope,
-} from "../../disruption/workload-owners";
-import { isActive, isBroken, type Poll, type UnhealthyResource } from "./workload-recovery";
-import { listingOnce } from "../../ports/requests";
+  parseWorkloadKey,
+  workloadKey,
+  workloadOf,
+  type WorkloadRef,
+} from "../../workloads/workload";
+import { type PodKeys, WorkloadCache, unlessUnreadable } from "../../workloads/workload-cache";
+import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 
 /** In a baseline, stands for the `safe` expression of the resource's add-on. */
 const safeSignal = "safe";
 
-function isCompared({ addOns }: OwnerLookup, owner: Owner): boolean {
+function isCompared(addOns: readonly AddOn[], owner: WorkloadRef): boolean {
   const group = apiGroup(owner);
   return group.includes(".") && !addOns.some(({ ignoredGroups }) => ignoredGroups?.includes(group));
 }
 
-/** The custom resources that own the pod, directly or through other objects. */
-async function resourcesAbove(owners: OwnerLookup, pod: Fields): Promise<readonly Owner[]> {
-  const direct = owners.directOwner(pod);
-  if (direct === undefined || isKind(direct, "Pod")) return [];
-  const ancestry = await owners.ancestry(await owners.topOwner(direct));
-  return ancestry.filter((owner) => isCompared(owners, owner));
+/** The workload of the pod, and all that owns it in turn. Empty if they cannot be read. */
+async function ownersOf(pod: PodFacts, workloads: WorkloadCache): Promise<readonly WorkloadRef[]> {
+  if (workloads.willFinish(pod)) return [];
+  const ancestry = workloads.resolve(workloadOf(pod)).then((each) => workloads.ancestry(each));
+  return ancestry.catch(unlessUnreadable);
 }
 
-/** The custom resources that own any of the pods, other than unreadable ones. */
+/** The custom resources that own any of the pods, directly or not, other than unreadable ones. */
 export async function owningResources(
-  { owners }: Poll,
-  pods: readonly Fields[],
-): Promise<readonly Owner[]> {
-  const above = await Promise.all(
-    pods.map((pod) => resourcesAbove(owners, pod).catch(unlessUnreadable)),
-  );
-  return [...new Map(above.flat().map((owner) => [ownerKey(owner), owner])).values()];
-}
-
-/** The pods of one node, or of the whole cluster for several nodes. */
-export async function listPods(poll: Poll, nodes: readonly string[]): Promise<readonly Fields[]> {
-  const [only] = nodes.length === 1 ? nodes : [];
-  const all = { apiVersion: "v1", kind: "Pod", namespace: undefined };
-  return (await poll.kubernetes.objects(only === undefined ? all : { ...all, node: only })) ?? [];
+  { workloads, addOns }: CachedReads,
+  pods: readonly PodFacts[],
+): Promise<readonly WorkloadRef[]> {
+  const owners = await Promise.all(pods.map((pod) => ownersOf(pod, workloads)));
+  const resources = owners.flat().filter((owner) => isCompared(addOns, owner));
+  return [...new Map(resources.map((owner) => [workloadKey(owner), owner])).values()];
 }
 
 /** A baseline in which these resources are safe. */
 export function safeBaseline(resources: readonly AddOnResource[]): ResourceHealth {
-  return Object.fromEntries(resources.map((resource) => [ownerKey(resource), [safeSignal]]));
+  return Object.fromEntries(resources.map((resource) => [workloadKey(resource), [safeSignal]]));
 }
 
 /**
@@ -84,15 +69,15 @@ export function safeBaseline(resources: readonly AddOnResource[]): ResourceHealt
  * and unreadable ones.
  */
 export async function readResourceHealth(
-  poll: Poll,
-  pods: readonly Fields[],
+  reads: CachedReads,
+  pods: readonly PodFacts[],
 ): Promise<ResourceHealth> {
-  const { owners, kubernetes } = poll;
-  const entries = (await owningResources(poll, pods)).map(async (owner) => {
-    const key = ownerKey(owner);
-    const object = await owners.objectOf(owner);
+  const { workloads, kubernetes, addOns } = reads;
+  const entries = (await owningResources(reads, pods)).map(async (owner) => {
+    const key = workloadKey(owner);
+    const object = await workloads.objectOf(owner);
     if (object === undefined || isHealthIgnored(object)) return [];
-    const rule = findResourceRule(owners.addOns, owner)?.rule;
+    const rule = findResourceRule(addOns, owner)?.rule;
     if (rule?.safe !== undefined && !unsafeReason({ rule, object }))
       return [[key, [safeSignal]] as const];
     // The conventions still apply to a release of the operator that the expression does not fit.
@@ -100,7 +85,7 @@ export async function readResourceHealth(
     return signals === undefined ? [] : [[key, signals] as const];
   });
   const owned = Object.fromEntries((await Promise.all(entries)).flat()) as ResourceHealth;
-  const { resources } = await readAddOnResources(kubernetes, owners.addOns, pods.map(podIdentity));
+  const { resources } = await readAddOnResources(kubernetes, addOns, pods);
   const checked = resources.filter(({ rule }) => rule.safe !== undefined);
   const kinds = [...groupBy(checked, kindKey)].flatMap(
     ([key, group]): [string, readonly string[]][] => {
@@ -117,19 +102,25 @@ export async function readResourceHealth(
 /** A baseline has one entry for a kind with more resources than this. */
 const maxListed = 100;
 
-function kindKey(owner: Owner): string {
-  return ownerKey({ ...owner, namespace: "*", name: "*" });
+function kindKey(owner: WorkloadRef): string {
+  return workloadKey({ ...owner, namespace: "*", name: "*" });
 }
 
-export function expectsHealthy(baseline: ResourceHealth, owner: Owner): boolean {
-  return ownerKey(owner) in baseline || baseline[kindKey(owner)]?.includes(nameOf(owner)) === false;
+export function expectsHealthy(baseline: ResourceHealth, owner: WorkloadRef): boolean {
+  return (
+    workloadKey(owner) in baseline || baseline[kindKey(owner)]?.includes(nameOf(owner)) === false
+  );
 }
 
 /** The resources that an entry of a baseline stands for and that still exist. */
-async function readEntry({ kubernetes, owners }: Poll, key: string, signals: readonly string[]) {
-  const owner = parseOwnerKey(key);
+async function readEntry(
+  { kubernetes, workloads }: CachedReads,
+  key: string,
+  signals: readonly string[],
+) {
+  const owner = parseWorkloadKey(key);
   if (key !== kindKey(owner)) {
-    const object = await owners.objectOf(owner);
+    const object = await workloads.objectOf(owner);
     return object === undefined ? [] : [{ owner, object }];
   }
   const { apiVersion = "", kind } = owner;
@@ -155,32 +146,25 @@ export function warnUnreadable(run: RunState, unreadable: AddOnResources["unread
   }
 }
 
-/** A kind whose conversion webhook is broken cannot be listed, and that must not stop an upgrade. */
-function unlessUnreadable(error: unknown): readonly Owner[] {
-  if (error instanceof PortError && error.kind !== "unreachable") return [];
-  throw error;
-}
-
 /**
  * The resources that are not as healthy as at the baseline. `unrepaired` are the nodes that a repair has yet to reach:
  * a resource with an unready pod there cannot recover before that.
  */
 export async function findUnhealthyResources(
-  poll: Poll,
+  reads: CachedReads,
   baseline: ResourceHealth,
   unrepaired: readonly string[],
 ): Promise<readonly UnhealthyResource[]> {
-  const isExcused = (pod: Fields): boolean =>
-    !isServing(pod) &&
-    (isBroken(poll, pod) || unrepaired.includes(String(fieldsOf(pod["spec"])["nodeName"])));
+  const isExcused = (pod: PodFacts): boolean =>
+    !isServing(pod) && (isBroken(reads, pod) || unrepaired.includes(pod.node));
   const entries = Object.entries(baseline).map(async ([key, signals]) =>
-    (await readEntry(poll, key, signals)).map((each) => ({ ...each, signals })),
+    (await readEntry(reads, key, signals)).map((each) => ({ ...each, signals })),
   );
   const found = await Promise.all(
     (await Promise.all(entries)).flat().map(async ({ owner, object, signals }) => {
       if (isHealthIgnored(object)) return [];
       const known = signals.includes(safeSignal)
-        ? findResourceRule(poll.owners.addOns, owner)
+        ? findResourceRule(reads.addOns, owner)
         : undefined;
       const regressions = known
         ? [unsafeReason({ ...known, object }) ?? []].flat()
@@ -189,31 +173,29 @@ export async function findUnhealthyResources(
             object,
           );
       if (regressions.length === 0) return [];
-      const pods = await podsBelow(poll.owners, owner, known);
+      const pods = await podsBelow(reads.workloads, owner, known);
       // Without pods it was stopped, hibernated or scaled to zero. An add-on's expression decides that for itself.
       if ((pods.length === 0 && known === undefined) || pods.some(isExcused)) return [];
-      return [{ owner, text: `${describeOwner(owner)}: ${listed(regressions)}` }];
+      return [{ owner, text: `${describeWorkload(owner)}: ${listed(regressions)}` }];
     }),
   );
   return found.flat();
 }
 
 async function podsBelow(
-  owners: OwnerLookup,
-  owner: Owner,
+  workloads: WorkloadCache,
+  owner: WorkloadRef,
   known: Pick<AddOnResource, "addOn" | "rule"> | undefined,
-): Promise<readonly Fields[]> {
+): Promise<readonly PodFacts[]> {
   if (owner.namespace === "") return [];
-  const owned = await owners.podsBy(resourceKeys, owner.namespace, ownerKey(owner));
-  const all = known ? await owners.podsBy(anyPod, owner.namespace, "") : [];
-  const linked = all.filter((pod) => known && dependsOn({ ...known, ...owner }, podIdentity(pod)));
+  const owned = await workloads.podsBy(resourceKeys, owner.namespace, workloadKey(owner));
+  const all = await workloads.podsIn(owner.namespace);
+  const linked = known ? all.filter((pod) => dependsOn({ ...known, ...owner }, pod)) : [];
   return [...owned, ...linked].filter(isActive);
 }
 
-const anyPod: PodKeys = () => Promise.resolve([""]);
-
-const resourceKeys: PodKeys = async (owners, pod) =>
-  (await resourcesAbove(owners, pod).catch(unlessUnreadable)).map(ownerKey);
+const resourceKeys: PodKeys = async (pod, workloads) =>
+  (await ownersOf(pod, workloads)).map(workloadKey);
 
 /**
  * A custom resource or an unchecked application that has a stateful pod on the node, and that one of the running
@@ -227,19 +209,19 @@ export function sharedResource(
   running: readonly string[],
 ): Promise<string | undefined> {
   const request = async (): Promise<string | undefined> => {
-    const poll = newPoll(run);
-    const here = await readStateful(poll, node);
+    const reads = newCachedReads(run);
+    const here = await readStateful(reads, node);
     if (here.resources.length + here.unchecked.length === 0) return undefined;
     for (const other of running) {
-      const there = await readStateful(poll, other);
+      const there = await readStateful(reads, other);
       // An upgrade that has just started has not recorded its baseline yet.
       const disrupted = {
-        ...(await readResourceHealth(poll, there.pods)),
+        ...(await readResourceHealth(reads, there.pods)),
         ...safeBaseline(there.linked),
         ...run.progress.workloadBaselines.get(other)?.health,
       };
       const shared = here.resources.find((owner) => expectsHealthy(disrupted, owner));
-      if (shared !== undefined) return describeOwner(shared);
+      if (shared !== undefined) return describeWorkload(shared);
     }
     // The pod that a running upgrade has evicted may be resynchronizing on any node.
     return here.unchecked[0]?.title;
@@ -247,35 +229,17 @@ export function sharedResource(
   return withRetry(run.ports, { node, what: "the owners of its pods to be listed", request });
 }
 
-async function readStateful(poll: Poll, node: string) {
-  const { kubernetes, owners } = poll;
-  const all = (await listPods(poll, [node])).filter(isActive);
-  const pods = all.filter((pod) => {
-    const owner = owners.directOwner(pod);
-    return owner !== undefined && !isKind(owner, "DaemonSet", "ReplicaSet");
-  });
-  const above = await owningResources(poll, pods);
-  const identities = all.map(podIdentity);
-  const { resources } = await readAddOnResources(kubernetes, owners.addOns, identities);
+async function readStateful(reads: CachedReads, node: string) {
+  const { kubernetes, workloads, addOns } = reads;
+  const all = (await reads.workloads.podsOn([node])).filter(isActive);
+  const pods = all.filter(
+    (pod) => !workloads.willFinish(pod) && !isKind(controllerOf(pod), "DaemonSet", "ReplicaSet"),
+  );
+  const above = await owningResources(reads, pods);
+  const { resources } = await readAddOnResources(kubernetes, addOns, all);
   const linked = resources.filter(
     ({ rule, object }) => rule.safe !== undefined && !isHealthIgnored(object),
   );
-  const unchecked = findUncheckedApplications(owners.addOns, identities, resources);
+  const unchecked = findUncheckedApplications(addOns, all, resources);
   return { pods, linked, unchecked, resources: [...above, ...linked] };
-}
-
-/** Sends each request once. */
-export function newPoll({ ports, request }: RunState, scope: Scope = "node"): Poll {
-  const kubernetes = { ...ports.kubernetes, ...listingOnce(ports.kubernetes) };
-  const owners = ownerLookup(kubernetes, knownAddOns(request), scope);
-  const replicas = memoize(Infinity, async (key) => {
-    const owner = parseOwnerKey(key);
-    const kind = owner.kind as WorkloadKind;
-    const object = scope === "cluster" ? await owners.objectOf(owner) : undefined;
-    // The kubeconfig may be permitted to get what it may not list.
-    return object
-      ? replicaCounts(kind, object)
-      : kubernetes.workload(kind, owner.namespace, owner.name);
-  });
-  return { kubernetes, brokenPods: request.brokenPods, owners, replicas };
 }

@@ -1,44 +1,33 @@
 import { findResourceRule, isTrue } from "../../add-ons/resources";
-import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
-import { isSelected, type LabelSelector, type Replicas } from "../../model/kubernetes-objects";
+import { type Fields, fieldsOf } from "../../model/fields";
+import { isDeleted, type Replicas } from "../../model/kubernetes-objects";
+import { getOrCreate } from "../../model/memoize";
 import { listed } from "../../model/text";
-import type { KubernetesApi } from "../../ports";
+import { crashLoopRestarts, describeUnreadyPod, isStarting } from "../../workloads/failing-pods";
+import { hasFinished, isActive, isServing, type PodFacts, restartCount } from "../../workloads/pod";
 import {
-  describeOwner,
   controllerOf,
+  describeWorkload,
   isKind,
-  isServing,
-  isTerminating,
-  metadataOf,
-  type Owner,
-  ownerKey,
-  type OwnerLookup,
-  type PodKeys,
-} from "../../disruption/workload-owners";
-import { crashLoopRestarts } from "../../disruption/startup/failing-pods";
-
-/** What one poll of the workloads needs. */
-export interface Poll {
-  readonly kubernetes: Pick<KubernetesApi, "objects">;
-  readonly owners: OwnerLookup;
-  /** By the key of a workload; undefined if it does not exist. */
-  readonly replicas: (key: string) => Promise<Replicas | undefined>;
-  readonly brokenPods: LabelSelector | undefined;
-}
+  isReplicated,
+  type WorkloadRef,
+} from "../../workloads/workload";
+import type { PodKeys } from "../../workloads/workload-cache";
+import { type CachedReads, isBroken } from "./cached-reads";
 
 /** A workload that has fewer ready pods than it had. */
 export interface Shortfall {
   readonly text: string;
-  readonly unreadyPods: readonly Fields[];
+  readonly unreadyPods: readonly PodFacts[];
   /** None of its replicas is ready. */
   readonly isDown: boolean;
   /** Running pods of its operator's Jobs, such as one that clones a replica before its pod is created. */
-  readonly jobPods?: readonly Fields[];
+  readonly jobPods?: readonly PodFacts[];
 }
 
 /** A custom resource that is less healthy than at its baseline. */
 export interface UnhealthyResource {
-  readonly owner: Owner;
+  readonly owner: WorkloadRef;
   readonly text: string;
 }
 
@@ -51,67 +40,53 @@ export interface Loss {
   readonly resources: readonly { readonly name: string; readonly text: string }[];
 }
 
-/** Whether the pod or pods of this owner are expected on the same node again. */
-export function isNodeBound(owner: Owner): boolean {
-  return isKind(owner, "DaemonSet", "Pod");
-}
-
-/** Whether Kubernetes itself keeps and counts its replicas. */
-export function isReplicated(owner: Owner): boolean {
-  return isKind(owner, "Deployment", "ReplicaSet", "StatefulSet");
-}
-
-/** The replicas that are ready, without the surge pods of a rollout. */
-export async function readyReplicas(poll: Poll, owner: Owner): Promise<number> {
-  if (!isReplicated(owner)) return (await poll.owners.podsOf(owner)).filter(isServing).length;
-  const { ready = 0, desired = 0 } = (await poll.replicas(ownerKey(owner))) ?? {};
-  return Math.min(ready, desired);
-}
-
 /**
  * Undefined if the workload has `expected` ready replicas anywhere in the cluster, or fewer because it was removed,
  * scaled down or is rolling out.
  */
 export async function replicaShortfall(
-  poll: Poll,
-  owner: Owner,
+  reads: CachedReads,
+  owner: WorkloadRef,
   expected: number,
 ): Promise<Shortfall | undefined> {
-  const replicas = isReplicated(owner)
-    ? await poll.replicas(ownerKey(owner))
-    : await operatorReplicas(poll, owner, expected);
+  const replicas = await readReplicas(reads, owner, expected);
   if (replicas === undefined) return undefined;
   const { desired, ready } = replicas;
   if (ready >= Math.min(desired, expected)) return undefined;
-  const pods = (await poll.owners.podsOf(owner)).filter((pod) => !hasEnded(pod));
+  const pods = (await reads.workloads.podsOf(owner)).filter((pod) => !hasFinished(pod));
   const unready = pods.filter((pod) => !isServing(pod));
-  const unreadyPods = unready.filter((pod) => !isBroken(poll, pod));
+  const unreadyPods = unready.filter((pod) => !isBroken(reads, pod));
   if (unready.length > 0 && unreadyPods.length === 0) return undefined;
   const isDown = ready === 0;
-  if (!isDown && ready >= desired - (await rolloutAllowance(poll, owner, { pods, desired }))) {
+  if (!isDown && ready >= desired - (await rolloutAllowance(reads, owner, { pods, desired }))) {
     return undefined;
   }
   const left = isDown ? "no ready replica" : `${ready} of ${desired} replicas are ready`;
-  const text = `${describeOwner(owner)}: ${listed([left, ...unreadyPods.map(describePod)])}`;
+  const text = `${describeWorkload(owner)}: ${listed([left, ...unreadyPods.map(describeUnreadyPod)])}`;
   const jobPods = isReplicated(owner)
     ? []
-    : await poll.owners.podsBy(jobKeys, owner.namespace, describeOwner(owner));
+    : await reads.workloads.podsBy(jobKeys, owner.namespace, describeWorkload(owner));
   return { text, unreadyPods, isDown, jobPods };
 }
 
-const jobKeys: PodKeys = async ({ ancestry }, pod) => {
-  const job = controllerOf(pod);
-  return job?.kind === "Job" && isActive(pod) ? (await ancestry(job)).map(describeOwner) : [];
+const jobKeys: PodKeys = async (pod, workloads) => {
+  if (pod.controller?.kind !== "Job" || !isActive(pod)) return [];
+  return (await workloads.ancestry(controllerOf(pod))).map(describeWorkload);
 };
 
-/** Where the operator's object does not say how many pods it wants, it wants those that exist. */
-async function operatorReplicas(poll: Poll, owner: Owner, expected: number): Promise<Replicas> {
-  const pods = (await poll.owners.podsOf(owner)).filter(isActive);
-  const ready = pods.filter(isServing).length;
-  const object = ready >= expected ? undefined : await poll.owners.objectOf(owner);
-  const stopped = findResourceRule(poll.owners.addOns, owner)?.rule.stopped;
-  if (object && (isTerminating(object) || isTrue(stopped, object))) return { ready, desired: 0 };
-  return { ready, desired: (object && desiredBy(object)) ?? pods.length };
+/** The replicas of a workload. If an operator has fewer than expected, its object says how many it wants. */
+async function readReplicas(
+  { workloads, addOns }: CachedReads,
+  owner: WorkloadRef,
+  expected: number,
+): Promise<Replicas | undefined> {
+  const replicas = await workloads.replicas(owner);
+  if (replicas === undefined || isReplicated(owner) || replicas.ready >= expected) return replicas;
+  const object = await workloads.objectOf(owner);
+  if (object === undefined) return replicas;
+  const isStopped = isTrue(findResourceRule(addOns, owner)?.rule.stopped, object);
+  const desired = isStopped || isDeleted(object) ? 0 : desiredBy(object);
+  return { ready: replicas.ready, desired: desired ?? replicas.desired };
 }
 
 /** Operators count their pods in `replicas` or `instances`, or list them in `pods`. */
@@ -123,21 +98,21 @@ function desiredBy(object: Fields): number | undefined {
 
 /** How many replicas a rollout takes down by design, for as long as it runs or is stuck; 0 without a rollout. */
 async function rolloutAllowance(
-  { owners }: Poll,
-  owner: Owner,
-  { pods, desired }: { readonly pods: readonly Fields[]; readonly desired: number },
+  { workloads }: CachedReads,
+  owner: WorkloadRef,
+  { pods, desired }: { readonly pods: readonly PodFacts[]; readonly desired: number },
 ): Promise<number> {
   if (isKind(owner, "StatefulSet")) {
-    const { spec, status } = (await owners.objectOf(owner)) ?? {};
+    const { spec, status } = (await workloads.objectOf(owner)) ?? {};
     const { type, rollingUpdate } = fieldsOf(fieldsOf(spec)["updateStrategy"]);
     const { currentRevision, updateRevision } = fieldsOf(status);
     // With these, two revisions run side by side and no pod is being replaced.
     const isManual = type === "OnDelete" || Number(fieldsOf(rollingUpdate)["partition"]) > 0;
     return isManual || currentRevision === updateRevision ? 0 : 1;
   }
-  const replicaSets = new Set(pods.filter(isActive).map((pod) => owners.directOwner(pod)?.name));
+  const replicaSets = new Set(pods.filter(isActive).map((pod) => pod.controller?.name));
   if (replicaSets.size < 2) return 0;
-  const { spec } = (await owners.objectOf(owner)) ?? {};
+  const { spec } = (await workloads.objectOf(owner)) ?? {};
   const { rollingUpdate, canary } = fieldsOf(fieldsOf(spec)["strategy"]);
   const { maxUnavailable = "25%", maxSurge } = fieldsOf(rollingUpdate ?? canary);
   // A rollout that may not surge takes down one pod even if the percentage rounds to none.
@@ -153,40 +128,40 @@ function scaled(value: unknown, total: number): number {
 
 /** For a static or bare pod. One that was evicted or has ended does not come back. */
 export async function podShortfall(
-  poll: Poll,
-  owner: Owner,
+  reads: CachedReads,
+  owner: WorkloadRef,
   { here }: OnNode,
 ): Promise<Shortfall | undefined> {
-  const pods = here.some(isActive) ? here : await poll.owners.podsOf(owner);
+  const pods = here.some(isActive) ? here : await reads.workloads.podsOf(owner);
   const unready = pods.filter((pod) => isActive(pod) && !isServing(pod));
-  return unreadyOnNode(poll, owner, unready);
+  return unreadyOnNode(reads, owner, unready);
 }
 
 interface OnNode {
   readonly node: string;
   /** The owner's pods on the node. If one is active, the namespace is not listed: kube-system grows with the cluster. */
-  readonly here: readonly Fields[];
+  readonly here: readonly PodFacts[];
   /** For when many nodes are checked at once: during a rolling update some node always lacks its pod. */
   readonly toleratesRollout: boolean;
 }
 
 /** For a DaemonSet without a ready pod on the node. */
 export async function daemonSetShortfall(
-  poll: Poll,
-  owner: Owner,
+  reads: CachedReads,
+  owner: WorkloadRef,
   { node, here, toleratesRollout }: OnNode,
 ): Promise<Shortfall | undefined> {
-  const replicas = await poll.replicas(ownerKey(owner));
+  const replicas = await reads.workloads.replicas(owner);
   if (replicas === undefined || replicas.ready >= replicas.desired) return undefined;
-  const set = (await poll.owners.objectOf(owner)) ?? {};
+  const set = (await reads.workloads.objectOf(owner)) ?? {};
   if (toleratesRollout && isRollingWithinLimit(set, replicas)) return undefined;
-  const all = here.some(isActive) ? here : await poll.owners.podsOf(owner);
-  const pods = all.filter((pod) => isFor(pod, node));
+  const all = here.some(isActive) ? here : await reads.workloads.podsOf(owner);
+  const pods = all.filter((pod) => pod.node === node || pod.intendedNode === node);
   if (pods.some(isServing)) return undefined;
-  if (pods.length > 0) return unreadyOnNode(poll, owner, pods);
+  if (pods.length > 0) return unreadyOnNode(reads, owner, pods);
   const { currentNumberScheduled, desiredNumberScheduled } = fieldsOf(set["status"]);
   const isMissing = Number(currentNumberScheduled) < Number(desiredNumberScheduled);
-  const text = `${describeOwner(owner)}: it has no pod on the node`;
+  const text = `${describeWorkload(owner)}: it has no pod on the node`;
   return isMissing ? { text, unreadyPods: [], isDown: false } : undefined;
 }
 
@@ -199,48 +174,15 @@ function isRollingWithinLimit({ spec, status }: Fields, { desired, ready }: Repl
   return type !== "OnDelete" && hasOldPods && ready > 0 && desired - ready <= limit;
 }
 
-function unreadyOnNode(poll: Poll, owner: Owner, pods: readonly Fields[]): Shortfall | undefined {
-  const unreadyPods = pods.filter((pod) => !isBroken(poll, pod));
+function unreadyOnNode(
+  reads: CachedReads,
+  owner: WorkloadRef,
+  pods: readonly PodFacts[],
+): Shortfall | undefined {
+  const unreadyPods = pods.filter((pod) => !isBroken(reads, pod));
   if (unreadyPods.length === 0) return undefined;
-  const text = `${describeOwner(owner)}: ${listed(unreadyPods.map(describePod))}`;
+  const text = `${describeWorkload(owner)}: ${listed(unreadyPods.map(describeUnreadyPod))}`;
   return { text, unreadyPods, isDown: false };
-}
-
-function hasEnded({ status }: Fields): boolean {
-  return ["Succeeded", "Failed"].includes(String(fieldsOf(status)["phase"]));
-}
-
-export function isActive(pod: Fields): boolean {
-  return !hasEnded(pod) && !isTerminating(pod);
-}
-
-/** A pod of a DaemonSet that is not scheduled yet names its node in its affinity. */
-function isFor({ spec }: Fields, node: string): boolean {
-  const { nodeName, affinity } = fieldsOf(spec);
-  return nodeName === undefined
-    ? JSON.stringify(affinity ?? "").includes(JSON.stringify(node))
-    : nodeName === node;
-}
-
-function labelsOf({ metadata }: Fields): Readonly<Record<string, string>> {
-  return fieldsOf(fieldsOf(metadata)["labels"]) as Readonly<Record<string, string>>;
-}
-
-export function isBroken({ brokenPods }: Poll, pod: Fields): boolean {
-  return isSelected(brokenPods, labelsOf(pod));
-}
-
-/** Whether an unready pod runs without failing, like a replica that rejoins its cluster or waits to be unsealed. */
-export function isStarting({ status }: Fields): boolean {
-  const { initContainerStatuses, containerStatuses } = fieldsOf(status);
-  const states = [...listOf(initContainerStatuses), ...listOf(containerStatuses)].map(({ state }) =>
-    fieldsOf(state),
-  );
-  const isSound = ({ running, waiting, terminated }: Fields): boolean =>
-    running !== undefined ||
-    fieldsOf(waiting)["reason"] === "PodInitializing" ||
-    fieldsOf(terminated)["exitCode"] === 0;
-  return states.some(({ running }) => running !== undefined) && states.every(isSound);
 }
 
 /**
@@ -248,11 +190,9 @@ export function isStarting({ status }: Fields): boolean {
  * crash loop runs between its crashes, so restarts are counted too.
  */
 export function recoveryWatch(): (losses: readonly Loss[]) => boolean {
-  const firstCounts = new Map<unknown, number>();
-  const isSound = (pod: Fields): boolean => {
-    const { uid } = fieldsOf(pod["metadata"]);
-    const first = firstCounts.get(uid) ?? restartCount(pod);
-    firstCounts.set(uid, first);
+  const firstCounts = new Map<string, number>();
+  const isSound = (pod: PodFacts): boolean => {
+    const first = getOrCreate(firstCounts, pod.uid, () => restartCount(pod));
     return isStarting(pod) && restartCount(pod) - first < crashLoopRestarts;
   };
   return (losses) => {
@@ -265,20 +205,4 @@ export function recoveryWatch(): (losses: readonly Loss[]) => boolean {
       results.every((pods) => pods.length > 0 && pods.every(Boolean))
     );
   };
-}
-
-export function restartCount({ status }: Fields): number {
-  const { initContainerStatuses, containerStatuses } = fieldsOf(status);
-  const containers = [...listOf(initContainerStatuses), ...listOf(containerStatuses)];
-  return containers.reduce((sum, each) => sum + (Number(each["restartCount"]) || 0), 0);
-}
-
-function describePod(pod: Fields): string {
-  const { initContainerStatuses, containerStatuses, conditions, phase } = fieldsOf(pod["status"]);
-  const reasons = [...listOf(initContainerStatuses), ...listOf(containerStatuses)].flatMap(
-    ({ state }) => textIn(fieldsOf(fieldsOf(state)["waiting"])["reason"]) ?? [],
-  );
-  const scheduled = listOf(conditions).find(({ type }) => type === "PodScheduled");
-  const reason = reasons[0] ?? textIn(scheduled?.["message"]) ?? phase;
-  return `pod ${metadataOf(pod, "name")} is not ready (${String(reason)})`;
 }

@@ -1,4 +1,3 @@
-import { knownAddOns } from "../../add-ons/catalogue";
 import {
   type AddOnResource,
   type AddOnResources,
@@ -7,8 +6,6 @@ import {
   readAddOnResources,
   unsafeReason,
 } from "../../add-ons/resources";
-import { exemptCommand } from "../../disruption/resource-health";
-import { configSetCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { WorkloadBaseline } from "../../model/fallback";
 import { describeDuration, listed } from "../../model/text";
@@ -21,21 +18,22 @@ import { isUnverified } from "./workload-baseline";
 import {
   expectsHealthy,
   findUnhealthyResources,
-  listPods,
-  newPoll,
   owningResources,
   readResourceHealth,
   safeBaseline,
   warnUnreadable,
 } from "./workload-health";
+import { replicaShortfall } from "./workload-recovery";
+import { isActive, isServing } from "../../workloads/pod";
+import { exemptCommand } from "../../workloads/resource-health";
 import {
-  isServing,
-  type Owner,
-  ownerKey,
-  parseOwnerKey,
-  podIdentity,
-} from "../../disruption/workload-owners";
-import { isActive, isBroken, type Poll, replicaShortfall } from "./workload-recovery";
+  controllerOf,
+  parseWorkloadKey,
+  workloadKey,
+  type WorkloadRef,
+} from "../../workloads/workload";
+import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
+import { doubleTimeoutCommand } from "../../errors/commands";
 
 const intervalMs = 10_000;
 
@@ -58,19 +56,20 @@ const memory = perRun(() => ({
 export async function addOnsAreSafeAtStart(
   run: RunState,
   nodes: readonly string[],
-): Promise<Condition<Poll> | undefined> {
+): Promise<Condition<CachedReads> | undefined> {
   const { resources, unreadable } = await withRetry(run.ports, {
     node: "cluster",
     what: "the resources of add-ons to be listed",
-    request: () => readOn(run, newPoll(run), nodes),
+    request: () => readOn(run, newCachedReads(run), nodes),
   });
   warnUnreadable(run, unreadable);
   const { tolerated } = memory(run);
   const unsafe = resources.filter(unsafeReason);
   for (const resource of unsafe)
-    if (resource.rule.toleratedAtStart === true) tolerated.add(ownerKey(resource));
+    if (resource.rule.toleratedAtStart === true) tolerated.add(workloadKey(resource));
   // A repair decides for each node, since the unsafe member may be on the one that it repairs.
-  if (isRepairing(run) || unsafe.every((each) => tolerated.has(ownerKey(each)))) return undefined;
+  if (isRepairing(run) || unsafe.every((each) => tolerated.has(workloadKey(each))))
+    return undefined;
   return addOnsAreSafe(run, nodes);
 }
 
@@ -78,7 +77,10 @@ export async function addOnsAreSafeAtStart(
  * The add-ons' resources can lose this node, and their operations on it have finished. An operation that outlasts
  * `drain.waitSeconds` is interrupted. For a list of nodes, operations are not waited for.
  */
-export function addOnsAreSafe(run: RunState, subject: string | readonly string[]): Condition<Poll> {
+export function addOnsAreSafe(
+  run: RunState,
+  subject: string | readonly string[],
+): Condition<CachedReads> {
   const { waitMs } = run.request.drain;
   const { tolerated, abandoned } = memory(run);
   const node = typeof subject === "string" ? subject : undefined;
@@ -98,9 +100,9 @@ export function addOnsAreSafe(run: RunState, subject: string | readonly string[]
       const { health = {} } = expectedByRepair(run);
       unsafe = (node !== undefined && mayBeCause(run, node) ? [] : resources)
         .filter(unsafeReason)
-        .filter((each) => !tolerated.has(ownerKey(each)) || expectsHealthy(health, each));
+        .filter((each) => !tolerated.has(workloadKey(each)) || expectsHealthy(health, each));
       if (node === undefined) return verdictFor(run, unsafe.map(describeAwaited));
-      busy = resources.filter((each) => isBusy(each) && !abandoned.has(ownerKey(each)));
+      busy = resources.filter((each) => isBusy(each) && !abandoned.has(workloadKey(each)));
       await storeAwaited(run, node, { health: safeBaseline(unsafe) });
       if (unsafe.length === 0 && busy.length > 0 && blockedMs >= waitMs) {
         abandon(run, node, busy);
@@ -112,7 +114,7 @@ export function addOnsAreSafe(run: RunState, subject: string | readonly string[]
 }
 
 function abandon(run: RunState, node: string, busy: readonly AddOnResource[]): void {
-  for (const resource of busy) memory(run).abandoned.add(ownerKey(resource));
+  for (const resource of busy) memory(run).abandoned.add(workloadKey(resource));
   const limit = describeDuration(run.request.drain.waitMs);
   const note = `${listed(busy.map(describeResource))} did not finish in ${limit}, and may fail`;
   run.ports.reporter.warn(`${node}: ${note}`);
@@ -126,46 +128,52 @@ function describeAwaited(resource: AddOnResource): string {
 /** A repair ignores members that are not ready: they are lost already, and only the repair may bring them back. */
 async function readOn(
   run: RunState,
-  poll: Poll,
+  reads: CachedReads,
   nodes: readonly string[],
 ): Promise<AddOnResources> {
-  const pods = (await listPods(poll, nodes)).filter(isRepairing(run) ? isServing : isActive);
-  const onNodes = pods.map(podIdentity).filter(({ node }) => nodes.includes(node));
-  return readAddOnResources(poll.kubernetes, knownAddOns(run.request), onNodes);
+  const pods = (await reads.workloads.podsOn(nodes)).filter(
+    isRepairing(run) ? isServing : isActive,
+  );
+  return readAddOnResources(reads.kubernetes, reads.addOns, pods);
 }
 
 /**
  * The custom resources that have a ready pod on the node are as healthy as this run has seen them. In a repair, they
  * and the stateful workloads have also recovered from the failed run.
  */
-export function resourcesAreHealthy(run: RunState, node: string): Condition<Poll> {
+export function resourcesAreHealthy(run: RunState, node: string): Condition<CachedReads> {
   const { healthy } = memory(run);
-  let first: Owner | undefined;
+  let first: WorkloadRef | undefined;
   return {
     what: "custom resources and stateful workloads to be healthy",
     intervalMs,
     deadline: { ms: run.request.drain.waitMs, error: (why) => notReadyError(run, why, first) },
-    probe: async ({ reads: poll }) => {
+    probe: async ({ reads }) => {
       if (mayBeCause(run, node)) return { kind: "passed" };
-      const all = await listPods(poll, [node]);
-      const pods = all.filter((pod) => isServing(pod) && !isBroken(poll, pod));
-      const current = await readResourceHealth(poll, pods);
+      const all = await reads.workloads.podsOn([node]);
+      const pods = all.filter((pod) => isServing(pod) && !isBroken(reads, pod));
+      const current = await readResourceHealth(reads, pods);
       for (const [key, signals] of Object.entries(current)) healthy.set(key, signals);
       const inherited = expectedByRepair(run);
-      const expected = (await owningResources(poll, pods)).map(ownerKey).flatMap((key) => {
+      const expected = (await owningResources(reads, pods)).map(workloadKey).flatMap((key) => {
         const signals = inherited.health?.[key] ?? (key in current ? undefined : healthy.get(key));
         return signals === undefined ? [] : [[key, signals] as const];
       });
-      const unhealthy = await findUnhealthyResources(poll, Object.fromEntries(expected), []);
+      const unhealthy = await findUnhealthyResources(reads, Object.fromEntries(expected), []);
       first = unhealthy[0]?.owner;
-      const keys = new Set(unhealthy.map(({ owner }) => ownerKey(owner)));
+      const keys = new Set(unhealthy.map(({ owner }) => workloadKey(owner)));
       const health = Object.fromEntries(expected.filter(([key]) => keys.has(key)));
       await storeAwaited(run, node, { health });
-      const here = new Set(pods.flatMap((pod) => poll.owners.directOwner(pod) ?? []).map(ownerKey));
+      const here = new Set(
+        pods
+          .filter((pod) => !reads.workloads.willFinish(pod))
+          .map(controllerOf)
+          .map(workloadKey),
+      );
       const shortfalls = await Promise.all(
         Object.entries(inherited.ready)
           .filter(([key]) => here.has(key))
-          .map(([key, count]) => replicaShortfall(poll, parseOwnerKey(key), count)),
+          .map(([key, count]) => replicaShortfall(reads, parseWorkloadKey(key), count)),
       );
       const problems = [...unhealthy, ...shortfalls].flatMap((each) => each?.text ?? []);
       return verdictFor(run, problems);
@@ -192,8 +200,12 @@ function verdictFor({ request }: RunState, problems: readonly string[]): Verdict
   return { kind: "waiting", reason: listed(problems), upToMs: request.drain.waitMs };
 }
 
-function notReadyError({ request }: RunState, reason: string, resource?: Owner): UpgradeError {
-  const longer = configSetCommand("drain.waitSeconds", request.drain.waitMs / 500);
+function notReadyError(
+  { request }: RunState,
+  reason: string,
+  resource?: WorkloadRef,
+): UpgradeError {
+  const longer = doubleTimeoutCommand("drain.waitSeconds", request.drain.waitMs);
   const values = { reason, longer, ...(resource && { ignoreHealth: exemptCommand(resource) }) };
   return new UpgradeError("APPLICATION_NOT_READY", { values });
 }

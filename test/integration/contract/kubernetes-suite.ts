@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { fieldsOf, listOf } from "../../../provider/model/fields";
 import { waitingTaint, exclusionLabel } from "../../../provider/model/node";
-import type { PodFacts } from "../../../provider/ports";
 import {
   bareNode,
   pdb,
@@ -18,6 +17,7 @@ import {
   journalContract,
   leaseContract,
 } from "./port-contracts";
+import type { PodFacts } from "../../../provider/workloads/pod";
 
 const namespace = "contract";
 const nodeName = "contract-node";

@@ -5,10 +5,11 @@ import { parseRequest } from "../../../../provider/inputs/parse-request";
 import type { Fields } from "../../../../provider/model/fields";
 import type { Plan } from "../../../../provider/model/plan";
 import type { Request } from "../../../../provider/model/request";
-import { type ObjectSelection, type PodFacts, PortError } from "../../../../provider/ports";
+import { type ObjectSelection, PortError } from "../../../../provider/ports";
 import { withConfigCommands } from "../../../simulation/runner/config-commands";
 import { buildRequest } from "../../../support/request-builder";
 import { inputContext, minimalInputs } from "../inputs/minimal-inputs";
+import type { PodFacts } from "../../../../provider/workloads/pod";
 
 const changes = [{ kind: "upgrade-worker", node: "w-0", image: "" }] as unknown as Plan["changes"];
 

@@ -5,9 +5,11 @@ import {
   hasRemainingPeer,
   obstaclesOfKind,
 } from "../../../../provider/disruption/assess-node";
-import type { PdbFacts, PodFacts } from "../../../../provider/ports";
+import type { PdbFacts } from "../../../../provider/ports";
 import { buildRequest } from "../../../support/request-builder";
 import { buildPdbFacts, buildPodFacts } from "../run/pods";
+import type { PodFacts } from "../../../../provider/workloads/pod";
+import { inCrashLoop } from "../../../support/pods";
 
 type View = Partial<ClusterView<PodFacts>>;
 
@@ -79,7 +81,7 @@ describe("the obstacles of a node", () => {
     ["two PDBs on different pods", web, { pdbs: two.map((each, index) => ({ ...each, pods: [`web-${index + 1}`] })) }, ""],
     ["a primary without a replica", primary, primaryPdb(), "pdb never"],
     ["a switchover that waits for a starting replica", primary, primaryPdb(replica(), replica({ ready: false })), "pdb recovering"],
-    ["a switchover that waits for a failing replica", primary, primaryPdb(replica(), replica({ ready: false, stalled: "CrashLoopBackOff" })), "pdb degraded"],
+    ["a switchover that waits for a failing replica", primary, primaryPdb(replica(), replica({ ready: false, ...inCrashLoop })), "pdb degraded"],
     ["a switchover next to a Pending replica", primary, primaryPdb(replica(), replica({ ready: false, phase: "Pending" })), "pdb on-cordon"],
   ];
   for (const [title, pods, view, expected] of cases)

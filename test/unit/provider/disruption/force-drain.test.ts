@@ -5,8 +5,10 @@ import {
   refusingPdbs,
   type Removal,
 } from "../../../../provider/disruption/force-drain";
-import type { PdbFacts, PodFacts } from "../../../../provider/ports";
+import type { PdbFacts } from "../../../../provider/ports";
 import { buildPdbFacts, buildPodFacts } from "../run/pods";
+import type { PodFacts } from "../../../../provider/workloads/pod";
+import { withoutNode } from "../../../support/pods";
 
 describe("refusingPdbs", () => {
   const byPdb = "Cannot evict pod as it would violate the pod's disruption budget.";
@@ -40,7 +42,7 @@ describe("mustAwaitMember", () => {
   const before = buildPdbFacts();
   const removal: Removal = { pod: first, pdbs: [before] };
   const starting = buildPodFacts({ ready: false });
-  const stalled = { ...starting, stalled: "Unschedulable" };
+  const stalled = { ...starting, ...withoutNode };
   const reduced = (...unreadyPods: PodFacts[]) => buildPdbFacts({ currentHealthy: 1, unreadyPods });
   const unrelated = buildPdbFacts({ name: "other", pods: [], currentHealthy: 0 });
 

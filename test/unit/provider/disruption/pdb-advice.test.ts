@@ -7,9 +7,11 @@ import {
   pdbRemedy,
 } from "../../../../provider/disruption/pdb-advice";
 import type { BlockingPdb, Outlook } from "../../../../provider/disruption/pdb-outlook";
-import type { PdbFacts, PodFacts } from "../../../../provider/ports";
+import type { PdbFacts } from "../../../../provider/ports";
 import { assertLike } from "../../../support/assert-like";
 import { buildPdbFacts, buildPodFacts } from "../run/pods";
+import type { PodFacts } from "../../../../provider/workloads/pod";
+import { withoutNode } from "../../../support/pods";
 
 const addOns = [
   {
@@ -22,7 +24,7 @@ const request = { allow: [], addOns };
 const web = buildPodFacts();
 const store = buildPodFacts({ labels: { app: "store" } });
 const starting = buildPodFacts({ name: "web-2", ready: false });
-const unschedulable = { ...starting, name: "web-3", stalled: "Unschedulable" };
+const unschedulable = { ...starting, name: "web-3", ...withoutNode };
 
 function blocking(outlook: Outlook, facts: Partial<PdbFacts> = {}, pods = [web]): BlockingPdb {
   return { outlook, pdb: buildPdbFacts(facts), pods };

@@ -7,8 +7,10 @@ import {
   toleratedDisruptions,
 } from "../../../../provider/disruption/pdb-outlook";
 import type { AddOn, PrimaryRule } from "../../../../provider/model/add-on";
-import type { PdbFacts, PodFacts } from "../../../../provider/ports";
+import type { PdbFacts } from "../../../../provider/ports";
 import { buildPdbFacts, buildPodFacts } from "../run/pods";
+import type { PodFacts } from "../../../../provider/workloads/pod";
+import { inCrashLoop } from "../../../support/pods";
 
 /** A pod's label `app` selects one of these rules for primaries, and a PDB's name selects its release. */
 const primaryRules: Readonly<Record<string, Omit<PrimaryRule, "labels">>> = {
@@ -34,7 +36,7 @@ const brokenPods = { matchLabels: { broken: "true" } };
 
 const ready = buildPodFacts({ node: "other" });
 const starting = { ...ready, ready: false };
-const failing = { ...starting, stalled: "CrashLoopBackOff" };
+const failing = { ...starting, ...inCrashLoop };
 const knownBroken = { ...starting, labels: brokenPods.matchLabels };
 const job = buildPodFacts({ runsToCompletion: true });
 const onSameNode = (pod: PodFacts): PodFacts => ({ ...pod, node: "demo-worker-1" });

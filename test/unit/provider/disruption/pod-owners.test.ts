@@ -2,12 +2,14 @@ import assert from "node:assert/strict";
 import { readPodOwners } from "../../../../provider/disruption/pod-owners";
 import type { ResourceRule } from "../../../../provider/model/add-on";
 import type { Fields } from "../../../../provider/model/fields";
-import { type ObjectSelection, type PodFacts, PortError } from "../../../../provider/ports";
+import { type ObjectSelection, PortError } from "../../../../provider/ports";
 import { buildPodFacts } from "../run/pods";
+import type { PodFacts } from "../../../../provider/workloads/pod";
+import { readsFrom } from "../../../support/pods";
 
 const apiVersion = "example.org/v1";
-const controller = { kind: "Step", name: "build" };
-const service = buildPodFacts({ controller, controllerApiVersion: apiVersion });
+const controller = { kind: "Step", name: "build", apiVersion };
+const service = buildPodFacts({ controller });
 const work: PodFacts = { ...service, runsToCompletion: true };
 const objects: Readonly<Record<string, Fields>> = {
   Step: {
@@ -31,10 +33,7 @@ async function read(pod: PodFacts, rule: Partial<ResourceRule> = {}, error?: Err
     { apiVersions: [apiVersion], kind: "Step", ...rule },
   ];
   const addOns = [{ name: "own", pods: [{ ownerKind: "Step" }], resources }];
-  const owners = await readPodOwners({ objects: list }, { addOns }, [
-    pod,
-    { ...pod, uid: "second" },
-  ]);
+  const owners = await readPodOwners(readsFrom(list), { addOns }, [pod, { ...pod, uid: "second" }]);
   return { owners: owners.get(pod.uid), kinds, size: owners.size };
 }
 

@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import type { PodOwners } from "../../../../provider/disruption/pod-owners";
 import { findRunningWork } from "../../../../provider/disruption/running-work";
 import type { Request } from "../../../../provider/model/request";
-import type { PodFacts } from "../../../../provider/ports";
 import { buildRequest } from "../../../support/request-builder";
 import { buildPodFacts } from "../run/pods";
+import type { PodFacts } from "../../../../provider/workloads/pod";
+import { inCrashLoop } from "../../../support/pods";
 
 describe("findRunningWork", () => {
   const request = buildRequest();
@@ -25,7 +26,7 @@ describe("findRunningWork", () => {
     ["a long-lived pod", { ...step, ...ownedBy("InstanceManager") }, undefined, {}, ""],
     ["a pod that its rule calls idle", { ...step, ...ownedBy("AutoscalingListener") }, undefined, {}, ""],
     ["a pod of an idle owner", step, { ...owners, isIdle: true }, {}, ""],
-    ["a crash-looping pod", { ...step, stalled: "CrashLoopBackOff" }, owners, {}, "stalled Pipeline default/b"],
+    ["a crash-looping pod", { ...step, ...inCrashLoop }, owners, {}, "stalled Pipeline default/b"],
     ["brokenPods", step, owners, { brokenPods: selector }, "stalled Pipeline default/b"],
     ["drain.leave", step, owners, { unevictedPods: selector }, "skipped Pipeline default/b"],
     ["drain.interrupt with its top owner", step, owners, interrupt("Pipeline default/b"), "skipped Pipeline default/b"],

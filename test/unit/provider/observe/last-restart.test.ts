@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { findLastRestart } from "../../../../provider/observe/last-restart";
+import { withContainer } from "../../../support/pods";
 
 const minuteMs = 60_000;
 
@@ -10,7 +11,8 @@ describe("findLastRestart, for a node that was registered at minute 0", () => {
   const pod = (minute: number, component = "kube-scheduler", node = "a") => ({
     node,
     labels: { "k8s-app": component },
-    startedAt: minute * minuteMs,
+    isMirror: component !== "kube-proxy",
+    ...withContainer({ kind: "running", startedAt: minute * minuteMs }),
   });
   for (const [what, readyChanged, systemPods, expected] of [
     ["it only joined", 2, [pod(3)], undefined],

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { hasFinished, needsEviction } from "../../../../provider/ports/inspection";
+import { hasFinished, needsEviction } from "../../../../provider/workloads/pod";
 
 const pod = { isMirror: false, controller: undefined, phase: "Running" };
 

@@ -9,11 +9,11 @@ import {
   rebootedNodes,
   type FailedRead,
 } from "../../../../provider/preflight/facts";
-import { hasFinished } from "../../../../provider/ports/inspection";
 import { assessNodes } from "../../../../provider/preflight/assess-nodes";
 import { buildFacts } from "../../../support/facts-builder";
 import { buildPlacedPod, buildPlan } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
+import { hasFinished } from "../../../../provider/workloads/pod";
 
 describe("recordFailedReads", () => {
   it("returns the result of a successful read", async () => {

@@ -1,4 +1,5 @@
-import type { PdbFacts, PodFacts } from "../../../../provider/ports";
+import type { PdbFacts } from "../../../../provider/ports";
+import type { PodFacts } from "../../../../provider/workloads/pod";
 
 /** A pod of a Deployment on `demo-worker-1`. */
 export function buildPodFacts(facts: Partial<PodFacts> = {}): PodFacts {
@@ -13,6 +14,7 @@ export function buildPodFacts(facts: Partial<PodFacts> = {}): PodFacts {
     ready: true,
     isMirror: false,
     controller: { kind: "ReplicaSet", name: "web" },
+    containers: [],
     hasLocalData: false,
     terminating: false,
     finalizers: [],

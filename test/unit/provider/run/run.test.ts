@@ -21,6 +21,7 @@ import { buildCommandResult } from "../../../support/command-result-builder";
 import { assertDone, mutations } from "../../../simulation/assertions";
 import { simulate, type Simulation, type SimulationOptions } from "../../../simulation/simulate";
 import { type ProgressEvent } from "../../../../provider/model/progress-event";
+import { readsFrom } from "../../../support/pods";
 
 type Change = (upgrade: UpgradeRun) => Partial<UpgradeRun>;
 
@@ -76,7 +77,8 @@ const withObjects =
     const { kubernetes } = ports;
     const objects: typeof kubernetes.objects = async (selection) =>
       objectsAt(selection.kind) ?? kubernetes.objects(selection);
-    return { ports: { ...ports, kubernetes: { ...kubernetes, objects } } };
+    const { listPods } = readsFrom(objects);
+    return { ports: { ...ports, kubernetes: { ...kubernetes, objects, listPods } } };
   };
 
 describe("runUpgrade", () => {
@@ -493,9 +495,11 @@ describe("a run with optional settings", () => {
     const cache = { namespace: "default", name: "cache", replicas: 2, minAvailable: 1 };
     const unevictedPods = { matchLabels: { app: "cache" } };
     const { start, settle } = simulateSmall({}, { workers: 2, workloads: [cache] });
-    const kubernetes = withUnevictedPods(start().ports.kubernetes, { unevictedPods });
+    const { ports, upgrade } = start();
+    const kubernetes = withUnevictedPods(ports.kubernetes, { unevictedPods });
+    const run = { ...upgrade, ports: { ...ports, kubernetes } };
     const [first, second] = ["demo-worker-1", "demo-worker-2"];
-    assert.equal((await settle(findLastReplicas(kubernetes, first, [second]))).length, 1);
+    assert.equal((await settle(findLastReplicas(run, first, [second]))).length, 1);
     assert.ok(await settle(parallelPdbObstacle(kubernetes, first, [second])));
   });
 

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import type { Fields } from "../../../../provider/model/fields";
 import { PortError } from "../../../../provider/ports";
 import { attachedVolumes } from "../../../../provider/storage/attached-volumes";
+import { readsFrom } from "../../../support/pods";
 
 /** A cluster that serves only these kinds. */
-const clusterOf = (objects: Readonly<Record<string, readonly Fields[]>>) => ({
-  objects: ({ kind }: { readonly kind: string }) => Promise.resolve(objects[kind]),
-});
+const clusterOf = (objects: Readonly<Record<string, readonly Fields[]>>) =>
+  readsFrom(({ kind }) => Promise.resolve(objects[kind]));
 
 describe("attachedVolumes", () => {
   it("lists the volumes that are still attached to the node", async () => {
@@ -52,6 +52,7 @@ describe("attachedVolumes", () => {
     const cluster = clusterOf({ VolumeAttachment, Pod, PersistentVolume });
     assert.deepEqual(await attachedVolumes(cluster, "w-1"), ["leaving"]);
     const restricted: typeof cluster = {
+      ...cluster,
       objects: (selection) =>
         selection.kind === "PersistentVolume"
           ? Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }))

@@ -8,6 +8,7 @@ import { previewStorage, storageRisks } from "../../../../provider/storage/stora
 import { assertLike } from "../../../support/assert-like";
 import { rowsOf } from "../../../support/rows-of";
 import { buildRequest } from "../../../support/request-builder";
+import { readsFrom } from "../../../support/pods";
 
 type Objects = Readonly<Record<string, readonly Fields[]>>;
 
@@ -304,8 +305,10 @@ function preview({ storage = "warn", allow = [], policy, objects }: PreviewOptio
   const all: Objects = policy === undefined ? lists : { ...lists, Setting: [setting] };
   const list = ({ kind }: ObjectSelection) =>
     Promise.resolve(kind === "Pod" ? [manager] : all[kind]);
-  const manager = { metadata: { ownerReferences: [{ kind: "InstanceManager" }] } };
-  const cluster = { kubernetes: { objects: objects ?? list } };
+  const manager = {
+    metadata: { ownerReferences: [{ kind: "InstanceManager", controller: true }] },
+  };
+  const cluster = { kubernetes: readsFrom(objects ?? list) };
   return previewStorage({
     plan: { changes },
     request: buildRequest({ storage, allow }),
@@ -422,7 +425,7 @@ describe("previewStorage", () => {
         plan: { changes },
         request: buildRequest(request),
         now,
-        cluster: { kubernetes: { objects } },
+        cluster: { kubernetes: readsFrom(objects) },
       });
       assert.deepEqual(
         found.map((each) => [each.code, each.severity, each.message.includes(driver)]),

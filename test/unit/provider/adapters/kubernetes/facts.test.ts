@@ -1,20 +1,21 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
 import {
-  pdbFacts,
   capacityOf,
   largestOf,
   nodeCapacityFacts,
   nodeFacts,
-  zeroCapacity,
+  pdbFacts,
   persistentVolumeFacts,
   placedPodFacts,
-  podFacts,
   podRequests,
   sumOf,
+  zeroCapacity,
 } from "../../../../../provider/adapters/kubernetes/facts";
-import type { PodFacts } from "../../../../../provider/ports";
 import { rowsOf } from "../../../../support/rows-of";
+import { podFacts } from "../../../../../provider/adapters/kubernetes/pod-facts";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
+import { stallReason } from "../../../../../provider/workloads/failing-pods";
 
 /** An object as the API server sends it, in YAML. */
 const read = (yaml: string) => parse(yaml) as never;
@@ -112,7 +113,7 @@ describe("podFacts", () => {
     ["containerStatuses: [{ state: { waiting: { reason: ContainerCreating } } }]", undefined],
   ] as const)
     it(`reports ${expected ?? "no reason"} as why a pod is stalled`, () => {
-      assert.equal(podFacts(read(`status: { ${status} }`)).stalled, expected);
+      assert.equal(stallReason(podFacts(read(`status: { ${status} }`))), expected);
     });
 
   it("reads a terminating ReplicaSet pod with local data", () => {
@@ -135,6 +136,7 @@ describe("podFacts", () => {
       namespace: "default",
       name: "web-1",
       uid: "u1",
+      containers: [],
       node: "w-1",
       labels: { app: "web" },
       images: ["a:1", "b:2"],

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { findStartObstacles } from "../../../../../provider/disruption/startup/start-obstacles";
-import { ownerLookup } from "../../../../../provider/disruption/workload-owners";
 import type { Fields } from "../../../../../provider/model/fields";
-import type { ObjectSelection } from "../../../../../provider/ports";
+import { WorkloadCache } from "../../../../../provider/workloads/workload-cache";
+import { readsFrom } from "../../../../support/pods";
 
 interface Given {
   readonly kind?: string;
@@ -58,27 +58,14 @@ async function isRefused(given: Given): Promise<boolean> {
       named("deleted-db-0", { deletionTimestamp: "2026-01-01T00:00:00Z" }),
     ],
   };
-  const kubernetes = {
-    objects: (selection: ObjectSelection) => {
-      assert.ok(selection.kind !== "Secret" || selection.namesOnly, "a Secret was read");
-      return Promise.resolve(objects[selection.kind] ?? []);
-    },
-  };
-  const owners = ownerLookup(kubernetes, [], "node");
-  const reads = {
-    kubernetes,
-    owners,
-    scope: "node",
-    now: 0,
-    suspects: new Set(given.suspects),
-  } as const;
-  const pod = {
-    namespace: "apps",
-    name: "db-0",
-    node: "node-0",
-    owner: { kind, namespace: "apps", name: "db" },
-  };
-  return (await findStartObstacles(reads, [pod])).length > 0;
+  const kubernetes = readsFrom((selection) => {
+    assert.ok(selection.kind !== "Secret" || selection.namesOnly, "a Secret was read");
+    return Promise.resolve(objects[selection.kind] ?? []);
+  });
+  const workloads = new WorkloadCache(kubernetes, "node", () => false);
+  const reads = { kubernetes, workloads, now: 0, suspects: new Set(given.suspects) };
+  const ready = (await workloads.allPods()).slice(0, 1);
+  return (await findStartObstacles(reads, ready)).length > 0;
 }
 
 const gone = { name: "gone" };

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { workloadName } from "../../../../../provider/disruption/assess-node";
 import { createScheduler } from "../../../../../provider/disruption/scheduling/scheduler";
 import {
   findCandidates,
@@ -14,6 +13,8 @@ import type { PlacedPodFacts } from "../../../../../provider/ports/inspection";
 import { buildCapacity, buildPlacedPod } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildPdbFacts } from "../../run/pods";
+import { workloadName } from "../../../../../provider/workloads/workload";
+import { inCrashLoop } from "../../../../support/pods";
 
 /** `web-1` is a pod of the Deployment `web`, by default on the node `a`. */
 function replica(name: string, facts: Partial<PlacedPodFacts> = {}): PlacedPodFacts {
@@ -89,7 +90,7 @@ describe("planSurge", () => {
     ["an unready pod", [], [replica("web-1", { ready: false })]],
     ["drain.leave", ["left"], [replica("left-1")]],
     ["a toleration of the cordon", ["cordon"], [replica("web-1", { toleratesCordon: true })]],
-    ["a crashing sibling", ["failing"], [replica("web-1"), replica("web-2", { node: "b", ready: false, stalled: "CrashLoopBackOff" })]],
+    ["a crashing sibling", ["failing"], [replica("web-1"), replica("web-2", { node: "b", ready: false, ...inCrashLoop })]],
     ["one per node", ["surges"], [replica("web-1", { placement: { antiAffinity: [own("host")] } })]],
     ["one per zone", ["placement"], [replica("web-1", { placement: { antiAffinity: [own("zone")] } })]],
     ["all on one node", ["placement"], [replica("web-1", { placement: { affinity: [own("host")] } })]],

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
-import { type PodFacts, PortError } from "../../../../../provider/ports";
+import { PortError } from "../../../../../provider/ports";
 import { readIdlePods, workHasFinished } from "../../../../../provider/run/drain/await-work";
 import type { RunState } from "../../../../../provider/run/run-state";
 import { simulate } from "../../../../simulation/simulate";
 import { buildPodFacts } from "../pods";
 import { requireConditions } from "../../../../../provider/run/require-conditions";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
 
 const minute = 60_000;
 
@@ -88,11 +89,12 @@ describe("workHasFinished", () => {
 
 describe("readIdlePods", () => {
   it("omits a runner that has taken a job since the wait", async () => {
-    const controller = { kind: "EphemeralRunner", name: "runner" };
-    const pod = step("a", 0, 100, {
-      controller,
-      controllerApiVersion: "actions.github.com/v1alpha1",
-    });
+    const controller = {
+      kind: "EphemeralRunner",
+      name: "runner",
+      apiVersion: "actions.github.com/v1alpha1",
+    };
+    const pod = step("a", 0, 100, { controller });
     const runner = { metadata: { name: "runner" }, status: {} };
     const { run, settle } = await runWith([pod], () => [runner]);
     await settle(awaitRunningWork(run, "a", { isCordoned: true }));

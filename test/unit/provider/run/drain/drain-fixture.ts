@@ -1,10 +1,11 @@
 import { defaultDrain } from "../../../../../provider/inputs/defaults";
-import type { PdbFacts, EvictionResult, PodFacts, Ports } from "../../../../../provider/ports";
+import type { EvictionResult, PdbFacts, Ports } from "../../../../../provider/ports";
 import type { DrainTask } from "../../../../../provider/run/drain/drain";
 import type { SimulatedCluster, WorkloadOptions } from "../../../../../simulator/cluster/types";
 import { cordonByHuman } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildPdbFacts, buildPodFacts } from "../pods";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
 
 export const settings = { ...defaultDrain, barePods: "evict" } as const;
 export const node = "demo-worker-1";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type PodFacts, PortError, type Ports } from "../../../../../provider/ports";
+import { PortError, type Ports } from "../../../../../provider/ports";
 import {
   requireDrainAllowed,
   requireNoCoveredPod,
@@ -16,6 +16,7 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import { simulate } from "../../../../simulation/simulate";
 import { buildPdbFacts, buildPodFacts } from "../pods";
 import { cordonOthers, newTask, node, settings, fixtureOf } from "./drain-fixture";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
 
 type Call = "podsOnNode" | "pdbs" | "nodes";
 

@@ -360,12 +360,8 @@ describe("drain with concurrent changes to the cluster", () => {
 
 describe("drain with an eviction that is refused while an operator moves the pod", () => {
   const denied = 'admission webhook "example.org" denied the request: later';
-  const controller = { kind: "VirtualMachineInstance", name: "vm" };
-  const vm = buildPodFacts({
-    controller,
-    controllerApiVersion: "kubevirt.io/v1",
-    runsToCompletion: true,
-  });
+  const controller = { kind: "VirtualMachineInstance", name: "vm", apiVersion: "kubevirt.io/v1" };
+  const vm = buildPodFacts({ controller, runsToCompletion: true });
   const broker = buildPodFacts({
     controller: { kind: "StrimziPodSet", name: "brokers" },
     labels: { "strimzi.io/kind": "Kafka" },

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
-import type { KubernetesApi, PodFacts } from "../../../../../provider/ports";
+import type { KubernetesApi, Ports } from "../../../../../provider/ports";
 import {
   findLastReplicas,
   awaitOtherReplicas,
   namesOf,
 } from "../../../../../provider/run/drain/last-replicas";
+import { buildRequest } from "../../../../support/request-builder";
 import { buildPodFacts } from "../pods";
 import { simulate } from "../../../../simulation/simulate";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
+import { inCrashLoop, withoutNode } from "../../../../support/pods";
 
 type Reads = Pick<KubernetesApi, "podsOnNode" | "workload">;
 
@@ -25,8 +28,12 @@ function clusterOf(pods: readonly PodFacts[]): Reads {
   };
 }
 
+function runOn(kubernetes: Reads) {
+  return { ports: { kubernetes } as Ports, request: buildRequest() };
+}
+
 async function lastOn(pods: readonly PodFacts[], down: readonly string[] = []): Promise<string> {
-  return namesOf(await findLastReplicas(clusterOf(pods), "w-1", down));
+  return namesOf(await findLastReplicas(runOn(clusterOf(pods)), "w-1", down));
 }
 
 describe("findLastReplicas", () => {
@@ -52,7 +59,11 @@ describe("findLastReplicas", () => {
       [{ ...here, controller: { kind: "StatefulSet", name: "db" } }],
       "StatefulSet default/db",
     ],
-    ["a Job's pod", [{ ...here, controller: { kind: "Job", name: "once" } }], ""],
+    [
+      "a Job's pod",
+      [{ ...here, controller: { kind: "Job", name: "once" }, runsToCompletion: true }],
+      "",
+    ],
     ["a bare pod", [{ ...here, controller: undefined }], ""],
     ["a DaemonSet's pod", [{ ...here, controller: { kind: "DaemonSet", name: "d" } }], ""],
   ];
@@ -64,7 +75,7 @@ describe("findLastReplicas", () => {
 
   it("reports whether a workload wants more replicas than the node has", async () => {
     const hasMore = async (pods: readonly PodFacts[]): Promise<readonly boolean[]> =>
-      (await findLastReplicas(clusterOf(pods), "w-1", [])).map((last) => last.hasMore);
+      (await findLastReplicas(runOn(clusterOf(pods)), "w-1", [])).map((last) => last.hasMore);
     assert.deepEqual(await hasMore([here]), [true]);
     assert.deepEqual(await hasMore([here, { ...here, ready: false }]), [false]);
   });
@@ -85,9 +96,30 @@ describe("findLastReplicas", () => {
     });
   }
 
+  for (const [evictionStrategy, expected] of [
+    ["LiveMigrate", 0],
+    ["None", 1],
+  ] as const)
+    it(`finds ${expected} in a virtual machine with the eviction strategy ${evictionStrategy}`, async () => {
+      const controller = {
+        apiVersion: "kubevirt.io/v1",
+        kind: "VirtualMachineInstance",
+        name: "vm",
+      };
+      const pods = [{ ...here, controller }];
+      const conditions = [{ type: "LiveMigratable", status: "True" }];
+      const vm = { metadata: { name: "vm" }, spec: { evictionStrategy }, status: { conditions } };
+      const reads = {
+        ...clusterOf(pods),
+        objects: () => Promise.resolve([vm]),
+        listPods: () => Promise.resolve(pods),
+      };
+      assert.equal((await findLastReplicas(runOn(reads), "w-1", [])).length, expected);
+    });
+
   it("ignores a workload that does not exist", async () => {
     const reads = { ...clusterOf([here]), workload: () => Promise.resolve(undefined) };
-    assert.deepEqual(await findLastReplicas(reads, "w-1", []), []);
+    assert.deepEqual(await findLastReplicas(runOn(reads), "w-1", []), []);
   });
 });
 
@@ -142,8 +174,8 @@ describe("awaitOtherReplicas", () => {
   });
 
   for (const [title, other, change] of [
-    ["is unschedulable", { node: "", stalled: "Unschedulable" }, {}],
-    ["is crash-looping", { stalled: "CrashLoopBackOff" }, {}],
+    ["is unschedulable", { node: "", ...withoutNode }, {}],
+    ["is crash-looping", { ...inCrashLoop }, {}],
     ["is on the same node", { node }, {}],
     [
       "brokenPods selects",

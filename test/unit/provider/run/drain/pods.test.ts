@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { PdbFacts, PodFacts } from "../../../../../provider/ports";
+import type { PdbFacts } from "../../../../../provider/ports";
 import {
   evictablePods,
   isReplacement,
@@ -8,6 +8,7 @@ import {
   type ReplacedPods,
 } from "../../../../../provider/run/drain/pods";
 import { buildPdbFacts, buildPodFacts } from "../pods";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
 
 function tolerant(name: string, facts: Partial<PodFacts> = {}): PodFacts {
   return buildPodFacts({ name, uid: `uid-${name}`, toleratesCordon: true, ...facts });

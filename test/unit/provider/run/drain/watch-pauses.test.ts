@@ -55,23 +55,23 @@ describe("watchPauses", () => {
   });
 
   it("never rejects, since it is not awaited", async () => {
-    const { ports } = simulate().start();
+    const { ports, upgrade } = simulate().start();
     const failures: unknown[] = [];
     const progress = (error: unknown) => void failures.push(error);
     process.on("unhandledRejection", progress);
     const kubernetes = { ...ports.kubernetes, workload: () => Promise.reject(new Error("odd")) };
     const reporter = { ...ports.reporter, recordsTimeline: true };
     const workload = { kind: "ReplicaSet" as const, namespace: "shop", name: "web-5d" };
-    watchPauses({ ...ports, kubernetes, reporter }, [workload])();
+    watchPauses({ ...upgrade, ports: { ...ports, kubernetes, reporter } }, [workload])();
     await new Promise((resolve) => setImmediate(resolve));
     process.off("unhandledRejection", progress);
     assert.deepEqual(failures, []);
   });
 
   it("sends no requests without a listener", () => {
-    const { ports } = simulate().start();
+    const { ports, upgrade } = simulate().start();
     const kubernetes = { ...ports.kubernetes, workload: () => assert.fail("unexpected request") };
     const workload = { kind: "ReplicaSet" as const, namespace: "shop", name: "web-5d" };
-    watchPauses({ ...ports, kubernetes }, [workload])();
+    watchPauses({ ...upgrade, ports: { ...ports, kubernetes } }, [workload])();
   });
 });

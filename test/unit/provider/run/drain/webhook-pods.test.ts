@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
 import type { FailClosedWebhook, Intercepted } from "../../../../../provider/disruption/webhooks";
-import type { PodFacts } from "../../../../../provider/ports";
 import { evictableNow } from "../../../../../provider/run/drain/webhook-pods";
 import { buildPodFacts } from "../pods";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
+import { withoutNode } from "../../../../support/pods";
 
 const selector = { app: "guard" };
 const guard = (name: string, facts: Partial<PodFacts> = {}) =>
   buildPodFacts({ name, uid: name, labels: selector, ...facts });
 const [shop, a, b] = [buildPodFacts({ name: "shop", labels: {} }), guard("a"), guard("b")];
 const starting = guard("c", { ready: false, node: "demo-worker-2" });
-const unschedulable = { ...starting, stalled: "Unschedulable" };
+const unschedulable = { ...starting, ...withoutNode };
 
 // What the webhook intercepts, the pods on the node, those elsewhere, whether to wait, and what is evicted.
 const cases: readonly (readonly [string, Intercepted, PodFacts[], PodFacts[], boolean, string])[] =

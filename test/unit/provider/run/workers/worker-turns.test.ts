@@ -10,12 +10,13 @@ import {
   type Turns,
   workerLimit,
 } from "../../../../../provider/run/workers/worker-turns";
-import { type PdbFacts, type PodFacts, PortError } from "../../../../../provider/ports";
+import { type PdbFacts, PortError } from "../../../../../provider/ports";
 import { installLonghorn } from "../../../../../simulator/cluster/kubernetes/longhorn";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildPdbFacts, buildPodFacts } from "../pods";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
 
 const pools = ["a", "b", "c"];
 const groups = ["pool=b", "pool=a"];

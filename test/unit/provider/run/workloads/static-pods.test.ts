@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type PodFacts, PortError } from "../../../../../provider/ports";
+import { PortError } from "../../../../../provider/ports";
 import {
   isTalosLagging,
   recordStaticPods,
@@ -9,22 +9,19 @@ import { newProgress, type RunState } from "../../../../../provider/run/run-stat
 import { assertDone } from "../../../../simulation/assertions";
 import { simulate } from "../../../../simulation/simulate";
 import { awaitNodeConditions } from "../../../../../provider/run/conditions/node-conditions";
+import type { PodFacts } from "../../../../../provider/workloads/pod";
+import { withContainer } from "../../../../support/pods";
 
 type Pods = readonly Partial<PodFacts>[] | "unreadable";
 
-const started = (...times: (number | undefined)[]): Partial<PodFacts>[] =>
-  times.map((startedAt) => ({ startedAt }));
+const since = (startedAt?: number) => withContainer({ kind: "running", startedAt });
+const started = (...times: (number | undefined)[]): Partial<PodFacts>[] => times.map(since);
 
 const cases: readonly [string, before: Pods | "no reboot", after: Pods, isLagging: boolean][] = [
   ["all have started since", started(1, 2), started(8, 9), true],
-  [
-    "another pod is old",
-    started(1, 2),
-    [...started(8, 9), { isMirror: false, startedAt: 1 }],
-    true,
-  ],
+  ["another pod is old", started(1, 2), [...started(8, 9), { isMirror: false, ...since(1) }], true],
   ["one has its status from before the reboot", started(1, 2), started(8, 2), false],
-  ["one is not ready", started(1, 2), [{ startedAt: 8 }, { startedAt: 9, ready: false }], false],
+  ["one is not ready", started(1, 2), [since(8), { ...since(9), ready: false }], false],
   ["one does not run", started(1, 2), started(8, undefined), false],
   ["one was restarting before the reboot", started(1, undefined), started(8, 9), false],
   ["there are none", started(1, 2), [], false],
@@ -74,7 +71,7 @@ describe("an upgrade in which Talos reports static pods 25 s late", () => {
     const [rebooted = assert.fail(), next = assert.fail()] = run.snapshot.nodes;
     const { podsOnNode } = kubernetes;
     kubernetes.podsOnNode = async (name) =>
-      (await podsOnNode(name)).map((pod) => ({ ...pod, startedAt: sim.clock.now() }));
+      (await podsOnNode(name)).map((pod) => ({ ...pod, ...since(sim.clock.now()) }));
     await settle(recordStaticPods(run, rebooted.name));
     const agreesAt = sim.clock.now() + 25_000;
     const { machineStatus } = talos;

@@ -15,6 +15,7 @@ import { injectDefect } from "../../../../../simulator/cluster/defects/inject-de
 import { simulate } from "../../../../simulation/simulate";
 import { countWorkloadReads } from "../../../../simulation/workload-reads";
 import { assertLike } from "../../../../support/assert-like";
+import { readsFrom } from "../../../../support/pods";
 
 const small = { controlPlanes: 3, workers: 2, kubernetesVersion: "1.35.1" } as const;
 const node = "demo-worker-1";
@@ -127,13 +128,13 @@ describe("requireRecovery", () => {
     let seen = before;
     const kubernetes: KubernetesApi = {
       ...run.ports.kubernetes,
-      objects: ({ kind }) => {
+      ...readsFrom(({ kind }) => {
         if (kind === "Pod") return Promise.resolve(seen.pods ?? []);
         if (kind === "DaemonSet")
           return Promise.resolve([{ metadata: { name: "x" }, status: seen.daemonSet }]);
         const status = { allocatable: seen.allocatable };
         return Promise.resolve([{ metadata: { name: node }, status }]);
-      },
+      }),
       workload: () => Promise.resolve(seen.workload),
     };
     const changed = { ...run, ports: { ...run.ports, kubernetes } };
@@ -151,7 +152,12 @@ describe("requireRecovery", () => {
   };
   const set = { desired: 3, ready: 3 };
   const short = { desired: 3, ready: 2 };
-  const unscheduled = { affinity: { nodeAffinity: { values: [node] } } };
+  const nodeSelectorTerms = [{ matchFields: [{ key: "metadata.name", values: [node] }] }];
+  const unscheduled = {
+    affinity: {
+      nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } },
+    },
+  };
   const cases: readonly (readonly [string, Seen, Seen, string | undefined])[] = [
     [
       "a DaemonSet's pod that crashes",
@@ -321,10 +327,11 @@ describe("workloads across rollouts and operators", () => {
       );
     const kubernetes: KubernetesApi = {
       ...run.ports.kubernetes,
-      objects: ({ kind }) =>
+      ...readsFrom(({ kind }) =>
         kind === options.forbidden
           ? Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }))
           : Promise.resolve(kind === "Node" && list(kind).length === 0 ? [nodeWith()] : list(kind)),
+      ),
       workload: (kind, _, name) => {
         const found = list(kind).find(({ metadata }) => fieldsOf(metadata)["name"] === name);
         return Promise.resolve(found && replicaCounts(kind, found));

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { defaultDrain } from "../../../../../provider/inputs/defaults";
 import type { Message } from "../../../../../provider/errors/message";
 import { render } from "../../../../../provider/errors/render";
-import { ignoreHealthAnnotation } from "../../../../../provider/disruption/resource-health";
 import type { Request } from "../../../../../provider/model/request";
 import { installInventedOperator } from "../../../../../simulator/cluster/add-ons/invented-operator";
 import { applyObject, harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
@@ -10,6 +9,7 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import { PortError } from "../../../../../provider/ports";
 import { runUpgrade } from "../../../../../provider/run/run";
 import { simulate } from "../../../../simulation/simulate";
+import { ignoreHealthAnnotation } from "../../../../../provider/workloads/resource-health";
 
 const minute = 60_000;
 

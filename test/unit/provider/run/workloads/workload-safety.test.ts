@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { ignoreHealthAnnotation } from "../../../../../provider/disruption/resource-health";
 import { baselineAnnotation } from "../../../../../provider/model/fallback";
 import {
   installObjects,
@@ -22,6 +21,7 @@ import { behaviorOf } from "../../../../../simulator/cluster/kubernetes/pod-beha
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
 import { caseCluster } from "../../../../simulation/cases/case-cluster";
 import { hasChanged } from "../../../../simulation/reference-clusters/upgrade-cluster";
+import { ignoreHealthAnnotation } from "../../../../../provider/workloads/resource-health";
 import description from "../../../../support/invented-add-on.json";
 
 const minute = 60_000;

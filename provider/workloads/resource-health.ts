@@ -1,5 +1,6 @@
 import { shellQuote } from "../errors/shell-quote";
 import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
+import type { WorkloadRef } from "./workload";
 
 /** Exempts a custom resource from the health comparison if its value is `true`. */
 export const ignoreHealthAnnotation = "talos-upgrade.pulumi.com/ignore-health";
@@ -8,20 +9,12 @@ export function isHealthIgnored({ metadata }: Fields): boolean {
   return fieldsOf(fieldsOf(metadata)["annotations"])[ignoreHealthAnnotation] === "true";
 }
 
-interface ResourceName {
-  readonly apiVersion?: string | undefined;
-  readonly kind: string;
-  /** Empty if it is cluster-scoped. */
-  readonly namespace: string;
-  readonly name: string;
-}
-
-export function apiGroup({ apiVersion = "" }: ResourceName): string {
+export function apiGroup({ apiVersion = "" }: WorkloadRef): string {
   return apiVersion.split("/")[0] ?? "";
 }
 
 /** The command that sets `ignoreHealthAnnotation`. */
-export function exemptCommand(resource: ResourceName): string {
+export function exemptCommand(resource: WorkloadRef): string {
   const { kind, namespace, name } = resource;
   const scope = namespace === "" ? [] : ["--namespace", namespace];
   const words = [`${kind.toLowerCase()}.${apiGroup(resource)}`, name, ...scope];

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import type { Fields } from "../../../../provider/model/fields";
+import { rowsOf } from "../../../support/rows-of";
+import { skipBecause } from "../../../support/skip-because";
 import {
   exemptCommand,
   healthBaseline,
   healthRegressions,
   ignoreHealthAnnotation,
   isHealthIgnored,
-} from "../../../../provider/disruption/resource-health";
-import type { Fields } from "../../../../provider/model/fields";
-import { rowsOf } from "../../../support/rows-of";
-import { skipBecause } from "../../../support/skip-because";
+} from "../../../../provider/workloads/resource-health";
 
 function isAwaited(before: Fields, after: Fields): boolean {
   const baseline = healthBaseline(before);

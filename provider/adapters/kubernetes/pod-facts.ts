@@ -1,0 +1,115 @@
+import type {
+  V1ContainerState,
+  V1ContainerStatus,
+  V1ObjectMeta,
+  V1Pod,
+} from "@kubernetes/client-node";
+import { claimsOf } from "../../model/kubernetes-objects";
+import { cordonTaint, tolerates } from "../../ports/scheduling";
+import { beforeDetachment } from "./detached-pods";
+import type { ContainerState, ContainerStatus, Controller, PodFacts } from "../../workloads/pod";
+
+const mirrorAnnotation = "kubernetes.io/config.mirror";
+
+/** The only place that decodes a pod. */
+export function podFacts(pod: V1Pod): PodFacts {
+  const attached = beforeDetachment(pod);
+  if (attached !== undefined) return { ...podFacts(attached), isDetached: true };
+  const { metadata, spec, status } = pod;
+  const name = metadata?.name ?? "";
+  const volumes = spec?.volumes ?? [];
+  const claims = claimsOf(name, volumes);
+  const containers = [
+    ...(status?.initContainerStatuses ?? []),
+    ...(status?.containerStatuses ?? []),
+  ];
+  const ready = status?.conditions?.find(({ type }) => type === "Ready");
+  return {
+    namespace: metadata?.namespace ?? "",
+    name,
+    uid: metadata?.uid ?? "",
+    node: spec?.nodeName ?? "",
+    labels: metadata?.labels ?? {},
+    images: (spec?.containers ?? []).map(({ image }) => image ?? ""),
+    phase: status?.phase ?? "",
+    ready: ready?.status === "True",
+    containers: containers.map(containerStatus),
+    isMirror: metadata?.annotations?.[mirrorAnnotation] !== undefined,
+    controller: readController(pod),
+    hasLocalData: volumes.some(({ emptyDir }) => emptyDir !== undefined),
+    terminating: metadata?.deletionTimestamp !== undefined,
+    finalizers: metadata?.finalizers ?? [],
+    toleratesCordon: tolerates(spec?.tolerations ?? [], cordonTaint),
+    ...withoutUndefined({
+      mountedClaims: claims.length === 0 ? undefined : claims,
+      createdAt: timeOf(metadata?.creationTimestamp),
+      readyChangedAt: timeOf(ready?.lastTransitionTime),
+      unscheduled: schedulingFailure(pod),
+      intendedNode: intendedNode(pod),
+      runsToCompletion: runsToCompletion(pod) || undefined,
+      deletionGraceSeconds: metadata?.deletionGracePeriodSeconds,
+    }),
+  };
+}
+
+function withoutUndefined<Facts extends object>(facts: Facts): Partial<Facts> {
+  const entries = Object.entries(facts).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(entries) as Partial<Facts>;
+}
+
+function containerStatus(status: V1ContainerStatus): ContainerStatus {
+  const { image, ready, restartCount, state, lastState } = status as Partial<V1ContainerStatus>;
+  const lastRun = state?.terminated ?? lastState?.terminated;
+  const [started, finished] = [timeOf(lastRun?.startedAt), timeOf(lastRun?.finishedAt)];
+  return {
+    image: image ?? "",
+    ready: ready === true,
+    restartCount: restartCount ?? 0,
+    state: containerState(state),
+    ...(started !== undefined && finished !== undefined && { lastRunMs: finished - started }),
+  };
+}
+
+/** Without a state, a container is waiting (Kubernetes: staging/src/k8s.io/api/core/v1/types.go, ContainerState). */
+function containerState({ waiting, running, terminated }: V1ContainerState = {}): ContainerState {
+  if (running !== undefined) return { kind: "running", startedAt: timeOf(running.startedAt) };
+  if (terminated !== undefined) return { kind: "terminated", exitCode: terminated.exitCode };
+  return { kind: "waiting", reason: waiting?.reason ?? "", message: waiting?.message };
+}
+
+function schedulingFailure({ status }: V1Pod): PodFacts["unscheduled"] {
+  const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
+  if (scheduled?.status !== "False") return undefined;
+  return { reason: scheduled.reason ?? "Unschedulable", message: scheduled.message };
+}
+
+/** The DaemonSet controller names the node in the pod's affinity (Kubernetes: pkg/controller/daemon/util). */
+function intendedNode({ spec }: V1Pod): string | undefined {
+  if (spec?.nodeName !== undefined) return undefined;
+  const required = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  const fields = required?.nodeSelectorTerms.flatMap(({ matchFields }) => matchFields ?? []);
+  return fields?.find(({ key }) => key === "metadata.name")?.values?.[0];
+}
+
+/** `kubectl run` and `kubectl debug` give long-lived pods the same restart policies. */
+function runsToCompletion(pod: V1Pod): boolean {
+  const owner = readController(pod)?.kind;
+  if (owner === "Job") return true;
+  if (!["Never", "OnFailure"].includes(pod.spec?.restartPolicy ?? "")) return false;
+  if (owner !== undefined) return true;
+  const isInteractive = (pod.spec?.containers ?? []).some(({ tty }) => tty === true);
+  return !isInteractive && pod.metadata?.labels?.["run"] !== pod.metadata?.name;
+}
+
+export function readController({ metadata }: { metadata?: V1ObjectMeta }): Controller | undefined {
+  const reference = metadata?.ownerReferences?.find((owner) => owner.controller === true);
+  if (reference === undefined) return undefined;
+  const { kind, name, apiVersion } = reference;
+  return apiVersion && apiVersion !== "apps/v1" ? { kind, name, apiVersion } : { kind, name };
+}
+
+/** The client's types say `Date`, but responses are plain JSON. */
+export function timeOf(time: Date | string | undefined): number | undefined {
+  const ms = new Date(time ?? Number.NaN).getTime();
+  return Number.isNaN(ms) ? undefined : ms;
+}
