@@ -5,7 +5,7 @@ import type { LeaseFacts } from "../provider/ports/leases";
 import { createLeaseWatch } from "../provider/lease/await-turn";
 import { hasHolderEnded } from "../provider/lease/lease";
 import type { Dependencies, OpenCluster } from "../provider/lifecycle/dependencies";
-import { reasonOf } from "../provider/verify/wait-for";
+import { firstLineOf } from "../provider/verify/wait-for";
 import { isHeld } from "./lease";
 import type { HolderState } from "./run-status";
 import { type NodeStatus, nodeStatuses } from "./status-json";
@@ -58,7 +58,7 @@ export async function watchUpgrade(
         nodes = nodeStatuses(await cluster.observe(), nodes);
       } catch (error) {
         if (!isTransient(error, cluster !== undefined)) throw error;
-        problem = reasonOf(error);
+        problem = firstLineOf(error);
       }
       const frame = { ...(seen ?? holder.miss()), at: clock.now(), lease, nodes, problem };
       show(frame);

@@ -32,6 +32,7 @@ import { highestVersion } from "../../provider/model/version";
 import { requestedVersions } from "./copy/copy-request";
 import { newRebootRequest } from "../../provider/model/reboot-request";
 import { savePlan } from "./saved-plan";
+import { inMemoryRun } from "./in-memory-run";
 
 /** The seed and injected faults of one simulation run. */
 export interface Scenario {
@@ -78,19 +79,17 @@ export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promis
   const recording = await settle(recordReport(upgrade, ports));
   const result = await settle(
     runUpgrade({
+      ...inMemoryRun(ports, request),
       ports: {
         ...ports,
         kubernetes: withRookExemptions(ports.kubernetes, copy),
         reporter: recording.reporter,
       },
-      request,
       clusterName: copy.cluster,
       toolVersion: "",
-      neededBackups: () => Promise.resolve([]),
       stopping: createStopping({ clock: ports.clock, deadlineMs: undefined }),
       observe: takeSnapshot,
       plan,
-      updateProfile: () => Promise.resolve(),
     }),
   );
   const report = await settle(recording.end(result));

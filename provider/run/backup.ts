@@ -38,7 +38,7 @@ const renewals = perRun(
  * If it does get further, `renewBackup` takes a new one.
  */
 export async function backUpUnlessRetry(run: RunState): Promise<void> {
-  const { failure, backupPoint } = run.unresolved ?? {};
+  const { failure, backupPoint } = run.unresolved;
   const maxAgeMs = reusableAgeMs(run.request.backupStorage, run.snapshot);
   if (failure === undefined || backupPoint?.versions !== digestVersions(run.snapshot)) {
     await backUp(run, maxAgeMs);
@@ -58,7 +58,7 @@ export async function renewBackupBeforeDrain(run: RunState, node?: Node): Promis
     !renewal.subject?.nodes.some(({ name, staged }) => staged && name === node.name)
   )
     Object.assign(renewal, { isDue: true, done: undefined, subject: run.snapshot });
-  if (!/^(DRAIN_|GUARDED_POD_LEFT)/.test(run.unresolved?.failure ?? "")) await renewBackup(run);
+  if (!/^(DRAIN_|GUARDED_POD_LEFT)/.test(run.unresolved.failure ?? "")) await renewBackup(run);
 }
 
 /** Call before talosctl changes a node or Kubernetes. Throws the errors of `ensureBackup`. */
@@ -71,8 +71,8 @@ export async function renewBackup(run: RunState): Promise<void> {
 
 async function backUpAgain(run: RunState): Promise<void> {
   // The backup contains the record, from which a restore is recognised.
-  run.note?.({ kind: "backup-renewing" });
-  await run.flushRecord?.();
+  run.record.note({ kind: "backup-renewing" });
+  await run.record.flush();
   await backUp(run, reusableAgeMs(run.request.backupStorage, run.snapshot));
 }
 
@@ -103,7 +103,7 @@ async function backUp(
       storage: { ...run.request.backupStorage, maxAgeMs },
       needed: run.neededBackups,
       tool: run.toolVersion,
-      upgrade: run.unresolved?.isUnverified === true ? "resumed" : "before",
+      upgrade: run.unresolved.isUnverified ? "resumed" : "before",
       countObjects: () => countObjects(run),
       restorations: run.ports.restorations,
       signal: run.stopping.signal,
@@ -121,7 +121,7 @@ async function backUp(
     at,
     versions: digestVersions(run.snapshot),
   };
-  run.note?.({ kind: "backed-up", backup, point });
+  run.record.note({ kind: "backed-up", backup, point });
   return backup;
 }
 

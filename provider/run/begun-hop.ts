@@ -2,12 +2,7 @@ import { storableImage, withoutSecretValues } from "../errors/redact";
 import { targetOf } from "../model/target-versions";
 import { schematicIn } from "../model/images";
 import { type Hop, isRebootOnly, type UpgradeKubernetes, type UpgradeNode } from "../model/plan";
-import {
-  type BegunHop,
-  type ChangedNode,
-  nothingUnresolved,
-  type RollbackRecord,
-} from "../model/unresolved";
+import type { BegunHop, ChangedNode, RollbackRecord } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import { pendingHop } from "./progress";
 import { type RunState, perRun } from "./run-state";
@@ -105,7 +100,7 @@ export function recordActivation(run: RunState, { name, staged, bootId }: Node):
     fields: describeFields(staged),
     isVerified: false,
   };
-  run.note?.({ kind: "activating", activation, snapshot: run.snapshot });
+  run.record.note({ kind: "activating", activation, snapshot: run.snapshot });
 }
 
 /** Records the soak period that the next node must wait for, or that there is none. */
@@ -129,7 +124,7 @@ export function recordRollback(
 
 function updateHop(run: RunState, hop: BegunHop): void {
   run.progress.hop = hop;
-  run.note?.({ kind: "hop-changed", hop });
+  run.record.note({ kind: "hop-changed", hop });
 }
 
 /** The recorded hop, if the next hop of the plan continues it. */
@@ -147,7 +142,7 @@ export function isRepairing(run: Run): boolean {
   return findRepair(repairFacts(run)) !== undefined;
 }
 
-function repairFacts({ planned, progress, unresolved = nothingUnresolved }: Run): RepairFacts {
+function repairFacts({ planned, progress, unresolved }: Run): RepairFacts {
   return { hops: planned.plan.hops, last: progress.hop, unresolved };
 }
 
@@ -172,7 +167,7 @@ export async function toleratedChecks(run: RunState): Promise<readonly HealthChe
 /** Records the failure with the health checks that fail now, which are all that a new version may tolerate. */
 export async function recordFailure(run: RunState, error: UpgradeError): Promise<void> {
   // Without a backup or an earlier run, there is no record.
-  if (isStop(error) || (run.progress.backup ?? run.unresolved?.startedAt) === undefined) return;
+  if (isStop(error) || (run.progress.backup ?? run.unresolved.startedAt) === undefined) return;
   const failing = await failingChecks(run, run.request.healthChecks);
   const nodes = failedNodes(error);
   // A node that a killed run left unverified fails on that run's version, whatever is requested now.
@@ -180,7 +175,7 @@ export async function recordFailure(run: RunState, error: UpgradeError): Promise
     ({ name, attempt }) => attempt && nodes.includes(name),
   );
   const ofNode = isUnverified ? (run.progress.hop?.failure ?? { checks: [] }) : undefined;
-  run.note?.({
+  run.record.note({
     kind: "failed",
     code: error.code,
     nodes,

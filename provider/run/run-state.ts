@@ -24,6 +24,22 @@ import { getOrCreate } from "../model/memoize";
 import type { SentFailures } from "./notify/sent-failures";
 import { NodeStatuses } from "./node-status";
 
+/** What a run leaves for the next one, in case it fails or is killed. */
+export interface RunRecord {
+  /** Adds an event. The record is written before the next change of the cluster. */
+  readonly note: (event: RunEvent) => void;
+  /** Writes the record now. Throws UpgradeError LEASE_LOST, LEASE_UNPROVEN. */
+  readonly flush: () => Promise<void>;
+}
+
+/** The earlier stacks of `after`, which may fail or be paused during a run. */
+export interface RunGate {
+  /** Called before each hop. If it returns false, the hop must wait, and later plans no longer contain it. */
+  readonly mayStartHop: (plan: Plan, snapshot: ClusterSnapshot) => Promise<boolean>;
+  /** Called before a node goes down. It may request a stop. */
+  readonly checkBeforeNode: (change: UpgradeNode) => Promise<void>;
+}
+
 /** The inputs and dependencies of a run, assembled by the lifecycle. */
 export interface UpgradeRun {
   readonly ports: Ports;
@@ -34,8 +50,8 @@ export interface UpgradeRun {
   readonly talosAuthority?: string | undefined;
   /** Name prefixes of the backups that an unfinished earlier run may need. Rejects if they are unknown. */
   readonly neededBackups: () => Promise<readonly string[]>;
-  /** What earlier runs have left. Default: nothing. */
-  readonly unresolved?: Unresolved;
+  /** What earlier runs have left. */
+  readonly unresolved: Unresolved;
   /** The images of the plan whose registry this machine could not query. Default: none. */
   readonly uncheckedImages?: readonly string[];
   /** The version of this package. */
@@ -54,14 +70,8 @@ export interface UpgradeRun {
   readonly plan: (snapshot: ClusterSnapshot) => Promise<Planned>;
   /** Checked before each new change. */
   readonly stopping: Stopping;
-  /** Adds an event to the run record, which is written before the next change of the cluster. */
-  readonly note?: (event: RunEvent) => void;
-  /** Writes the run record now. Throws UpgradeError LEASE_LOST, LEASE_UNPROVEN. */
-  readonly flushRecord?: () => Promise<void>;
-  /** Called before each hop. If it returns false, the hop must wait, and later plans no longer contain it. */
-  readonly mayStartHop?: (plan: Plan, snapshot: ClusterSnapshot) => Promise<boolean>;
-  /** Called before a node goes down. It may request a stop. */
-  readonly checkGate?: (change: UpgradeNode) => Promise<void>;
+  readonly record: RunRecord;
+  readonly gate: RunGate;
   /** What the release data knows against the staged configurations of these nodes. Throws PortError. */
   readonly checkStaged?: (snapshot: ClusterSnapshot, plan: Plan) => Promise<readonly Finding[]>;
   /** Writes these versions into the profile file and keeps the rest of it. */

@@ -81,7 +81,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
 
 async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const { kubernetes } = upgrade.ports;
-  const { areHooksPending = false, hop } = upgrade.unresolved ?? {};
+  const { areHooksPending, hop } = upgrade.unresolved;
   const progress = { ...newProgress(), areHooksOpen: areHooksPending, hop };
   const observe = sharedObservations(watchOtherWriters(upgrade, progress));
   const before = await observe();
@@ -108,7 +108,7 @@ async function runHops(run: RunState): Promise<void> {
   for (;;) {
     const hop = pendingHop(run.planned.plan);
     if (hop === undefined) return;
-    if ((await run.mayStartHop?.(run.planned.plan, run.snapshot)) ?? true)
+    if (await run.gate.mayStartHop(run.planned.plan, run.snapshot))
       await runHop(run, hop, completed++);
     else run.planned = await run.plan(run.snapshot);
   }
@@ -147,7 +147,7 @@ async function runStep(run: RunState, step: Step): Promise<void> {
   }
   while (step.isDue(run)) {
     const { plan } = run.planned;
-    run.note?.({ kind: "step-started", step: step.name });
+    run.record.note({ kind: "step-started", step: step.name });
     const deadlineMs = step.deadlineMs(run.request, run.snapshot.nodes.length);
     step.precondition(run);
     await step.action(run, deadlineMs);
@@ -173,8 +173,8 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
     if (error === undefined) await runHooks(run, factsOfEnd(run, error));
     else await runCommandHooks(run, factsOfEnd(run, error));
     progress.areHooksOpen = false;
-    run.note?.({ kind: "hooks-changed", areOpen: false });
-    if (unresolved?.areHooksPending === true) run.planned = await run.plan(run.snapshot);
+    run.record.note({ kind: "hooks-changed", areOpen: false });
+    if (unresolved.areHooksPending) run.planned = await run.plan(run.snapshot);
   }
 }
 

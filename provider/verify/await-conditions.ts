@@ -3,6 +3,8 @@ import type { UpgradeError } from "../errors/upgrade-error";
 import { describeDuration } from "../model/text";
 import type { Ports } from "../ports";
 import {
+  type Failed,
+  type Waiting,
   adaptivePause,
   asWaiting,
   callFailedError,
@@ -48,15 +50,11 @@ export type Verdict =
       /** It needs no second pass. */
       readonly isConfirmed?: boolean;
     }
-  | {
-      readonly kind: "waiting";
-      readonly reason: string;
-      /** What to do about it, in full sentences. */
-      readonly remedy?: Message;
+  | (Waiting & {
       /** Announces a long wait in the log. */
       readonly upToMs?: number;
-    }
-  | { readonly kind: "failed"; readonly error: UpgradeError };
+    })
+  | Failed;
 
 interface ConditionWait<Reads> {
   /** Prefixes each status line. */

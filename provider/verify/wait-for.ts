@@ -56,17 +56,25 @@ export type PollResult<T> =
       /** A source that is known to lag behind has not agreed yet. The poll counts as a pass, but not as the last one. */
       readonly lagging?: string;
     }
-  /** Not yet. The reason is shown to the user. */
-  | {
-      readonly kind: "waiting";
-      readonly reason: string;
-      /** What to do about it, in full sentences. */
-      readonly remedy?: Message;
+  | (Waiting & {
       /** How many items are missing. A new minimum counts as progress and restarts the deadline. */
       readonly missing?: number;
-    }
-  /** The condition can never be met, so the wait ends with this error. */
-  | { readonly kind: "failed"; readonly error: UpgradeError };
+    })
+  | Failed;
+
+/** Not yet. The reason is shown to the user. */
+export interface Waiting {
+  readonly kind: "waiting";
+  readonly reason: string;
+  /** What to do about it, in full sentences. */
+  readonly remedy?: Message;
+}
+
+/** The condition can never be met, so the wait ends with this error. */
+export interface Failed {
+  readonly kind: "failed";
+  readonly error: UpgradeError;
+}
 
 export type WaitResult<T> =
   | { readonly kind: "passed"; readonly value: T }
@@ -182,15 +190,15 @@ async function untilEvent(clock: Clock, event: Promise<void>, maxMs: number): Pr
 }
 
 /** A failed request counts as "not yet". Rethrows any other error. */
-export function asWaiting(error: unknown): { readonly kind: "waiting"; readonly reason: string } {
+export function asWaiting(error: unknown): Waiting {
   if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
   // Retrying cannot resolve these.
   if (hasCode(error, "LEASE_LOST", "NODE_LEFT_KUBERNETES")) throw error;
-  return { kind: "waiting", reason: reasonOf(error) };
+  return { kind: "waiting", reason: firstLineOf(error) };
 }
 
 /** The cause of an error, in one line. */
-export function reasonOf(error: Error): string {
+export function firstLineOf(error: Error): string {
   const text = error instanceof UpgradeError ? render(error.explanation) : error.message;
   return text.trim().split("\n", 1)[0] ?? "";
 }

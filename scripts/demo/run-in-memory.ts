@@ -1,15 +1,13 @@
 import { parseRequest } from "../../provider/inputs/parse-request";
 import type { Request } from "../../provider/model/request";
-import { observe } from "../../provider/observe/observe";
-import { makePlan } from "../../provider/plan/make-plan";
-import { createStopping } from "../../provider/run/stopping";
 import { runUpgrade } from "../../provider/run/run";
-import { inProcessPorts, runInVirtualTime, type InProcess } from "../../simulator/in-process";
+import { inProcessPorts, runInVirtualTime } from "../../simulator/in-process";
 import { watchInvariants } from "../../simulator/invariants";
 import { createCluster } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
 import { describeVersions, hazardsOf, type Scenario, workloadsOf } from "./scenario";
 import { describeSummary, printVerdict, watchHops } from "./outcome";
+import { inMemoryRun } from "../../cli/rehearse/in-memory-run";
 
 const backupDirectory = "/memory/backups";
 
@@ -31,13 +29,14 @@ export async function runInMemory(
     },
   });
   const request = requestOf(scenario);
-  const planned = async () => makePlan(await observe(ports, request), request);
+  const upgrade = inMemoryRun(ports, request);
+  const planned = () => upgrade.observe().then(upgrade.plan);
   const settle = <T>(promise: Promise<T>) => runInVirtualTime({ clock }, promise);
 
   print(`A cluster in memory: ${controlPlanes}+${workers} nodes, ${describeVersions(from)}.`);
   const before = await settle(planned());
   print(`\nPending:\n${listLines(before.plan.lines)}\n`);
-  const result = await settle(runUpgrade(upgradeOf(ports, request)));
+  const result = await settle(runUpgrade(upgrade));
   if (result.kind === "failed") print(`\n${result.error.message}`);
   const after = await settle(planned());
   print(`\nPending now:\n${listLines(after.plan.lines)}`);
@@ -65,21 +64,6 @@ function requestOf(scenario: Scenario): Request {
   );
   if (parsed.kind === "request") return parsed.request;
   throw new Error(`The scenario is not a valid request: ${JSON.stringify(parsed)}`);
-}
-
-function upgradeOf(ports: InProcess, request: Request) {
-  return {
-    ports,
-    request,
-    clusterName: "demo",
-    toolVersion: "0.0.0",
-    neededBackups: () => Promise.resolve([]),
-    stopping: createStopping(ports),
-    observe: () => observe(ports, request),
-    plan: (snapshot: Parameters<typeof makePlan>[0]) =>
-      Promise.resolve(makePlan(snapshot, request)),
-    updateProfile: () => Promise.reject(new Error("The scenario has no profile file.")),
-  };
 }
 
 function listLines(lines: readonly string[]): string {

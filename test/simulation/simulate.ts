@@ -1,11 +1,7 @@
 import type { Planned } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
-import { readProfile, updateProfile } from "../../provider/inputs/profile";
-import { observe } from "../../provider/observe/observe";
-import { makePlan, type PlanContext } from "../../provider/plan/make-plan";
 import { runUpgrade } from "../../provider/run/run";
 import type { RunResult } from "../../provider/run/run-result";
-import { createStopping } from "../../provider/run/stopping";
 import { newProgress, type RunState, type UpgradeRun } from "../../provider/run/run-state";
 import {
   inProcessPorts,
@@ -19,6 +15,7 @@ import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../simulator/cluster/clocks";
 import { fixedMatrix } from "../support/releases";
 import { buildRequest } from "../support/request-builder";
+import { inMemoryRun } from "../../cli/rehearse/in-memory-run";
 
 export interface Simulation {
   readonly sim: SimulatedCluster;
@@ -33,7 +30,7 @@ export interface Simulation {
 /** One process of ours. */
 export interface Engine {
   readonly ports: InProcess;
-  readonly upgrade: UpgradeRun;
+  readonly upgrade: ReturnType<typeof inMemoryRun>;
   /** Starts the run. Virtual time must then be advanced. */
   readonly start: () => Promise<RunResult>;
   /** Runs to the end in virtual time. */
@@ -60,7 +57,8 @@ export function simulate(options: SimulationOptions = {}): Simulation {
   const start = (more: Partial<InProcessOptions> = {}, changed: Partial<Request> = {}): Engine => {
     const talosctlVersion = options.talosctlVersion ?? "1.13.0";
     const ports = inProcessPorts(sim, { talosctlVersion, files, ...more });
-    const upgrade = buildUpgradeRun(ports, { ...request, ...changed });
+    // The simulator's registry lacks patches that a refresh adds to the bundled data.
+    const upgrade = inMemoryRun(ports, { ...request, ...changed }, fixedMatrix);
     return {
       ports,
       upgrade,
@@ -71,32 +69,6 @@ export function simulate(options: SimulationOptions = {}): Simulation {
     };
   };
   return { sim, clock, request, settle, start };
-}
-
-/** The parts that the lifecycle passes to a run. */
-function buildUpgradeRun(ports: InProcess, request: Request): UpgradeRun {
-  return {
-    ports,
-    request,
-    clusterName: "demo",
-    toolVersion: "0.0.0",
-    neededBackups: () => Promise.resolve([]),
-    stopping: createStopping({ clock: ports.clock, deadlineMs: request.timeouts.runMs }),
-    observe: (focus) => observe(ports, request, { focus }),
-    plan: async (snapshot) => makePlan(snapshot, request, await contextOf(ports, request)),
-    updateProfile: async (path, versions) => {
-      const text = (await ports.files.readText(path)) ?? "";
-      await ports.files.writeText(path, updateProfile(text, versions, path), 0o644);
-    },
-  };
-}
-
-async function contextOf({ files }: InProcess, { profile }: Request): Promise<PlanContext> {
-  const text = profile === undefined ? undefined : await files.readText(profile);
-  // The simulator's registry lacks patches that a refresh adds to the bundled data.
-  const matrix = fixedMatrix;
-  if (text === undefined || profile === undefined) return { matrix };
-  return { matrix, profile: readProfile(text, profile) };
 }
 
 async function begin(upgrade: UpgradeRun): Promise<RunState> {

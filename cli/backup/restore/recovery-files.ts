@@ -1,7 +1,8 @@
 import { isEncrypted, isStoredName } from "../../../provider/backup/file-names";
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import { type BackupLocation, type BucketAccess, nameAt, textOf } from "./location";
-import { npx, shellLine, shellWord, type Step, transferSeconds } from "./recovery-shell";
+import { npx, shellLine, type Step, transferSeconds } from "./recovery-shell";
+import { shellQuote } from "../../../provider/errors/shell-quote";
 
 /** Where the recovery script gets the files of a backup. */
 export interface BackupSource {
@@ -44,7 +45,7 @@ export function snapshotWord(source: BackupSource): string {
 }
 
 function storedWord({ location, encryption }: BackupSource): string {
-  if (location.kind === "file") return shellWord(location.path);
+  if (location.kind === "file") return shellQuote(location.path);
   return encryption.kind === "none" ? '"$work/snapshot"' : '"$work/snapshot.age"';
 }
 
@@ -54,7 +55,7 @@ function downloadCommand(source: BackupSource): string {
   if (location.kind === "web") {
     // A query string may contain a signature, so it is not printed.
     const isSigned = /[?#]/.test(location.url);
-    const url = isSigned ? '"${SNAPSHOT_URL:?set it to the full URL}"' : shellWord(location.url);
+    const url = isSigned ? '"${SNAPSHOT_URL:?set it to the full URL}"' : shellQuote(location.url);
     return `curl --fail --location --output ${target} ${url}`;
   }
   if (isStoredName(nameAt(location)))
@@ -78,7 +79,7 @@ function decryptCommand(source: BackupSource): string {
   const { encryption } = source;
   const files = `--output ${snapshotWord(source)} ${storedWord(source)}`;
   if (encryption.kind === "identity")
-    return `${withDeadline} cli read-backup --identity ${shellWord(encryption.path)} ${files}`;
+    return `${withDeadline} cli read-backup --identity ${shellQuote(encryption.path)} ${files}`;
   // No deadline, because age may prompt.
   return `${ageCommand(encryption)} ${files}`;
 }
@@ -109,6 +110,6 @@ export function printFileCommand(
   const sibling = `${textOf(location).slice(0, -nameAt(location).length)}${name}`;
   const read = shellLine(...npx, "read-backup", sibling, ...bucketArguments(bucket));
   if (!isEncrypted(name)) return read;
-  if (encryption.kind === "identity") return `${read} --identity ${shellWord(encryption.path)}`;
+  if (encryption.kind === "identity") return `${read} --identity ${shellQuote(encryption.path)}`;
   return `${read} --raw | ${ageCommand(encryption)}`;
 }

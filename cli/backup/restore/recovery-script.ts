@@ -6,7 +6,6 @@ import {
   npx,
   shellFunctions,
   shellLine,
-  shellWord,
   type Step,
   transferSeconds,
   wipeEphemeralFlag,
@@ -14,6 +13,7 @@ import {
   resetArguments,
   waitMinutes,
 } from "./recovery-shell";
+import { shellQuote } from "../../../provider/errors/shell-quote";
 
 /** Input of the recovery script. */
 export interface Recovery extends BackupSource {
@@ -87,7 +87,7 @@ export function recoveryScript(recovery: Recovery): string {
     `step() { printf '\\n%s\\n' "$1"; }`,
     "# Replaces the shell, so that a deadline ends the command itself. Use it only through within or call.",
     `cli() { ${shellLine("cd", directory)} && ${shellLine("exec", ...executable)} "$@"; }`,
-    `pause=${shellWord(`${shellLine("cd", directory)} && ${shellLine(...npx, ...pauseArguments(recovery))}`)} # used in error messages`,
+    `pause=${shellQuote(`${shellLine("cd", directory)} && ${shellLine(...npx, ...pauseArguments(recovery))}`)} # used in error messages`,
   ];
   const lines = [
     ...heading(recovery),
@@ -158,7 +158,7 @@ function describe({ cluster, takenAt, versions, etcd, members }: BackupManifest)
 
 /** An unreachable node is either down or a new machine in maintenance mode. Only the operator knows which. */
 function replaceNodeStep(recovery: Recovery, node: RecoveryNode): Step {
-  const address = node.address === undefined ? "<its address>" : shellWord(node.address);
+  const address = node.address === undefined ? "<its address>" : shellQuote(node.address);
   return {
     title: `${node.name} was unreachable when this script was generated. This step is manual.`,
     lines: [
@@ -272,7 +272,7 @@ function pauseStep(recovery: Recovery, address: string): Step {
       "  return 1",
       "}",
       waitFor("the Kubernetes API to accept the pause", "pause_upgrades", address),
-      `state=${shellWord(`etcd was restored, and upgrades are paused until you run: ${shellLine(...npx, "resume", ...recovery.cli.flags)}`)}`,
+      `state=${shellQuote(`etcd was restored, and upgrades are paused until you run: ${shellLine(...npx, "resume", ...recovery.cli.flags)}`)}`,
     ],
   };
 }
@@ -287,7 +287,7 @@ function healthStep(address: string): Step {
   return {
     title: `Wait up to ${String(waitMinutes)} minutes for the cluster to become healthy.`,
     lines: [
-      `within ${String((waitMinutes + 1) * 60)} ${health} || ${shellLine("stop", "The cluster is not healthy. To check again, run:")} "$self "${shellWord(health)}`,
+      `within ${String((waitMinutes + 1) * 60)} ${health} || ${shellLine("stop", "The cluster is not healthy. To check again, run:")} "$self "${shellQuote(health)}`,
       `printf '%s\\n' "$state" 'Operators now have the state of the snapshot, but volumes do not. Check the primary of each database.'`,
     ],
   };

@@ -1,3 +1,4 @@
+import { shellQuote } from "../../../provider/errors/shell-quote";
 /** A numbered part of the script. */
 export interface Step {
   readonly title: string;
@@ -101,8 +102,8 @@ function etcdFunctions(): readonly string[] {
     "# Since Talos 1.14 etcd may have its own volume, which then has a location. Talos refuses to wipe a volume that does not exist.",
     "read_labels() {",
     `  call ${quickly} get volumestatus ETCD -o yaml || ! is_temporary || return 1`,
-    `  labels=${shellWord(wipeEphemeralFlag)}`,
-    `  if grep -q '^ *location: .' "$output"; then labels=${shellWord(wipeEphemeralAndEtcdFlag)}; fi`,
+    `  labels=${shellQuote(wipeEphemeralFlag)}`,
+    `  if grep -q '^ *location: .' "$output"; then labels=${shellQuote(wipeEphemeralAndEtcdFlag)}; fi`,
     "}",
     "# Checks again on every attempt, because the network or other machines, and with them etcd, may have recovered.",
     "wipe() {",
@@ -120,12 +121,8 @@ function etcdFunctions(): readonly string[] {
 }
 
 /** Quotes a string as a single POSIX shell word. */
-export function shellWord(text: string): string {
-  return /^[A-Za-z0-9_./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
-
 export function shellLine(...args: readonly string[]): string {
-  return args.map(shellWord).join(" ");
+  return args.map(shellQuote).join(" ");
 }
 
 /** Replaces control characters, so that the text cannot escape a shell comment. */

@@ -3,7 +3,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { yamlDocument } from "../../model/parse-yaml";
 import type { External } from "../../ports/external";
 import { withTemporaryDirectory } from "../../adapters/system/temporary-directory";
-import { reasonOf } from "../../verify/wait-for";
+import { firstLineOf } from "../../verify/wait-for";
 import type { ClusterAccess } from "../dependencies";
 
 /**
@@ -32,7 +32,7 @@ export function withAccess(
       });
       return running.catch((error: unknown) => {
         if (!(error instanceof UpgradeError)) throw error;
-        return { exitCode: undefined, outcome: reasonOf(error) };
+        return { exitCode: undefined, outcome: firstLineOf(error) };
       });
     },
   };

@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { type PollResult, reasonOf, waitFor } from "../../verify/wait-for";
+import { type PollResult, firstLineOf, waitFor } from "../../verify/wait-for";
 import type { Dependencies, Progress } from "../dependencies";
 import { isUnreachable } from "./failures";
 
@@ -50,7 +50,7 @@ async function probe(request: Request, dependencies: Dependencies): Promise<stri
     if (!(error instanceof UpgradeError)) throw error;
     const isStarting =
       isUnreachable(error) || ["NODE_UNREGISTERED", "NODE_UNREADABLE"].includes(error.code);
-    return isStarting ? reasonOf(error) : undefined;
+    return isStarting ? firstLineOf(error) : undefined;
   }
 }
 

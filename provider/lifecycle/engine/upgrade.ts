@@ -272,7 +272,7 @@ async function runUnderLease(
   const log = dependencies.openRunLog?.(talosctlLogPath(location));
   const running = dependencies.withTalosctl({ request, snapshot, talos }, (talosctl) =>
     withLease(open, dependencies, async (leased) => {
-      const { guard, note, flushRecord, state, stateAt, holder, publishProgress } = leased;
+      const { guard, note, flush, state, stateAt, holder, publishProgress } = leased;
       // A factory stores schematics permanently, so a run that may not start uploads none.
       if (changeStopping.reason() === undefined)
         await dependencies.publishSchematic({ plan, request, snapshot });
@@ -311,15 +311,16 @@ async function runUnderLease(
         }),
         request,
         stopping: changeStopping,
-        note: (event) => {
-          if (event.kind === "backed-up") recorder.noteBackup(event.backup);
-          note(event);
+        record: {
+          note: (event) => {
+            if (event.kind === "backed-up") recorder.noteBackup(event.backup);
+            note(event);
+          },
+          flush,
         },
-        flushRecord,
         unresolved: state.unresolved,
         uncheckedImages,
-        mayStartHop: gateCheck.mayStartHop,
-        checkGate: gateCheck.checkBeforeNode,
+        gate: gateCheck,
         checkStaged: (seen, plan) =>
           stagedFindings({ talos, snapshot: seen, plan, matrix, request }),
         clusterName: cluster.name,

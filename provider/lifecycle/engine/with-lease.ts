@@ -12,7 +12,7 @@ import {
 import { guardPorts, verifyLeaseOrWait } from "../../lease/guard-ports";
 import { holdLease, type HeldLease, listenerFor } from "../../lease/hold-lease";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
-import type { UpgradeRun } from "../../run/run-state";
+import type { RunRecord } from "../../run/run-state";
 import type { Dependencies } from "../dependencies";
 import { type Holder, holderIdentity } from "../../model/holder";
 import { describePreviousRun } from "../../state/describe-run";
@@ -38,7 +38,7 @@ interface ExclusiveRun extends WaitingRun {
 }
 
 /** What `work` receives while the run holds the Lease. */
-interface LeasedRun extends Required<Pick<UpgradeRun, "note" | "flushRecord">> {
+interface LeasedRun extends RunRecord {
   /** All changes must go through the ports that this returns. */
   readonly guard: (ports: Ports) => Ports;
   /** As read after acquiring the Lease. */
@@ -106,7 +106,7 @@ async function withRecord(
   };
   const result = await work({
     note,
-    flushRecord: () => verifyLeaseOrWait({ clock, reporter: progress }, heldLease),
+    flush: () => verifyLeaseOrWait({ clock, reporter: progress }, heldLease),
     guard: (ports) =>
       guardPorts(ports, heldLease, (node, changes) => {
         note({ kind: "annotated", node, changes });

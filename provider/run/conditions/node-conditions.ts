@@ -246,7 +246,7 @@ function gateIsOpen(run: RunState, { name }: Node): Created {
     what: "the gate to be read",
     intervalMs: maxPassAgeMs,
     probe: async () => {
-      await run.checkGate?.(change);
+      await run.gate.checkBeforeNode(change);
       const error = stopError(run, beforeDown(name));
       return error === undefined ? { kind: "passed" } : { kind: "failed", error };
     },

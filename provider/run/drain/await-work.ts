@@ -66,7 +66,7 @@ function spendAllowances(run: RunState, work: readonly RunningWork[], since: num
 
 /** A window may be shorter than the wait, so a run continues where a stopped or killed one left off. */
 function spentEarlier({ unresolved }: RunState, id: string): number {
-  return unresolved?.workWaits?.find((wait) => wait.id === id)?.spentMs ?? 0;
+  return unresolved.workWaits?.find((wait) => wait.id === id)?.spentMs ?? 0;
 }
 
 /** How long each node has waited, by boot ID. A CronJob has new work in every window. */
@@ -79,7 +79,7 @@ function recordWaits(run: RunState, bootId: string, waitedMs: number): void {
   const now = run.ports.clock.now();
   const ofNodes = [...waitedByBoot(run)].map(([id, spentMs]) => ({ id, spentMs })).reverse();
   const ofWork = [...firstSeen(run)].map(([id, at]) => ({ id, spentMs: now - at }));
-  run.note?.({ kind: "waited-for-work", waits: [...ofNodes, ...ofWork] });
+  run.record.note({ kind: "waited-for-work", waits: [...ofNodes, ...ofWork] });
 }
 
 /** By node and boot ID, so that reading the conditions again does not restart the wait. */

@@ -16,7 +16,7 @@ import { isSameMachine, type Node } from "../../model/node";
 import type { EtcdView } from "../../model/snapshot";
 import { PortError } from "../../ports";
 import { waitForCatchUp } from "../../ports/waiting";
-import { asWaiting, reasonOf } from "../../verify/wait-for";
+import { asWaiting, firstLineOf } from "../../verify/wait-for";
 import { isRecentlyConfirmed } from "../checks";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { requireConditions } from "../require-conditions";
@@ -151,7 +151,7 @@ async function checkOnce(
   } catch (error) {
     // Without quorum the Kubernetes API is down too, so the members' current addresses cannot be looked up.
     if (!(error instanceof PortError) && !(error instanceof UpgradeError)) throw error;
-    return { etcd: [], obstacles: [{ what: reasonOf(error), remedy: "" }] };
+    return { etcd: [], obstacles: [{ what: firstLineOf(error), remedy: "" }] };
   }
 }
 

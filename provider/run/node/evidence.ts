@@ -82,7 +82,7 @@ async function findBackup(run: RunState): Promise<string> {
   const newest = (await withinDeadline(ports.clock, lookupMs, listing).catch(() => []))
     .flatMap((each) => (each.kind === "listed" ? each.backups : []))
     .find(({ manifest }) => manifest.cluster.uid === run.snapshot.clusterUid);
-  const takenAt = run.unresolved?.backupPoint?.at ?? timeOfDay(ports.clock);
+  const takenAt = run.unresolved.backupPoint?.at ?? timeOfDay(ports.clock);
   return newest?.base ?? backupName({ clusterName, revision: 0, takenAt });
 }
 

@@ -79,7 +79,7 @@ async function uncordon(run: RunState, node: string): Promise<void> {
 /** A killed run has missed these hooks. A failed one has run them with its error, which no longer holds. */
 function runAfterNode(run: RunState, node: Node, isHealthy: boolean): Promise<void> {
   const { name, address, role, talosVersion } = node;
-  const hasRecovered = isHealthy && run.unresolved?.failure !== undefined;
+  const hasRecovered = isHealthy && run.unresolved.failure !== undefined;
   const outcome = hasRecovered ? successOutcome(talosVersion) : "interrupted";
   return runHooks(run, { moment: "afterNode", node: name, address, role, outcome });
 }

@@ -173,7 +173,7 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
   const { run, change } = turn;
   if (!hasAllPods) await requireRecovery(run, [change.node]);
   await closeHooks(turn, successOutcome(change.to));
-  if (turn.node.staged) run.note?.({ kind: "activation-verified", node: change.node });
+  if (turn.node.staged) run.record.note({ kind: "activation-verified", node: change.node });
   startPause(run);
   await clearAfterUpgrade(run, change.node);
   notePassed(turn);

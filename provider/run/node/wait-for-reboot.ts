@@ -4,7 +4,7 @@ import { type Obstacle, mergeObstacles } from "../../model/etcd-health";
 import type { MachineStage } from "../../model/node";
 import { type UpgradeNode, takesLegacyPath } from "../../model/plan";
 import { PortError, type Ports } from "../../ports";
-import { type PollResult, reasonOf, waitFor } from "../../verify/wait-for";
+import { type PollResult, firstLineOf, waitFor } from "../../verify/wait-for";
 import { throwIfDeleted } from "../drain/cordon";
 import { describeOutcome, isBusy, isDisconnected, type StartedCommand } from "../talosctl-command";
 import {
@@ -267,7 +267,7 @@ function outcomeOf(command: StartedCommand): string {
   const result = command.result();
   if (result !== undefined) return describeOutcome(result);
   const failure = command.failure();
-  return failure === undefined ? "talosctl did not run" : reasonOf(failure).replace(/\.$/, "");
+  return failure === undefined ? "talosctl did not run" : firstLineOf(failure).replace(/\.$/, "");
 }
 
 function notUpgraded({ change, command }: AwaitedReboot, outcome: string): UpgradeError {

@@ -43,7 +43,7 @@ export function withOverdueWatch(begun: RunState): RunState {
 export function areAlertsExpected(run: RunState): boolean {
   if (watches(run).overdue.size > 0) return false;
   const { nodes, begun } = run.progress;
-  return run.unresolved?.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;
+  return run.unresolved.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;
 }
 
 function follow(run: RunState, event: ProgressEvent): void {

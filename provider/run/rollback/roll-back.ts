@@ -86,7 +86,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   if (planned.length === 0) return;
   const { nodes } = run.snapshot;
   await backUpEtcd.action(run, run.request.timeouts.backupMs);
-  run.note?.({ kind: "step-started", step: "roll-back" });
+  run.record.note({ kind: "step-started", step: "roll-back" });
   // No later run would, because the plan is refused from now on.
   const tainted = nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
   await removeTaints(run, tainted);
@@ -139,7 +139,7 @@ async function begin(
   rollback.turn.hasPinnedPods = turn.hasPinnedPods;
   rollback.turn.previousConfiguration = turn.previousConfiguration;
   rollback.turn.change = { ...rollback.turn.change, rebootMode: turn.change.rebootMode };
-  run.note?.({ kind: "step-started", step: "roll-back" });
+  run.record.note({ kind: "step-started", step: "roll-back" });
   recordRollback(run, name, record);
   if (hasPassed && !rollback.isOffline) await markUnverified(turn);
   return rollback;
@@ -168,7 +168,7 @@ async function rollBack(
   ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Roll back" });
   for (const name of names) progress.nodes.excuse(name);
   try {
-    if (!rollbacks.some(({ isOffline }) => isOffline)) await run.flushRecord?.();
+    if (!rollbacks.some(({ isOffline }) => isOffline)) await run.record.flush();
     for (const rollback of rollbacks) await stagePrevious(rollback);
     for (const rollback of rollbacks) {
       const problem = await rollBackNode(rollback);

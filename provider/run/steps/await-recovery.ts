@@ -22,7 +22,7 @@ export const awaitRecovery: Step = {
 };
 
 function needsBaselines({ unresolved, progress }: RunState): boolean {
-  return unresolved?.isUnverified === true && progress.workloadBaselines.size === 0;
+  return unresolved.isUnverified && progress.workloadBaselines.size === 0;
 }
 
 async function requireAll(run: RunState): Promise<void> {
@@ -30,7 +30,7 @@ async function requireAll(run: RunState): Promise<void> {
   if (needsBaselines(run)) await recordBaseline(run, names);
   const nodes = unverifiedNodes(run);
   if (nodes.length === 0) return;
-  const code = run.unresolved?.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
+  const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);
   // Removing an annotation is a change too, and a run with nothing pending has taken no backup.
   if (run.progress.backup === undefined)

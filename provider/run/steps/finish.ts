@@ -31,8 +31,7 @@ export const verifyCluster: Step = {
   repeats: "once",
   changesCluster: false,
   // A run takes a backup only if it has something to change.
-  isDue: ({ progress, unresolved }) =>
-    progress.backup !== undefined || unresolved?.isUnverified === true,
+  isDue: ({ progress, unresolved }) => progress.backup !== undefined || unresolved.isUnverified,
   precondition: requireNothingPending,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),

@@ -85,7 +85,7 @@ export const runUserHealthChecks: Step = {
   isDue: ({ request, planned, unresolved, progress }) =>
     request.healthChecks.length > 0 &&
     (progress.nodes.outOfService.size === 0 || planned.plan.hops[0]?.kind === "kubernetes") &&
-    (hasClusterChanges(planned.plan) || unresolved?.isUnverified === true),
+    (hasClusterChanges(planned.plan) || unresolved.isUnverified),
   precondition: () => undefined,
   deadlineMs: () => 0,
   action: (run) => requireHealthChecks(run, "before it changed anything"),
@@ -107,9 +107,9 @@ export const beginHooks: Step = {
     if (run.progress.areHooksOpen)
       await runHooks(run, { moment: "afterRun", ...factsOfRun(run), outcome: "interrupted" });
     run.progress.areHooksOpen = true;
-    run.note?.({ kind: "hooks-changed", areOpen: true });
+    run.record.note({ kind: "hooks-changed", areOpen: true });
     // Before a hook runs, so that the next run can undo its effects.
-    await run.flushRecord?.();
+    await run.record.flush();
     await runHooks(run, { moment: "beforeRun", ...factsOfRun(run) });
   },
   verify: () => Promise.resolve(),

@@ -56,7 +56,7 @@ async function restoreAll(run: RunState): Promise<void> {
     await releaseNodes(run, contained);
   } catch (error) {
     // The error must name every node that is still broken, or its rollback commands would miss some.
-    const mayHaveOthers = contained.length > 1 || run.unresolved?.failure === "SOAK_FAILED";
+    const mayHaveOthers = contained.length > 1 || run.unresolved.failure === "SOAK_FAILED";
     if (mayHaveOthers && hasCode(error, "NODE_HAS_LESS"))
       await awaitRecovery.action(run, run.request.timeouts.recoveryMs);
     throw error;

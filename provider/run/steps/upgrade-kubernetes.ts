@@ -207,7 +207,7 @@ async function completeManifests(
  * later Kubernetes hop applies the manifests anyway.
  */
 export function warnOfLeftManifests(run: RunState): void {
-  if (run.unresolved?.step !== upgradeKubernetes.name) return;
+  if (run.unresolved.step !== upgradeKubernetes.name) return;
   if (run.planned.plan.hops.some(({ kind }) => kind === "kubernetes")) return;
   const version = lowestOfPods(run);
   if (version === undefined || countLagging(run.snapshot, version) > 0) return;

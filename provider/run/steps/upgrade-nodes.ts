@@ -12,6 +12,7 @@ import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
 import { recordSoak } from "../begun-hop";
 import { deferEndpointNode } from "../etcd/endpoint-node";
+import type { Version } from "../../model/version";
 
 /** One node at a time. The loop plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {
@@ -20,39 +21,51 @@ export const upgradeControlPlaneNodes: Step = {
   rebootTitle: "Reboot the next control-plane node",
   repeats: "until-done",
   changesCluster: true,
-  isDue: (run) => pending(run).length > 0,
+  isDue: (run) => pendingControlPlaneNodes(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: upgradeNext,
+  action: upgradeNextControlPlaneNode,
   // `upgradeNode` verifies the cluster itself.
   verify: () => Promise.resolve(),
 };
 
-async function upgradeNext(run: RunState, deadlineMs: number): Promise<void> {
-  const [first, ...others] = pending(run);
+async function upgradeNextControlPlaneNode(run: RunState, deadlineMs: number): Promise<void> {
+  const [first, ...others] = pendingControlPlaneNodes(run);
   if (first === undefined) return;
-  const isFirst = ![...run.progress.upgraded.values()].some(({ to }) => to === first.to);
-  const due = isFirst && soaks(run) ? dueSoak(run) : undefined;
-  if (due !== undefined) await soak(run, due.node, due.since);
-  const contained = pending(run).find(({ node }) => run.progress.nodes.outOfService.has(node));
-  const change =
-    contained ??
-    (await chooseControlPlaneNode(
-      run.ports.talos,
-      await deferEndpointNode(run, [first, ...others]),
-      await locatePrimaries(run),
-    ));
+  const needsSoak = soaksOnControlPlane(run) && !hasUpgradedNodeTo(run, first.to);
+  const unfinishedSoak = needsSoak ? dueSoak(run) : undefined;
+  if (unfinishedSoak !== undefined) await soak(run, unfinishedSoak.node, unfinishedSoak.since);
+
+  const change = await chooseNext(run, [first, ...others]);
   await upgradeNodeAlone(run, change, deadlineMs);
-  if (isFirst && due === undefined && others.length > 0 && soaks(run)) await soak(run, change.node);
+
+  // A hop has one soak period, after its first node, and only if another node follows.
+  const isCanary = needsSoak && unfinishedSoak === undefined && others.length > 0;
+  if (isCanary) await soak(run, change.node);
   else recordSoak(run, undefined);
 }
 
+/** A contained node goes first, because the checks let no other node go down while it is broken. */
+async function chooseNext(
+  run: RunState,
+  changes: readonly [UpgradeNode, ...UpgradeNode[]],
+): Promise<UpgradeNode> {
+  const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
+  if (contained !== undefined) return contained;
+  const candidates = await deferEndpointNode(run, changes);
+  return chooseControlPlaneNode(run.ports.talos, candidates, await locatePrimaries(run));
+}
+
 /** In a cluster with workers, the soak follows the first worker instead. */
-function soaks({ request, snapshot }: RunState): boolean {
+function soaksOnControlPlane({ request, snapshot }: RunState): boolean {
   return request.soakMs > 0 && snapshot.nodes.every(({ role }) => role === "controlplane");
 }
 
-function pending(run: RunState): readonly UpgradeNode[] {
+function hasUpgradedNodeTo({ progress }: RunState, version: Version): boolean {
+  return [...progress.upgraded.values()].some(({ to }) => to === version);
+}
+
+function pendingControlPlaneNodes(run: RunState): readonly UpgradeNode[] {
   return pendingNodes(run, "upgrade-control-plane-node");
 }
 
@@ -68,21 +81,22 @@ export const upgradeWorkers: Step = {
     pendingHop(run.planned.plan)?.changes[0]?.kind === "upgrade-worker",
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.nodeMs,
-  action: upgradeAll,
+  action: upgradeAllWorkers,
   // `upgradeNode` verifies the cluster itself.
   verify: () => Promise.resolve(),
 };
 
-async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
-  const all = await rollWorkers(run, deadlineMs);
-  const [anything] = all;
-  if (anything === undefined) return;
-  const failures = all.filter(({ error }) => !isStop(error));
-  const [first] = failures;
-  // Every worker that had not gone down yet reports the same stop.
-  if (first === undefined) throw anything.error;
-  if (failures.length === 1) throw first.error;
-  throw new UpgradeError("WORKERS_FAILED", {
+async function upgradeAllWorkers(run: RunState, deadlineMs: number): Promise<void> {
+  const results = await rollWorkers(run, deadlineMs);
+  // After a stop, every worker that had not gone down yet reports it. A failure matters more.
+  const failures = results.filter(({ error }) => !isStop(error));
+  if (failures.length > 1) throw workersFailedError(failures);
+  const reported = failures[0] ?? results[0];
+  if (reported !== undefined) throw reported.error;
+}
+
+function workersFailedError(failures: readonly RollFailure[]): UpgradeError {
+  return new UpgradeError("WORKERS_FAILED", {
     values: {
       nodes: failures.flatMap(({ node }) => node ?? []).join(", "),
       reasons: failures.map(describeFailure).join("; "),

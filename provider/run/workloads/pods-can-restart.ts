@@ -1,7 +1,6 @@
 import { isLossAccepted, nodesToRepair, startAdvice } from "../../disruption/startup/exemptions";
 import { findStartObstacles, type StartObstacle } from "../../disruption/startup/start-obstacles";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { nothingUnresolved } from "../../model/unresolved";
 import { timeOfDay } from "../../ports";
 import { findRepair } from "../../state/repair";
 import type { RunState } from "../run-state";
@@ -47,7 +46,7 @@ export function refuseObstacles(
 }
 
 function suspectsInRun(run: RunState): ReadonlySet<string> {
-  const { snapshot, planned, progress, unresolved = nothingUnresolved } = run;
+  const { snapshot, planned, progress, unresolved } = run;
   const repair = findRepair({ hops: planned.plan.hops, last: progress.hop, unresolved });
   return nodesToRepair(snapshot.nodes, repair);
 }

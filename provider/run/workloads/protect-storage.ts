@@ -9,7 +9,7 @@ import { describeRisks, isRebuilding, outcomeOf, storageRisks } from "../../stor
 import { readUncheckedStorage } from "../../storage/unchecked-storage";
 import { PortError, timeOfDay, unlessPortError } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { withRetry, reasonOf, waitFor } from "../../verify/wait-for";
+import { withRetry, firstLineOf, waitFor } from "../../verify/wait-for";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { requireConditions } from "../require-conditions";
 import { doubleTimeoutCommand } from "../../errors/commands";
@@ -138,7 +138,7 @@ function asRisk({ request }: RunState, error: unknown): readonly StorageRisk[] {
     (error instanceof PortError && error.kind === "not-permitted") ||
     (error instanceof UpgradeError && error.code === "CLUSTER_CALL_FAILED");
   if (!isCall || request.storage === "wait") throw error;
-  return [unreadableRisk(reasonOf(error))];
+  return [unreadableRisk(firstLineOf(error))];
 }
 
 function unreadableRisk(cause: string): StorageRisk {

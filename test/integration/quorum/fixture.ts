@@ -2,9 +2,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Request } from "../../../provider/model/request";
-import { observe } from "../../../provider/observe/observe";
-import { makePlan } from "../../../provider/plan/make-plan";
-import { createStopping } from "../../../provider/run/stopping";
 import { runUpgrade } from "../../../provider/run/run";
 import type { RunResult } from "../../../provider/run/run-result";
 import { type InvariantChecker, watchInvariants } from "../../../simulator/invariants";
@@ -27,6 +24,7 @@ import type { EtcdStatus } from "../../../simulator/processes/etcd-gateway";
 import { buildRequest } from "../../support/request-builder";
 import { type Load, startLoad } from "./load";
 import { queryMember, withRealEtcd } from "./real-etcd-ports";
+import { inMemoryRun } from "../../../cli/rehearse/in-memory-run";
 
 /** A simulated minute takes three seconds. */
 const factor = 0.05;
@@ -120,17 +118,7 @@ function run(fixture: Omit<Fixture, "run" | "close">, options: FixtureOptions): 
   const real = withRealEtcd(simulated, sim, etcd);
   const ports = options.ports?.(real, fixture) ?? real;
   const request = buildRequest(options.request);
-  return runUpgrade({
-    ports,
-    request,
-    clusterName: sim.options.clusterName,
-    toolVersion: "0.0.0",
-    neededBackups: () => Promise.resolve([]),
-    stopping: createStopping(ports),
-    observe: () => observe(ports, request),
-    plan: (snapshot) => Promise.resolve(makePlan(snapshot, request, {})),
-    updateProfile: () => Promise.resolve(),
-  });
+  return runUpgrade({ ...inMemoryRun(ports, request), clusterName: sim.options.clusterName });
 }
 
 /** Names in the order of the upgrade. */

@@ -30,11 +30,13 @@ async function runWith(simulation: Simulation, change: Change) {
   const { upgrade, ports } = simulation.start();
   const changed = { ...upgrade, ...change(upgrade) };
   const began: string[] = [];
-  const note: UpgradeRun["note"] = (event) => {
+  const note: UpgradeRun["record"]["note"] = (event) => {
     if (event.kind === "step-started") began.push(event.step);
-    changed.note?.(event);
+    changed.record.note(event);
   };
-  const result = await simulation.settle(runUpgrade({ ...changed, note }));
+  const result = await simulation.settle(
+    runUpgrade({ ...changed, record: { ...changed.record, note } }),
+  );
   return { result, began, message: messageOf(result), lines: ports.reporter.lines };
 }
 
@@ -64,9 +66,12 @@ const neverShrinks: Change = ({ plan }) => {
 const stop = { cause: "cancelled", reason: "the user cancelled it" } as const;
 const stopAt =
   (name: string): Change =>
-  ({ stopping }) => ({
-    note: (event) => {
-      if (event.kind === "step-started" && event.step === name) stopping.requestStop(stop);
+  ({ stopping, record }) => ({
+    record: {
+      ...record,
+      note: (event) => {
+        if (event.kind === "step-started" && event.step === name) stopping.requestStop(stop);
+      },
     },
   });
 

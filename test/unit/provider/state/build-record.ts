@@ -70,8 +70,8 @@ export function buildUpgradeState(
 
 /** Records a backup and the start of the next step, as a run does. */
 export function noteStep(run: UpgradeRun, step: string, backup: BackupState): void {
-  run.note?.({ kind: "backed-up", backup, point: { at: 0, versions: "digest" } });
-  run.note?.({ kind: "step-started", step });
+  run.record.note({ kind: "backed-up", backup, point: { at: 0, versions: "digest" } });
+  run.record.note({ kind: "step-started", step });
 }
 
 /** An upgrade from Talos 1.13.0 to 1.13.4 that has changed a control-plane node and a worker. */

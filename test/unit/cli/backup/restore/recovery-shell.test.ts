@@ -6,8 +6,8 @@ import {
   inComment,
   shellFunctions,
   shellLine,
-  shellWord,
 } from "../../../../../cli/backup/restore/recovery-shell";
+import { shellQuote } from "../../../../../provider/errors/shell-quote";
 
 /** Calls one of the functions with a fake talosctl. */
 function call(words: string, fake: string) {
@@ -49,7 +49,7 @@ describe("shellFunctions", () => {
   }
 });
 
-describe("shellWord", () => {
+describe("shellQuote", () => {
   it("quotes any string as a single word", async () => {
     const texts = fc.array(fc.string({ unit: "binary-ascii" }), { minLength: 1, maxLength: 40 });
     await fc.assert(
@@ -66,7 +66,7 @@ describe("shellWord", () => {
   });
 
   it("leaves safe strings unquoted", () => {
-    assert.equal(shellWord("s3://bucket/a-b_c.snapshot"), "s3://bucket/a-b_c.snapshot");
+    assert.equal(shellQuote("s3://bucket/a-b_c.snapshot"), "s3://bucket/a-b_c.snapshot");
   });
 });
 

@@ -60,7 +60,7 @@ describe("the gate of after, in the lifecycle", () => {
       noteStep(upgrade, "upgrade-workers", backup);
       if (how !== "refused") {
         const begun = { isUpgrade: true, isRepair: false, goal: {}, tolerated: [], nodes: [] };
-        upgrade.note?.({
+        upgrade.record.note({
           kind: "hop-changed",
           hop: { kind: "talos", to: bump.talosVersion, ...begun },
         });

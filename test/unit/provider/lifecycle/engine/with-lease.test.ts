@@ -189,11 +189,11 @@ describe("the record of a run", () => {
   it("starts with the backup, is written before a hook, and is removed on success", async () => {
     const { run } = sim;
     sim.run = async (given) => {
-      given.note?.({ kind: "step-started", step: "check-health" });
+      given.record.note({ kind: "step-started", step: "check-health" });
       step(given, "begin-hooks");
       assert.equal(onLease(), undefined);
-      given.note?.({ kind: "hooks-changed", areOpen: true });
-      await given.flushRecord?.();
+      given.record.note({ kind: "hooks-changed", areOpen: true });
+      await given.record.flush();
       const recorded = onLease();
       assert.deepEqual([recorded?.step?.name, recorded?.backup], ["begin-hooks", backup.path]);
       assert.deepEqual([recorded?.run.runId, recorded?.areHooksOpen], ["1", true]);

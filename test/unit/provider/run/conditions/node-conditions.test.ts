@@ -85,8 +85,9 @@ const faults = {
   node: ({ sim }) => armFault(sim, { kind: "kubelet-not-ready", node: "demo-worker-2" }),
   staged: ({ sim }) => stageConfiguration(sim, worker, ["machine", "env", "KEY"], "value"),
   gate: ({ run }) => {
-    const checkGate = async () => run.stopping.requestStop({ cause: "gate-closed", reason: "" });
-    Object.assign(run, { checkGate });
+    const checkBeforeNode = async () =>
+      run.stopping.requestStop({ cause: "gate-closed", reason: "" });
+    Object.assign(run, { gate: { ...run.gate, checkBeforeNode } });
   },
   // Two healthy members cannot lose one.
   etcd: ({ run }) => Object.assign(run.request, { allow: [] }),

@@ -1,0 +1,60 @@
+import { readProfile, updateProfile } from "../../provider/inputs/profile";
+import type { SupportMatrix } from "../../provider/model/releases";
+import type { Request } from "../../provider/model/request";
+import { nothingUnresolved } from "../../provider/model/unresolved";
+import { observe } from "../../provider/observe/observe";
+import { makePlan } from "../../provider/plan/make-plan";
+import type { Ports } from "../../provider/ports";
+import type { RunGate, RunRecord, UpgradeRun } from "../../provider/run/run-state";
+import { createStopping } from "../../provider/run/stopping";
+import type { RunEvent } from "../../provider/state/next-record";
+
+/** A run record that no later run reads. */
+interface MemoryRecord extends RunRecord {
+  readonly events: readonly RunEvent[];
+}
+
+const openGate: RunGate = {
+  mayStartHop: () => Promise.resolve(true),
+  checkBeforeNode: () => Promise.resolve(),
+};
+
+/**
+ * A first run on a simulated cluster, without a Lease, Pulumi's state or earlier stacks. `matrix` is the release data,
+ * by default the bundled one.
+ */
+export function inMemoryRun(
+  ports: Ports,
+  request: Request,
+  matrix?: SupportMatrix,
+): UpgradeRun & { readonly record: MemoryRecord } {
+  const { clock, files } = ports;
+  const readProfileFile = async (path: string | undefined) => {
+    if (path === undefined) return undefined;
+    const text = await files.readText(path);
+    return text === undefined ? undefined : readProfile(text, path);
+  };
+  return {
+    ports,
+    request,
+    clusterName: "demo",
+    toolVersion: "0.0.0",
+    unresolved: nothingUnresolved,
+    record: memoryRecord(),
+    gate: openGate,
+    neededBackups: () => Promise.resolve([]),
+    stopping: createStopping({ clock, deadlineMs: request.timeouts.runMs }),
+    observe: (focus) => observe(ports, request, { focus }),
+    plan: async (snapshot) =>
+      makePlan(snapshot, request, { matrix, profile: await readProfileFile(request.profile) }),
+    updateProfile: async (path, versions) => {
+      const text = (await files.readText(path)) ?? "";
+      await files.writeText(path, updateProfile(text, versions, path), 0o644);
+    },
+  };
+}
+
+function memoryRecord(): MemoryRecord {
+  const events: RunEvent[] = [];
+  return { events, note: (event) => void events.push(event), flush: () => Promise.resolve() };
+}
