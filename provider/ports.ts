@@ -79,7 +79,10 @@ export interface MachineStatusFacts {
 
 export type EtcdStatusFacts = Omit<EtcdView, "node" | "members" | "alarms">;
 
-export type SecurityFacts = Pick<Node, "secureBoot" | "bootedWithUki" | "bootedSigned">;
+export type SecurityFacts = Pick<
+  Node,
+  "secureBoot" | "bootedWithUki" | "bootedSigned" | "isSelinuxEnforcing"
+>;
 
 export interface ServiceFacts extends PendingService {
   readonly running: boolean;
@@ -163,7 +166,7 @@ export interface CommandOptions {
 
 export interface PullOptions extends CommandOptions {
   /** The kubelet uses `cri`. Default: `system`, where upgrades of Talos 1.13 and later look for their image first. */
-  readonly namespace?: "system" | "cri";
+  readonly namespace?: "system" | "cri" | "inmem";
 }
 
 export interface HealthOptions extends CommandOptions {

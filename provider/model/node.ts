@@ -169,6 +169,7 @@ export interface Node {
   readonly bootedWithUki: boolean;
   /** Booted from an image signed for Secure Boot, to whose measurements its disks may be sealed. */
   readonly bootedSigned: boolean;
+  readonly isSelinuxEnforcing?: true;
   readonly schematic: Schematic | undefined;
   readonly extensions: readonly Extension[];
   readonly install: InstallConfiguration;

@@ -35,6 +35,8 @@ export type ProgressEvent =
       /** Present if the event only repeats the previous one. */
       readonly elapsedMs?: number;
     }
+  /** The node runs Talos' legacy upgrade, which stops its services before it installs. May be repeated. */
+  | { readonly kind: "node-stopping"; readonly node: string }
   | { readonly kind: "node-upgraded"; readonly node: string; readonly version: Version }
   /** `workload` is such as `Deployment default/web`. */
   | { readonly kind: "pod-evicted"; readonly workload: string }

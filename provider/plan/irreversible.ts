@@ -1,4 +1,4 @@
-import type { Finding, Hop, Plan, UpgradeNode } from "../model/plan";
+import { type Finding, type Hop, isRebootOnly, type Plan, type UpgradeNode } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
@@ -58,10 +58,29 @@ export function irreversibleFindings({ hops }: Plan, request: Request): readonly
       if (reason !== "") messages.push(`The ${hop} is not rolled back on ${names}: ${reason}.`);
     }
   }
-  return messages.map((message) => ({
+  const irreversible = messages.map((message): Finding => ({
     code: "no-rollback",
     severity: "warning",
     message,
     remedy: "If it fails, the run stops and the repair is manual.",
   }));
+  return [...irreversible, ...kexecFindings(hops, request)];
+}
+
+/** Talos skips kexec only for a reboot request, and a rollback is none (v1.13.9 …/v1alpha1_sequencer_tasks.go, KexecPrepare). */
+function kexecFindings(hops: readonly Hop[], { rebootMode }: Request): readonly Finding[] {
+  const mayRollBackTalos = hops
+    .flatMap(({ changes }) => changes)
+    .some((change) => "node" in change && !isRebootOnly(change) && change.noRollback === undefined);
+  if (rebootMode !== "powercycle" || !mayRollBackTalos) return [];
+  return [
+    {
+      code: "rollback-uses-kexec",
+      severity: "warning",
+      message:
+        "A rollback of Talos reboots with kexec where available, although rebootMode is powercycle.",
+      remedy:
+        "If kexec hangs on these machines, be ready to power-cycle a node that is rolled back.",
+    },
+  ];
 }

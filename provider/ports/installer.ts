@@ -1,5 +1,7 @@
 export interface InstallOptions {
   readonly deadlineMs: number;
+  /** The image was pulled into the namespace `inmem` instead of `system`. */
+  readonly isInMemory?: boolean;
 }
 
 /** How a request to run the installer ended. */

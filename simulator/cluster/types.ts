@@ -270,6 +270,11 @@ export interface SimulatedNode {
   bootTarget: InstalledSystem;
   /** META tag 6: an upgrade that has not been committed by a successful boot. */
   upgradeTag: boolean;
+  /** Someone selects the other entry in the menu of the next boot. That does not change `bootTarget`. */
+  bootsOtherEntry?: boolean;
+  /** The next shutdown cannot unmount a volume. */
+  hasStuckVolume?: boolean;
+  isSelinuxEnforcing?: boolean;
   /** The running sequence, if any: `upgrade`, `reboot`, … */
   sequence: string | undefined;
   /** True while a LifecycleService upgrade runs the installer. */

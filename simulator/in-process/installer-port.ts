@@ -1,5 +1,6 @@
 import type { Installer, InstallResult } from "../../provider/ports/installer";
 import { ClusterError } from "../cluster/cluster-error";
+import type { PullRequest } from "../cluster/node/install";
 import { upgradeLifecycle } from "../cluster/operations/upgrade";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import type { ProcessLifetime } from "./process-lifetime";
@@ -14,11 +15,14 @@ export function installerPort(
 ): Installer {
   return {
     isInstalling: async (address) => (await reach(address)).isInstalling,
-    install: async (address, image, { deadlineMs }) => {
+    install: async (address, image, { deadlineMs, isInMemory }) => {
       const node = await reach(address);
       const deadline = sim.clock.now() + deadlineMs;
       let hasEnded = false;
-      const result = install(sim, node, image).finally(() => {
+      const result = install(sim, node, {
+        namespace: isInMemory ? "inmem" : "system",
+        image,
+      }).finally(() => {
         hasEnded = true;
       });
       // A process that is killed never sees the result.
@@ -33,18 +37,13 @@ export function installerPort(
 async function install(
   sim: SimulatedCluster,
   node: SimulatedNode,
-  image: string,
+  request: PullRequest,
 ): Promise<InstallResult> {
   let output = "";
   try {
-    const { exitCode } = await upgradeLifecycle(
-      sim,
-      node,
-      { namespace: "system", image },
-      (line) => {
-        output += `${line}\n`;
-      },
-    );
+    const { exitCode } = await upgradeLifecycle(sim, node, request, (line) => {
+      output += `${line}\n`;
+    });
     return { kind: "exited", exitCode, output };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;

@@ -164,7 +164,8 @@ function machineReads(
       query(node, (found) => {
         const { secureBoot, bootedWithUki, pcrSigningKeyFingerprint } = securityStateOf(sim, found);
         const bootedSigned = pcrSigningKeyFingerprint !== "";
-        return { secureBoot, bootedWithUki: bootedWithUki ?? bootedSigned, bootedSigned };
+        const facts = { secureBoot, bootedWithUki: bootedWithUki ?? bootedSigned, bootedSigned };
+        return found.isSelinuxEnforcing ? { ...facts, isSelinuxEnforcing: true } : facts;
       }),
     systemImages: (node) =>
       query(node, ({ images }) => [...images.system].flatMap((name) => [name, pinned(name)])),

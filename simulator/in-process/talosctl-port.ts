@@ -216,7 +216,7 @@ async function forfeitLeadership(command: RunningCommand, address: string): Prom
 async function pullImage(
   command: RunningCommand,
   { node: address, image }: { readonly node: string; readonly image: string },
-  namespace: "system" | "cri" = "system",
+  namespace: "system" | "cri" | "inmem" = "system",
 ): Promise<void> {
   const node = nodeAt(command.sim, address);
   const request = { namespace, image };

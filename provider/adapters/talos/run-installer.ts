@@ -6,7 +6,9 @@ import { decode, encode, type Message } from "./wire-format";
 
 const path = "/machine.LifecycleService/Upgrade";
 /** The driver CRI with the namespace NS_SYSTEM, into which `talosctl image pull --namespace system` pulls. */
-const containerd = [1, 1];
+const systemContainerd = [1, 1];
+/** The driver CONTAINERD with the same namespace, which talosctl calls `inmem`. */
+const inMemoryContainerd = [0, 1];
 const maxOutputLength = 65_536;
 
 type Progress = Message<typeof installProgress>;
@@ -14,10 +16,14 @@ type Progress = Message<typeof installProgress>;
 /** Calls `LifecycleService.Upgrade`. Never rejects, so that no failover repeats the request. */
 export function runInstaller(
   client: Client,
-  image: string,
+  {
+    image,
+    isInMemory = false,
+  }: { readonly image: string; readonly isInMemory?: boolean | undefined },
   metadata: Metadata,
   options: CallOptions,
 ): Promise<InstallResult> {
+  const containerd = isInMemory ? inMemoryContainerd : systemContainerd;
   const read = (bytes: Buffer): Progress => decode(installProgress, bytes);
   return new Promise((resolve) => {
     let output = "";

@@ -99,8 +99,7 @@ function machineReads(client: Client) {
 
 function installerCalls(client: Client): Installer {
   return {
-    install: async (node, image, { deadlineMs }) =>
-      (await client()).install(node, image, deadlineMs),
+    install: async (node, image, options) => (await client()).install(node, image, options),
     isInstalling: async (node) => {
       // Talos checks for another installer before it rejects the empty name (v1.13.0 internal/app/lifecycle/lifecycle.go).
       const result = await (await client()).install(node, "");
@@ -176,12 +175,14 @@ function nodeReads(resources: Resources) {
       if (found === undefined)
         return { secureBoot: false, bootedWithUki: false, bootedSigned: false };
       const bootedSigned = textAt(found, "pcrSigningKeyFingerprint") !== "";
+      const isEnforcing = textAt(found, "selinuxState") === "enabled, enforcing";
       return {
         secureBoot: flagAt(found, "secureBoot"),
         // Talos 1.8 and 1.9 do not report bootedWithUKI, and all their unified kernel images are signed
         // (v1.9.6 …/controllers/runtime/security_state.go, …/runtime/v1alpha1/bootloader/bootloader.go).
         bootedWithUki: flagAt(found, "bootedWithUKI") || bootedSigned,
         bootedSigned,
+        ...(isEnforcing && { isSelinuxEnforcing: true }),
       };
     },
   } satisfies Partial<TalosApi>;

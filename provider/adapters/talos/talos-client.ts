@@ -19,7 +19,7 @@ import { toPortError } from "./port-error";
 import type { Endpoint, TalosAccess } from "./talosconfig";
 import { decode, encode, type Fields, type Message, type Request } from "./wire-format";
 import { runInstaller } from "./run-installer";
-import type { InstallResult } from "../../ports/installer";
+import type { InstallOptions, InstallResult } from "../../ports/installer";
 
 export interface TalosClientOptions extends ConnectionOptions {
   /** Timeout of one call, 10000 by default. */
@@ -83,7 +83,7 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions) {
   const install = async (
     node: string,
     image: string,
-    deadlineMs = callTimeoutMs,
+    { deadlineMs, isInMemory }: InstallOptions = { deadlineMs: callTimeoutMs },
   ): Promise<InstallResult> => {
     const metadata = metadataFor({ node });
     const connections = openConnections(currentAccess, {
@@ -97,7 +97,9 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions) {
         await collectResponses(ping, client, metadata, {
           deadline: timeOfDay(clock) + callTimeoutMs,
         });
-        return runInstaller(client, image, metadata, { deadline: timeOfDay(clock) + deadlineMs });
+        return runInstaller(client, { image, isInMemory }, metadata, {
+          deadline: timeOfDay(clock) + deadlineMs,
+        });
       });
     } catch (error) {
       throw toPortError(error, `${ping.name}${describe({ node })}`);

@@ -13,6 +13,15 @@ const retryAdvice = (node: string, image: string): Message =>
 // Talos reverts the boot entry if kexec cannot load the new kernel (talos#14692), and some hardware hangs after kexec.
 const powercycleAdvice = msg`If kexec is the cause, reboot through the firmware: ${configSetCommand("rebootMode", "powercycle")}.`;
 
+/**
+ * The boot menu and GRUB's own fallback leave the failed entry as the default, and an installer overwrites the other one
+ * (v1.13.9 …/bootloader/grub/upgrade.go, …/bootloader/sdboot/sdboot.go). If Talos has reverted the entry itself, the
+ * same command boots the failed one.
+ */
+export function bootMenuAdvice(target: Message): Message {
+  return msg`Only if the old system was started from the boot menu, by you or by GRUB's own fallback: the next installation would delete it. First make it the default again, with one run of this command, which reboots the node:\n  talosctl rollback ${target}`;
+}
+
 export const rebootErrors = {
   LEADER_NOT_HANDED_OFF: {
     title: "The etcd leader did not transfer its leadership.",
@@ -50,8 +59,9 @@ export const rebootErrors = {
       const cancel = `talosctl rollback -n ${address}`;
       if (state === "complete")
         return msg`${finish} To cancel it, drain ${node}, and reboot it into the running system: ${cancel}`;
-      // Without a new installation, a rollback boots the system that came before the running one.
-      return msg`${finish} To cancel it, drain ${node}, and check: talosctl logs machined -n ${address}. If that shows "upgrade completed", run: ${cancel}. Otherwise run: talosctl reboot -n ${address}`;
+      // Without a new installation, a rollback boots the system that came before the running one. With one, a reboot
+      // starts it. Not every Talos logs these words, so their absence shows neither.
+      return msg`${finish} To cancel it, drain ${node}, and check: talosctl logs machined -n ${address}. If that shows "upgrade completed", run: ${cancel}. Otherwise either a rollback or a reboot may start the wrong system, so finish it, and downgrade afterwards.`;
     },
   },
   NODE_NOT_UPGRADED: {
@@ -84,7 +94,7 @@ export const rebootErrors = {
     next: ({ node = "<node>", image = "the image", cause = optional() }) =>
       cause === "install"
         ? msg`The reboot has cleared the installer's log. A common cause is a full boot partition (boot-partition-small in the preview). Check its size: talosctl ${nodeFlag(node)} get discoveredvolumes. ${retryAdvice(node, image)}`
-        : msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: talosctl ${nodeFlag(node)} read /var/log/machined.log. ${powercycleAdvice} ${retryAdvice(node, image)}`,
+        : msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: talosctl ${nodeFlag(node)} read /var/log/machined.log. ${powercycleAdvice} ${retryAdvice(node, image)}\n${bootMenuAdvice(nodeFlag(node))}`,
   },
   NODE_CAME_BACK_DIFFERENT: {
     title: "A node booted a different image than the one requested.",
@@ -114,9 +124,9 @@ export const rebootErrors = {
     next: ({ node = "<node>", force = "yes" }) => {
       const reboot =
         force === ""
-          ? "Then"
-          : msg`Then force the reboot: talosctl reboot ${nodeFlag(node)} --mode force. If that hangs too,`;
-      return msg`Read the kernel log now, because the reboot clears it: talosctl dmesg ${nodeFlag(node)}. ${reboot} power-cycle the machine. If its shutdown is only slow, raise timeouts.nodeSeconds. Once it is back, ${again}`;
+          ? "If not,"
+          : msg`If not, force the reboot: talosctl reboot ${nodeFlag(node)} --mode force. If that hangs too,`;
+      return msg`Read the kernel log now, because the reboot clears it: talosctl dmesg ${nodeFlag(node)}. Talos waits five minutes for a volume and then reboots by itself, so see whether it does. ${reboot} power-cycle the machine. If its shutdown is only slow, raise timeouts.nodeSeconds. Once it is back, ${again}`;
     },
   },
   NODE_NOT_BACK: {
@@ -124,7 +134,7 @@ export const rebootErrors = {
     why: ({ node = "", to = "", lastAnswer = "" }) =>
       `Waited for ${node} to boot Talos ${to}: ${lastAnswer}.`,
     next: ({ node = "<node>", image = "the image" }) =>
-      msg`Check the console of ${node} and get it running again, if necessary with a power cycle. Once it is reachable, find the cause: talosctl ${nodeFlag(node)} dmesg. ${powercycleAdvice} ${retryAdvice(node, image)}`,
+      msg`Check the console of ${node} and get it running again, if necessary with a power cycle. Once it is reachable, find the cause: talosctl ${nodeFlag(node)} dmesg. ${powercycleAdvice} ${retryAdvice(node, image)}${image === "" ? "" : msg`\n${bootMenuAdvice(nodeFlag(node))}`}`,
   },
 };
 

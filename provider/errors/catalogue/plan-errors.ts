@@ -8,6 +8,7 @@ import {
 import { joinMessages, type Message, msg } from "../message";
 import { render } from "../render";
 import { optional, optionalMessage } from "../error-entry";
+import { bootMenuAdvice } from "./node-errors";
 
 const onlyTalos = configSetCommand("upgradeType", "os");
 
@@ -267,7 +268,7 @@ export const planErrors = {
     }) => {
       if (kind === "rolled-back")
         return msg`Request another version. Or, to install this one and keep it on that node even if it fails, set: ${line}`;
-      return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or, if the cause is fixed or the machine was replaced, set: ${line}`;
+      return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or, if the cause is fixed or the machine was replaced, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;
     },
   },
   ETCD_TWO_MEMBERS: {

@@ -63,6 +63,11 @@ export async function recordFailedAttempt(turn: NodeTurn, error: unknown): Promi
     await recordFallback(turn, fallback);
     return;
   }
+  if (hasCode(error, "NODE_SHUTDOWN_HANGS") && turn.installation === "complete") {
+    // Talos gives up on a hung shutdown and restores its old boot entry (v1.13.9 internal/app/machined/revert.go). The
+    // old system then says nothing about the image. If this write fails, the next run takes it for a fallback.
+    await recordAttempt(turn, "unconfirmed").catch(() => undefined);
+  }
   if (!turn.isAttemptOpen || !hasNotRebooted(error)) return;
   if (turn.installation === undefined || hasCode(error, "NODE_RENAMED")) {
     // A baseline that was stored before the drain stays until the evicted pods have recovered.

@@ -8,7 +8,7 @@ import { throwIfDeleted } from "../drain/cordon";
 import { recordAttempt, recordFallback } from "./fallback";
 import { bootIdWithRetry, followNode } from "../follow-node";
 import { installsWithReboot, needsInstaller, type NodeTurn } from "./node-turn";
-import { requireImage, storedName } from "./pull-image";
+import { pullIntoMemory, requireImage, storedName } from "./pull-image";
 import { awaitSafe } from "./boot-image";
 import { isSafeNow } from "../etcd/quorum";
 
@@ -24,6 +24,8 @@ export async function install(turn: NodeTurn): Promise<void> {
   turn.change = await followNode(run.ports, turn.change);
   // The lifecycle API pulls nothing, and Talos may have removed the image during a long drain.
   if (runsInstaller) await requireImage(run, turn.change, turn.deadlineMs);
+  if (runsInstaller && turn.node.isSelinuxEnforcing)
+    await pullIntoMemory(run, turn.change, turn.deadlineMs);
   // After the pull, during which the node may have restarted.
   if (needsInstaller(turn)) turn.bootId = await bootIdWithRetry(run.ports, turn.change);
 
@@ -45,11 +47,12 @@ async function runInstaller(turn: NodeTurn): Promise<void> {
   recordChange(run, change);
   reporter.emit({ kind: "phase-started", of: "node", name: node, does: "installs" });
   reporter.emit({ kind: "status", node, text: `upgrading to Talos ${change.to}` });
+  const options = { deadlineMs, isInMemory: turn.node.isSelinuxEnforcing === true };
   // `install` throws only before it has sent the request, so a retry is safe.
   const result = await withRetry(run.ports, {
     node,
     what: "its installer to finish",
-    request: () => talos.install(turn.change.address, storedName(change.image), { deadlineMs }),
+    request: () => talos.install(turn.change.address, storedName(change.image), options),
   });
   turn.installation = installationAfter(result);
   switch (result.kind) {

@@ -42,6 +42,22 @@ export async function requireImage(
   throw notPulled([[change, outcome]]);
 }
 
+/**
+ * Pulls the image into the node's in-memory containerd. With enforcing SELinux, Talos' own tests run the installer only
+ * from there (ad88231 internal/integration/provision/upgrade.go).
+ *
+ * @throws UpgradeError IMAGE_NOT_PULLED.
+ */
+export async function pullIntoMemory(
+  run: RunState,
+  change: ImagePull,
+  deadlineMs: number,
+): Promise<void> {
+  const options = { deadlineMs, namespace: "inmem" } as const;
+  const result = await run.ports.talosctl.pullImage(change.address, change.image, options);
+  if (result.exitCode !== 0) throw notPulled([[change, describeOutcome(result)]]);
+}
+
 /** Returns why the pull failed; undefined if the node has the image, whatever talosctl's exit code. */
 export async function pullImage(
   { ports, stopping }: Pick<RunState, "ports" | "stopping">,

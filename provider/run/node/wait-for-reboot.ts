@@ -187,7 +187,7 @@ async function readBootId({ talos }: Ports, { address }: UpgradeNode): Promise<B
 
 /** Returns the poll for a node that has not rebooted yet. */
 function createPreRebootPoll(
-  { talos }: Ports,
+  { talos, reporter }: Ports,
   awaited: AwaitedReboot,
   reportPhase: (does: string) => void,
 ): (change: UpgradeNode, now: number) => Promise<PollResult<Reboot>> {
@@ -200,6 +200,7 @@ function createPreRebootPoll(
     const { stage } = await talos.machineStatus(change.address);
     // The shutdown can take much longer than the installation: kube-apiserver gets 30 s to end its watches.
     reportPhase(stage === "rebooting" || !takesLegacyPath(change) ? "reboots" : "installs");
+    if (stage === "upgrading") reporter.emit({ kind: "node-stopping", node: change.node });
     if (current?.stage !== stage) current = { stage, since: now };
     if (stage === "rebooting") awaited.onShutdown?.(now - current.since);
     if (isTransitioning(stage)) {
@@ -256,8 +257,8 @@ function shutdownLimitMs(stage: MachineStage, deadlineMs: number): number {
 }
 
 function shutdownHangs({ node, from }: UpgradeNode, stage: string, ms: number): UpgradeError {
-  // v1.12.0 cmd/talosctl/cmd/talos/reboot.go
-  const force = isAtLeastMinor(from, 12) ? "yes" : "";
+  // Talos 1.12 added the forced reboot. It cannot take over an upgrade (v1.12.11 …/runtime/sequencer.go).
+  const force = isAtLeastMinor(from, 12) && stage === "rebooting" ? "yes" : "";
   return new UpgradeError("NODE_SHUTDOWN_HANGS", {
     values: { node, stage, after: describeDuration(ms), force },
   });

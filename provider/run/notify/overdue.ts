@@ -12,7 +12,7 @@ const maxExpectedMs = 10 * 60_000;
 const graceMs = 4 * 60_000;
 const pollMs = 10_000;
 
-/** A node between the start of its reboot and the end of its turn. */
+/** A node between the start of its shutdown and the end of its turn. */
 interface Absence {
   readonly since: number;
   isUp: boolean;
@@ -53,6 +53,7 @@ function follow(run: RunState, event: ProgressEvent): void {
     if (event.of === "cluster" && event.does === undefined) absences.clear();
     return;
   }
+  if (event.kind === "node-stopping") beginAbsence(run, event.node);
   if (!("wait" in event)) return;
   const absence = absences.get(event.wait.node ?? "");
   if (absence === undefined) return;
@@ -70,7 +71,12 @@ function followPhase(run: RunState, node: string, phase: string | undefined): vo
   }
   const known = absences.get(node);
   if (known !== undefined) known.isUp = phase === "settles";
-  if (known !== undefined || phase !== "reboots") return;
+  if (phase === "reboots") beginAbsence(run, node);
+}
+
+function beginAbsence(run: RunState, node: string): void {
+  const { absences } = watches(run);
+  if (absences.has(node)) return;
   const absence = { since: run.ports.clock.now(), isUp: false, isInHook: false };
   absences.set(node, absence);
   void watchAbsence(run, node, absence);
@@ -91,7 +97,7 @@ async function watchAbsence(run: RunState, node: string, absence: Absence): Prom
   const state = absence.isUp ? "is up but not verified" : "is not back";
   const elapsed = describeDuration(clock.now() - absence.since);
   const reason = redact(`The run is still ${absence.lastWait ?? "waiting"}`);
-  const summary = `${node} is overdue: it ${state} ${elapsed} after its reboot began. ${reason}`;
+  const summary = `${node} is overdue: it ${state} ${elapsed} after its shutdown began. ${reason}`;
   reporter.warn(summary);
   const { afterNode, afterRun } = run.request.hooks;
   for (const webhook of distinctWebhooks([...afterNode, ...afterRun]))

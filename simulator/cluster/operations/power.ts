@@ -22,7 +22,9 @@ export function reboot(
     throw new ClusterError("invalid-argument", "invalid reboot mode");
   const actorId = sim.random.uuid();
   recordMutation(sim, { node: node.name, action: "reboot", detail: mode });
-  startSequence(sim, node, rebootSequence(sim, node, { mode, actorId }));
+  // A reboot takes over another reboot, but never an upgrade (v1.12.11 …/runtime/sequencer.go, sequenceTakeOver).
+  const takesOver = mode === "force" && node.sequence === "reboot";
+  startSequence(sim, node, rebootSequence(sim, node, { mode, actorId }), takesOver);
   return { actorId };
 }
 

@@ -192,6 +192,8 @@ function acceptedImage(node: SimulatedNode, request: PullRequest): string {
     );
   if (request.image === "")
     throw new ClusterError("invalid-argument", "installer image name is required");
+  if (node.isSelinuxEnforcing === true && request.namespace !== "inmem")
+    throw new ClusterError("failed-precondition", "SELinux permits only the in-memory containerd");
   const image = storedImage(node, request);
   // The name is looked up literally, and no stored name has both a tag and a digest.
   if (image === undefined || /:[^:/@]+@/.test(request.image))

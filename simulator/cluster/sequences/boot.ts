@@ -48,7 +48,7 @@ function* bootProcedure(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   }
   if (node.stagedImage !== undefined) yield* installStaged(sim, node, node.stagedImage);
   if (takesOldSlot(sim, node)) {
-    // The new system failed to boot, so the boot loader starts the previous entry.
+    // machined of the new system fails, restores the previous entry and reboots (v1.13.9 internal/app/machined/revert.go).
     yield bootTime;
     revertBootEntry(node);
   }
@@ -65,7 +65,7 @@ function* installStaged(sim: SimulatedCluster, node: SimulatedNode, image: strin
 }
 
 function takesOldSlot(sim: SimulatedCluster, node: SimulatedNode): boolean {
-  if (!node.upgradeTag || node.bootTarget === node.running) return false;
+  if (!node.upgradeTag || node.bootTarget === node.running || node.bootsOtherEntry) return false;
   const { overlay } = node.board;
   if (overlay !== undefined && node.bootTarget.overlay !== overlay) return true;
   return triggerFaultOn(sim, "boot-fallback", node.name) !== undefined || !isSignedFor(sim, node);
@@ -79,7 +79,8 @@ function isSignedFor(sim: SimulatedCluster, node: SimulatedNode): boolean {
 }
 
 function comeUp(sim: SimulatedCluster, node: SimulatedNode): void {
-  node.running = node.bootTarget;
+  node.running = (node.bootsOtherEntry ? node.fallback : undefined) ?? node.bootTarget;
+  delete node.bootsOtherEntry;
   node.uuid = node.board.nextUuid ?? node.uuid;
   node.bootId = sim.random.uuid();
   node.bootCount += 1;

@@ -94,12 +94,16 @@ export function goDown(sim: SimulatedCluster, node: SimulatedNode, cause: string
   node.ready = false;
   node.sequence = undefined;
   node.isInstalling = false;
+  delete node.hasStuckVolume;
   node.lastDownAt = sim.clock.now();
   if (sim.etcd.upgradeMutex === node.name) sim.etcd.upgradeMutex = undefined;
   recordEvent(sim, { node: node.name, action: "down", detail: cause });
   notifyListeners(sim, { kind: "node", node: node.name });
   boot(sim, node);
 }
+
+/** v1.13.9 …/v1alpha1_sequencer_tasks.go, TeardownVolumeLifecycle; milliseconds. */
+const volumeTimeout = 300_000;
 
 /** The work of the shutdown phases. The three delays add up to the `stopServices` duration. */
 export function shutdownWork(
@@ -121,6 +125,11 @@ export function shutdownWork(
       stopMember(sim, node);
       for (const id of ephemeralServicesOf(node)) stopService(sim, node, id);
       yield wait;
+    },
+    *volumeFinalize() {
+      if (node.hasStuckVolume !== true) return;
+      yield volumeTimeout;
+      throw new SequenceError("context deadline exceeded");
     },
     *stopEverything() {
       for (const id of node.services.keys()) if (id !== "machined") stopService(sim, node, id);

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file common.proto.
  */
 export const file_common: GenFile = /*@__PURE__*/
-  fileDesc("Cgxjb21tb24ucHJvdG8SBmNvbW1vbiInCgZTdGF0dXMSDAoEY29kZRgBIAEoBRIPCgdtZXNzYWdlGAIgASgJIksKCE1ldGFkYXRhEhAKCGhvc3RuYW1lGAEgASgJEg0KBWVycm9yGAIgASgJEh4KBnN0YXR1cxgDIAEoCzIOLmNvbW1vbi5TdGF0dXMiOQoERGF0YRIiCghtZXRhZGF0YRgBIAEoCzIQLmNvbW1vbi5NZXRhZGF0YRINCgVieXRlcxgCIAEoDCI0CgVFcnJvchIaCgRjb2RlGAEgASgOMgwuY29tbW9uLkNvZGUSDwoHbWVzc2FnZRgCIAEoCSJEChJDb250YWluZXJkSW5zdGFuY2USLgoJbmFtZXNwYWNlGAIgASgOMhsuY29tbW9uLkNvbnRhaW5lcmROYW1lc3BhY2UiEwoFTmV0SVASCgoCaXAYASABKAwqEQoEQ29kZRIJCgVGQVRBTBAAKioKD0NvbnRhaW5lckRyaXZlchIOCgpDT05UQUlORVJEEAASBwoDQ1JJEAEqQAoTQ29udGFpbmVyZE5hbWVzcGFjZRIOCgpOU19VTktOT1dOEAASDQoJTlNfU1lTVEVNEAESCgoGTlNfQ1JJEAJiBnByb3RvMw");
+  fileDesc("Cgxjb21tb24ucHJvdG8SBmNvbW1vbiInCgZTdGF0dXMSDAoEY29kZRgBIAEoBRIPCgdtZXNzYWdlGAIgASgJIksKCE1ldGFkYXRhEhAKCGhvc3RuYW1lGAEgASgJEg0KBWVycm9yGAIgASgJEh4KBnN0YXR1cxgDIAEoCzIOLmNvbW1vbi5TdGF0dXMiOQoERGF0YRIiCghtZXRhZGF0YRgBIAEoCzIQLmNvbW1vbi5NZXRhZGF0YRINCgVieXRlcxgCIAEoDCI0CgVFcnJvchIaCgRjb2RlGAEgASgOMgwuY29tbW9uLkNvZGUSDwoHbWVzc2FnZRgCIAEoCSJtChJDb250YWluZXJkSW5zdGFuY2USJwoGZHJpdmVyGAEgASgOMhcuY29tbW9uLkNvbnRhaW5lckRyaXZlchIuCgluYW1lc3BhY2UYAiABKA4yGy5jb21tb24uQ29udGFpbmVyZE5hbWVzcGFjZSITCgVOZXRJUBIKCgJpcBgBIAEoDCoRCgRDb2RlEgkKBUZBVEFMEAAqKgoPQ29udGFpbmVyRHJpdmVyEg4KCkNPTlRBSU5FUkQQABIHCgNDUkkQASpAChNDb250YWluZXJkTmFtZXNwYWNlEg4KCk5TX1VOS05PV04QABINCglOU19TWVNURU0QARIKCgZOU19DUkkQAmIGcHJvdG8z");
 
 /**
  * @generated from message common.Status
@@ -113,6 +113,11 @@ export const ErrorSchema: GenMessage<Error> = /*@__PURE__*/
  * @generated from message common.ContainerdInstance
  */
 export type ContainerdInstance = Message<"common.ContainerdInstance"> & {
+  /**
+   * @generated from field: common.ContainerDriver driver = 1;
+   */
+  driver: ContainerDriver;
+
   /**
    * @generated from field: common.ContainerdNamespace namespace = 2;
    */

@@ -1,7 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import { type Timestamp, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { status } from "@grpc/grpc-js";
-import { type ContainerdInstance, ContainerdNamespace } from "../../proto/generated/common_pb";
+import {
+  ContainerDriver,
+  type ContainerdInstance,
+  ContainerdNamespace,
+} from "../../proto/generated/common_pb";
 import {
   type ImageListRequest,
   type ImageListResponse,
@@ -70,7 +74,7 @@ export async function imageServicePull(
   send: (frame: ImageServicePullResponse) => void,
 ): Promise<void> {
   refuseBefore(node, "1.13.0", imageService);
-  const request = { namespace: namespaceOf(containerd?.namespace), image: imageRef };
+  const request = { namespace: storeOf(containerd), image: imageRef };
   const { name } = await operations.pullImage(sim, node, request, (progress) => {
     const value = {
       layerId: progress.layer,
@@ -104,6 +108,13 @@ export function namespaceOf(namespace: ContainerdNamespace | undefined): Namespa
   return namespace === ContainerdNamespace.NS_CRI ? "cri" : "system";
 }
 
+/** The driver CONTAINERD is the in-memory instance (v1.13.9 cmd/talosctl/cmd/talos/image.go, containerdInstance). */
+function storeOf(containerd: Partial<ContainerdInstance> | undefined): Namespace {
+  return containerd?.driver === ContainerDriver.CONTAINERD
+    ? "inmem"
+    : namespaceOf(containerd?.namespace);
+}
+
 type Source = Pick<InstallArtifactsSource, "imageName">;
 
 /**
@@ -126,7 +137,7 @@ export async function lifecycleUpgrade(
   ): void => {
     send(create(LifecycleServiceUpgradeResponseSchema, { progress: { response } }));
   };
-  const request = { namespace: namespaceOf(containerd?.namespace), image };
+  const request = { namespace: storeOf(containerd), image };
   const { exitCode } = await operations.upgradeLifecycle(sim, node, request, (line) => {
     progress({ case: "message", value: `${line}\n` });
   });

@@ -145,6 +145,7 @@ export const securityStates = resourceKind({
           value: {
             secureBoot,
             ...(pcrSigningKeyFingerprint === "" ? {} : { pcrSigningKeyFingerprint }),
+            ...(node.isSelinuxEnforcing ? { selinuxState: "enabled, enforcing" } : {}),
             ...(bootedWithUki ? { bootedWithUKI: true } : {}),
           },
         },

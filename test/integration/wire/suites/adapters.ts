@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
+import { hasLifecycleApi } from "../../../../provider/model/plan";
 import type { KubernetesApi, TalosApi } from "../../../../provider/ports";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { readEnvironment } from "../../../../provider/adapters/system/environment";
@@ -33,7 +34,7 @@ export function adaptersSuite(pair: WirePair): void {
     talosReads(cluster, api);
     talosRefusals(cluster, api);
     kubernetesCalls(cluster, api);
-    commands(pair, cluster);
+    commands(pair, cluster, api);
   });
 }
 
@@ -345,7 +346,7 @@ function byName(left: { readonly name: string }, right: { readonly name: string 
   return left.name.localeCompare(right.name);
 }
 
-function commands(pair: WirePair, cluster: () => WireCluster): void {
+function commands(pair: WirePair, cluster: () => WireCluster, api: () => TalosApi): void {
   const open = async (talosconfigPath: string) => {
     const binary = await talosctlBinary(pair.client);
     assert.ok("path" in binary);
@@ -393,5 +394,21 @@ function commands(pair: WirePair, cluster: () => WireCluster): void {
       /has no image|is not an installer image/,
       result.stderr,
     );
+  });
+
+  if (!hasLifecycleApi(pair.talos) || !hasLifecycleApi(pair.client)) return;
+
+  it("install from the in-memory containerd of a node with enforcing SELinux", async () => {
+    const client = await open(cluster().simulator.talosconfigPath);
+    const { name, address } = nodeAt(cluster().workers, 0);
+    const node = cluster().simulator.sim.nodes.get(name) ?? assert.fail();
+    node.isSelinuxEnforcing = true;
+    assert.equal((await api().securityState(address)).isSelinuxEnforcing, true);
+    const [{ image }, deadlineMs] = [node.running, 60_000];
+    const pulled = await client.pullImage(address, image, { deadlineMs, namespace: "inmem" });
+    assert.equal(pulled.exitCode, 0, pulled.stderr);
+    assert.equal((await api().install(address, image, { deadlineMs })).kind, "refused");
+    const result = await api().install(address, image, { deadlineMs, isInMemory: true });
+    assert.ok(result.kind === "exited" && result.exitCode === 0, JSON.stringify(result));
   });
 }
