@@ -1,3 +1,7 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { posix } from "node:path";
+import ts from "typescript";
+
 // What each directory may import besides itself. The first matching row applies.
 const core = "provider/(model|errors|ports|workloads/pod)";
 const stages = "provider/(?!adapters|lifecycle)";
@@ -38,9 +42,38 @@ const allowed = [
 // Each may import only those before it.
 const order = ["state", "lease", "observe", "plan", "gate", "run", "lifecycle"];
 
+/** The sibling directories that an import crosses. Undefined within a directory, and to or from its subdirectories. */
+function siblingsBetween(file, imported) {
+  const [from, to] = [file, imported].map((path) => posix.dirname(path).split("/"));
+  const level = from.findIndex((name, index) => name !== to[index]);
+  if (level === -1 || level >= to.length) return undefined;
+  return [from, to].map((names) => names.slice(0, level + 1).join("/"));
+}
+
+/** Both directions of each pair of siblings that import each other. A rule sees only one import, so it cannot find them. */
+function mutualSiblings(root) {
+  const imports = new Map();
+  for (const name of readdirSync(root, { recursive: true })) {
+    if (!name.endsWith(".ts")) continue;
+    const file = posix.join(root, name);
+    for (const { fileName } of ts.preProcessFile(readFileSync(file, "utf8")).importedFiles) {
+      if (!fileName.startsWith(".")) continue;
+      const siblings = siblingsBetween(file, posix.join(posix.dirname(file), fileName));
+      if (siblings !== undefined) imports.set(siblings.join(), siblings);
+    }
+  }
+  return [...imports.values()].filter(([from, to]) => imports.has([to, from].join()));
+}
+
 export default {
   forbidden: [
     { name: "no import cycle", severity: "error", from: {}, to: { circular: true } },
+    ...mutualSiblings("provider").map(([from, to]) => ({
+      name: `${from} and ${to} may not import each other`,
+      severity: "error",
+      from: { path: `^${from}/` },
+      to: { path: `^${to}/` },
+    })),
     ...order.slice(0, -1).map((directory, index) => ({
       name: `provider/${directory} may not import a later stage`,
       severity: "error",
