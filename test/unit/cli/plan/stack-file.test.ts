@@ -73,6 +73,7 @@ describe("findProject", () => {
     assert.deepEqual(await find({ "/srv/Pulumi.yml": "name: far\nruntime: nodejs" }), {
       name: "far",
       directory: "/srv",
+      program: undefined,
     });
   });
 
