@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { installObjects, pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
+import { installLoadBalancer } from "../../../simulator/cluster/add-ons/load-balancer";
+import { workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
+import { detachedPods } from "../../../simulator/invariants/replacements";
+import { simulatedStack } from "../../simulation/simulated-stack";
+
+export const worker = "demo-worker-1";
+export const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+const upgrade = { talosVersion: "1.13.4", nodes: [worker] };
+const gateway = { namespace: "apps", name: "gateway", image: pauseImage };
+
+interface Scenario {
+  readonly request: Properties;
+  readonly arrange?: (sim: SimulatedCluster) => void;
+  /** The run is killed a second after this holds. By default it runs to its end. */
+  readonly killAfter?: (sim: SimulatedCluster) => boolean;
+}
+
+const hasLogged = (action: string) => (sim: SimulatedCluster) =>
+  sim.log.some((entry) => entry.action === action);
+
+const rollback: Scenario = {
+  request: {
+    ...upgrade,
+    rollbackOnFailure: true,
+    timeouts: { verifySeconds: 180, recoverySeconds: 60 },
+    hooks: { afterRun: [{ webhook: "https://chat.example/hook" }] },
+  },
+  arrange: (sim) => injectDefect(sim, { kind: "plugin-crashes", talosVersion: "1.13.4" }),
+};
+
+const scenarios = {
+  installation: { request: upgrade, killAfter: hasLogged("lifecycle-upgrade") },
+  "open-rollback": { ...rollback, killAfter: hasLogged("rollback") },
+  "rolled-back": rollback,
+  drain: {
+    request: { ...upgrade, drain: { surge: true } },
+    arrange: (sim) => {
+      installObjects(sim, [workloadObject("Deployment", { ...gateway, replicas: 1 })]);
+      installLoadBalancer(sim, { ...gateway, policy: "Cluster" });
+    },
+    killAfter: (sim) => detachedPods(sim).length > 0,
+  },
+} satisfies Readonly<Record<string, Scenario>>;
+
+export type ScenarioName = keyof typeof scenarios;
+
+/** Adopts a cluster, and runs a scenario on it. Also returns the boot IDs of each node, in order. */
+export async function runScenario(name: ScenarioName) {
+  const { request, arrange, killAfter }: Scenario = scenarios[name];
+  const messages: unknown[] = [];
+  const send = ({ body }: { readonly body?: unknown }) => {
+    messages.push(body);
+    return { status: 200, text: "" };
+  };
+  const stack = simulatedStack({ ...versions, workers: 2, workloads: [] }, { external: { send } });
+  const { sim, clock } = stack;
+  const __urn = "urn:pulumi:prod::clusters::talos:Talos::cluster";
+  const up = (given: Properties = request) =>
+    stack.job({ ...versions, __urn, __run: { isPreview: false }, ...given });
+  arrange?.(sim);
+  assert.equal((await up({})).code, "done");
+  const boots = new Map([...sim.nodes.values()].map((node) => [node.name, new Set([node.bootId])]));
+  let isArmed = killAfter !== undefined;
+  sim.listeners.add(() => {
+    for (const node of sim.nodes.values()) boots.get(node.name)?.add(node.bootId);
+    if (!isArmed || killAfter?.(sim) !== true) return;
+    isArmed = false;
+    clock.after(1_000, stack.kill);
+  });
+  const { code } = await up();
+  assert.equal(code === "killed", killAfter !== undefined, code);
+  const bootIds = Object.fromEntries([...boots].map(([node, ids]) => [node, [...ids]]));
+  return { ...stack, up, messages, bootIds };
+}
