@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { findPythonHost } from "../../../scripts/find-tools";
@@ -17,6 +17,11 @@ import {
 
 const cli = "npx --no-install pulumi-talos-upgrade";
 const token = "quiet-7c41e9";
+
+const nodeProgram = `
+  const { stackSettings } = require("pulumi-talos-upgrade");
+  const { ClusterUpgrade } = require("pulumi-talos-upgrade/components");
+  new ClusterUpgrade("cluster", stackSettings({ namespace: "upgrade" }));`;
 
 /** Sets its arguments in code, and reads the running versions. */
 const programWithArguments = `
@@ -105,6 +110,22 @@ describe("the plugin in a Python program that follows the guide", () => {
   it("lets the command line read the stack's report and backup", async () => {
     assert.match(await project.shell(`${cli} report`), /demo-control-plane-3/);
     assert.match(await project.shell(`${cli} status`), /talos-backups/);
+  });
+
+  it("takes over a stack from a TypeScript program without any change", async () => {
+    const manifest = readFileSync(join(project.directory, "Pulumi.yaml"), "utf8");
+    const runtime = "runtime: { name: nodejs, options: { typescript: false } }";
+    write("Pulumi.yaml", manifest.replace(/^runtime:.*/m, runtime));
+    write("index.js", nodeProgram);
+    try {
+      await project.shell("pulumi stack init ported --copy-config-from dev");
+      await project.shell("pulumi up --skip-preview");
+    } finally {
+      write("Pulumi.yaml", manifest);
+      rmSync(join(project.directory, "index.js"));
+    }
+    write("__main__.py", project.guide("Python", "python").replace(/^pulumi\.export.*/m, ""));
+    await project.shell("pulumi up --skip-preview --expect-no-changes");
   });
 
   it("takes typed arguments, waits for the stack in after, and returns typed outputs", async () => {
