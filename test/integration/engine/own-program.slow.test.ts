@@ -18,11 +18,11 @@ const existingProgram = `
   const config = new pulumi.Config();
   export const own = [config.require("talosVersion"), config.require("nodes"), config.require("region")];
   const create = async (outs) => ({ id: "created", outs });
-  const secrets = new pulumi.dynamic.Resource({ create }, "secrets", {
-    clientConfiguration: pulumi.secret(config.requireObject("credentials")),
-  });
+  const { id } = new pulumi.dynamic.Resource({ create }, "secrets", {});
+  // Unknown in the first preview.
+  const secrets = { clientConfiguration: pulumi.secret(id.apply(() => config.requireObject("credentials"))) };
   const endpoints = [config.require("address")];
-  const bootstrap = new pulumi.dynamic.Resource({ create }, "bootstrap", {}, { dependsOn: secrets });
+  const bootstrap = new pulumi.dynamic.Resource({ create }, "bootstrap", { secrets: id });
 `;
 
 /** More than an update makes that does not wait. */

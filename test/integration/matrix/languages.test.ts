@@ -1,5 +1,6 @@
 import { appendFileSync, copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
 import { findGoHost, findYamlHost } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import {
@@ -13,7 +14,9 @@ const languages = [
   {
     runtime: "go",
     findHost: findGoHost,
-    writeProgram: async ({ directory, guide, shell }: GuidedProject) => {
+    writeProgram: async ({ directory, environment, guide, shell }: GuidedProject) => {
+      // The engine has a cache directory of its own, in which the SDK would be compiled for minutes on every run.
+      environment["GOCACHE"] = (await execa("go", ["env", "GOCACHE"])).stdout;
       writeFileSync(join(directory, "main.go"), guide("Go", "go"));
       // The engine's module pins the SDK and its dependencies.
       for (const file of ["go.mod", "go.sum"])
