@@ -9,6 +9,10 @@ export interface PluginProgram {
   readonly namespaces: readonly (string | undefined)[];
 }
 
+/** By its type, or through a generated SDK for Python or Go. */
+const declaration =
+  /talos-upgrade:(?:index:)?ClusterUpgrade|pulumi_talos_upgrade[^]*\bClusterUpgrade\(|\bNewClusterUpgrade\(ctx/;
+
 /** Undefined if the directory has no such program. */
 export function readPluginProgram(directory: string): PluginProgram | undefined {
   const text = sourceFiles(directory)
@@ -16,7 +20,7 @@ export function readPluginProgram(directory: string): PluginProgram | undefined 
     .filter((source) => !isGenerated(source))
     .join("\n")
     .replace(/^\s*(?:#|\/\/).*$/gm, "");
-  if (!/talos[-_]?upgrade/.test(text) || !text.includes("ClusterUpgrade")) return undefined;
+  if (!declaration.test(text)) return undefined;
   const values = text.matchAll(/\bsettings_?namespace["']?\s*([:=].*)/gi);
   return { text, namespaces: Array.from(values, ([, value = ""]) => literalIn(value)) };
 }

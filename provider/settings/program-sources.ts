@@ -35,10 +35,11 @@ interface NamespacedSetting {
 /** Reads the program in a directory. Undefined if it does not import this package directly. */
 export function readProgramSources(directory: string): ProgramSources | undefined {
   const text = sourcesOf(directory).join("\n");
-  if (!/["']pulumi-talos-upgrade(?:\/components)?["']/.test(text)) {
-    const program = readPluginProgram(directory);
-    return program && pluginSources(program);
-  }
+  // A project in another language may have scripts that name the package only to run its commands.
+  const isImported = /(?:from|import|require)[\s(]*["']pulumi-talos-upgrade/.test(text);
+  const program = isImported ? undefined : readPluginProgram(directory);
+  if (program !== undefined) return pluginSources(program);
+  if (!/["']pulumi-talos-upgrade(?:\/components)?["']/.test(text)) return undefined;
   return {
     namespace: onlyOne(stackSettingsCalls(text).map(literalNamespace)),
     takesAll: /\b(?:stackSettings|allConfig)\b/.test(text),
