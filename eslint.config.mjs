@@ -107,7 +107,7 @@ export default typescriptEslint.config(
   {
     files: ["**/*.ts"],
     ignores: [
-      "provider/adapters/system/{run-child,supervisor,temporary-directory,terminal}.ts",
+      "provider/adapters/system/{pulumi-command,run-child,supervisor,temporary-directory,terminal}.ts",
       "simulator/processes/**",
       ...programs,
     ],

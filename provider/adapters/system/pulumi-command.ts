@@ -40,6 +40,7 @@ function readProcFiles(id: number): ProcessFacts {
   return { parentId: Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]), argv };
 }
 
+/** Not through run-child: `ps` ends at once, and the caller is synchronous. */
 function runPs(id: number): ProcessFacts {
   const line = execFileSync("/bin/ps", ["-ww", "-o", "ppid=", "-o", "args=", "-p", String(id)], {
     stdio: ["ignore", "pipe", "ignore"],

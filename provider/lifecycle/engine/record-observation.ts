@@ -1,5 +1,5 @@
 import type { ErrorCode } from "../../errors/catalogue";
-import type { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError } from "../../errors/upgrade-error";
 import { toWire } from "../../adapters/system/to-wire";
 import { type Gate, type LastRun, openOutage, type VersionHistory } from "../../model/gate";
 import type { Request } from "../../model/request";
@@ -116,7 +116,6 @@ const unhealthyCodes: readonly ErrorCode[] = [
   "NODE_NOT_BACK",
   "ROLLBACK_UNFINISHED",
   "SOAK_FAILED",
-  "WORKERS_FAILED",
 ];
 
 /** Why the run has left the cluster unhealthy; undefined if it has seen no problem. It is stored in clear text. */
@@ -127,11 +126,15 @@ function problemAfter(result: RunResult): string | undefined {
   const { error } = result;
   // A stop can come while a healthy node restarts.
   if (isStop(error)) return describeDownNodes(result.before) && downNodes;
-  if (error.code.startsWith("HEALTH_CHECK")) return "a health check fails";
-  return (
-    downNodes ??
-    (unhealthyCodes.includes(error.code) ? `a run failed with ${error.code}` : undefined)
+  // The failures of parallel workers share one error.
+  const causes: readonly unknown[] =
+    error.cause instanceof AggregateError ? error.cause.errors : [];
+  const codes = [error, ...causes].flatMap((each) =>
+    each instanceof UpgradeError ? each.code : [],
   );
+  if (codes.some((code) => code.startsWith("HEALTH_CHECK"))) return "a health check fails";
+  const unhealthy = codes.find((code) => unhealthyCodes.includes(code));
+  return downNodes ?? (unhealthy && `a run failed with ${unhealthy}`);
 }
 
 function classify(result: RunResult, hadBegun: boolean): Omit<LastRun, "time"> {

@@ -162,6 +162,18 @@ describe("the gate, if the canary's jobs fail on an unhealthy cluster for longer
   });
 });
 
+describe("a run that fails on a healthy canary", () => {
+  it("records no outage, even if several workers fail", async () => {
+    const { canary } = await openRings({ cluster: { workers: 3 }, request: { healthChecks: [] } });
+    // The first worker goes alone.
+    for (const node of [worker, "demo-worker-3"])
+      armFault(canary.sim, { kind: "installer-fails", node });
+    canary.request["workers"] = { parallel: 2 };
+    assert.equal(await canary.up({ talosVersion: wanted }), "WORKERS_FAILED");
+    assert.equal(canary.history().outages, undefined);
+  });
+});
+
 describe("the gate, if a worker has been down since the canary's last job", () => {
   it("is closed although the worker recovers while the next run waits for it", async () => {
     const rings = await upgraded();
