@@ -352,8 +352,8 @@ export interface KubernetesApi {
   systemPods(source?: ReadSource): Promise<readonly PodFacts[]>;
   podsOnNode(node: string): Promise<readonly PodFacts[]>;
   podsIn(namespace: string, source?: ReadSource): Promise<readonly PodFacts[]>;
-  /** A live list in large pages. Unlike the other reads of pods, it does not make a watch catch up. */
-  listPods(selection: PodSelection): Promise<readonly PodFacts[]>;
+  /** Lists in large pages. Unlike the other reads of pods, a live list does not make a watch catch up. */
+  listPods(selection: PodSelection, source?: ReadSource): Promise<readonly PodFacts[]>;
   /**
    * The PodDisruptionBudgets of these namespaces; by default, of all. With `liveFor`, a watch's copy is used only if
    * the API server has as many PDBs, and the same ones for these pods. That costs the same in a cluster of any size.

@@ -183,6 +183,11 @@ export interface HealthCheckArgs {
   description?: pulumi.Input<string>;
   /** Skip this check after the `beforeRun` hooks have run. Default false. */
   skipAfterPreHooks?: pulumi.Input<boolean>;
+  /**
+   * The check only delays or stops a run, and its failure never causes a rollback. Set it on a check such as "no backup is
+   * running". Default: true for the kinds `Job` and `CronJob`, otherwise false.
+   */
+  guardOnly?: pulumi.Input<boolean>;
 }
 
 /** Either `command` or `webhook`. */
@@ -509,8 +514,8 @@ export interface TalosClusterVersionArgs {
    */
   rebootIfStaged?: pulumi.Input<boolean>;
   /**
-   * Return a node to its previous Talos or machine configuration if it fails its verification, if its workloads do not
-   * recover, or if a health check fails after it. The update still fails. Kubernetes is never rolled back. Default: false.
+   * Return a node to its previous Talos or machine configuration if it is unhealthy after the change, if a pod fails on it
+   * that works without the change, or if a health check fails after it. The update still fails. Kubernetes is never rolled back. Default: false.
    */
   rollbackOnFailure?: pulumi.Input<boolean>;
   /** How nodes are drained. */

@@ -118,6 +118,7 @@ config:
   #     kind: CephCluster
   #     expr: status.ceph.health == "HEALTH_OK"
   #     skipAfterPreHooks: true
+  #     guardOnly: false
   # pulumi-talos-upgrade:hooks:
   #   beforeRun:
   #     - command: [./ceph, osd, set, noout]

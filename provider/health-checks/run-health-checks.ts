@@ -24,6 +24,8 @@ export interface FailedCheck extends CheckFailure {
   readonly check: HealthCheck;
   /** The last lines of a command. They may hold a secret, so only `logCheckOutput` may use them. */
   readonly output?: string | undefined;
+  /** A request failed, so the check was not evaluated. */
+  readonly isUnreadable?: boolean;
 }
 
 /** Shows what failed commands printed. Unlike errors, warnings and statuses, these lines are neither stored nor sent. */
@@ -45,7 +47,10 @@ export async function runHealthChecks(
   const list = sharedLists(checks, clients.kubernetes);
   const results = await Promise.all(
     checks.map(async (check) => {
-      const problem = await problemOf(check, clients, list).catch(messageOf);
+      const problem = await problemOf(check, clients, list).catch((error: unknown) => ({
+        reason: messageOf(error),
+        isUnreadable: true,
+      }));
       if (problem === undefined) return [];
       return [{ check, ...(typeof problem === "string" ? { reason: problem } : problem) }];
     }),

@@ -49,6 +49,7 @@ export const healthCheck = z.strictObject(
     timeout: timeout.optional(),
     description: text.optional(),
     skipAfterPreHooks: flag.optional(),
+    guardOnly: flag.optional(),
   },
   { error: "must be an object" },
 );
@@ -105,10 +106,15 @@ function toObjectCheck(given: GivenCheck, context: z.core.$RefinementCtx): Healt
   };
 }
 
+/** A check on these is about work in progress, which says nothing about a node. */
+const kindsOfWork = ["Job", "CronJob"];
+
 function commonSettings(given: GivenCheck) {
+  const guardOnly = given.guardOnly ?? kindsOfWork.includes(given.kind ?? "");
   return {
     description: given.description,
     timeoutMs: given.timeout ?? defaultCheckTimeoutMs,
     skipAfterHooks: given.skipAfterPreHooks ?? false,
+    ...(guardOnly && { guardOnly }),
   };
 }

@@ -234,6 +234,8 @@ interface HealthCheckBase {
   readonly timeoutMs: number;
   /** Skip it after the beforeRun hooks, which may be the reason that it fails. */
   readonly skipAfterHooks: boolean;
+  /** Present if its failure is no evidence against a change. */
+  readonly guardOnly?: true;
 }
 
 /** A CEL expression over each selected object. */

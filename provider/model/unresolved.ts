@@ -51,6 +51,18 @@ export interface ChangedNode {
   readonly hasFailed?: true | undefined;
   /** Present from the start of its rollback until the result has been verified. */
   readonly rollback?: RollbackRecord | undefined;
+  /** Present once it has passed its verification. Absent in the records of earlier releases. */
+  readonly verified?: Verified | undefined;
+  /** A pod that fails on it and works without the change, by its `templateKey`. */
+  readonly fault?: { readonly template: string; readonly isNodeBound: boolean } | undefined;
+}
+
+/** What a changed node is compared with until its hop ends. */
+export interface Verified {
+  readonly bootId: string;
+  readonly systemUuid: string;
+  /** The `templateKey` of pods that were failing without the change, unless another node's entry lists them. */
+  readonly unhealthy: readonly string[];
 }
 
 /** What a run that follows a kill must know to finish a rollback. */

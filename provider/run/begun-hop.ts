@@ -114,11 +114,13 @@ export function recordRollback(
   name: string,
   rollback: RollbackRecord | undefined,
 ): void {
+  updateChangedNode(run, name, { hasFailed: true, rollback });
+}
+
+export function updateChangedNode(run: RunState, name: string, facts: Partial<ChangedNode>): void {
   const { hop } = run.progress;
   if (hop === undefined) return;
-  const nodes = hop.nodes.map((each): ChangedNode =>
-    each.node === name ? { ...each, hasFailed: true, rollback } : each,
-  );
+  const nodes = hop.nodes.map((each) => (each.node === name ? { ...each, ...facts } : each));
   updateHop(run, { ...hop, nodes });
 }
 

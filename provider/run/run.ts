@@ -36,6 +36,7 @@ import { isContained } from "../model/containment";
 import { containmentAdvice } from "./node/containment";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
+import { untaintRolledBackNodes } from "./observation/observe-changes";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -180,6 +181,7 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
   await abandonTaints(run);
+  await cleanUp(run, "A rolled-back node keeps its taint", untaintRolledBackNodes(run));
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   await observeAfterFailure(run);
   const facts = factsOf(run, started);

@@ -26,6 +26,7 @@ export const flag = z.boolean().catch(false);
 
 /** For text that becomes part of a printed command. */
 const word = z.string().regex(/^[\w.-]{1,253}$/);
+const template = z.string().max(1_024);
 const checks = validItems(z.union([z.string().max(64), z.number()]));
 
 const changedNode = z.object({
@@ -40,6 +41,10 @@ const changedNode = z.object({
   schematic: orAbsent(word),
   extensions: orAbsent(validItems(z.string())),
   hasFailed: orAbsent(z.literal(true)),
+  verified: orAbsent(
+    z.object({ bootId: word, systemUuid: z.string().max(256), unhealthy: validItems(template) }),
+  ),
+  fault: orAbsent(z.object({ template, isNodeBound: flag })),
   rollback: orAbsent(
     z.object({
       code: word,

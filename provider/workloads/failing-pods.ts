@@ -64,6 +64,10 @@ function keepsCrashing(container: ContainerStatus, now: number): boolean {
   return runningMs < Math.max(minSteadyMs, 2 * lastRunMs);
 }
 
+export function isPullFailing(pod: PodFacts): boolean {
+  return waitingReasons(pod).some((reason) => reason.includes("Image"));
+}
+
 /** Whether an unready pod runs without failing, like a replica that rejoins its cluster or waits to be unsealed. */
 export function isStarting({ containers }: PodFacts): boolean {
   const isSound = ({ state }: ContainerStatus): boolean => {

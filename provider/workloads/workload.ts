@@ -53,6 +53,11 @@ export function workloadKey(workload: WorkloadRef): string {
   return `${describeWorkload(workload)} ${workload.apiVersion ?? ""}`.trimEnd();
 }
 
+/** The same for all pods that one controller has created from one version of its template. */
+export function templateKey(pod: PodFacts): string {
+  return `${describeWorkload(controllerOf(pod))} ${pod.labels["controller-revision-hash"] ?? ""}`.trimEnd();
+}
+
 export function parseWorkloadKey(key: string): WorkloadRef {
   const [kind = "", path = "", apiVersion] = key.split(" ");
   const [namespace = "", name = ""] = path.split("/");

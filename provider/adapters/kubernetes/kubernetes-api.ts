@@ -220,7 +220,10 @@ function podCalls(access: Access) {
   return {
     systemPods: (source) => podsIn("kube-system", source),
     podsIn,
-    listPods: ({ namespace, node }) => {
+    listPods: async ({ namespace, node }, source) => {
+      const namespaces = namespace === undefined ? undefined : [namespace];
+      const copy = source === "watch" ? await access.watches?.pods.list(namespaces) : undefined;
+      if (copy !== undefined) return copy.filter((pod) => (node ?? pod.node) === pod.node);
       const scope = namespace === undefined ? "" : `/namespaces/${segment(namespace)}`;
       const fieldSelector = node === undefined ? undefined : `spec.nodeName=${node}`;
       const options = { fieldSelector, limit: podsPerPage, convert: podFacts };

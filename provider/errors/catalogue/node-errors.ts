@@ -203,6 +203,27 @@ export const rollErrors = {
     title: "Something became unready during the soak period.",
     ...notRecovered,
   },
+  CHANGE_BREAKS_PODS: {
+    title: "A workload fails on the changed nodes, and works without the change.",
+    why: ({ workload = "", node = "", change = "", symptom = "", evidence = "" }) =>
+      `${workload} fails on ${node} with ${change}: ${symptom}. However, ${evidence}.`,
+    next: ({ namespace = "<namespace>", accept = msg`add the workload to allow` }) =>
+      msg`Fix the workload, or roll the change back. No run continues the change until then. To see why the pod failed:\n  kubectl get events --namespace ${namespace}\nTo continue although the workload will be down:\n  ${accept}`,
+  },
+  CHANGED_NODE_UNHEALTHY: {
+    title: "A pod fails on a node that was changed earlier in this upgrade.",
+    why: ({ symptom = "", node = optional(), reason = optional() }) =>
+      `${node && `${node}: `}${symptom}. It is not known whether the change is the cause${reason && `, because ${reason}`}.`,
+    next: ({ namespace = optional("<namespace>") }) =>
+      msg`Fix the pod, or select it in brokenPods if it is known to be unreliable, and run ${pulumiUp} again. To see why it fails:\n  kubectl get events --namespace ${namespace}`,
+  },
+  CHANGED_NODE_REBOOTED: {
+    title: "A node that was changed earlier in this upgrade has rebooted again.",
+    why: ({ node = "", change = "" }) =>
+      `${node} passed its verification with ${change}, and has since booted again without a request from this tool.`,
+    next: ({ node = "<node>" }) =>
+      msg`Check the console of ${node} for a kernel panic or a watchdog reset. The next ${pulumiUp} continues unless the node reboots once more.`,
+  },
   CLUSTER_KEEPS_CHANGING: {
     title: "New nodes that need the upgrade keep joining the cluster.",
     why: ({ times = 0, nodes = "" }) =>

@@ -108,6 +108,9 @@ export function recordRun(
 
 /** The errors with which a run finds the cluster unhealthy, as opposed to being unable to change it. */
 const unhealthyCodes: readonly ErrorCode[] = [
+  "CHANGED_NODE_REBOOTED",
+  "CHANGED_NODE_UNHEALTHY",
+  "CHANGE_BREAKS_PODS",
   "CHECKS_FAILED",
   "COMPONENT_NOT_READY",
   "LAST_REPLICA_NOT_BACK",

@@ -7,7 +7,7 @@ import { PortError } from "../../ports";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { beforeDown, stopError } from "../stopping";
-import { othersInFlight } from "./drain";
+import { type DrainTask, othersInFlight } from "./drain";
 import { overruledError } from "./obstacles";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
@@ -42,6 +42,7 @@ export async function detachAndAwaitReplacements(
   run: RunState,
   node: string,
   surges: readonly Surge[],
+  findFailure?: DrainTask["findFailure"],
 ): Promise<void> {
   const { ports, request, progress } = run;
   const { clock, kubernetes } = ports;
@@ -61,7 +62,7 @@ export async function detachAndAwaitReplacements(
     notReadyError({ node, reason, namespace: pod?.namespace, waitedMs: clock.now() - started });
   let aloneSince = started;
   const poll = async (): Promise<PollResult<undefined>> => {
-    const error = overruledError(await kubernetes.nodes(node), node);
+    const error = overruledError(await kubernetes.nodes(node), node) ?? (await findFailure?.());
     if (error !== undefined) return { kind: "failed", error };
     // A replacement may need a node that is being upgraded too.
     if (othersInFlight({ node, inFlight: progress.nodes.inFlight }) > 0) aloneSince = clock.now();

@@ -68,6 +68,8 @@ export interface DrainTask {
   readonly inFlight?: ReadonlySet<string>;
   /** Called before each poll. Returns an error to cancel the drain. */
   readonly interruption?: () => UpgradeError | undefined;
+  /** Like `interruption`, for a reason that takes a read. */
+  readonly findFailure?: () => Promise<UpgradeError | undefined>;
   /** Fail-closed webhooks, whose pods are evicted in a safe order. */
   readonly webhooks?: readonly FailClosedWebhook[];
   /** Leaves out the pods that a load balancer still sends traffic to. */
@@ -257,7 +259,8 @@ async function drainInTime(ports: Ports, drain: DrainTask, state: DrainState): P
       const isLastPoll = clock.now() - started >= settings.timeoutMs;
       if (blockedStatus !== undefined && clock.now() < idleUntil && !isLastPoll)
         return blockedStatus;
-      const error = overruledError(await kubernetes.nodes(node), node);
+      const error =
+        overruledError(await kubernetes.nodes(node), node) ?? (await drain.findFailure?.());
       if (error !== undefined) return { kind: "failed", error };
       const pods = await podsToEvict(kubernetes, drain);
       if (pods.length === 0) return { kind: "passed", value: "drained" };

@@ -10,6 +10,7 @@ import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { detachAndAwaitReplacements, type Surge } from "./await-replacements";
+import type { DrainTask } from "./drain";
 import { createSurgePlanner } from "./plan-live-surge";
 import { evictablePods } from "./pods";
 import type { PodFacts } from "../../workloads/pod";
@@ -21,7 +22,7 @@ const surging = perRun(() => new Set<string>());
 /**
  * Starts the replacements that `drain.surge` asks for, and then drains the cordoned node. Nothing is evicted earlier,
  * because a replacement may need another pod of the node to start, such as its database. After a failure, the old pods
- * return to their ReplicaSets.
+ * return to their ReplicaSets, unless it is the CHANGED_NODE_UNHEALTHY of `findFailure`: that is left to the caller.
  *
  * @throws UpgradeError from `detachAndAwaitReplacements` and from `drain`; CLUSTER_CALL_FAILED.
  */
@@ -29,6 +30,7 @@ export async function withReplacements<Result>(
   run: RunState,
   node: string,
   drain: () => Promise<Result>,
+  findFailure?: DrainTask["findFailure"],
 ): Promise<Result> {
   if (run.request.drain.surge === undefined) return drain();
   const { ports } = run;
@@ -39,7 +41,7 @@ export async function withReplacements<Result>(
   ports.reporter.info(`${node}: starting a replacement of ${listed(workloads)} first`, "progress");
   for (const workload of workloads) surging(run).add(workload);
   try {
-    await detachAndAwaitReplacements(run, node, surges).catch((error: unknown) => {
+    await detachAndAwaitReplacements(run, node, surges, findFailure).catch((error: unknown) => {
       // The replacement may be on another node that has yet to be rolled back.
       if (run.progress.rollback === undefined || !hasCode(error, "REPLACEMENT_NOT_READY"))
         throw error;
@@ -50,6 +52,7 @@ export async function withReplacements<Result>(
     for (const workload of workloads) surging(run).delete(workload);
     return await drain();
   } catch (error) {
+    if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) throw error;
     await reattachPods(ports, node).catch((failure: unknown) => {
       if (!(failure instanceof UpgradeError)) throw failure;
       ports.reporter.warn(

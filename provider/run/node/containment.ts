@@ -58,7 +58,7 @@ async function recoversOnOldSystem({ run, change, bootId }: NodeTurn): Promise<b
   }
 }
 
-const checksOfNodes = [
+export const checksOfNodes = [
   nodesReady,
   machinesRunning,
   servicesHealthy,

@@ -21,6 +21,7 @@ import { hasSingleNode } from "../drain/cordon";
 import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
 import { withReplacements } from "../drain/surge";
 import type { PodFacts } from "../../workloads/pod";
+import { findMovedPodFailure } from "../observation/moved-pods";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(
@@ -56,7 +57,12 @@ export async function drainUnlessSingle(run: RunState, target: Node): Promise<Re
   await refreshNodeConditions(run, target, "cordoned");
   await storeBeforeEviction(run, node);
   const traffic = await withdrawTraffic(run, node);
-  const replaced = await withReplacements(run, node, () => drainNode(run, node, traffic));
+  const replaced = await withReplacements(
+    run,
+    node,
+    () => drainNode(run, node, traffic),
+    () => findMovedPodFailure(run, node),
+  );
   ports.reporter.emit({ kind: "status", node, text: "drained" });
   await awaitSwitchovers(run, node, () => stopError(run, beforeDown(node)));
   await awaitDetached(run, node);
@@ -91,6 +97,7 @@ async function drainNode(
     inFlight: progress.nodes.inFlight,
     webhooks: webhooks ?? [],
     withoutTraffic: traffic.evictable,
+    findFailure: () => findMovedPodFailure(run, node),
     interruption: () => stopError(run, beforeDown(node)),
     idle: await readIdlePods(run, node),
     evicted,

@@ -1,10 +1,15 @@
 import { hasCode } from "../../errors/upgrade-error";
 import { digestConfiguration } from "../../observe/staged-configuration";
+import { type FailedCheck, runHealthChecks } from "../../health-checks/run-health-checks";
+import { unlessPortError } from "../../ports";
+import { showsFault } from "./node-faults";
 import { withRetry } from "../../verify/wait-for";
 import { isHealthyNow } from "./containment";
 import { followNode } from "../follow-node";
 import type { NodeTurn } from "./node-turn";
 import { perRun, type RunState } from "../run-state";
+import { unchangedNodes } from "../observation/changed-nodes";
+import { type Verdict, verdictOf } from "../observation/observe-changes";
 
 /** A node whose change may have caused the run's failure. */
 export interface Suspect {
@@ -17,7 +22,9 @@ export interface Suspect {
 
 const memory = perRun(() => ({
   failed: [] as Suspect[],
-  /** The verified nodes after which the conditions of no other node have passed yet. */
+  /** The last turn of each node that is under observation. */
+  turns: new Map<string, NodeTurn>(),
+  /** The verified nodes after which the health checks have not passed yet. */
   passed: new Set<NodeTurn>(),
 }));
 
@@ -34,6 +41,12 @@ export async function keepPreviousConfiguration(turn: NodeTurn): Promise<void> {
   if (digestConfiguration(text) === node.configurationDigest) turn.previousConfiguration = text;
 }
 
+/** Call once the node is back in service. */
+export function noteObserved(turn: NodeTurn): void {
+  memory(turn.run).turns.set(turn.node.name, turn);
+}
+
+/** Call once its workloads have recovered too. */
 export function notePassed(turn: NodeTurn): void {
   memory(turn.run).passed.add(turn);
 }
@@ -48,30 +61,74 @@ export function prepareClearance(run: RunState): () => void {
 }
 
 /** Returns whether the node is left to the rollback, which then also decides whether it returns to service. */
-export function noteFailed(turn: NodeTurn, error: unknown, isBroken: boolean): boolean {
+export async function noteFailed(
+  turn: NodeTurn,
+  error: unknown,
+  isBroken: boolean,
+): Promise<boolean> {
   if (!turn.run.request.rollbackOnFailure) return false;
   const isOfBoot = hasCode(error, "NODE_CAME_BACK_DIFFERENT", "NODE_NOT_BACK");
-  const isOfWorkloads = hasCode(error, "NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK");
-  const isOfChecks = hasCode(error, "CHECKS_FAILED") && (isBroken || turn.cordon === undefined);
-  if (!isOfBoot && !(turn.hasBooted && (isOfWorkloads || isOfChecks))) return false;
+  const isOfHealth =
+    turn.hasBooted && hasCode(error, "NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK", "CHECKS_FAILED");
+  if (!isOfBoot && !(isOfHealth && (await showsFault(turn)))) return false;
   memory(turn.run).failed.push({ turn, isBroken, hasPassed: false });
   return true;
 }
 
-/** The nodes in flight when the run failed. Nodes that passed earlier are not among them. */
+/** The errors that say something about the cluster's health. A stop, a hook or a lost Lease does not. */
+const healthErrors = [
+  "HEALTH_CHECK_CLOSED",
+  "SOAK_FAILED",
+  "CHECKS_FAILED",
+  "QUORUM_AT_RISK",
+  "NODE_HAS_LESS",
+  "LAST_REPLICA_NOT_BACK",
+] as const;
+
+/** The changed nodes against which there is evidence. What cannot be read, or fails on an unchanged node, accuses nobody. */
 export async function findSuspects(run: RunState, error: unknown): Promise<readonly Suspect[]> {
   const { failed, passed } = memory(run);
-  if (failed.length > 0 || run.progress.hop?.kind === "kubernetes") return failed;
+  if (run.progress.hop?.kind === "kubernetes") return failed;
+  const verdict = verdictOf(run);
+  if (verdict !== undefined) return [...failed, ...exposedSuspects(run, verdict)];
   const causes = causesOf(error);
-  const isOfCheck = causes.some((each) => hasCode(each, "HEALTH_CHECK_CLOSED", "SOAK_FAILED"));
-  const isOfNode = causes.some((each) => hasCode(each, "CHECKS_FAILED", "QUORUM_AT_RISK"));
-  if (!isOfCheck && !isOfNode) return [];
+  if (failed.length > 0 || !causes.some((each) => hasCode(each, ...healthErrors))) return failed;
+  const isOfCheck = causes.some((each) => hasCode(each, "HEALTH_CHECK_CLOSED"));
+  const isAccusedByCheck = isOfCheck && (await healthCheckAccuses(run));
   const suspects: Suspect[] = [];
-  for (const turn of passed) {
-    const isBroken = !(await isHealthyNow(turn));
-    if (isOfCheck || isBroken) suspects.push({ turn, isBroken, hasPassed: true });
+  // A turn that has failed was evaluated by `noteFailed`.
+  for (const turn of observedTurns(run).filter(({ node }) => run.progress.cleared.has(node.name))) {
+    const hasFault = await showsFault(turn);
+    if (hasFault || (isAccusedByCheck && passed.has(turn)))
+      suspects.push({ turn, isBroken: hasFault && !(await isHealthyNow(turn)), hasPassed: true });
   }
   return suspects;
+}
+
+/** The node with the newest change comes first. */
+function observedTurns(run: RunState): readonly NodeTurn[] {
+  const { turns } = memory(run);
+  const verified = run.progress.hop?.nodes.filter(({ verified }) => verified !== undefined) ?? [];
+  return verified.flatMap(({ node }) => turns.get(node) ?? []).toReversed();
+}
+
+function exposedSuspects(run: RunState, { exposed, broken }: Verdict): readonly Suspect[] {
+  return observedTurns(run)
+    .filter(({ node }) => exposed.includes(node.name))
+    .map((turn) => ({ turn, isBroken: broken.includes(turn.node.name), hasPassed: true }))
+    .toSorted((a, b) => Number(b.isBroken) - Number(a.isBroken));
+}
+
+/** Whether a check fails that may judge a change, was evaluated, and has no explanation on an unchanged node. */
+async function healthCheckAccuses(run: RunState): Promise<boolean> {
+  const judging = run.request.healthChecks.filter(({ guardOnly }) => guardOnly !== true);
+  const failed = await runHealthChecks(judging, { ...run.ports, signal: run.stopping.signal });
+  const isEvaluated = ({ monitoring, isUnreadable }: FailedCheck): boolean =>
+    monitoring === undefined && !isUnreadable;
+  if (!failed.some(isEvaluated)) return false;
+  const unchanged = unchangedNodes(run);
+  const nodes = await unlessPortError(run.ports.kubernetes.nodes());
+  return nodes?.every(({ name, ready }) => ready || !unchanged.includes(name)) === true;
 }
 
 function causesOf(error: unknown): readonly unknown[] {

@@ -1,4 +1,4 @@
-import { UpgradeError, reasonOf } from "../../errors/upgrade-error";
+import { hasCode, UpgradeError, reasonOf } from "../../errors/upgrade-error";
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { warnOfRemainingWork } from "../drain/await-work";
 import { pullReplicaImages } from "../drain/pull-replica-images";
@@ -11,7 +11,8 @@ import { renewBackup, renewBackupBeforeDrain } from "../backup";
 import { awaitNodeConditions, observeHookEffects } from "../conditions/node-conditions";
 import type { RunState } from "../run-state";
 import { beforeDown, throwIfStopped, isStop } from "../stopping";
-import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
+import { recordBaseline } from "../workloads/workload-baseline";
+import { asWaiting } from "../../verify/wait-for";
 import { bootImage } from "./boot-image";
 import { requireImage } from "./pull-image";
 import { clearAfterUpgrade, recordFailedAttempt } from "./fallback";
@@ -23,18 +24,27 @@ import { type NodeTurn, startTurn } from "./node-turn";
 import { install } from "./install";
 import { checkDrainAllowed, drainUnlessSingle } from "./drain-node";
 import { recordActivation } from "../begun-hop";
-import { certainOutages, countingDetachedPods } from "../drain/surge";
+import { certainOutages, countingDetachedPods, reattachPods } from "../drain/surge";
 import {
   closeHooks,
   returnToService,
+  uncordon,
   successOutcome,
   type Verification,
   verify,
 } from "./return-to-service";
 import { isNodeBroken, settleService } from "./containment";
 import { saveEvidence } from "./evidence";
-import { keepPreviousConfiguration, noteFailed, notePassed, prepareClearance } from "./suspects";
+import {
+  keepPreviousConfiguration,
+  noteFailed,
+  noteObserved,
+  notePassed,
+  prepareClearance,
+} from "./suspects";
 import type { WorkloadRef } from "../../workloads/workload";
+import { requireChangedNodesHealthy, startObservation } from "../observation/observe-changes";
+import { awaitMovedPods, judgeMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -124,6 +134,7 @@ export async function upgradeNode(
 async function check(turn: NodeTurn): Promise<void> {
   const { run, node, change, deadlineMs } = turn;
   await requireImage(run, change, deadlineMs);
+  await requireChangedNodesHealthy(run);
   const clearEarlierNodes = prepareClearance(run);
   const reads = await awaitNodeConditions(run, node, "before");
   clearEarlierNodes();
@@ -143,17 +154,46 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   // controllers/cri/image_gc.go).
   await requireImage(run, change, deadlineMs);
 
-  run.progress.nodes.startUpgrade(node.name);
-  // A request that fails may still have cordoned the node.
-  turn.cordon = { wasCordoned: true };
-  turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
-  turn.replaced = await drainUnlessSingle(run, node);
+  while (!(await cordonAndDrain(turn))) await tryWayBack(turn);
+  await requireChangedNodesHealthy(run);
 
   await renewBackup(run);
   await awaitNodeConditions(run, node, "drained");
   await requireNoCoveredPod(run.ports, { node: node.name, replaced: turn.replaced });
   await warnOfRemainingWork(run, node.name);
   throwIfStopped(run, beforeDown(node.name));
+}
+
+/** Returns false if a pod that it has evicted fails on a node that was changed earlier. */
+async function cordonAndDrain(turn: NodeTurn): Promise<boolean> {
+  const { run, node } = turn;
+  run.progress.nodes.startUpgrade(node.name);
+  // A request that fails may still have cordoned the node.
+  turn.cordon = { wasCordoned: true };
+  turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
+  try {
+    turn.replaced = await drainUnlessSingle(run, node);
+  } catch (error) {
+    if (hasCode(error, "CHANGED_NODE_UNHEALTHY")) return false;
+    throw error;
+  }
+  return awaitMovedPods(run, node.name);
+}
+
+/** Returns the drained node to service, so that the failing pod can be tried on it. Throws unless the change is innocent. */
+async function tryWayBack(turn: NodeTurn): Promise<void> {
+  const { run, node } = turn;
+  run.ports.reporter.warn(
+    `${node.name}: returns to service for now, because one of its pods fails on a changed node`,
+  );
+  try {
+    await uncordon(turn, { staysProtected: false });
+    await judgeMovedPods(run, node.name);
+  } finally {
+    // Until the verdict, the pod that a surge has detached keeps serving.
+    await reattachPods(run.ports, node.name).catch((error: unknown) => void asWaiting(error));
+  }
+  await awaitNodeConditions(run, node, "before");
 }
 
 /** Only a reboot shows whether an unconfirmed installation has happened. If not, the new boot allows another. */
@@ -171,7 +211,9 @@ async function reboot(turn: NodeTurn): Promise<void> {
 
 async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Promise<void> {
   const { run, change } = turn;
-  if (!hasAllPods) await requireRecovery(run, [change.node]);
+  await startObservation(run, change.node);
+  noteObserved(turn);
+  if (!hasAllPods) await requireEvictedWorkloads(run, change.node);
   await closeHooks(turn, successOutcome(change.to));
   if (turn.node.staged) run.record.note({ kind: "activation-verified", node: change.node });
   startPause(run);
@@ -185,6 +227,6 @@ async function undo(turn: NodeTurn, error: unknown): Promise<void> {
   await recordFailedAttempt(turn, error);
   if (!isStop(error) && (turn.hasBooted || turn.isAttemptOpen)) await saveEvidence(run, node.name);
   const isBroken = await isNodeBroken(turn, error);
-  if (!noteFailed(turn, error, isBroken)) await settleService(turn, isBroken);
+  if (!(await noteFailed(turn, error, isBroken))) await settleService(turn, isBroken);
   await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
 }

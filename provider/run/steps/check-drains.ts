@@ -6,6 +6,7 @@ import { awaitRebuilds } from "../workloads/protect-storage";
 import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 import { requireNothing, type RunState, type Step } from "../run-state";
 import { recordCrashingPods } from "../workloads/crashing-pods";
+import { requireNoKnownFault } from "../observation/observe-changes";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -30,6 +31,7 @@ function rebootedNodes({ planned }: RunState): readonly string[] {
 }
 
 async function checkAll(run: RunState): Promise<void> {
+  await requireNoKnownFault(run);
   // Pods may be waiting for a node that an interrupted run left cordoned. That is undone after the backup.
   const hasLeftoverCordon = run.planned.plan.changes.some(({ kind }) => kind === "restore-cordon");
   const addOns = await addOnsAreSafeAtStart(run, rebootedNodes(run));

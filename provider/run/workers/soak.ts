@@ -11,9 +11,11 @@ import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { startWait } from "../../model/progress-event";
-import { restartCount } from "../../workloads/pod";
+import { type PodFacts, restartCount } from "../../workloads/pod";
 import { scopeFor } from "../../workloads/workload-cache";
 import { newCachedReads } from "../workloads/cached-reads";
+import { requireChangedNodesHealthy } from "../observation/observe-changes";
+import { isCrashLooping } from "../../workloads/failing-pods";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -63,6 +65,9 @@ export async function soak(run: RunState, after: string, since?: number): Promis
         isTimer: true,
       });
       await clock.sleep(Math.min(soakIntervalMs, left));
+      // A pod that is merely unready has until the end of the soak.
+      const includes = (pod: PodFacts): boolean => isCrashLooping(pod, timeOfDay(clock));
+      await requireChangedNodesHealthy(run, { stage: "ending", includes });
       await requireHealthChecks(run, `during the soak period after ${after}`);
     }
   } finally {

@@ -303,7 +303,8 @@ function describeLoss({ node, workloads, unhealthy, resources }: Loss): string {
   return `${node}: ${[...workloads, ...unhealthy, ...resources].map(({ text }) => text).join(", ")}`;
 }
 
-async function findLosses(
+/** What the nodes are missing, compared with their baselines. Throws PortError. */
+export async function findLosses(
   run: RunState,
   names: readonly string[],
   { only, isNodeOnly }: RecoveryOptions,

@@ -18,6 +18,17 @@ export type Defect =
   | { readonly kind: "last-replicas"; readonly node: string }
   /** The DaemonSet `network-plugin`, whose pods crash on nodes that run this Talos version. */
   | { readonly kind: "plugin-crashes"; readonly talosVersion: string }
+  /**
+   * Pods with this label `app` crash `afterSeconds` after each start, by default 1, and are restarted with the kubelet's
+   * backoff. With `talosVersion` they do so only on that Talos, and with `without` only while no pod with that label is ready.
+   */
+  | {
+      readonly kind: "pods-crash";
+      readonly app: string;
+      readonly talosVersion?: string;
+      readonly without?: string;
+      readonly afterSeconds?: number;
+    }
   /** The node has a GPU that this Talos version does not detect. */
   | { readonly kind: "gpu-not-found"; readonly node: string; readonly talosVersion: string }
   /** The node's etcd member raises NOSPACE. */

@@ -48,6 +48,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "pinned-to-node": injectPinnedPod,
   "last-replicas": injectLastReplicas,
   "plugin-crashes": injectPlugin,
+  "pods-crash": passive,
   "gpu-not-found": injectGpu,
   "etcd-alarm": injectAlarm,
   "etcd-learner": injectLearner,

@@ -18,7 +18,7 @@ function defectOn<Kind extends DefectOnNode["kind"]>(
   return defectsOfKind(sim, kind).find((defect) => "node" in defect && defect.node === node);
 }
 
-function defectsOfKind<Kind extends Defect["kind"]>(
+export function defectsOfKind<Kind extends Defect["kind"]>(
   sim: SimulatedCluster,
   kind: Kind,
 ): DefectOf<Kind>[] {

@@ -137,7 +137,7 @@ export function injectPlugin(sim: SimulatedCluster): ClearDefect {
 const pause = "registry.k8s.io/pause:3.10";
 
 /** A DaemonSet in namespace `kube-system`. */
-function daemonSet(name: string): KubernetesObject {
+export function daemonSet(name: string): KubernetesObject {
   const labels = { app: name };
   return {
     apiVersion: "apps/v1",

@@ -109,6 +109,7 @@ const notRecovered: Causes = {
 
 /** The possible causes of each error code. */
 export const causesOf = {
+  CHANGED_NODE_REBOOTED: { anywhere: [], onNode: [...boot, ...others] },
   ETCD_NOT_WHOLE: { anywhere: [...etcd, ...connectivity], onNode: boot, defects: etcdDefects },
   QUORUM_AT_RISK: { ...unhealthy, anywhere: [...etcd, ...connectivity, ...others], onNode: boot },
   LEADER_NOT_HANDED_OFF: {
@@ -209,6 +210,8 @@ export const causesOf = {
 /** Codes that no simulated run may end with, and why. A scenario that ends with one fails. */
 export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   APPLICATION_NOT_READY: "an add-on's resource that stays unsafe",
+  CHANGE_BREAKS_PODS: "a release that breaks pods, which has its own seeds in bad-changes",
+  CHANGED_NODE_UNHEALTHY: "the same, without an unchanged node to compare with",
   // Invalid inputs are never generated: the tests of provider/inputs and test/integration/engine cover them.
   INPUTS_WRONG: "a malformed argument",
   INPUTS_UNKNOWN: "an argument that depends on an unresolved output",

@@ -66,6 +66,7 @@ export const rare: readonly string[] = [
   "talos-versions",
   // Codes.
   "BACKUP_FAILED",
+  "CHANGED_NODE_REBOOTED",
   "CLUSTER_KEEPS_CHANGING",
   "CLUSTER_NOT_OBSERVABLE",
   "COMPONENT_NOT_READY",

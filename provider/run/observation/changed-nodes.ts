@@ -1,0 +1,60 @@
+import type { ChangedNode, Verified } from "../../model/unresolved";
+import { continuedHop, isRepairing } from "../begun-hop";
+import { pendingHop } from "../progress";
+import type { RunState } from "../run-state";
+
+/** A node that runs the change of the current hop, and has passed its verification. */
+export interface ObservedNode extends ChangedNode {
+  readonly verified: Verified;
+}
+
+/** When the changed nodes are observed: while their hop still has pending nodes, or after its last one. */
+export type HopStage = "under-way" | "ending";
+
+/** The nodes that stay under observation until their hop ends. A repair does not wait for what is broken already. */
+export function observedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
+  const { progress, snapshot } = run;
+  const hop = stage === "ending" ? progress.hop : continuedHop(run);
+  if (hop === undefined || hop.isRepair || progress.rollback !== undefined) return [];
+  if (stage === "under-way" && isRepairing(run)) return [];
+  const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
+  return hop.nodes.filter((changed): changed is ObservedNode => {
+    const { node, image, staged, verified, rollback } = changed;
+    if (verified === undefined || rollback !== undefined) return false;
+    const isPlainReboot = image === "" && staged === undefined;
+    if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
+    // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
+    return progress.upgraded.has(node) || (versions.get(node) === hop.to && !isPending(run, node));
+  });
+}
+
+/** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
+export function unchangedNodes(run: RunState): readonly string[] {
+  const { hop } = run.progress;
+  const begun = new Set(hop?.nodes.map(({ node }) => node));
+  const pending = pendingNames(run);
+  return run.snapshot.nodes
+    .filter(({ name }) => !begun.has(name))
+    .filter(({ name, talosVersion }) => pending.has(name) || isOtherVersion(talosVersion, run))
+    .map(({ name }) => name);
+}
+
+function isOtherVersion(version: string, { progress: { hop } }: RunState): boolean {
+  return hop?.kind === "talos" && version !== hop.to;
+}
+
+function isPending(run: RunState, node: string): boolean {
+  return pendingNames(run).has(node);
+}
+
+function pendingNames(run: RunState): ReadonlySet<string> {
+  const changes = continuedHop(run) && pendingHop(run.planned.plan)?.changes;
+  return new Set(changes?.flatMap((change) => ("node" in change ? change.node : [])));
+}
+
+/** Such as `Talos 1.13.4`. */
+export function describeChange({ progress }: RunState, { image, staged }: ChangedNode): string {
+  const configuration = staged && `its new machine configuration (${staged.fields})`;
+  const system = image === "" ? undefined : `Talos ${progress.hop?.to ?? ""}`;
+  return [system, configuration].filter((part) => part !== undefined).join(" with ");
+}

@@ -1,0 +1,42 @@
+import {
+  isCrashLooping,
+  isPullFailing,
+  isStarting,
+  stallReason,
+} from "../../workloads/failing-pods";
+import { isActive, type PodFacts, restartCount } from "../../workloads/pod";
+
+/**
+ * What a pod on a changed node shows:
+ *
+ * - `crashing`: it is in a crash loop that began after the node's verification.
+ * - `backing-off`: it has crashed, but not often enough to call that a loop.
+ * - `not-started`: none of its containers runs yet.
+ * - `starting`: it runs, and is not ready yet.
+ * - `none`: it works, or its problem cannot be the node's, such as a failed pull.
+ */
+export type Symptom = "crashing" | "backing-off" | "not-started" | "starting" | "none";
+
+/** `restartsBefore` is the pod's restart count when its node was verified. `now` is the time of day. */
+export function symptomOf(pod: PodFacts, restartsBefore: number, now: number): Symptom {
+  if (!isActive(pod) || isPullFailing(pod)) return "none";
+  // Restarts add up over all reboots, and many pods crash once or twice while their node starts.
+  const hasRestarted = restartCount(pod) > restartsBefore;
+  if (hasRestarted && isCrashLooping(pod, now)) return "crashing";
+  if (pod.ready) return "none";
+  if (isStarting(pod)) return "starting";
+  const hasExited = pod.containers.some(
+    ({ state }) => state.kind === "terminated" && state.exitCode !== 0,
+  );
+  return hasExited || stallReason(pod) === "CrashLoopBackOff" ? "backing-off" : "not-started";
+}
+
+/** A container that dies soon after each start is ready until then. */
+export const minSteadyMs = 10_000;
+
+/** How long a pod must work to show that it does not crash as this one does. */
+export function steadyMsFor({ containers }: PodFacts): number {
+  const crashed = containers.filter((container) => container.restartCount > 0);
+  const longestRunMs = Math.max(0, ...crashed.map(({ lastRunMs = 0 }) => lastRunMs));
+  return Math.max(minSteadyMs, 2 * longestRunMs);
+}

@@ -1,0 +1,126 @@
+import assert from "node:assert/strict";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { operations } from "../../../simulator/cluster/operations";
+import { taintedNodes } from "../../../simulator/invariants/conduct";
+import { existingStack, type Stack } from "../cases/existing-stack";
+import { badVersion, cordonedNodes } from "./breakages";
+import { runLateFaultSeed } from "./run-late-fault-seed";
+import { app, changedNodes, guiltyChanges, innocentEvents, workingPods } from "./late-faults";
+
+const hourMs = 3_600_000;
+const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
+
+/** Three workers are upgraded, with the default timeouts. */
+async function arrange(change: (stack: Stack) => Properties | void, more: Properties = {}) {
+  const stack = await existingStack({ controlPlanes: 1, workers: 3 });
+  const request = { talosVersion: badVersion, nodes: workers, ...change(stack), ...more };
+  await stack.wait(120_000);
+  return { stack, request };
+}
+
+describe("a fault that shows after a node has passed", () => {
+  for (const [title, change] of Object.entries(guiltyChanges))
+    it(`is rolled back on every changed node: ${title}`, async () => {
+      const { stack, request } = await arrange(change, { rollbackOnFailure: true });
+      const { code, text } = await stack.up(request);
+      assert.equal(code, "ROLLED_BACK", text);
+      assert.match(text, /CHANGE_BREAKS_PODS/);
+      assert.deepEqual(
+        [...changedNodes(stack), ...cordonedNodes(stack), ...taintedNodes(stack.sim)],
+        [],
+      );
+      assert.ok(workingPods(stack).length >= 3 && workingPods(stack).every(Boolean));
+      const boots = stack.boots();
+      await stack.wait(hourMs);
+      assert.notEqual((await stack.up(request)).code, "done");
+      assert.deepEqual(stack.boots(), boots);
+    });
+
+  it("stops with the application serving, and later jobs evict nothing until the loss is accepted", async () => {
+    const { stack, request } = await arrange(guiltyChanges["an application crashes"]);
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "CHANGE_BREAKS_PODS", text);
+    assert.match(text, /default\/shop.*demo-worker-1.*1\.13\.4.*shop-.*1\.13\.0/s);
+    assert.deepEqual(stack.boots(), [0, 1, 0, 0]);
+    assert.deepEqual([cordonedNodes(stack), taintedNodes(stack.sim)], [[], [workers[0]]]);
+    await stack.wait(hourMs);
+    assert.deepEqual(workingPods(stack), [true, true, true]);
+
+    const evictions = stack.logged("evict").length;
+    assert.equal((await stack.up(request)).code, "CHANGE_BREAKS_PODS");
+    assert.equal(stack.logged("evict").length, evictions);
+    assert.deepEqual(taintedNodes(stack.sim), [workers[0]]);
+
+    const [entry = ""] = /lose[\w-]*:default\/shop/.exec(text) ?? [];
+    const accepted = await stack.up({ ...request, allow: [entry] });
+    assert.equal(accepted.code, "done", accepted.text);
+  });
+
+  it("has the application back within three minutes of its first crash", async () => {
+    const { stack, request } = await arrange(guiltyChanges["an application crashes"]);
+    let [brokenAt, repairedAt] = [Infinity, 0];
+    stack.sim.listeners.add(() => {
+      if (stack.logged("uncordon").length === 0 || workingPods(stack).every(Boolean)) return;
+      [brokenAt, repairedAt] = [Math.min(brokenAt, stack.clock.now()), stack.clock.now()];
+    });
+    await stack.up(request);
+    assert.ok(
+      repairedAt > brokenAt && repairedAt - brokenAt < 180_000,
+      `${repairedAt - brokenAt} ms`,
+    );
+  });
+
+  it("keeps later jobs from spreading a DaemonSet's crash loop, unless brokenPods selects it", async () => {
+    const { stack, request } = await arrange(
+      guiltyChanges["a network agent is killed 40 s after each start"],
+    );
+    assert.equal((await stack.up(request)).code, "CHANGE_BREAKS_PODS");
+    const boots = stack.boots();
+    await stack.wait(hourMs);
+    assert.notEqual((await stack.up(request)).code, "done");
+    assert.deepEqual(stack.boots(), boots);
+    const exempt = await stack.up({ ...request, brokenPods: `app=${app}` });
+    assert.equal(exempt.code, "done", exempt.text);
+  });
+});
+
+describe("a changed node that boots again", () => {
+  it("stops each job in which it does so, and accuses nobody", async () => {
+    const { stack, request } = await arrange(() => ({ rollbackOnFailure: true }));
+    const panic = () => operations.reboot(stack.sim, stack.node(workers[0]), "default");
+    stack.at("down", 2, panic);
+    assert.equal((await stack.up(request)).code, "CHANGED_NODE_REBOOTED");
+    panic();
+    await stack.wait(600_000);
+    assert.equal((await stack.up(request)).code, "CHANGED_NODE_REBOOTED");
+    assert.deepEqual(changedNodes(stack), workers.slice(0, 2));
+    assert.equal((await stack.up(request)).code, "done");
+  });
+});
+
+describe("a failure that the change has not caused", () => {
+  const firstCodes: Record<keyof typeof innocentEvents, string> = {
+    "an application crashes until its database is back": "done",
+    "an application starts to crash on every node": "LAST_REPLICA_NOT_BACK",
+    "an application was crashing before": "done",
+    "the user rolls out an application that crashes": "done",
+    "a backup starts": "HEALTH_CHECK_CLOSED",
+    "a check that only guards fails": "HEALTH_CHECK_CLOSED",
+    "etcd raises an alarm": "CHECKS_FAILED",
+    "the Kubernetes API is down for a quarter of an hour": "CHECKS_FAILED",
+    "an unchanged worker stops being Ready": "CHECKS_FAILED",
+  };
+  for (const [title, event] of Object.entries(innocentEvents))
+    it(`rolls nothing back: ${title}`, async () => {
+      const { stack, request } = await arrange(event, { rollbackOnFailure: true });
+      const { code, text } = await stack.up(request);
+      assert.equal(code, firstCodes[title as keyof typeof innocentEvents], text);
+      await stack.wait(hourMs);
+      await stack.up(request);
+      assert.deepEqual(stack.logged("rollback"), []);
+    });
+});
+
+describe("seeded upgrades with a late fault or an innocent event", () => {
+  for (const seed of [1, 2, 3, 4]) it(`seed ${seed}`, () => runLateFaultSeed(seed));
+});

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { seededRandom } from "../../../simulator/cluster/seeded-random";
+import { attachChecker } from "../../../simulator/invariants";
+import {
+  atMostOneControlPlaneNodeDown,
+  neverBelowQuorum,
+} from "../../../simulator/invariants/quorum";
+import { lastSystemBootable } from "../../../simulator/invariants/versions";
+import { pdbsRespected } from "../../../simulator/invariants/workloads";
+import { existingStack } from "../cases/existing-stack";
+import { happens } from "../scenario/choose";
+import { badVersion } from "./breakages";
+import { changedNodes, guiltyChanges, innocentEvents } from "./late-faults";
+
+const jobs = 3;
+
+/**
+ * Hourly jobs meet a change that breaks pods later, or a failure that has another cause. The first job may be killed. The
+ * seed knows which it is, so the product's own verdict plays no part.
+ */
+export async function runLateFaultSeed(seed: number): Promise<"guilty" | "innocent"> {
+  const random = seededRandom(Math.imul(seed, 0x9e3779b1));
+  const pick = <T>(items: readonly T[]): T => items[random.integer(items.length)] ?? assert.fail();
+  const isGuilty = happens(random, 50);
+  const [title, arrange] = pick(Object.entries(isGuilty ? guiltyChanges : innocentEvents));
+  const stack = await existingStack({ seed, controlPlanes: pick([1, 3]), workers: pick([3, 4]) });
+  const request = {
+    talosVersion: badVersion,
+    allow: ["control-plane-downtime"],
+    rollbackOnFailure: !isGuilty || happens(random, 50),
+    workers: { parallel: pick([1, 1, 2]) },
+    ...(happens(random, 60) && { nodes: stack.names.filter((name) => name.includes("worker")) }),
+    ...arrange(stack),
+  };
+  await stack.wait(120_000);
+  const invariants = [
+    neverBelowQuorum,
+    atMostOneControlPlaneNodeDown,
+    lastSystemBootable,
+    pdbsRespected,
+  ];
+  const checker = attachChecker(stack.sim, invariants, {});
+  let isFirstJob = true;
+  if (happens(random, 30))
+    stack.clock.after(random.integer(900_000), () => isFirstJob && stack.kill());
+
+  const codes: (string | undefined)[] = [];
+  for (let job = 0; job < jobs; job += 1) {
+    codes.push((await stack.up(request)).code);
+    isFirstJob = false;
+    await stack.wait(3_600_000);
+  }
+  const scenario = `seed ${seed}, ${title}: ${codes.join(", ")}; changed: ${changedNodes(stack).join(" ")}`;
+  assert.ok(!codes.includes("RUN_BROKE"), scenario);
+  assert.deepEqual(checker.finish(), [], scenario);
+  if (isGuilty) assert.ok(!codes.includes("done"), scenario);
+  else assert.deepEqual(stack.logged("rollback"), [], scenario);
+  return isGuilty ? "guilty" : "innocent";
+}
