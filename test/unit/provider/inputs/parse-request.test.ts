@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parse } from "yaml";
 import { render } from "../../../../provider/errors/render";
+import { defaultDrain } from "../../../../provider/inputs/defaults";
 import { argumentNames } from "../../../../provider/inputs/arguments-schema";
 import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { unknownValue } from "../../../../provider/inputs/unknown-values";
@@ -81,7 +82,7 @@ describe("parse request", () => {
           },
           backupVerification: "checksum",
           workersParallel: { kind: "percent", percent: 25 },
-          drain: { timeoutMs: 60_000, waitMs: 3_600_000, barePods: "refuse", localData: "refuse" },
+          drain: { ...defaultDrain, timeoutMs: 60_000, localData: "refuse" },
           timeouts: {
             healthMs: 1000,
             backupMs: 2000,
