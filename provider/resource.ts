@@ -573,7 +573,7 @@ export interface TalosClusterVersionArgs {
    * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
    * `manual-step`, `small-boot-partition`. A plan with any other hazard is refused, and the error shows the command that
    * allows it. `downgrade-from:<version>` permits only the downgrade of nodes that run this Talos version.
-   * `retry-fallback:<node>` retries the same image on a node that fell back.
+   * `retry-fallback:<node>` accepts the image that failed on this node, and `retry-fallback:<version>` a Talos version that failed on any node.
    * `lose-workload:<namespace>/<name>` lets a workload go down that cannot start again, and does not wait for it.
    * `retry-configuration:<id>` activates staged configurations that were held back after a failure. Default: none.
    */

@@ -286,6 +286,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "It lacks a full version.",
   ],
   QUORUM_AT_RISK: ["etcd was degraded when a control-plane node was about to go down."],
+  ROLLBACK_CANCELLED: ["The cause of the failure was fixed before a run could roll the node back."],
   ROLLBACK_DID_NOT_HELP: [
     "The node, a workload or a health check also fails on the previous system. The node stays cordoned.",
   ],

@@ -38,6 +38,16 @@ export function isLostInUpgrade({ kind }: Pick<Fallback, "kind">): boolean {
   return kind === "not-back" || kind === "maintenance";
 }
 
+/**
+ * A change that failed on a node, and is held back on all others. Unlike a fallback, it outlasts that node. `removed`:
+ * the node failed with the image, and then left the cluster.
+ */
+export interface Rejection extends Omit<Fallback, "kind"> {
+  readonly kind: FallbackKind | "removed";
+  /** `allow` already had `retry-fallback:<node>` for an earlier change, so only the version's own name accepts this one. */
+  readonly needsOwnName?: true | undefined;
+}
+
 /** Annotation of a Node that fell back; its value is the `Fallback` as JSON, without the node's name. */
 export const fallbackAnnotation = "talos-upgrade.pulumi.com/fallback";
 

@@ -47,6 +47,8 @@ export interface ChangedNode {
   readonly extensions?: readonly string[] | undefined;
   /** The `configurationDigest` before the boot. */
   readonly configuration?: string | undefined;
+  /** Distinguishes the machine from one that replaces it under its name. Absent in the records of earlier releases. */
+  readonly systemUuid?: string | undefined;
   /** A run failed because of it, so retries repeat the advice to roll it back. */
   readonly hasFailed?: true | undefined;
   /** Present from the start of its rollback until the result has been verified. */

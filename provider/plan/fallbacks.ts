@@ -1,9 +1,15 @@
 import type { Message } from "../errors/message";
-import { maskImage } from "../errors/redact";
-import type { Fallback, FallbackKind } from "../model/fallback";
+import { maskImage, storableImage } from "../errors/redact";
+import type { Fallback, Rejection } from "../model/fallback";
 import { installerContents, runsImage } from "../model/images";
 import type { Node } from "../model/node";
-import type { Hop, ClearFallback, Refusal, UpgradeNode } from "../model/plan";
+import {
+  type ClearFallback,
+  type Hop,
+  isRebootOnly,
+  type Refusal,
+  type UpgradeNode,
+} from "../model/plan";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, type NodesOf, unreadNodes } from "../model/snapshot";
 import {
@@ -15,18 +21,47 @@ import {
 } from "../state/fallbacks";
 import { refuse } from "./refusal";
 import { byName } from "../model/text";
+import { acceptingNames, isAccepted } from "../state/rejections";
+import { parseVersion } from "../model/version";
 
-/** The fallbacks that block the plan, sorted by node name. */
+/** The rejections, and the fallbacks that they do not cover, sorted by node name. */
+export function heldChanges(
+  fallbacks: readonly Fallback[],
+  rejected: readonly Rejection[],
+): readonly Rejection[] {
+  const isListed = ({ node, image }: Fallback): boolean =>
+    rejected.some((each) => each.node === node && each.image === storableImage(image));
+  return [...rejected, ...fallbacks.filter((each) => !isListed(each))].toSorted((left, right) =>
+    left.node < right.node ? -1 : 1,
+  );
+}
+
+/** The held changes that block the plan. */
 export function blockingFallbacks(
   hops: readonly Hop[],
-  active: readonly Fallback[],
+  held: readonly Rejection[],
   { retryFallback }: Pick<Request, "retryFallback">,
-): readonly Fallback[] {
+): readonly Rejection[] {
   const changes = hops.flatMap((hop) => hop.changes.filter(isNodeUpgrade));
-  return active.filter(
-    (fallback) =>
-      !retryFallback.includes(fallback.node) && changes.some((change) => repeats(change, fallback)),
+  return held.filter(
+    (each) => !isAccepted(each, retryFallback) && changes.some((change) => repeats(change, each)),
   );
+}
+
+/**
+ * The name in a `retry-fallback` entry that accepts this very change, if there is one. Such a change is not rolled
+ * back, or every scheduled job would install it and roll it back again.
+ */
+export function findAcceptance(
+  change: UpgradeNode,
+  held: readonly Rejection[],
+  { retryFallback }: Pick<Request, "retryFallback">,
+): string | undefined {
+  const names = held
+    .filter((each) => each.node === change.node && repeats(change, each))
+    .flatMap(acceptingNames);
+  if (!isRebootOnly(change)) names.push(change.to);
+  return names.find((name) => retryFallback.includes(name));
 }
 
 function isNodeUpgrade(change: Hop["changes"][number]): change is UpgradeNode {
@@ -34,43 +69,48 @@ function isNodeUpgrade(change: Hop["changes"][number]): change is UpgradeNode {
 }
 
 /**
- * An unknown image blocks any upgrade of that node. A known one is blocked on all nodes, so that it cannot spread. A
- * reboot is blocked too, since it would clear the fallback. A version that was rolled back is blocked in every image.
+ * An unknown image blocks any change of that node. A known one is blocked on all nodes, so that it cannot spread, and a
+ * version that was rolled back is blocked in every image.
  */
-function repeats({ node, image, from, to }: UpgradeNode, fallback: Fallback): boolean {
-  if (fallback.image === "" || image === "") return fallback.node === node;
-  const { version } = installerContents(fallback.image);
-  const isRolledBack = fallback.kind === "rolled-back" && version !== fallback.from;
-  if (isRolledBack && to === version && from !== to) return true;
-  return fallback.image === image || fallback.image === maskImage(image);
+function repeats({ node, image, from, to }: UpgradeNode, held: Rejection): boolean {
+  if (held.image === "") return held.node === node;
+  const wasRunning = held.kind === "rolled-back" || held.kind === "removed";
+  // Only a rollback is known to have reset the boot entry. After any other failure, a reboot may start that image.
+  if (image === "") return held.node === node && !wasRunning;
+  const { version } = installerContents(held.image);
+  if (wasRunning && version !== held.from && to === version && from !== to) return true;
+  return held.image === image || held.image === maskImage(image);
 }
 
-/** One refusal per fallback, each with the complete `allow` value that retries all of these nodes. */
+/** One refusal per held change, each with the complete `allow` value that accepts all of them. */
 export function fallbackRefusals(
-  blocking: readonly Fallback[],
+  blocking: readonly Rejection[],
   {
     nodes,
     line,
   }: { readonly nodes: readonly Pick<Node, "name" | "address">[]; readonly line: Message },
 ): readonly Refusal[] {
-  return blocking.map(({ node, kind, image }) =>
-    refuse({
+  return blocking.map((rejection) => {
+    const { node, kind, image } = rejection;
+    const address = nodes.find(({ name }) => name === node)?.address;
+    return refuse({
       code: "NODE_FELL_BACK_BEFORE",
       values: {
         node,
-        address: nodes.find(({ name }) => name === node)?.address ?? node,
-        kind,
+        address: address ?? node,
+        kind: address === undefined ? "removed" : kind,
         how: clauses[kind],
         image: image === "" ? "an unknown image" : image,
         line,
       },
-      retry: node,
-    }),
-  );
+      retry: acceptingNames(rejection)[0],
+    });
+  });
 }
 
 /** Describes each kind of fallback. The image reference completes the phrase. */
-const clauses: Readonly<Record<FallbackKind, string>> = {
+const clauses: Readonly<Record<Rejection["kind"], string>> = {
+  removed: "failed with",
   "old-slot": "fell back to its previous Talos installation instead of booting",
   "other-schematic": "came back with another schematic than",
   "lost-extensions": "came back without some of its extensions from",
@@ -112,19 +152,21 @@ function hasStaleAnnotation(node: Node, retried: readonly string[]): boolean {
  */
 export function unusedRetryWarnings(
   snapshot: NodesOf,
-  active: readonly Fallback[],
+  active: readonly Rejection[],
   { retryFallback }: Pick<Request, "retryFallback">,
 ): readonly string[] {
   const { nodes } = snapshot;
   const known = new Set([...nodes, ...unreadNodes(snapshot)].map(({ name }) => name));
   const annotated = nodes.filter(({ fallback, attempt }) => (fallback ?? attempt) !== undefined);
   const cleared = new Set([
-    ...active.map(({ node }) => node),
+    ...active.flatMap(acceptingNames),
     ...annotated.map(({ name }) => name),
   ]);
   return retryFallback
     .filter((name) => !cleared.has(name))
     .map((name) => {
+      if (parseVersion(name) !== undefined)
+        return `allow has "retry-fallback:${name}", but that version is not held back. Remove it, or a failure of that version is retried at once.`;
       const why = known.has(name) ? "that node did not fall back" : "no node has that name";
       return `allow has "retry-fallback:${name}", but ${why}. Remove it, or the next failure of that node is retried at once.`;
     });

@@ -1,3 +1,4 @@
+import type { Rejection } from "../model/fallback";
 import { type Finding, type Hop, isRebootOnly, type Plan, type UpgradeNode } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
@@ -5,11 +6,13 @@ import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { groupBy, listed } from "../model/text";
 import { isOlder, minorOf, type Version } from "../model/version";
 import { acceptsKubernetes, talosMinorOf } from "../releases/matrix";
+import { findAcceptance } from "./fallbacks";
 
 interface Cluster {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
   readonly matrix: SupportMatrix;
+  readonly held: readonly Rejection[];
 }
 
 /** Marks the changes that `rollbackOnFailure` will not undo. */
@@ -20,7 +23,10 @@ export function markIrreversible(hops: readonly Hop[], cluster: Cluster): readon
     if (hop.kind === "kubernetes") kubernetes = [hop.to];
     const changes = hop.changes.map((change) => {
       if (!("node" in change)) return change;
-      const noRollback = whyIrreversible(change, kubernetes, cluster);
+      const accepted = findAcceptance(change, cluster.held, cluster.request);
+      const noRollback =
+        whyIrreversible(change, kubernetes, cluster.matrix) ??
+        (accepted && `allow has "retry-fallback:${accepted}"`);
       return noRollback === undefined ? change : { ...change, noRollback };
     });
     return { ...hop, changes };
@@ -29,15 +35,13 @@ export function markIrreversible(hops: readonly Hop[], cluster: Cluster): readon
 
 /** Why a node cannot return from this change while these Kubernetes versions run. Undefined if it can. */
 export function whyIrreversible(
-  { node, from, to, etcd }: Pick<UpgradeNode, "node" | "from" | "to" | "etcd">,
+  { from, to, etcd }: Pick<UpgradeNode, "from" | "to" | "etcd">,
   kubernetes: readonly Version[],
-  { request, matrix }: Omit<Cluster, "snapshot">,
+  matrix: SupportMatrix,
 ): string | undefined {
   if (etcd !== undefined)
     return `a rollback of Talos does not downgrade etcd's data from ${minorOf(etcd.to)} to ${minorOf(etcd.from)}`;
   if (isOlder(to, from)) return `the change to Talos ${to} is itself a downgrade`;
-  // Otherwise every scheduled job would install the version and roll it back again.
-  if (request.retryFallback.includes(node)) return `allow has "retry-fallback:${node}"`;
   if (from === to) return undefined;
   const previous = talosMinorOf(matrix, from);
   if (previous === undefined) return `the release data does not cover Talos ${from}`;

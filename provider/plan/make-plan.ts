@@ -35,6 +35,7 @@ import {
   unreadSettingRefusals,
 } from "./cluster-refusals";
 import {
+  heldChanges,
   fallbackRefusals,
   blockingFallbacks,
   planFallbackClearing,
@@ -49,12 +50,13 @@ import { findPath } from "./path/find-path";
 import { planHops, planUngated } from "./plan-hops";
 import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-refusals";
 import type { ChangedNode } from "../model/unresolved";
-import type { PendingInstallation } from "../model/fallback";
+import type { PendingInstallation, Rejection } from "../model/fallback";
 import { installationRefusals } from "./pending-installations";
 import { allowEntries } from "../model/allow";
 import { downgradesOnlyFrom, talosDowngrades } from "./path/downgrades";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { markIrreversible } from "./irreversible";
+import { acceptingNames } from "../state/rejections";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
@@ -66,6 +68,8 @@ export interface PlanContext {
   readonly durations?: StepDurations;
   /** All active fallbacks. Defaults to those in the snapshot. */
   readonly fallbacks?: readonly UnresolvedFallback[];
+  /** The changes that the run record holds back. Default: none. */
+  readonly rejected?: readonly Rejection[];
   /** Defaults to those in the snapshot. */
   readonly installations?: readonly PendingInstallation[];
   /** The nodes that a rollback takes first. */
@@ -89,6 +93,7 @@ export function makePlan(
   const { fallbacks = fallbacksOnNodes(observed), matrix = builtInMatrix } = context;
   const { installations = pendingInstallations(observed) } = context;
   const snapshot = withFallbacks(observed, fallbacks);
+  const held = heldChanges(fallbacks, context.rejected ?? []);
   const planInput = { snapshot, request };
   const path = findPath(pathRequest(snapshot, request), matrix);
   const { hops: unmarked, refusals: imageRefusals } = planHops(path.hops, {
@@ -96,11 +101,11 @@ export function makePlan(
     matrix,
     suspects: context.suspects,
   });
-  const hops = markIrreversible(unmarked, { ...planInput, matrix });
+  const hops = markIrreversible(unmarked, { ...planInput, matrix, held });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = sortHazards(hops.flatMap((hop) => hop.hazards));
   const reboots = planUngated({ ...planInput, matrix });
-  const [ungated] = markIrreversible(reboots ? [reboots] : [], { ...planInput, matrix });
+  const [ungated] = markIrreversible(reboots ? [reboots] : [], { ...planInput, matrix, held });
   const boots = [...(ungated?.changes ?? []), ...changes];
   const permanent = [
     ...unreadableRefusals(snapshot),
@@ -120,7 +125,7 @@ export function makePlan(
   ];
   const refusals = [
     ...mergeByNode(permanent, ({ message }) => message),
-    ...allowRefusals(hops, { snapshot, request, fallbacks }),
+    ...allowRefusals(hops, { snapshot, request, held }),
   ].map((each) => ({ ...each, message: withAddresses(each.message, snapshot.nodes) }));
   let plan: Plan = {
     changes,
@@ -145,19 +150,19 @@ interface PlanParts {
 }
 
 interface AllowParts extends Omit<PlanParts, "context"> {
-  readonly fallbacks: readonly UnresolvedFallback[];
+  readonly held: readonly Rejection[];
 }
 
 /** The refusals that `allow` can override. Each includes the complete value to set. */
 function allowRefusals(
   hops: readonly Hop[],
-  { snapshot, request, fallbacks }: AllowParts,
+  { snapshot, request, held }: AllowParts,
 ): readonly Refusal[] {
   const { retryFallback } = request;
   const allow = [...request.allow];
   if (areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
-  const blocking = blockingFallbacks(hops, fallbacks, request);
-  const retried = [...retryFallback, ...blocking.map(({ node }) => node)];
+  const blocking = blockingFallbacks(hops, held, request);
+  const retried = [...retryFallback, ...blocking.map((each) => acceptingNames(each)[0])];
   const wanted = sortHazards([...request.allow, ...missingHazards(hops, allow)]);
   const line = allowListLine(
     allowEntries({ ...request, allow: wanted, retryFallback: [...new Set(retried)] }),

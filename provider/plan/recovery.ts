@@ -2,16 +2,19 @@ import { pulumiUp } from "../errors/commands";
 import { msg } from "../errors/message";
 import { isContained, runsWrongSystem } from "../model/containment";
 import { exclusionLabel, type Node } from "../model/node";
-import type { Finding, PendingChange, Planned, Refusal } from "../model/plan";
+import type { Finding, PendingChange, Plan, Planned, Refusal } from "../model/plan";
 import type { Request } from "../model/request";
-import type { ClusterSnapshot } from "../model/snapshot";
+import type { SupportMatrix } from "../model/releases";
+import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import type { OpenRollback } from "../model/unresolved";
 import { nextRollbackStep } from "../state/rollbacks";
 import { describePlan } from "./lines/describe";
+import { whyIrreversible } from "./irreversible";
 
 interface RecoveryFacts {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
+  readonly matrix: SupportMatrix;
   readonly rollbacks?: readonly OpenRollback[] | undefined;
 }
 
@@ -21,35 +24,70 @@ interface RecoveryFacts {
  */
 export function withRecoveryFirst(planned: Planned, facts: RecoveryFacts): Planned {
   let changes = planRollbacks(facts);
-  if (changes.length === 0) changes = planReleases(planned, facts.snapshot);
+  if (
+    changes.length === 0 &&
+    planned.kind === "refused" &&
+    planned.refusals.every(holdsBackFailure)
+  )
+    changes = planReleases(planned.plan, facts.snapshot);
   if (changes.length === 0) return planned;
-  const lines = [
-    ...describePlan({ changes, hops: [] }, facts),
-    "then fail, because the change that failed is still held back",
-  ];
-  const { hops: waiting, installations } = planned.plan;
+  const ending = "then fail, because the change that failed is still held back";
+  return replacePlan(planned.plan, changes, { ...facts, ending });
+}
+
+/**
+ * Only the release of the contained nodes, for a plan whose hops may not start now. Undefined if there is none, or if
+ * the plan is about to repair one of them.
+ */
+export function onlyReleases(
+  plan: Plan,
+  facts: Pick<RecoveryFacts, "snapshot" | "request">,
+): Planned | undefined {
+  const contained = new Set(facts.snapshot.nodes.filter(isContained).map(({ name }) => name));
+  const isRepair = plan.changes.some((change) => "image" in change && contained.has(change.node));
+  const changes = isRepair ? [] : planReleases(plan, facts.snapshot);
+  if (changes.length === 0) return undefined;
+  return replacePlan(plan, changes, {
+    ...facts,
+    ending: "then stop, because no hop may start now",
+  });
+}
+
+function replacePlan(
+  { hops: waiting, installations }: Plan,
+  changes: readonly PendingChange[],
+  { snapshot, request, ending }: Pick<RecoveryFacts, "snapshot" | "request"> & { ending: string },
+): Planned {
+  const lines = [...describePlan({ changes, hops: [] }, { snapshot, request }), ending];
   return { kind: "plan", plan: { changes, hops: [], waiting, installations, hazards: [], lines } };
 }
 
-function planRollbacks({ snapshot, request, rollbacks = [] }: RecoveryFacts): PendingChange[] {
+function planRollbacks(facts: RecoveryFacts): PendingChange[] {
+  const { request, rollbacks = [] } = facts;
   if (!request.rollbackOnFailure) return [];
-  const changes: PendingChange[] = [];
-  for (const open of rollbacks) {
-    const node = snapshot.nodes.find(({ name }) => name === open.node);
-    if (node === undefined || node.lock !== undefined) continue;
-    const step = nextRollbackStep(open, node);
-    if (step === "reboot" || step === "verify")
-      changes.push({ kind: "roll-back", node: node.name });
-  }
-  return changes;
+  return rollbacks
+    .filter((open) => isStillDue(open, facts))
+    .map(({ node }) => ({ kind: "roll-back", node }));
 }
 
-function planReleases(planned: Planned, { nodes }: ClusterSnapshot): PendingChange[] {
-  if (planned.kind === "plan" || !planned.refusals.every(holdsBackFailure)) return [];
+/** An operator may have done anything since the rollback began. The run also checks that its reason still applies. */
+function isStillDue(open: OpenRollback, facts: RecoveryFacts): boolean {
+  const { snapshot } = facts;
+  const node = snapshot.nodes.find(({ name }) => name === open.node);
+  if (node === undefined || node.lock !== undefined) return false;
+  const step = nextRollbackStep(open, node);
+  if (step !== "reboot") return step === "verify";
+  // A machine that has replaced the node has a new Node, without the run's annotation, and no system to return to.
+  const isSameMachine = node.bootId === open.rollback.bootId || node.attempt !== undefined;
+  const change = { from: open.from, to: open.rollback.version };
+  return isSameMachine && !whyIrreversible(change, kubernetesVersionsOf(snapshot), facts.matrix);
+}
+
+function planReleases(plan: Plan, { nodes }: ClusterSnapshot): PendingChange[] {
   const contained = nodes.filter(isContained);
   if (contained.length === 0 || !contained.every(mayHaveRecovered)) return [];
   const cleanUps = ["restore-cordon", "remove-taints", "restore-autoscaler-annotations"];
-  return planned.plan.changes.filter(({ kind }) => cleanUps.includes(kind));
+  return plan.changes.filter(({ kind }) => cleanUps.includes(kind));
 }
 
 function holdsBackFailure({ code }: Refusal): boolean {

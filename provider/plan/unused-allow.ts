@@ -4,6 +4,8 @@ import { allowEntries, coversDowngrade, downgradeEntry, lossEntry } from "../mod
 import type { Finding, Planned } from "../model/plan";
 import type { Hazard, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
+import type { BegunHop } from "../model/unresolved";
+import { isOlder } from "../model/version";
 import { talosDowngrades } from "./path/downgrades";
 import { pathRequest } from "./requested";
 import { isUpgradeInProgress } from "../model/concurrent-run";
@@ -66,4 +68,24 @@ function mayBeNeeded(hazard: Hazard, { snapshot, planned, storedUid }: PlannedRe
   if (hazard === "downgrade") return planned.plan.hazards.includes(hazard);
   // Only the preflight checks or the run find out whether a change needs the others.
   return planned.plan.changes.length > 0;
+}
+
+/**
+ * The request without the `downgrade-from` entries of versions that no node runs. Such an entry covers the minors below
+ * it only for a downgrade that has begun, which may have a Kubernetes hop between its Talos hops.
+ */
+export function withCurrentDowngrades(
+  request: Request,
+  { nodes }: ClusterSnapshot,
+  lastHop: BegunHop | undefined,
+): Request {
+  const isDowngrading =
+    lastHop?.kind === "kubernetes" ||
+    lastHop?.nodes.some(({ from }) => isOlder(lastHop.to, from)) === true;
+  if (request.downgradeFrom === undefined || isDowngrading) return request;
+  const running = new Set(nodes.map(({ talosVersion }) => talosVersion));
+  return {
+    ...request,
+    downgradeFrom: request.downgradeFrom.filter((version) => running.has(version)),
+  };
 }

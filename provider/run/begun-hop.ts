@@ -79,6 +79,7 @@ function changedNode(
     isControlPlane: kind === "upgrade-control-plane-node",
     from,
     image,
+    systemUuid: observed?.systemUuid,
     ...previous,
     ...(staged && {
       configuration: configurationDigest,

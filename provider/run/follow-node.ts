@@ -168,7 +168,10 @@ export async function readSystem(
 }
 
 /** The old slot is recognized by its version, or by its schematic if the version does not change. */
-function hasOldSystem(runs: System, { change, expected }: NewBoot): boolean {
+export function hasOldSystem(
+  runs: Omit<System, "extensions">,
+  { change, expected }: Pick<NewBoot, "change" | "expected">,
+): boolean {
   if (change.from !== change.to) return runs.version === change.from;
   const requested = schematicIn(change.image);
   const isOther = requested !== undefined && requested !== expected.schematic;

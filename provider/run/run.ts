@@ -55,8 +55,11 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   try {
     warnOfLeftManifests(run);
     await finishRollbacks(run);
+    // These steps release contained nodes, also outside the maintenance windows.
+    const mayRelease = run.progress.nodes.outOfService.size > 0;
+    const where = mayRelease ? "before it took any node down" : "before it changed anything";
     for (const step of steps.first) {
-      if (step.isDue(run)) throwIfStopped(run, "before it changed anything");
+      if (step.isDue(run)) throwIfStopped(run, where);
       await runStep(run, step);
     }
     await runHops(run);

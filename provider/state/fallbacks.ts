@@ -1,4 +1,5 @@
 import {
+  type Rejection,
   attemptAnnotation,
   type Fallback,
   type FallbackKind,
@@ -13,9 +14,19 @@ import { extensionsWithout, installerContents, runsImage } from "../model/images
 import type { Node } from "../model/node";
 import { type NodesOf, unreadNodes } from "../model/snapshot";
 import { isOlder, parseBuildVersion } from "../model/version";
-import type { AnnotatedNode } from "./run-record";
 import { hasLifecycleApi } from "../model/plan";
 import { byName } from "../model/text";
+
+/** A node that a run has annotated, with the value of each annotation; undefined if it is not set. */
+export interface AnnotatedNode {
+  readonly node: string;
+  /** When it was first annotated, in milliseconds since 1970. */
+  readonly since: number;
+  /** `true` or `false`: whether it was unschedulable before. */
+  readonly cordon: string | undefined;
+  readonly attempt: string | undefined;
+  readonly fallback: string | undefined;
+}
 
 /** A fallback that the node has not recovered from. */
 export interface UnresolvedFallback extends Fallback {
@@ -126,7 +137,7 @@ function recordedFallback(
 }
 
 /** Ignores a fallback of an unknown image: it would block every image, and a record alone must not do that. */
-function lastFallback(recordedNode: AnnotatedNode | undefined): Fallback | undefined {
+export function lastFallback(recordedNode: AnnotatedNode | undefined): Fallback | undefined {
   const fallback = recordedNode && readFallback(recordedNode.node, recordedNode.fallback);
   return fallback?.image === "" ? undefined : fallback;
 }
@@ -153,7 +164,7 @@ export function isOpen(recordedNode: AnnotatedNode, snapshot: NodesOf): boolean 
 }
 
 /** Whether the node now runs the failed image with all its extensions, has moved past it, or was only unreachable. */
-export function hasRecovered(node: Node, fallback: Fallback): boolean {
+export function hasRecovered(node: Node, fallback: Rejection): boolean {
   if (hasNotRebooted(node, fallback)) return true;
   if (node.bootId !== fallback.bootId && hasMovedOn(node, fallback)) return true;
   return runsImage(node, fallback.image) && !lacksExtensions(node, fallback);
@@ -166,7 +177,7 @@ function hasMovedOn({ talosVersion }: BootedNode, { from, image }: UpgradeAttemp
 }
 
 /** The node has not rebooted: the connection to it was lost, and it never tried the image. */
-function hasNotRebooted({ bootId }: Pick<Node, "bootId">, fallback: Fallback): boolean {
+function hasNotRebooted({ bootId }: Pick<Node, "bootId">, fallback: Rejection): boolean {
   return fallback.kind === "not-back" && fallback.bootId !== "" && fallback.bootId === bootId;
 }
 
@@ -174,7 +185,7 @@ function hasNotRebooted({ bootId }: Pick<Node, "bootId">, fallback: Fallback): b
  * Missing extensions show only in their names, not in the version or schematic. If extensions were lost and no names
  * were recorded, their return cannot be verified.
  */
-export function lacksExtensions(node: Pick<Node, "extensions">, fallback: Fallback): boolean {
+export function lacksExtensions(node: Pick<Node, "extensions">, fallback: Rejection): boolean {
   if (fallback.extensions === undefined) return fallback.kind === "lost-extensions";
   return missingExtensions(node, fallback.extensions).length > 0;
 }

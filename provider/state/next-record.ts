@@ -1,11 +1,13 @@
+import type { Rejection } from "../model/fallback";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState } from "../model/state";
 import { mergeTargets } from "../model/target-versions";
 import type { BackupPoint, BegunHop, WorkWait } from "../model/unresolved";
-import { isOpen } from "./fallbacks";
+import { type AnnotatedNode, isOpen } from "./fallbacks";
 import { knownBackups, type UpgradeState } from "./read-state";
-import { type AnnotatedNode, type LeaseRecord, recordText } from "./run-record";
+import { type LeaseRecord, recordText } from "./run-record";
 import { keepAbandoned, nextRollouts, type RolloutEvent, rolloutsAfterFailure } from "./rollouts";
+import { isAccepted, stillRejected, withRejection } from "./rejections";
 
 /** Changes to a Node's annotations. An undefined value removes one. `hasTaints` concerns the whole cluster. */
 export type AnnotationChanges =
@@ -20,9 +22,17 @@ export type RunEvent =
   | { readonly kind: "hop-changed"; readonly hop: BegunHop }
   | { readonly kind: "hooks-changed"; readonly areOpen: boolean }
   | { readonly kind: "waited-for-work"; readonly waits: readonly WorkWait[] }
+  | { readonly kind: "rejected"; readonly rejection: Rejection }
   | RolloutEvent
   | Failed
-  | { readonly kind: "succeeded"; readonly snapshot: ClusterSnapshot };
+  | Succeeded;
+
+interface Succeeded {
+  readonly kind: "succeeded";
+  readonly snapshot: ClusterSnapshot;
+  /** The names in the `retry-fallback` entries of `allow`. Default: none. */
+  readonly accepted?: readonly string[];
+}
 
 /** A stop or a lost Lease is no failure. */
 interface Failed {
@@ -66,6 +76,7 @@ export function startRecording(
     backup: undefined,
     neededBackups: knownBackups(state),
     unread: state.unread,
+    rejected: state.rejected,
     rollouts: state.rollouts,
     nodes: state.annotated
       .filter((node) => isOpen(node, snapshot))
@@ -129,11 +140,13 @@ function nextRecord(
       return { ...record, areHooksOpen: event.areOpen };
     case "waited-for-work":
       return { ...record, workWaits: event.waits };
+    case "rejected":
+      return { ...record, rejected: withRejection(record.rejected ?? [], event.rejection) };
     case "activating":
     case "activation-verified":
       return { ...record, rollouts: nextRollouts(record.rollouts ?? [], event, record.run.runId) };
     case "succeeded":
-      return withSuccess(record, event.snapshot);
+      return withSuccess(record, event);
   }
 }
 
@@ -167,8 +180,8 @@ function withFailure(record: LeaseRecord, event: Failed): LeaseRecord {
   return { ...failed, hop: { ...hop, nodes, soak, failure: event.ofHop ?? hop.failure } };
 }
 
-/** Keeps only what must still hold back a node: fallbacks that nothing else shows, installations and rollouts. */
-function withSuccess(record: LeaseRecord, snapshot: ClusterSnapshot): LeaseRecord {
+/** Keeps only what must still hold back a node: fallbacks that nothing else shows, installations, rejections and rollouts. */
+function withSuccess(record: LeaseRecord, { snapshot, accepted = [] }: Succeeded): LeaseRecord {
   const {
     target: _target,
     hop: _hop,
@@ -180,11 +193,15 @@ function withSuccess(record: LeaseRecord, snapshot: ClusterSnapshot): LeaseRecor
   const nodes = record.nodes.filter((node) => isOpen(node, snapshot));
   const nothing = { step: undefined, backup: undefined, neededBackups: [], unread: [] };
   const rollouts = keepAbandoned(record.rollouts ?? [], snapshot);
-  return { ...rest, ...nothing, hasSucceeded: true, nodes, rollouts };
+  const rejected = stillRejected(record.rejected ?? [], snapshot).filter(
+    (each) => !isAccepted(each, accepted),
+  );
+  return { ...rest, ...nothing, hasSucceeded: true, nodes, rejected, rollouts };
 }
 
 /** A success that leaves nothing open removes the annotation. */
 export function annotationOf(record: LeaseRecord): string {
-  const { hasSucceeded, nodes, rollouts = [] } = record;
-  return hasSucceeded && nodes.length === 0 && rollouts.length === 0 ? "" : recordText(record);
+  const { hasSucceeded, nodes, rejected = [], rollouts = [] } = record;
+  const holdsNothingBack = [nodes, rejected, rollouts].every(({ length }) => length === 0);
+  return hasSucceeded && holdsNothingBack ? "" : recordText(record);
 }

@@ -1,13 +1,18 @@
 import { baseOfLocation } from "../backup/file-names";
-import type { Fallback, PendingInstallation } from "../model/fallback";
+import type { Fallback, PendingInstallation, Rejection } from "../model/fallback";
 import type { Pause, VersionHistory } from "../model/gate";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import type { Unresolved, OpenRollback } from "../model/unresolved";
+import type { BegunHop, Unresolved, OpenRollback } from "../model/unresolved";
 import type { Version } from "../model/version";
 import type { Files } from "../ports";
 import { type LeaseFacts, leaseName, type Leases, recordAnnotation } from "../ports/leases";
-import { type UnresolvedFallback, unresolvedFallbacks, pendingInstallations } from "./fallbacks";
+import {
+  type AnnotatedNode,
+  type UnresolvedFallback,
+  unresolvedFallbacks,
+  pendingInstallations,
+} from "./fallbacks";
 import {
   type FoundRecord,
   type LegacySources,
@@ -15,10 +20,11 @@ import {
   readRecordFrom,
 } from "./legacy-journal";
 import { readPause } from "./pause";
-import type { AnnotatedNode, LeaseRecord } from "./run-record";
+import type { LeaseRecord } from "./run-record";
 import { readUnresolved } from "./unresolved";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { openRollbacks } from "./rollbacks";
+import { findRejections } from "./rejections";
 
 /** What the records of earlier runs contain. */
 export interface EarlierRuns {
@@ -26,6 +32,7 @@ export interface EarlierRuns {
   readonly unfinished: readonly LeaseRecord[];
   /** The nodes that any earlier run left annotated, without duplicates. */
   readonly annotated: readonly AnnotatedNode[];
+  readonly rejected?: readonly Rejection[] | undefined;
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** One clause for each record that was unreadable, now or when one of these runs overwrote it. */
   readonly unread: readonly string[];
@@ -38,8 +45,11 @@ export interface EarlierRuns {
 export interface UpgradeState extends EarlierRuns {
   readonly unresolved: Unresolved;
   readonly fallbacks: readonly UnresolvedFallback[];
+  readonly rejected: readonly Rejection[];
   readonly installations: readonly PendingInstallation[];
   readonly rollbacks?: readonly OpenRollback[];
+  /** The last hop that changed the cluster, in this run or an unfinished earlier one. */
+  readonly lastHop?: BegunHop | undefined;
   /** The Talos patches that unfinished runs chose for intermediate hops. */
   readonly patches: readonly Version[];
 }
@@ -85,14 +95,18 @@ export function deriveState(
   snapshot: ClusterSnapshot,
   stored: StoredFacts | undefined,
 ): UpgradeState {
-  const { fallbacks = [], versionHistory } = ifSameCluster(stored, snapshot) ?? {};
+  const { fallbacks: inState = [], versionHistory } = ifSameCluster(stored, snapshot) ?? {};
   const unresolved = readUnresolved(earlier, snapshot, versionHistory);
+  const { annotated, rejected: recorded = [] } = earlier;
+  const fallbacks = unresolvedFallbacks(snapshot, { stored: inState, recorded: annotated });
   return {
     ...earlier,
     unresolved,
+    lastHop: unresolved.hop,
     rollbacks: openRollbacks(unresolved.hop),
-    fallbacks: unresolvedFallbacks(snapshot, { stored: fallbacks, recorded: earlier.annotated }),
-    installations: pendingInstallations(snapshot, earlier.annotated),
+    fallbacks,
+    rejected: findRejections(snapshot, { recorded, fallbacks, annotated, hop: unresolved.hop }),
+    installations: pendingInstallations(snapshot, annotated),
     patches: earlier.unfinished.flatMap(({ patches = [] }) => patches),
   };
 }
@@ -126,6 +140,7 @@ export function readRecords({ request, cluster, files }: RecordSources): Pick<
     return {
       unfinished,
       annotated: mergeByNode(records.flatMap(({ nodes }) => nodes)),
+      rejected: records.flatMap(({ rejected = [] }) => rejected),
       rollouts: records.flatMap(({ rollouts = [] }) => rollouts),
       unread: [...new Set([...found, ...unfinished].flatMap(({ unread }) => unread))],
       removals: found.flatMap(({ remove }) => remove ?? []),

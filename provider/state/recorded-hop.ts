@@ -40,6 +40,7 @@ const changedNode = z.object({
   configuration: orAbsent(word),
   schematic: orAbsent(word),
   extensions: orAbsent(validItems(z.string())),
+  systemUuid: orAbsent(word),
   hasFailed: orAbsent(z.literal(true)),
   verified: orAbsent(
     z.object({ bootId: word, systemUuid: z.string().max(256), unhealthy: validItems(template) }),

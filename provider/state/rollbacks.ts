@@ -15,13 +15,13 @@ export function openRollbacks(hop: BegunHop | undefined): readonly OpenRollback[
  * - `reboot`: the node still runs what failed.
  * - `wait`: it is shutting down.
  * - `verify`: it runs what it ran before.
- * - `abandon`: someone has changed it, or its one rollback had no effect.
+ * - `abandon`: someone has changed it or staged a correction, or its one rollback had no effect.
  */
 export type RollbackStep = "reboot" | "wait" | "verify" | "abandon";
 
 type LiveNode = Pick<
   Node,
-  "bootId" | "stage" | "talosVersion" | "schematic" | "configurationDigest"
+  "bootId" | "stage" | "talosVersion" | "schematic" | "configurationDigest" | "staged"
 >;
 
 /** `talosctl rollback` switches between two boot entries, so a second one would start the failed system again. */
@@ -32,6 +32,8 @@ export function nextRollbackStep(open: OpenRollback, node: LiveNode): RollbackSt
   const hasOldConfiguration = staged === undefined || node.configurationDigest === configuration;
   if (!isSameBoot && hasOldConfiguration && runsOldSystem(open, node)) return "verify";
   if (!hasOldConfiguration && node.configurationDigest !== rollback.configuration) return "abandon";
+  if (staged !== undefined && node.staged !== undefined && node.staged.digest !== configuration)
+    return "abandon";
   if (isSameBoot) return "reboot";
   if (rollback.isRequested) return "abandon";
   return image === "" || runsImage(node, image) ? "reboot" : "abandon";

@@ -4,11 +4,10 @@ import {
   type Activation,
   type ConfigurationRollout,
   findAbandoned,
-  isPartOf,
   shortDigest,
   stagedDigests,
 } from "../model/configuration-rollout";
-import { type NodesOf, unreadNodes } from "../model/snapshot";
+import type { NodesOf } from "../model/snapshot";
 import { flag, validItems } from "./recorded-hop";
 
 const maxActivations = 16;
@@ -72,12 +71,12 @@ export function rolloutsAfterFailure(
   });
 }
 
-/** The rollouts that may still hold back a node. Call once the cluster has passed its checks. */
+/**
+ * The rollouts that hold configurations back, also while no node has one staged: its owner may stage it again. Call
+ * once the cluster has passed its checks.
+ */
 export function keepAbandoned(rollouts: Rollouts, snapshot: NodesOf): Rollouts {
-  const hasUnread = unreadNodes(snapshot).length > 0;
-  return rollouts
-    .filter((rollout) => findAbandoned(rollout, snapshot) !== undefined)
-    .filter((rollout) => hasUnread || snapshot.nodes.some((node) => isPartOf(rollout, node)));
+  return rollouts.filter((rollout) => findAbandoned(rollout, snapshot) !== undefined);
 }
 
 /** Drops the oldest rollouts until the rest fit into the run record. Undefined if there are none. */

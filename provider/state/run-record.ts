@@ -16,6 +16,9 @@ import {
 } from "./recorded-hop";
 import type { Holder } from "../model/holder";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
+import type { Rejection } from "../model/fallback";
+import type { AnnotatedNode } from "./fallbacks";
+import { fitRejections, rejectionsSchema } from "./rejections";
 import { fitRollouts, rolloutsSchema } from "./rollouts";
 
 /**
@@ -46,7 +49,7 @@ export interface LeaseRecord {
   readonly run: Holder;
   /** Milliseconds since 1970, by the clock of the run's machine. */
   readonly startedAt: number;
-  /** If true, only `nodes` and `rollouts` are relevant. */
+  /** If true, only `nodes`, `rejected` and `rollouts` are relevant. */
   readonly hasSucceeded: boolean;
   /** The current step and its start time; undefined before the first recorded step. */
   readonly step: { readonly name: string; readonly since: number } | undefined;
@@ -64,6 +67,8 @@ export interface LeaseRecord {
   /** One clause for each earlier record that was unreadable and has been overwritten. At most 4 are stored. */
   readonly unread: readonly string[];
   readonly nodes: readonly AnnotatedNode[];
+  /** The versions and images that are held back. Absent in records of earlier releases. */
+  readonly rejected?: readonly Rejection[] | undefined;
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** Present while nodes may have the run's taint. They are not listed, since a hop taints nearly all. */
   readonly hasTaints?: true | undefined;
@@ -80,17 +85,6 @@ export interface LeaseRecord {
   readonly backupPoint?: BackupPoint | undefined;
   /** The first 64 are stored. */
   readonly workWaits?: readonly WorkWait[] | undefined;
-}
-
-/** A node that a run has annotated, with the value of each annotation; undefined if it is not set. */
-export interface AnnotatedNode {
-  readonly node: string;
-  /** When it was first annotated, in milliseconds since 1970. */
-  readonly since: number;
-  /** `true` or `false`: whether it was unschedulable before. */
-  readonly cordon: string | undefined;
-  readonly attempt: string | undefined;
-  readonly fallback: string | undefined;
 }
 
 /** Serializes a record to at most `maxRecordLength` characters. Nodes that do not fit are dropped, fallbacks last. */
@@ -141,6 +135,7 @@ const recordSchema = z.object({
       fallback: annotation,
     }),
   ),
+  rejected: rejectionsSchema.optional(),
   rollouts: rolloutsSchema.optional(),
   hasTaints: orAbsent(z.literal(true)),
   patches: upTo(maxPatches, version).optional(),
@@ -190,6 +185,7 @@ function render(record: LeaseRecord): string {
     neededBackups: neededBackups.slice(0, maxBackups).map(cut),
     unread: unread.slice(0, maxUnread).map(cut),
     nodes: nodes.map((node) => ({ ...node, since: timeText(node.since) })),
+    rejected: fitRejections(record.rejected),
     rollouts: fitRollouts(record.rollouts),
     hasTaints: record.hasTaints,
     patches: patches.length === 0 ? undefined : patches.slice(0, maxPatches).map(cut),

@@ -141,7 +141,7 @@ function allFellBack(fixture: Fixture): string {
 function recordsFor(fixture: Fixture): Readonly<Record<string, string>> {
   const names = [...fixture.sim.nodes.keys()];
   const clusterUid = uidOf(fixture);
-  const fellBack = fallbackFrom(fixture, requested);
+  const fellBack = fallbackFrom(fixture, "1.11.0");
   const stale = buildRecord({
     clusterUid,
     step: { name: "upgrade-workers", since: 0 },

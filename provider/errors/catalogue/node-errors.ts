@@ -87,14 +87,20 @@ export const rebootErrors = {
       image = "",
       cause = optional(),
       outcome = optional(),
-    }) =>
-      cause === "install"
-        ? `The installer failed on ${node}, or a step before it, so the node has rebooted into Talos ${runs} instead of ${image}; ${outcome}.`
-        : `${node} has rebooted and runs Talos ${runs} from its previous boot slot, not ${image} with Talos ${to}: the new installation did not boot.`,
-    next: ({ node = "<node>", image = "the image", cause = optional() }) =>
-      cause === "install"
-        ? msg`The reboot has cleared the installer's log. A common cause is a full boot partition (boot-partition-small in the preview). Check its size: talosctl ${nodeFlag(node)} get discoveredvolumes. ${retryAdvice(node, image)}`
-        : msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: talosctl ${nodeFlag(node)} read /var/log/machined.log. ${powercycleAdvice} ${retryAdvice(node, image)}\n${bootMenuAdvice(nodeFlag(node))}`,
+    }) => {
+      if (cause === "install")
+        return `The installer failed on ${node}, or a step before it, so the node has rebooted into Talos ${runs} instead of ${image}; ${outcome}.`;
+      if (cause === "reverted")
+        return `${node} booted ${image}, and has since returned to Talos ${runs} in its previous boot slot, as it does after talosctl rollback.`;
+      return `${node} has rebooted and runs Talos ${runs} from its previous boot slot, not ${image} with Talos ${to}: the new installation did not boot.`;
+    },
+    next: ({ node = "<node>", image = "the image", cause = optional() }) => {
+      if (cause === "install")
+        return msg`The reboot has cleared the installer's log. A common cause is a full boot partition (boot-partition-small in the preview). Check its size: talosctl ${nodeFlag(node)} get discoveredvolumes. ${retryAdvice(node, image)}`;
+      if (cause === "reverted")
+        return msg`Find out what failed on the new system. ${retryAdvice(node, image)}\n${bootMenuAdvice(nodeFlag(node))}`;
+      return msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: talosctl ${nodeFlag(node)} read /var/log/machined.log. ${powercycleAdvice} ${retryAdvice(node, image)}\n${bootMenuAdvice(nodeFlag(node))}`;
+    },
   },
   NODE_CAME_BACK_DIFFERENT: {
     title: "A node booted a different image than the one requested.",

@@ -259,13 +259,17 @@ export const planErrors = {
   },
   NODE_FELL_BACK_BEFORE: {
     title: "A node previously failed with this image, so it is not retried.",
-    why: ({ node = "", how = "", image = "" }) =>
-      `${node} ${how} ${image}. It has only one working installation left.`,
+    why: ({ node = "", how = "", image = "", kind = optional() }) =>
+      kind === "removed"
+        ? `${node} ${how} ${image}, and has since left the cluster. The same change could break the next node.`
+        : `${node} ${how} ${image}. It has only one working installation left.`,
     next: ({
       address = "<address>",
       kind = optional(),
       line = msg`allow: ["retry-fallback:<node>"]`,
     }) => {
+      if (kind === "removed")
+        return msg`Request another version or image. Or, if the change was not the cause, set: ${line}`;
       if (kind === "rolled-back")
         return msg`Request another version. Or, to install this one and keep it on that node even if it fails, set: ${line}`;
       return msg`Find the cause on its console, or with: talosctl dmesg -n ${address}. Then request another version, schematic or installer image. Or, if the cause is fixed or the machine was replaced, set: ${line}\n${bootMenuAdvice(`-n ${address}`)}`;

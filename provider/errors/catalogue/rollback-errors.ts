@@ -17,11 +17,17 @@ export const rollbackErrors = {
     next: () =>
       msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to accept the change by name.`,
   },
+  ROLLBACK_CANCELLED: {
+    title: "An unfinished rollback was cancelled, because its reason is gone.",
+    why: ({ nodes = "", codes = "" }) =>
+      `An earlier run failed with ${codes}, and could not roll back ${nodes}. The pods and the health checks now pass with the change, so it stays.`,
+    next: () => msg`Run ${pulumiUp} again to continue the upgrade.`,
+  },
   ROLLBACK_UNFINISHED: {
     title: "A change failed, and its rollback did not finish.",
     why: ({ nodes = "", failure = msg``, reason = msg`` }) =>
       msg`${failure} The rollback of ${nodes} stopped: ${reason}`,
     next: () =>
-      msg`Fix what stopped it. ${pulumiUp} continues the rollback, but reboots no node a second time. To repair the node yourself, first set rollbackOnFailure to false.`,
+      msg`Fix what stopped it. ${pulumiUp} continues the rollback if the failure persists, but reboots no node a second time. To repair the node yourself, first set rollbackOnFailure to false.`,
   },
 };

@@ -12,7 +12,7 @@ import { parseRequest } from "../../inputs/parse-request";
 import { unknownValue } from "../../inputs/unknown-values";
 import { fieldsOf, isFields, textIn } from "../../model/fields";
 import { type Gate, openOutage } from "../../model/gate";
-import { hasClusterChanges, type Finding } from "../../model/plan";
+import { hasClusterChanges, type Finding, type Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
 import { assertKnownCluster } from "../../observe/identity";
 import { toLiveState } from "../../observe/summary";
@@ -78,6 +78,7 @@ import { repeatsEtcdRefusal } from "../../preflight/rules/etcd";
 import { unusedAllowFindings } from "../../plan/unused-allow";
 import { isClosed } from "./read-gate";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
+import { asRefusal, releaseDespiteBlockers } from "./release-first";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {
@@ -111,8 +112,8 @@ export function createLifecycle(shared: Dependencies): Lifecycle {
     const versionHistory = history && withRestarts(history, call.inputs["__restarts"]);
     const stored = state && { ...state, versionHistory };
     cache.clear();
-    const { closedGate, unreachable } = last ?? {};
-    return upgrade({ ...call, stored, closedGate, unreachable }, dependencies);
+    const { closedGate, unreachable, blockers } = last ?? {};
+    return upgrade({ ...call, stored, closedGate, unreachable, blockers }, dependencies);
   };
   return {
     check: providerCall((given, olds, { __run: run, __secretSettings: _notStored, ...news }) => {
@@ -170,6 +171,8 @@ interface Checked {
   closedGate?: Gate | undefined;
   /** The error with which the update must fail. A failure of `check` would store nothing for later stacks. */
   unreachable?: UpgradeError;
+  /** The blockers with which the update must fail, once it has released the contained nodes. */
+  blockers?: readonly Refusal[];
 }
 
 /** The completed inputs and their validation failures. */
@@ -285,7 +288,13 @@ async function checkRequest(
     if (hasClusterChanges(preview.planned.plan))
       await warnIfBackupEphemeral(request, dependencies, progress);
     assertKnownCluster({ storedUid, liveUid: preview.snapshot.clusterUid, allow: request.allow });
-    return problems.length > 0 ? { failures: problems } : computeInputs(preview, request);
+    if (problems.length === 0) return computeInputs(preview, request);
+    const release = releaseDespiteBlockers(preview, request);
+    if (release === undefined || checked === undefined || !leadsToUpdate(checked, dependencies))
+      return { failures: problems };
+    checked.blockers = findings.filter(({ severity }) => severity === "blocker").map(asRefusal);
+    for (const { message } of checked.blockers) progress.warn(message);
+    return computeInputs({ ...preview, planned: release }, request);
   } catch (thrown) {
     if (!(thrown instanceof UpgradeError)) throw thrown;
     const mustFail = isUnreachable(thrown) && request.onUnreachable === "fail";

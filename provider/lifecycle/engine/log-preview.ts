@@ -164,7 +164,11 @@ export async function logFromState(
       : await planUpgrade({ ...preview, request, state }, files);
   const known = fallbackRefusals(preview.planned).map((message) => render(message));
   const hidden = fallbackRefusals(replanned).filter((message) => !known.includes(render(message)));
-  const idle = unusedRetryWarnings(preview.snapshot, state.fallbacks, request);
+  const idle = unusedRetryWarnings(
+    preview.snapshot,
+    [...state.fallbacks, ...state.rejected],
+    request,
+  );
   const revert = describeRevert(preview.snapshot, stored, request);
   if (hidden.length + idle.length === 0 && revert === undefined) return;
   const progress = openProgress(request.urn);

@@ -11,6 +11,7 @@ import { readDurations } from "../connect/durations-file";
 import { readProfileVersions } from "../connect/profile-file";
 import { suspectNodes } from "../../state/repair";
 import { withRecoveryFirst } from "../../plan/recovery";
+import { withCurrentDowngrades } from "../../plan/unused-allow";
 
 /** Nothing is optional, so that the preview, the run and the CLI cannot plan from different facts. */
 interface LiveCluster {
@@ -18,7 +19,7 @@ interface LiveCluster {
   readonly request: Request;
   readonly state: Pick<
     UpgradeState,
-    "fallbacks" | "installations" | "rollouts" | "rollbacks" | "unresolved"
+    "fallbacks" | "rejected" | "installations" | "rollouts" | "rollbacks" | "lastHop" | "unresolved"
   >;
   /** The release data, with the patches that `choosePatches` chose. */
   readonly matrix: SupportMatrix;
@@ -30,11 +31,12 @@ export async function planUpgrade(
   files: Pick<Files, "list" | "readText">,
 ): Promise<Planned> {
   const { profile, backupDirectory: directory } = request;
-  const planned = makePlan(snapshot, request, {
+  const planned = makePlan(snapshot, withCurrentDowngrades(request, snapshot, state.lastHop), {
     ...(profile !== undefined && { profile: await readProfileVersions(profile, files) }),
     matrix,
     durations: await readDurations({ directory, clusterUid: snapshot.clusterUid }, files),
     fallbacks: state.fallbacks,
+    rejected: state.rejected,
     installations: state.installations,
     rollouts: state.rollouts,
     suspects: suspectNodes(state.unresolved.hop),
@@ -44,5 +46,5 @@ export async function planUpgrade(
   const isSettled = !state.unresolved.isUnverified && !state.fallbacks.some(isLostInUpgrade);
   const isRefusedForNothing = isSettled && isOnlyOutage(planned, snapshot, request);
   if (isRefusedForNothing) return { kind: "plan", plan: planned.plan };
-  return withRecoveryFirst(planned, { snapshot, request, rollbacks: state.rollbacks });
+  return withRecoveryFirst(planned, { snapshot, request, matrix, rollbacks: state.rollbacks });
 }

@@ -3,7 +3,7 @@ import { messageOf } from "../../errors/message-of";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { parseRequest } from "../../inputs/parse-request";
 import { describeGate, describePause, type Gate } from "../../model/gate";
-import { hasClusterChanges, type Plan } from "../../model/plan";
+import { type Refusal, hasClusterChanges, type Plan } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { UpgradeReport } from "../../model/state";
 import {
@@ -59,6 +59,7 @@ import { saveProfile } from "./save-profile";
 import { stagedFindings } from "../../preflight/staged-findings";
 import { notifyError } from "./notify-refusal";
 import { sentOnLease } from "../../run/notify/sent-failures";
+import { releaseFirst, type ReleaseFirst } from "./release-first";
 
 export interface UpgradeCall {
   readonly inputs: Properties;
@@ -72,6 +73,8 @@ export interface UpgradeCall {
   readonly closedGate?: Gate | undefined;
   /** `check` could not reach the cluster, and so ran no preflight checks. */
   readonly unreachable?: UpgradeError | undefined;
+  /** The blockers that `check` let through, so that contained nodes are released before the update fails with them. */
+  readonly blockers?: readonly Refusal[] | undefined;
 }
 
 interface Upgraded {
@@ -154,7 +157,11 @@ async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Pr
   const open = { ...call, ...initial, id: call.id ?? snapshot.clusterUid };
   // For an update, `diff` has already logged this.
   if (stored === undefined)
-    for (const line of unusedRetryWarnings(snapshot, state.fallbacks, request))
+    for (const line of unusedRetryWarnings(
+      snapshot,
+      [...state.fallbacks, ...state.rejected],
+      request,
+    ))
       open.progress.info(line);
   if (planned.kind === "refused" && unresolved.pause === undefined) {
     const { plan } = planned;
@@ -193,14 +200,20 @@ type PlannedUpgrade = OpenUpgrade &
 async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Promise<Upgraded> {
   const { id, inputs, request, stored, snapshot, state, gateCheck, progress } = open;
   const { clock, files } = dependencies;
-  const { plan } = gateCheck.allowed(open.planned, snapshot);
   const fail = (cause: UpgradeError, outputs: Properties): Error =>
     failWithState(cause, { id, inputs, outputs }, dependencies);
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const measured = await readDurations(location, files);
   const longest = Math.max(...Object.values({ ...defaultDurations, ...measured }));
   const changeMs = request.finishInWindow ? longest : 0;
-  const stopping = withinWindows(open.stopping, request.maintenanceWindows, { clock, changeMs });
+  const release = releaseFirst(
+    open,
+    withinWindows(open.stopping, request.maintenanceWindows, { clock, changeMs }),
+  );
+  const { stopping } = release;
+  const planned = release.allowed(gateCheck.allowed(open.planned, snapshot), snapshot);
+  if (planned.kind === "refused") throw refusalError(planned.refusals);
+  const { plan } = planned;
   if (hasClusterChanges(plan)) {
     const stop = stopError({ stopping }, "before it changed anything");
     // Even a run that may not start must finish the afterRun hooks and the rollback of a killed one.
@@ -222,7 +235,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   const startedAt = timeOfDay(clock);
   const result = await runUnderLease(
     { ...open, request: withNodesAtStart(request, snapshot.nodes) },
-    { plan, changeStopping: stopping },
+    { plan, release },
     dependencies,
   );
   open.attempt.hasRun = true;
@@ -253,10 +266,10 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   return { id, outputs };
 }
 
-/** `changeStopping` applies to changes of the cluster, so it also respects the maintenance windows. */
+/** `release.stopping` applies to changes of the cluster, so it also respects the maintenance windows. */
 async function runUnderLease(
   open: PlannedUpgrade,
-  { plan, changeStopping }: { readonly plan: Plan; readonly changeStopping: Stopping },
+  { plan, release }: { readonly plan: Plan; readonly release: ReleaseFirst },
   dependencies: Dependencies,
 ): Promise<RunResult & { readonly report: UpgradeReport | undefined }> {
   const { request, cluster, progress, activity, stored, snapshot, matrix, gateCheck } = open;
@@ -274,7 +287,7 @@ async function runUnderLease(
     withLease(open, dependencies, async (leased) => {
       const { guard, note, flush, state, stateAt, holder, publishProgress } = leased;
       // A factory stores schematics permanently, so a run that may not start uploads none.
-      if (changeStopping.reason() === undefined)
+      if (release.stopping.reason() === undefined)
         await dependencies.publishSchematic({ plan, request, snapshot });
       let overview = "";
       const notifyChanged = publishProgress(() => {
@@ -310,7 +323,7 @@ async function runUnderLease(
           reporter: { ...recorder.reporter, ...(log && { detail: log.write }) },
         }),
         request,
-        stopping: changeStopping,
+        stopping: release.stopping,
         record: {
           note: (event) => {
             if (event.kind === "backed-up") recorder.noteBackup(event.backup);
@@ -334,7 +347,8 @@ async function runUnderLease(
         observe: (focus) => cluster.observe(undefined, focus),
         plan: async (seen) => {
           const live = { snapshot: seen, request, state: stateAt(seen), matrix };
-          const planned = gateCheck.allowed(await planUpgrade(live, files), seen);
+          const ungated = gateCheck.allowed(await planUpgrade(live, files), seen);
+          const planned = release.allowed(ungated, seen);
           activity.setPlan(planned.plan, [...rows.keys()]);
           const { text, count } = overviewOf(planned.plan);
           overview = text;

@@ -27,6 +27,7 @@ import { removeLegacyRecord } from "../../state/legacy-journal";
 import { parseUrn } from "../../model/urn";
 import { type Clocks, leaseWait, type WaitingRun } from "./plan-when-idle";
 import { openRollbacks } from "../../state/rollbacks";
+import { findRejections } from "../../state/rejections";
 
 /** A run that needs exclusive access to its cluster. */
 interface ExclusiveRun extends WaitingRun {
@@ -121,6 +122,13 @@ async function withRecord(
       );
       return {
         ...now,
+        rejected: findRejections(snapshot, {
+          recorded: own.rejected ?? [],
+          fallbacks: now.fallbacks,
+          annotated: own.nodes,
+          hop: own.hop,
+        }),
+        lastHop: own.hop,
         rollbacks: openRollbacks(own.hop),
         unresolved: { ...state.unresolved, areHooksPending },
       };
@@ -129,7 +137,7 @@ async function withRecord(
     publishProgress: (progress) => heldLease.publishProgress(progress),
   });
   if (result.kind === "done") {
-    note({ kind: "succeeded", snapshot: result.snapshot });
+    note({ kind: "succeeded", snapshot: result.snapshot, accepted: run.request.retryFallback });
     // Only after the Lease is written: they may be the only record of a fallback.
     if (state.removals.length > 0 && (await succeeds(heldLease.verify(0))))
       await Promise.all(state.removals.map((remove) => removeLegacyRecord(remove, clock)));

@@ -94,6 +94,16 @@ export async function settleService(turn: NodeTurn, isBroken: boolean): Promise<
   }
 }
 
+/** Keeps a broken node out of service while its rollback waits, unless its pods need it. */
+export async function containOrWarn(turn: NodeTurn): Promise<void> {
+  try {
+    await contain(turn);
+  } catch (failure) {
+    if (!(failure instanceof UpgradeError)) throw failure;
+    turn.run.ports.reporter.warn(msg`${turn.node.name}: ${withoutChanges(failure)}`);
+  }
+}
+
 async function contain(turn: NodeTurn): Promise<boolean> {
   const { run, node } = turn;
   if (turn.hasPinnedPods || run.snapshot.nodes.length === 1) return false;

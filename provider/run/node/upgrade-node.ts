@@ -45,6 +45,7 @@ import {
 import type { WorkloadRef } from "../../workloads/workload";
 import { requireChangedNodesHealthy, startObservation } from "../observation/observe-changes";
 import { awaitMovedPods, judgeMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
+import { explainFailure, requireNotReverted } from "./reverted";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -115,9 +116,11 @@ export async function upgradeNode(
     await install(turn);
     await reboot(turn);
     const verification = await verify(turn);
+    await requireNotReverted(turn);
     await returnToService(turn, verification);
     await awaitWorkloads(turn, verification);
-  } catch (error) {
+  } catch (thrown) {
+    const error = await explainFailure(turn, thrown);
     await undo(turn, error).catch((failure: unknown) => {
       ports.reporter.warn(`${change.node}: the clean-up did not finish: ${reasonOf(failure)}`);
     });
@@ -213,7 +216,10 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
   const { run, change } = turn;
   await startObservation(run, change.node);
   noteObserved(turn);
-  if (!hasAllPods) await requireEvictedWorkloads(run, change.node);
+  if (!hasAllPods) {
+    await requireEvictedWorkloads(run, change.node);
+    await requireNotReverted(turn);
+  }
   await closeHooks(turn, successOutcome(change.to));
   if (turn.node.staged) run.record.note({ kind: "activation-verified", node: change.node });
   startPause(run);

@@ -13,7 +13,7 @@ import { cordon, findNode } from "../drain/cordon";
 import { removeTaints } from "../drain/taints";
 import { factsOfNode, runHooks } from "../hooks";
 import { bootImage } from "../node/boot-image";
-import { drainUnlessSingle } from "../node/drain-node";
+import { checkDrainAllowed, drainUnlessSingle } from "../node/drain-node";
 import { writeFallback } from "../node/fallback";
 import { followNode, ownBootId, readSystem } from "../follow-node";
 import { newTurn, type NodeTurn } from "../node/node-turn";
@@ -21,6 +21,8 @@ import type { RunState } from "../run-state";
 import { beforeDown, throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import { reattachPods } from "../drain/surge";
+import { readStaged } from "../../observe/configuration-reader";
+import { warnOfRemainingWork } from "../drain/await-work";
 
 /** One node's rollback: a reboot without an installer, through the phases of an upgrade. */
 export interface NodeRollback {
@@ -38,6 +40,8 @@ export async function readMachine({ ports }: RunState, known: Node): Promise<Nod
   const bootId = await ownBootId(talos, target);
   const { stage, ready } = await talos.machineStatus(address);
   const { version, schematic } = await readSystem(talos, address);
+  const active = await talos.machineConfiguration(address);
+  const persistent = await talos.persistentConfiguration(address);
   return {
     ...known,
     address,
@@ -46,7 +50,8 @@ export async function readMachine({ ports }: RunState, known: Node): Promise<Nod
     machineReady: ready,
     talosVersion: version,
     schematic: schematic === undefined ? undefined : { id: schematic, factory: undefined },
-    configurationDigest: digestConfiguration(await talos.machineConfiguration(address)),
+    configurationDigest: digestConfiguration(active),
+    staged: readStaged(talos, { active, persistent }).staged,
   };
 }
 
@@ -67,8 +72,12 @@ export async function newRollback(
   };
   // The conditions refuse a reboot into any other configuration than this one.
   const configurationDigest = open.configuration ?? live.configurationDigest;
-  const node = { ...live, configurationDigest, staged: undefined, extensions: [] };
-  const turn = newTurn(run, node, change, run.request.timeouts.nodeMs);
+  // Like any reboot, the rollback of an image activates what someone else has staged, once that has been checked.
+  const staged = open.staged === undefined ? live.staged : undefined;
+  const node = { ...live, configurationDigest, staged, extensions: [] };
+  const plan = { ...run.planned.plan, changes: [change], hops: [], ungated: undefined };
+  const own: RunState = staged === undefined ? run : { ...run, planned: { kind: "plan", plan } };
+  const turn = newTurn(own, node, change, run.request.timeouts.nodeMs);
   turn.bootId = open.rollback.bootId;
   turn.revertsBootEntry = open.image !== "";
   return { open, turn, isOffline: await hasLostKubernetes(run, live) };
@@ -84,17 +93,18 @@ async function hasLostKubernetes({ ports, snapshot }: RunState, node: Node): Pro
 const stageMs = 60_000;
 
 /**
- * Stages the previous machine configuration. From then on the node has it, also for a run that follows a kill.
+ * Stages the previous machine configuration, unless someone has staged or applied another. From then on the node has it, also for a run that follows a kill.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
-export async function stagePrevious({ open, turn, isOffline }: NodeRollback): Promise<void> {
+export async function stagePrevious(rollback: NodeRollback): Promise<void> {
+  const { open, turn, isOffline } = rollback;
   if (open.staged === undefined) return;
   const { ports, progress } = turn.run;
-  const { node, address } = turn.change;
-  const request = () => ports.talos.persistentConfiguration(address);
-  const onDisk = await withRetry(ports, { node, what: "its configuration to be read", request });
-  if (digestConfiguration(onDisk ?? "") === open.configuration) return;
+  const { step, live } = await readStep(rollback);
+  const onDisk = live.staged?.digest ?? live.configurationDigest;
+  if (step !== "reboot" || onDisk === open.configuration) return;
+  const { name: node, address } = live;
   const text = turn.previousConfiguration ?? (await readFromBackup(turn.run, open));
   if (text === undefined)
     throw stoppedBy(`this run cannot read the previous machine configuration of ${node}`);
@@ -135,24 +145,30 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
   } else if (turn.cordon !== undefined) {
     turn.openHooks = "all";
   }
-  const { step, bootId } = await readStep(rollback);
+  const { step, live } = await readStep(rollback);
+  const { bootId } = live;
   if (step !== "verify") throw stoppedBy(`${node} does not run ${describeTarget(rollback.open)}`);
   turn.hasBooted = true;
   const previousBootId = turn.bootId;
   run.progress.upgraded.set(node, { to: from, image: "", previousBootId, isRolledBack: true });
   run.progress.notes.push(`${node} was rolled back to ${describeTarget(rollback.open)}`);
-  if (image !== "") await writeFallback(run, { node, kind: "rolled-back", image, bootId, from });
+  if (image === "") return;
+  const fallback = { node, kind: "rolled-back", image, bootId, from } as const;
+  // An entry that had accepted this change would have prevented the rollback, so this one is left from another.
+  const needsOwnName = run.request.retryFallback.includes(node) || undefined;
+  run.record.note({ kind: "rejected", rejection: { ...fallback, needsOwnName } });
+  await writeFallback(run, fallback);
 }
 
 async function readStep({
   open,
   turn,
-}: NodeRollback): Promise<{ readonly step: RollbackStep; readonly bootId: string }> {
+}: NodeRollback): Promise<{ readonly step: RollbackStep; readonly live: Node }> {
   const { run, node } = turn;
   const request = () => readMachine(run, { ...node, address: turn.change.address });
   const live = await withRetry(run.ports, { node: node.name, what: "it to respond", request });
   turn.change = { ...turn.change, address: live.address };
-  return { step: nextRollbackStep(open, live), bootId: live.bootId };
+  return { step: nextRollbackStep(open, live), live };
 }
 
 async function takeOutOfService(turn: NodeTurn): Promise<void> {
@@ -165,6 +181,9 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
     request,
   });
   if (facts?.annotations[lockAnnotation] !== undefined) throw stoppedBy(`${node.name} is locked`);
+  // Without a kubelet, an evicted pod never terminates.
+  const isDrained = facts?.ready === true;
+  if (isDrained) await checkDrainAllowed(run, node.name);
   // They would keep the evicted pods away from the nodes that still run the old system.
   await removeTaints(run);
   turn.openHooks = "all";
@@ -172,16 +191,17 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   turn.cordon = { wasCordoned: true };
   turn.cordon = { wasCordoned: await cordon(run.ports, node.name) };
   await reattachPods(run.ports, node.name);
-  // Without a kubelet, an evicted pod never terminates.
-  if (facts?.ready === true) turn.replaced = await drainUnlessSingle(run, node);
+  if (isDrained) turn.replaced = await drainUnlessSingle(run, node);
   await awaitNodeConditions(run, node, "drained");
+  if (isDrained) await warnOfRemainingWork(run, node.name);
 }
 
 async function reboot(rollback: NodeRollback): Promise<void> {
   const { turn, open } = rollback;
   throwIfStopped(turn.run, beforeDown(open.node));
   // The drain takes time, in which someone may have rolled the node back.
-  const { step, bootId } = await readStep(rollback);
+  const { step, live } = await readStep(rollback);
+  const { bootId } = live;
   if (step !== "reboot") return;
   turn.bootId = bootId;
   rollback.open = { ...open, rollback: { ...open.rollback, bootId, isRequested: true } };

@@ -1,15 +1,17 @@
 import { explain } from "../../errors/catalogue";
 import { type Message, msg } from "../../errors/message";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { runsWrongSystem } from "../../model/containment";
+import { isContained, runsWrongSystem } from "../../model/containment";
 import { attemptAnnotation } from "../../model/fallback";
+import type { Node } from "../../model/node";
+import type { OpenRollback } from "../../model/unresolved";
 import { isRebootOnly } from "../../model/plan";
 import { listed } from "../../model/text";
-import { openRollbacks } from "../../state/rollbacks";
+import { nextRollbackStep, openRollbacks } from "../../state/rollbacks";
 import { asWaiting, withRetry } from "../../verify/wait-for";
 import { recordRollback } from "../begun-hop";
 import { requireHealthChecks } from "../checks";
-import { settleService } from "../node/containment";
+import { containOrWarn, settleService } from "../node/containment";
 import { saveEvidence } from "../node/evidence";
 import { annotate, recordAttempt } from "../node/fallback";
 import type { NodeTurn } from "../node/node-turn";
@@ -30,6 +32,8 @@ import {
 } from "./roll-back-node";
 import { findSuspects, type Suspect } from "../node/suspects";
 import { removeTaints } from "../drain/taints";
+import { hasOldSystem } from "../follow-node";
+import { releaseNodes } from "../node/release";
 
 const refusals = perRun((): string[] => []);
 
@@ -93,18 +97,49 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   const names = nodes.map(({ name }) => name);
   await recordBaseline(run, names, { isRetry: true });
   const rollbacks: NodeRollback[] = [];
+  const cancelled: OpenRollback[] = [];
   for (const open of openRollbacks(run.progress.hop)) {
     const node = nodes.find(({ name }) => name === open.node);
     if (node === undefined || planned.every((change) => change.node !== open.node)) continue;
+    if (await hasLostItsReason(run, open, node)) {
+      recordRollback(run, open.node, undefined);
+      cancelled.push(open);
+      continue;
+    }
     const rollback = await newRollback(run, open, node);
     if (node.cordonState !== undefined) rollback.turn.cordon = { wasCordoned: nodes.length > 1 };
     rollbacks.push(rollback);
   }
+  if (rollbacks.length === 0) throw await cancel(run, cancelled);
   // Other workers of the killed run may be cordoned too.
   for (const { name, cordonState } of nodes)
     if (cordonState !== undefined) run.progress.nodes.contain(name);
   const codes = new Set(rollbacks.map(({ open }) => open.rollback.code));
   throw await rollBack(run, rollbacks, `An earlier run failed with ${listed([...codes])}.`);
+}
+
+/** Whether a node that still runs the change now passes everything that it would have to pass after a rollback. */
+async function hasLostItsReason(run: RunState, open: OpenRollback, node: Node): Promise<boolean> {
+  const { isRequested, hasPassed } = open.rollback;
+  const hasBegun = isRequested || (open.staged !== undefined && node.staged !== undefined);
+  if (hasBegun || nextRollbackStep(open, node) !== "reboot") return false;
+  // What failed on it may have moved to other nodes, where it works, or may fail only now and then.
+  const hasFaultyPod = run.progress.hop?.nodes.some(({ fault }) => fault !== undefined) === true;
+  if (hasFaultyPod || open.rollback.code === "CHANGED_NODE_UNHEALTHY") return false;
+  if (hasPassed && node.cordonState !== undefined) return false;
+  if (!node.machineReady || !node.kubernetesReady) return false;
+  return (await problemOf(verifyWorkloads(run, [node.name], "before the rollback"))) === undefined;
+}
+
+/** The run cannot go on with the upgrade, because the preflight checks have seen only the rollback. */
+async function cancel(run: RunState, cancelled: readonly OpenRollback[]): Promise<UpgradeError> {
+  const names = cancelled.map(({ node }) => node);
+  const contained = run.snapshot.nodes.filter(
+    (node) => names.includes(node.name) && isContained(node),
+  );
+  await releaseNodes(run, contained);
+  const codes = listed([...new Set(cancelled.map(({ rollback }) => rollback.code))]);
+  return new UpgradeError("ROLLBACK_CANCELLED", { values: { nodes: listed(names), codes } });
 }
 
 /** A rollback ends a change that has begun, so a maintenance window or a deadline does not stop it. A person does. */
@@ -117,7 +152,7 @@ function withoutDeadlines(run: RunState): RunState {
 /** Records the rollback of a node. Returns the reason if there can be none. */
 async function begin(
   run: RunState,
-  { turn, hasPassed }: Suspect,
+  { turn, isBroken, hasPassed }: Suspect,
   { code }: UpgradeError,
 ): Promise<NodeRollback | string> {
   const { name } = turn.node;
@@ -130,8 +165,8 @@ async function begin(
     (error: unknown) => void asWaiting(error),
   );
   if (live === undefined) return "it does not respond to the Talos API";
-  if (live.bootId === turn.bootId || live.talosVersion !== turn.change.to)
-    return "it does not run what this run has installed";
+  const change = findChangeSince(turn, live);
+  if (change !== undefined) return change;
   const { bootId, talosVersion: version, configurationDigest: configuration } = live;
   const record = { code, bootId, version, configuration, hasPassed, isRequested: false };
   const rollback = await newRollback(run, { ...changed, rollback: record }, live);
@@ -141,8 +176,21 @@ async function begin(
   rollback.turn.change = { ...rollback.turn.change, rebootMode: turn.change.rebootMode };
   run.record.note({ kind: "step-started", step: "roll-back" });
   recordRollback(run, name, record);
-  if (hasPassed && !rollback.isOffline) await markUnverified(turn);
+  if (!hasPassed || rollback.isOffline) return rollback;
+  await markUnverified(turn);
+  // Before any wait, so that a rollback that is blocked or killed leaves no broken node in service.
+  if (isBroken) await containOrWarn(rollback.turn);
   return rollback;
+}
+
+/** What someone else has done to the node since its reboot, if that rules out a rollback. */
+function findChangeSince(turn: NodeTurn, live: Node): string | undefined {
+  const runs = { version: live.talosVersion, schematic: live.schematic?.id };
+  if (live.bootId === turn.bootId || runs.version !== turn.change.to || hasOldSystem(runs, turn))
+    return "it does not run what this run has installed";
+  if (turn.node.staged !== undefined && live.staged !== undefined)
+    return "another machine configuration has been staged on it since";
+  return undefined;
 }
 
 function findObstacle(turn: NodeTurn): string | undefined {
@@ -174,7 +222,10 @@ async function rollBack(
       const problem = await rollBackNode(rollback);
       if (problem !== undefined) unhealthy.set(rollback.open.node, problem);
     }
-    const problem = unhealthy.size > 0 ? undefined : await problemOf(verifyWorkloads(run, names));
+    const problem =
+      unhealthy.size > 0
+        ? undefined
+        : await problemOf(verifyWorkloads(run, names, "after the rollback"));
     if (problem !== undefined) for (const name of names) unhealthy.set(name, problem);
   } catch (error) {
     for (const { turn } of rollbacks) {
@@ -213,9 +264,13 @@ async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | unde
   }
 }
 
-async function verifyWorkloads(run: RunState, nodes: readonly string[]): Promise<void> {
+async function verifyWorkloads(
+  run: RunState,
+  nodes: readonly string[],
+  when: string,
+): Promise<void> {
   await requireRecovery(run, nodes);
-  await requireHealthChecks(run, "after the rollback");
+  await requireHealthChecks(run, when);
 }
 
 /** A stop, or a cordon that could not be removed, says nothing about health. */

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { operatorActions, runOperatorSeed } from "./run-operator-seed";
 import { runSeed } from "./run-seed";
 
 describe("an hourly job with a change that breaks nodes, in more seeds", () => {
@@ -9,5 +10,17 @@ describe("an hourly job with a change that breaks nodes, in more seeds", () => {
   it("has reached every outcome", () => {
     const all = ["not rolled back", "rolled back", "rolled back despite a kill"];
     assert.deepEqual([...outcomes].toSorted(), all);
+  });
+});
+
+describe("an hourly job with a change that breaks nodes, an operator and an autoscaler, in more seeds", () => {
+  const taken = new Set<string>();
+  for (let seed = 4; seed <= 30; seed += 1)
+    it(`seed ${seed}`, async () => {
+      for (const action of await runOperatorSeed(seed)) taken.add(action);
+    });
+
+  it("has taken every action", () => {
+    assert.deepEqual([...taken].toSorted(), operatorActions.toSorted());
   });
 });

@@ -1,5 +1,10 @@
+import { runOperatorSeed } from "./run-operator-seed";
 import { runSeed } from "./run-seed";
 
 describe("an hourly job with a change that breaks nodes", () => {
   for (const seed of [1, 2, 3]) it(`seed ${seed}`, () => runSeed(seed));
+});
+
+describe("an hourly job with a change that breaks nodes, an operator and an autoscaler", () => {
+  for (const seed of [1, 2, 3]) it(`seed ${seed}`, () => runOperatorSeed(seed));
 });

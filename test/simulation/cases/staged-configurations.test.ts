@@ -59,7 +59,9 @@ describe("a staged configuration that has broken a node", () => {
         assert.equal((await stack.up({ ...quick, ...request })).code, "STAGED_CHANGE_REVERTED");
         assert.deepEqual(stack.boots().slice(2), [0, 0]);
         stack.stage(workers.slice(1), gates, { KubeletTracing: true });
-        assert.equal((await stack.up({ ...quick, ...request })).code, "done");
+        // A deleted node cannot show that its new Talos was not the cause.
+        const allow = title === "is deleted" ? [`retry-fallback:${worker}`] : [];
+        assert.equal((await stack.up({ ...quick, ...request, allow })).code, "done");
       });
 
   it("is held back although the run was killed, and another has succeeded since", async () => {

@@ -254,6 +254,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   POD_CANNOT_RESTART: "a deleted image or dependency, which no scenario has",
   NODE_SHUTDOWN_HANGS: "a shutdown of an hour: test/simulation/bad-changes",
   ROLLED_BACK: "rollbackOnFailure, whose seeds are in test/simulation/bad-changes",
+  ROLLBACK_CANCELLED: "rollbackOnFailure",
   ROLLBACK_DID_NOT_HELP: "rollbackOnFailure",
   ROLLBACK_UNFINISHED: "rollbackOnFailure",
   // The user's own programs: test/unit/provider/run/hooks.test.ts covers them.

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { whyIrreversible } from "../../../../provider/plan/irreversible";
 import { fixedMatrix } from "../../../support/releases";
-import { buildRequest } from "../../../support/request-builder";
 
 describe("whyIrreversible", () => {
-  const upgrade = { node: "one", from: "1.12.0", to: "1.13.0" };
+  const upgrade = { from: "1.12.0", to: "1.13.0" };
   for (const [title, change, kubernetes, expected] of [
     ["an ordinary upgrade", upgrade, ["1.35.0"], /^none$/],
     ["a reboot", { ...upgrade, to: "1.12.0" }, ["1.36.0"], /^none$/],
@@ -12,10 +11,8 @@ describe("whyIrreversible", () => {
     ["a Kubernetes that is too new", upgrade, ["1.35.0", "1.36.0"], /1\.12\.0.*1\.36\.0/],
     ["an unknown Talos", { ...upgrade, from: "1.1.0" }, ["1.35.0"], /1\.1\.0/],
     ["a downgrade", { ...upgrade, from: "1.13.4" }, ["1.35.0"], /downgrade/],
-    ["an accepted node", { ...upgrade, node: "two" }, ["1.35.0"], /retry-fallback:two/],
   ] as const)
     it(`evaluates ${title}`, () => {
-      const context = { request: buildRequest({ retryFallback: ["two"] }), matrix: fixedMatrix };
-      assert.match(whyIrreversible(change, kubernetes, context) ?? "none", expected);
+      assert.match(whyIrreversible(change, kubernetes, fixedMatrix) ?? "none", expected);
     });
 });

@@ -4,16 +4,13 @@ import {
   type LeaseKey,
   recordAnnotation,
 } from "../../../../provider/ports/leases";
-import {
-  type LeaseRecord,
-  type AnnotatedNode,
-  recordText,
-} from "../../../../provider/state/run-record";
+import { type LeaseRecord, recordText } from "../../../../provider/state/run-record";
 import { deriveState, type UpgradeState } from "../../../../provider/state/read-state";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import type { BackupState } from "../../../../provider/model/state";
 import type { UpgradeRun } from "../../../../provider/run/run-state";
 import type { BegunHop } from "../../../../provider/model/unresolved";
+import type { AnnotatedNode } from "../../../../provider/state/fallbacks";
 
 /** A run record with defaults for everything that a test does not set. */
 export function buildRecord(facts: Partial<LeaseRecord> = {}): LeaseRecord {

@@ -7,6 +7,7 @@ import {
 } from "../../../../provider/model/fallback";
 import type { Node } from "../../../../provider/model/node";
 import {
+  type AnnotatedNode,
   type FallbackSources,
   hasRecovered,
   isOpen,
@@ -15,7 +16,6 @@ import {
   readUpgradeAnnotations,
   unresolvedFallbacks,
 } from "../../../../provider/state/fallbacks";
-import type { AnnotatedNode } from "../../../../provider/state/run-record";
 import { buildNode, buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import { fallbackOf, imageOf, nextImage, withFallbacks } from "../plan/fallbacks/fallbacks-builder";
 import { buildAnnotatedNode } from "./build-record";

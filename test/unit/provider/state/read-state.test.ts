@@ -39,6 +39,7 @@ describe("readRecords", () => {
   const nothing = {
     unfinished: [],
     annotated: [],
+    rejected: [],
     rollouts: [],
     unread: [],
     removals: 0,

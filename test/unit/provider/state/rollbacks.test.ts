@@ -24,6 +24,7 @@ const both = { ...system, staged: { fields: "machine.env" }, configuration: "old
 const configuration = { ...both, from: "1.13.4", image: "" };
 const schematic = { ...requested, from: "1.13.4", schematic: "previous" };
 const later = { bootId: "later" };
+const staged = (digest: string) => ({ digest, fields: [], images: {}, settings: [] });
 
 const rows: readonly (readonly [string, OpenRollback, Partial<Node>, RollbackStep])[] = [
   ["is in the boot that failed", system, {}, "reboot"],
@@ -45,6 +46,9 @@ const rows: readonly (readonly [string, OpenRollback, Partial<Node>, RollbackSte
   ["runs the configuration that failed", configuration, {}, "reboot"],
   ["runs its old configuration", configuration, { ...later, configurationDigest: "old" }, "verify"],
   ["was reconfigured by hand", configuration, { configurationDigest: "third" }, "abandon"],
+  ["has its old configuration staged", configuration, { staged: staged("old") }, "reboot"],
+  ["has a correction staged", configuration, { staged: staged("third") }, "abandon"],
+  ["has an unrelated configuration staged", system, { staged: staged("third") }, "reboot"],
   ["has only its old configuration", both, { ...later, configurationDigest: "old" }, "reboot"],
   ["has only its old version", both, { ...later, talosVersion: "1.13.0" }, "abandon"],
 ];

@@ -3,11 +3,11 @@ import fc from "fast-check";
 import {
   type LeaseRecord,
   maxRecordLength,
-  type AnnotatedNode,
   parseRecord,
   recordText,
 } from "../../../../provider/state/run-record";
 import { buildAnnotatedNode, buildRecord } from "./build-record";
+import type { AnnotatedNode } from "../../../../provider/state/fallbacks";
 
 const moment = fc.integer({ min: 0, max: 4_102_444_800_000 });
 const word = fc.string({ minLength: 1, maxLength: 60, unit: "grapheme" });

@@ -1,0 +1,145 @@
+import { z } from "zod";
+import { storableImage } from "../errors/redact";
+import { fallbackKinds, type Rejection } from "../model/fallback";
+import { installerContents } from "../model/images";
+import { isSameMachine } from "../model/node";
+import { type NodesOf, unreadNodes } from "../model/snapshot";
+import type { BegunHop, ChangedNode } from "../model/unresolved";
+import { isOlder } from "../model/version";
+import {
+  type AnnotatedNode,
+  hasRecovered,
+  lastFallback,
+  type UnresolvedFallback,
+} from "./fallbacks";
+import { orAbsent, validItems, version } from "./recorded-hop";
+
+/** An eighth of the run record. */
+const maxLength = 8_192;
+
+export const rejectionsSchema = validItems(
+  z.object({
+    node: z.string().regex(/^[\w.-]{1,253}$/),
+    kind: z.enum([...fallbackKinds, "removed"]),
+    image: z.string().min(1),
+    bootId: z.string().max(64),
+    from: orAbsent(version),
+    extensions: orAbsent(validItems(z.string())),
+    needsOwnName: orAbsent(z.literal(true)),
+  }),
+);
+
+interface RejectionSources {
+  /** The list in the run record. */
+  readonly recorded: readonly Rejection[];
+  readonly fallbacks: readonly UnresolvedFallback[];
+  /** The last hop, and the annotations that runs have left on its nodes. */
+  readonly hop: BegunHop | undefined;
+  readonly annotated: readonly AnnotatedNode[];
+}
+
+/** Every change that is held back, oldest first: the recorded ones, and those that have failed since. */
+export function findRejections(snapshot: NodesOf, sources: RejectionSources): readonly Rejection[] {
+  const { recorded, fallbacks, hop, annotated } = sources;
+  const removed = annotated.filter(({ node }) => !isPresent(node, snapshot));
+  // A downgrade is the way back, which must stay open.
+  const changed = hop?.nodes.filter(({ from }) => !isOlder(hop.to, from)) ?? [];
+  const found = [
+    ...fallbacks.filter(({ isHint }) => isHint !== true),
+    ...removed.flatMap((node) => lastFallback(node) ?? []),
+    ...changed
+      .filter((each) => failedAndLeft(each, snapshot))
+      .map((each) => rejectionOf(each, "removed")),
+    ...changed
+      .filter((each) => wasReverted(each, snapshot))
+      .map((each) => rejectionOf(each, "rolled-back")),
+  ];
+  let rejections = recorded;
+  for (const rejection of found) {
+    const isKnown = rejections.some((each) => isSameRejection(each, rejection));
+    if (!isKnown && rejection.image !== "") rejections = withRejection(rejections, rejection);
+  }
+  return stillRejected(rejections, snapshot);
+}
+
+/** Adds a rejection, in place of an earlier one of that image on that node. */
+export function withRejection(
+  rejections: readonly Rejection[],
+  rejection: Rejection,
+): readonly Rejection[] {
+  const others = rejections.filter((each) => !isSameRejection(each, rejection));
+  return [...others, { ...rejection, image: storableImage(rejection.image) }];
+}
+
+/** Drops the changes that their node has since been made to run, and those that the whole cluster has left behind. */
+export function stillRejected(
+  rejections: readonly Rejection[],
+  { nodes }: NodesOf,
+): readonly Rejection[] {
+  return rejections.filter((rejection) => {
+    const node = nodes.find(({ name }) => name === rejection.node);
+    if (node !== undefined && rejection.kind !== "removed") return !hasRecovered(node, rejection);
+    const failed = installerContents(rejection.image).version;
+    const versions = [rejection.from ?? failed, failed];
+    const isNewer = (running: string): boolean =>
+      versions.every((each) => each !== undefined && isOlder(each, running));
+    return nodes.length === 0 || !nodes.every(({ talosVersion }) => isNewer(talosVersion));
+  });
+}
+
+/** The names that accept a rejection in `retry-fallback:<name>`. Advice offers the first. */
+export function acceptingNames({
+  node,
+  image,
+  needsOwnName,
+}: Rejection): readonly [string, ...string[]] {
+  const { version: ownName } = installerContents(image);
+  if (ownName === undefined) return [node];
+  return needsOwnName === true ? [ownName] : [node, ownName];
+}
+
+export function isAccepted(rejection: Rejection, retryFallback: readonly string[]): boolean {
+  return acceptingNames(rejection).some((name) => retryFallback.includes(name));
+}
+
+/** Drops the oldest rejections until the rest fit into the run record. Undefined if there are none. */
+export function fitRejections(
+  rejections: readonly Rejection[] = [],
+): readonly Rejection[] | undefined {
+  const fitted = [...rejections];
+  while (JSON.stringify(fitted).length > maxLength) fitted.shift();
+  return fitted.length === 0 ? undefined : fitted;
+}
+
+function isSameRejection(left: Rejection, right: Rejection): boolean {
+  return left.node === right.node && storableImage(left.image) === storableImage(right.image);
+}
+
+function isPresent(node: string, snapshot: NodesOf): boolean {
+  return [...snapshot.nodes, ...unreadNodes(snapshot)].some(({ name }) => name === node);
+}
+
+/** A run failed on the node, which has since been removed or replaced. */
+function failedAndLeft(changed: ChangedNode, snapshot: NodesOf): boolean {
+  if (changed.hasFailed !== true) return false;
+  const node = snapshot.nodes.find(({ name }) => name === changed.node);
+  if (node === undefined) return !isPresent(changed.node, snapshot);
+  // An upgrade can change the UUID of a board, which then still has its annotation.
+  return (
+    node.attempt === undefined && !isSameMachine(node, { systemUuid: changed.systemUuid ?? "" })
+  );
+}
+
+/** The machine passed on its new system, and now runs its old one again. */
+function wasReverted(changed: ChangedNode, { nodes }: NodesOf): boolean {
+  const { verified, from, schematic, image } = changed;
+  const node = nodes.find(({ name }) => name === changed.node);
+  if (verified === undefined || node?.talosVersion !== from || !isSameMachine(node, verified))
+    return false;
+  if (schematic !== undefined) return node.schematic?.id === schematic;
+  return (installerContents(image).version ?? from) !== from;
+}
+
+function rejectionOf({ node, image, from }: ChangedNode, kind: Rejection["kind"]): Rejection {
+  return { node, kind, image, from, bootId: "" };
+}
