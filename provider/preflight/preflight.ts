@@ -40,6 +40,7 @@ import {
   refusedPods,
   runningWork,
   unmovableApplications,
+  surgedWorkloads,
 } from "./rules/pods";
 import { refusedSettings } from "./rules/refused-settings";
 import {
@@ -92,6 +93,7 @@ export const rules: readonly Rule[] = [
   insufficientCapacity,
   fasterWorkers,
   lastReplicas,
+  surgedWorkloads,
   evictedDespiteLeave,
   runningWork,
   unmovableApplications,

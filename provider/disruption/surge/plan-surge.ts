@@ -8,6 +8,7 @@ import { canBeBlockedBy, isCoveredBy, type PlacedPodFacts } from "../../ports/in
 import type { ClusterView } from "../assess-node";
 import { isReleasedByOperator } from "../pdb-outlook";
 import type { Scheduler } from "../scheduling/scheduler";
+import { namesPods } from "./singletons";
 import type { Deployments } from "./read-deployments";
 import { isStalled } from "../../workloads/failing-pods";
 import { isActive, isServing, type PodFacts } from "../../workloads/pod";
@@ -118,6 +119,7 @@ export function findOwnObstacle(
   const deployment = deployments.get(workloadName(pod));
   if (deployment === undefined) return "unreadable";
   if (deployment.obstacle !== undefined) return deployment.obstacle;
+  if (deployment.singleton && !namesPods(request.drain.surge)) return deployment.singleton;
   if (pod.toleratesCordon) return "cordon";
   const isFailing = (each: PodFacts): boolean =>
     !each.ready && isActive(each) && isStalled(each, request.brokenPods);

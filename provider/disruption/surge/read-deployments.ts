@@ -6,11 +6,14 @@ import { type KubernetesApi, unlessPortError } from "../../ports";
 import { type QuotaCharge, quotaCharges } from "./quotas";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
-import { metadataOf } from "../../model/kubernetes-objects";
+import { findSingletonReason } from "./singletons";
+import { isSelected, type LabelSelector, metadataOf } from "../../model/kubernetes-objects";
 
 /** What a Deployment and the objects around it say about an additional pod, wherever that would run. */
 export interface DeploymentFacts {
   readonly obstacle: SurgeObstacle | undefined;
+  /** An obstacle unless `drain.surge` names the pods. */
+  readonly singleton?: SurgeObstacle;
   readonly charges: readonly QuotaCharge[];
 }
 
@@ -51,7 +54,7 @@ function createLister(kubernetes: Reads, isClusterWide: boolean): List {
     // Pods are needed only where there is a quota.
     const scope = isClusterWide && kind !== "Pod" ? undefined : namespace;
     const byNamespace = await getOrCreate(lists, `${kind} ${scope ?? ""}`, async () => {
-      const apiVersion = kind === "Deployment" ? "apps/v1" : "v1";
+      const apiVersion = ["Deployment", "DaemonSet"].includes(kind) ? "apps/v1" : "v1";
       const objects = await kubernetes.objects({ apiVersion, kind, namespace: scope });
       return groupBy(objects ?? [], (object) => metadataOf(object, "namespace"));
     });
@@ -61,11 +64,29 @@ function createLister(kubernetes: Reads, isClusterWide: boolean): List {
 
 async function readDeployment(list: List, pod: PodFacts): Promise<DeploymentFacts> {
   const obstacle = await findObstacle(list, pod);
-  const quotas = obstacle === undefined ? await list("ResourceQuota", pod.namespace) : [];
-  if (quotas.length === 0) return { obstacle, charges: [] };
+  if (obstacle !== undefined) return { obstacle, charges: [] };
+  const singleton = await readSingletonReason(list, pod);
+  return { obstacle, ...(singleton && { singleton }), charges: await readCharges(list, pod) };
+}
+
+async function readSingletonReason(list: List, pod: PodFacts): Promise<SurgeObstacle | undefined> {
+  const deployment = findNamed(await list("Deployment", pod.namespace), workloadOf(pod).name) ?? {};
+  const claims = pod.mountedClaims ? await list("PersistentVolumeClaim", pod.namespace) : [];
+  const readOnly = claims.filter(
+    ({ spec }) => String(fieldsOf(spec)["accessModes"]) === "ReadOnlyMany",
+  );
+  return findSingletonReason(
+    deployment,
+    readOnly.map((claim) => metadataOf(claim, "name")),
+  );
+}
+
+async function readCharges(list: List, pod: PodFacts): Promise<readonly QuotaCharge[]> {
+  const quotas = await list("ResourceQuota", pod.namespace);
+  if (quotas.length === 0) return [];
   // Unlike the template, the pod has the defaults of a LimitRange and injected sidecars.
   const object = findNamed(await list("Pod", pod.namespace), pod.name) ?? {};
-  return { obstacle, charges: quotas.flatMap((quota) => quotaCharges(quota, object)) };
+  return quotas.flatMap((quota) => quotaCharges(quota, object));
 }
 
 async function findObstacle(list: List, pod: PodFacts): Promise<SurgeObstacle | undefined> {
@@ -83,7 +104,12 @@ async function findObstacle(list: List, pod: PodFacts): Promise<SurgeObstacle | 
     const selector = fieldsOf(fieldsOf(service["spec"])["selector"]);
     return selector[templateHashLabel] === labels[templateHashLabel];
   });
-  return isSelectedByHash ? "service" : undefined;
+  if (isSelectedByHash) return "service";
+  // A DaemonSet adopts any matching pod that has no controller (Kubernetes: pkg/controller/daemon/daemon_controller.go).
+  const wouldBeAdopted = (await list("DaemonSet", namespace)).some((set) =>
+    isSelected(fieldsOf(set["spec"])["selector"] as LabelSelector | undefined, labels),
+  );
+  return wouldBeAdopted ? "adoption" : undefined;
 }
 
 function rolloutObstacle({ metadata, spec, status }: Fields): SurgeObstacle | undefined {

@@ -16,9 +16,9 @@ import { hasPreparingHook, longestDrainMs } from "../../model/request";
 import { counted, describeDuration, groupBy, listed, nameOf } from "../../model/text";
 import type { PlacedPodFacts } from "../../ports/inspection";
 import { assessNodes } from "../assess-nodes";
-import { type Facts, isSingleNode, nodeMoves } from "../facts";
+import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
 import { schedulerFor } from "../placement";
-import { describeSurgeObstacles, helpedBySurge, surgeAdvice } from "../surge";
+import { describeSurgeObstacles, helpedBySurge, plannedSurge, surgeAdvice } from "../surge";
 import { needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 
@@ -287,6 +287,25 @@ export function evictedDespiteLeave({ plan, pods = [], request }: Facts): readon
       message: `drain.leave does not keep ${listed(names)} on ${listed(nodeNames)}: up to 1.12 Talos evicts such pods itself when it upgrades a node.`,
       remedy:
         "Expect them to be evicted. Talos respects their PodDisruptionBudgets for five minutes, then reboots the node with any remaining pods.",
+    },
+  ];
+}
+
+const maxSurgesListed = 20;
+
+/** One note for all Deployments that will have an additional pod during a drain. */
+export function surgedWorkloads(facts: Facts): readonly Finding[] {
+  const outcomes = rebootedNodes(facts).flatMap(({ name }) => [...plannedSurge(facts, name)]);
+  const surged = outcomes
+    .filter(([, outcome]) => outcome === "surges")
+    .map(([workload]) => workload);
+  if (surged.length === 0) return [];
+  return [
+    {
+      code: "runs-twice",
+      severity: "note",
+      message: `drain.surge runs a second pod next to the old one for ${listed([...new Set(surged)].toSorted(), maxSurgesListed)}.`,
+      remedy: "If an application must never run twice, give it the strategy Recreate.",
     },
   ];
 }

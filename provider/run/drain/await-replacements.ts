@@ -125,7 +125,11 @@ async function pollSurge(
   // An autoscaler may have scaled it down meanwhile.
   const desired = replicaCounts("Deployment", deployment).desired;
   const wanted = Math.min(readyBefore, desired);
-  if (wanted === 0) return undefined;
+  if (wanted === 0) {
+    // A PDB that expects no pods allows no eviction. Back in its ReplicaSet, the pod is deleted.
+    await kubernetes.setPodDetached(pod, false);
+    return undefined;
+  }
   const isAvailable = Number(fieldsOf(deployment["status"])["availableReplicas"] ?? 0) >= wanted;
   const others = (await kubernetes.podsIn(namespace, isAvailable ? "live" : "watch"))
     .filter((each) => workloadName(each) === workloadName(pod) && each.uid !== pod.uid)

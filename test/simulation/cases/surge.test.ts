@@ -157,13 +157,30 @@ describe("drain.surge", () => {
     assert.ok(evicted.at - (detached?.at ?? Infinity) >= (400 + startSeconds - 1) * 1_000);
   });
 
+  const onNfs = { volumes: [{ name: "data", nfs: { server: "nas.example.org", path: "/web" } }] };
+
+  it("runs a single writer twice only if a selector names it, and then announces that", async () => {
+    const { upgrade, seen, lines } = clusterWith({ pod: onNfs });
+    await upgrade({ ...plain, drain: { surge: "app in (web)" } });
+    assert.deepEqual(seen, { fewestReady: 1, most: 2 });
+    assert.ok(lines.some((line) => line.includes("runs-twice") && line.includes("default/web")));
+  });
+
+  it("is not suggested for a single writer", async () => {
+    const { upgrade, lines } = clusterWith({ pod: onNfs });
+    await upgrade(plain);
+    assert.doesNotMatch(lines.join("\n"), /drain\.surge/);
+  });
+
   const pinned = { nodeSelector: { "kubernetes.io/hostname": "demo-worker-1" } };
   for (const [obstacle, web, setting] of [
     ["recreate", { spec: { strategy: { type: "Recreate" } } }, true],
     ["placement", { pod: pinned }, "true"],
     ["unselected", {}, "app!=web"],
+    ["single-writer", { pod: onNfs }, true],
+    ["single-writer", { pod: onNfs }, "app notin (other)"],
   ] as const) {
-    it(`evicts as usual and says why: ${obstacle}`, async () => {
+    it(`evicts as usual and says why: ${obstacle}, with ${setting}`, async () => {
       const { upgrade, seen, warnings } = clusterWith(web);
       await upgrade({ ...plain, drain: { surge: setting } });
       assert.deepEqual(seen, { fewestReady: 0, most: 1 });
@@ -227,7 +244,7 @@ describe("drain.surge", () => {
     [[1, 1], 1],
   ] as const) {
     it(`follows an autoscaler that scales from ${on.length} to ${replicas} meanwhile`, async () => {
-      const cluster = clusterWith({ on });
+      const cluster = clusterWith({ on, ...(replicas === 0 && { pdb: { maxUnavailable: 1 } }) });
       onFirstDetachment(cluster, () => {
         const web = cluster.store.get("Deployment", namespace, "web") ?? assert.fail();
         cluster.store.write({ ...web, spec: { ...(web.spec as object), replicas } });

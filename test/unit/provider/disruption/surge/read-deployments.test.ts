@@ -10,7 +10,8 @@ const labels = { "pod-template-hash": "h" };
 const pod = buildPodFacts({
   name: "web",
   controller: { kind: "ReplicaSet", name: "web-h" },
-  labels,
+  labels: { ...labels, app: "web" },
+  mountedClaims: ["web"],
 });
 
 /** One object of each kind, all named `default/web`. */
@@ -56,14 +57,40 @@ describe("readDeployments", () => {
     ["volume", claim("ReadOnlyMany", "ReadWriteOnce")],
     ["volume", template({ volumes: [{ iscsi: {} }] })],
     ["volume", template({ resourceClaims: [{ resourceClaimName: "gpu" }] })],
-    [undefined, claim("ReadWriteMany")],
-    [undefined, claim("ReadOnlyMany")],
     [undefined, template({ volumes: [{ ephemeral: {} }, { emptyDir: {} }] })],
+    ["adoption", { DaemonSet: { spec: { selector: { matchLabels: { app: "web" } } } } }],
+    [undefined, { DaemonSet: { spec: { selector: { matchLabels: { app: "agent" } } } } }],
     ["service", { Service: { spec: { selector: labels } } }],
     [undefined, { Service: { spec: { selector: { app: "web" } } } }],
   ] as const)
     it(`${obstacle ?? "no obstacle"}: ${JSON.stringify(objects)}`, async () => {
       assert.deepEqual(await read(objects), { obstacle, charges: [] });
+    });
+
+  const nfs = { volumes: [{ name: "data", nfs: {} }] };
+  const mounted = (readOnly: boolean) =>
+    template({ ...nfs, containers: [{ volumeMounts: [{ name: "data", readOnly }] }] });
+  const annotated = (annotations: object) => spec({ template: { metadata: { annotations } } });
+  const unavailable = (maxUnavailable: unknown) =>
+    spec({ strategy: { rollingUpdate: { maxUnavailable } } });
+  for (const [singleton, objects] of [
+    ["single-writer", claim("ReadWriteMany")],
+    [undefined, claim("ReadOnlyMany")],
+    ["single-writer", mounted(false)],
+    [undefined, mounted(true)],
+    [undefined, template({ volumes: [{ nfs: { readOnly: true } }] })],
+    [undefined, spec({ replicas: 2, template: { spec: nfs } })],
+    ["fixed-address", annotated({ "k8s.v1.cni.cncf.io/networks": '[{"ips": ["192.0.2.2/24"]}]' })],
+    [undefined, annotated({ "k8s.v1.cni.cncf.io/networks": "lan" })],
+    ["fixed-address", annotated({ "cni.projectcalico.org/ipAddrs": '["192.0.2.2"]' })],
+    ["stops-first", unavailable(1)],
+    ["stops-first", unavailable("100%")],
+    [undefined, unavailable("25%")],
+    [undefined, unavailable(0)],
+  ] as const)
+    it(`${singleton ?? "may run twice"}: ${JSON.stringify(objects)}`, async () => {
+      const facts = await read(objects);
+      assert.deepEqual([facts?.obstacle, facts?.singleton], [undefined, singleton]);
     });
 
   it("does not fail for a missing permission", async () => {
