@@ -196,7 +196,7 @@ const settings = `## Stack settings
 
 - In \`Pulumi.<stack>.yaml\`, settings go under the one \`config:\` line. The project's name as prefix is optional.
 - To set a list item or a field of an object, run \`pulumi config set --path 'maintenanceWindows[0].start' 22:00\`.
-- An object in the stack replaces the object of the same name in \`Pulumi.yaml\`; they are not merged, so repeat the keys that you want to keep.
+- An object in the stack replaces the object of the same name in \`Pulumi.yaml\`; they are not merged, so repeat the keys that you want to keep. The preview of an upgrade warns of dropped keys of \`drain\`, \`lease\` and \`timeouts\`.
 - A list also accepts a single value (\`pulumi config set allow control-plane-downtime\`) or JSON. To change such a list, set all of it again, because \`--path 'allow[1]'\` discards it.
 - Write any duration with a unit: \`90s\`, \`1h30m\`, \`48 h\`, \`1.5d\` or \`1w\`. A setting whose name ends in \`Seconds\` also accepts a bare number.
 - A label selector is a string as for \`kubectl -l\`, a map of labels (\`Labels\`) as in a pod's \`nodeSelector\`, or an object with \`matchLabels\` and \`matchExpressions\`.
@@ -324,7 +324,7 @@ function referencePage(): string {
     bulleted(checks.map(titled)),
     "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard.",
     bulleted(hazards.map(describeHazard)),
-    "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. See also [When a run stops](operations.md).",
+    "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Paste the commands of the message: unlike those below, they keep the defaults in `Pulumi.yaml`. See also [When a run stops](operations.md).",
     ...(Object.keys(catalogue) as ErrorCode[]).toSorted().map(describeError),
   ].join("\n\n");
 }

@@ -19,6 +19,7 @@ import { toLiveState } from "../../observe/summary";
 import { timeOfDay } from "../../ports";
 import { weakRole } from "../../preflight/rules/access";
 import { adviceAfterRefusal } from "../../run/rollback-advice";
+import { describeDroppedDefaults } from "../../settings/dropped-defaults";
 import { describeMisplaced } from "../../settings/unread-settings";
 import { engineText } from "../../adapters/system/engine-log";
 import { toWire } from "../../adapters/system/to-wire";
@@ -285,8 +286,12 @@ async function checkRequest(
       progress,
       talosAuthority: authorityOf(access),
     });
-    if (hasClusterChanges(preview.planned.plan))
+    if (hasClusterChanges(preview.planned.plan)) {
       await warnIfBackupEphemeral(request, dependencies, progress);
+      const files = await readCurrentStack(request.urn, dependencies);
+      const dropped = describeDroppedDefaults(files, dependencies.stack?.namespace);
+      if (dropped !== undefined) progress.warn(dropped);
+    }
     assertKnownCluster({ storedUid, liveUid: preview.snapshot.clusterUid, allow: request.allow });
     if (problems.length === 0) return computeInputs(preview, request);
     const release = releaseDespiteBlockers(preview, request);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
+import { appendFileSync, mkdtempSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -90,5 +90,21 @@ describe("engine: the README's snippet in a program that creates its cluster", (
   it("gives advice for the settings of the upgrade, not for those of the program", async () => {
     configure("1.12.4");
     assert.match(await fixture.fails("preview"), /pulumi config set .*upgrade:allow/);
+  });
+
+  it("warns of a default in Pulumi.yaml that the stack's file drops", async () => {
+    configure("1.12.4");
+    appendFileSync(
+      join(directory, "Pulumi.yaml"),
+      "config:\n  upgrade:drain:\n    value: { surge: true }\n",
+    );
+    writeFileSync(
+      join(directory, "Pulumi.dev.yaml"),
+      "config:\n  upgrade:drain: { barePods: evict }\n",
+    );
+    assert.match(
+      await fixture.fails("preview"),
+      /^ +pulumi config set --path upgrade:drain.surge true/m,
+    );
   });
 });
