@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { type Node, lockAnnotation } from "../../model/node";
+import { describeFields, type Node, lockAnnotation } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import type { OpenRollback } from "../../model/unresolved";
 import { digestConfiguration } from "../../observe/staged-configuration";
@@ -23,6 +23,7 @@ import { describeOutcome } from "../talosctl-command";
 import { reattachPods } from "../drain/surge";
 import { readStaged } from "../../observe/configuration-reader";
 import { warnOfRemainingWork } from "../drain/await-work";
+import { stagedRefusals } from "../../plan/reboot-refusals";
 
 /** One node's rollback: a reboot without an installer, through the phases of an upgrade. */
 export interface NodeRollback {
@@ -42,6 +43,7 @@ export async function readMachine({ ports }: RunState, known: Node): Promise<Nod
   const { version, schematic } = await readSystem(talos, address);
   const active = await talos.machineConfiguration(address);
   const persistent = await talos.persistentConfiguration(address);
+  const { staged, stagedEtcd } = readStaged(talos, { active, persistent });
   return {
     ...known,
     address,
@@ -51,7 +53,8 @@ export async function readMachine({ ports }: RunState, known: Node): Promise<Nod
     talosVersion: version,
     schematic: schematic === undefined ? undefined : { id: schematic, factory: undefined },
     configurationDigest: digestConfiguration(active),
-    staged: readStaged(talos, { active, persistent }).staged,
+    staged,
+    stagedEtcd,
   };
 }
 
@@ -139,6 +142,7 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
   const { run } = turn;
   const { node, from, image } = rollback.open;
   if ((await readStep(rollback)).step === "reboot") {
+    requireHarmlessStaged(rollback);
     run.ports.reporter.warn(`${node}: rolling back to ${describeTarget(rollback.open)}`);
     if (!isOffline) await takeOutOfService(turn);
     await reboot(rollback);
@@ -158,6 +162,16 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
   const needsOwnName = run.request.retryFallback.includes(node) || undefined;
   run.record.note({ kind: "rejected", rejection: { ...fallback, needsOwnName } });
   await writeFallback(run, fallback);
+}
+
+/** No plan has checked a change of Kubernetes or etcd, and without the Kubernetes API no condition checks anything. */
+function requireHarmlessStaged({ turn: { run, node, change }, isOffline }: NodeRollback): void {
+  if (node.staged === undefined) return;
+  const movesKubernetes = stagedRefusals({ ...run.snapshot, nodes: [node] }, [change]).length > 0;
+  if (!isOffline && !movesKubernetes && node.stagedEtcd === undefined) return;
+  throw stoppedBy(
+    `the reboot of ${node.name} would activate a staged change of ${describeFields(node.staged)}; stage its active machine configuration again`,
+  );
 }
 
 async function readStep({

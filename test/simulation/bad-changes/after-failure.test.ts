@@ -362,6 +362,17 @@ describe("a rollback", () => {
     assert.equal(versionOf(stack), "1.13.0");
   });
 
+  it("does not activate a staged change of the Kubernetes version", async () => {
+    const stack = await brokenStack();
+    const image = "ghcr.io/siderolabs/kubelet:v1.36.0";
+    duringFirstWait(stack, () => stack.stage([worker], ["machine", "kubelet", "image"], image));
+
+    assert.equal((await stack.up(withRollback)).code, "ROLLBACK_UNFINISHED");
+
+    assert.deepEqual(ownRollbacks(stack), []);
+    assert.deepEqual(cordonedNodes(stack), [worker]);
+  });
+
   it("evicts no pod that the drain settings protect", async () => {
     const stack = await brokenStack();
     duringFirstWait(stack, () =>
