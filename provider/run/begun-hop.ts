@@ -116,6 +116,8 @@ export function recordRollback(
   rollback: RollbackRecord | undefined,
 ): void {
   updateChangedNode(run, name, { hasFailed: true, rollback });
+  // From now on the rejected change holds the hop back, and that has its own way to be accepted.
+  if (rollback === undefined) updateChangedNode(run, name, { fault: undefined });
 }
 
 export function updateChangedNode(run: RunState, name: string, facts: Partial<ChangedNode>): void {

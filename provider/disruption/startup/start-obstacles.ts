@@ -12,7 +12,7 @@ import { keepsRevision, updatedPods } from "./revisions";
 import { failureReason, isCrashLooping, missingImages } from "../../workloads/failing-pods";
 import { isServing, type PodFacts } from "../../workloads/pod";
 import { controllerOf, isKind, workloadOf, type WorkloadRef } from "../../workloads/workload";
-import { WorkloadCache } from "../../workloads/workload-cache";
+import type { WorkloadCache } from "../../workloads/workload-cache";
 
 interface Cause {
   /** A clause, such as `its ConfigMap settings does not exist`. */

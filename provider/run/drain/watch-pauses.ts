@@ -1,7 +1,7 @@
 import type { RunState } from "../run-state";
 import { nameOf } from "../../model/text";
 import type { WorkloadRef } from "../../workloads/workload";
-import { WorkloadCache } from "../../workloads/workload-cache";
+import type { WorkloadCache } from "../../workloads/workload-cache";
 import { newCachedReads } from "../workloads/cached-reads";
 
 const intervalMs = 2_000;

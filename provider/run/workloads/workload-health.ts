@@ -31,7 +31,7 @@ import {
   workloadOf,
   type WorkloadRef,
 } from "../../workloads/workload";
-import { type PodKeys, WorkloadCache, unlessUnreadable } from "../../workloads/workload-cache";
+import { type PodKeys, type WorkloadCache, unlessUnreadable } from "../../workloads/workload-cache";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 
 /** In a baseline, stands for the `safe` expression of the resource's add-on. */

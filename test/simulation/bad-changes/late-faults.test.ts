@@ -2,16 +2,24 @@ import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { operations } from "../../../simulator/cluster/operations";
 import { taintedNodes } from "../../../simulator/invariants/conduct";
-import { existingStack, type Stack } from "../cases/existing-stack";
+import { existingStack } from "../cases/existing-stack";
 import { badVersion, cordonedNodes } from "./breakages";
+import { removeWorker } from "./operator";
 import { runLateFaultSeed } from "./run-late-fault-seed";
-import { app, changedNodes, guiltyChanges, innocentEvents, workingPods } from "./late-faults";
+import {
+  app,
+  type Arrange,
+  changedNodes,
+  guiltyChanges,
+  innocentEvents,
+  workingPods,
+} from "./late-faults";
 
 const hourMs = 3_600_000;
 const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
 
 /** Three workers are upgraded, with the default timeouts. */
-async function arrange(change: (stack: Stack) => Properties | void, more: Properties = {}) {
+async function arrange(change: Arrange, more: Properties = {}) {
   const stack = await existingStack({ controlPlanes: 1, workers: 3 });
   const request = { talosVersion: badVersion, nodes: workers, ...change(stack), ...more };
   await stack.wait(120_000);
@@ -54,6 +62,18 @@ describe("a fault that shows after a node has passed", () => {
     const [entry = ""] = /lose[\w-]*:default\/shop/.exec(text) ?? [];
     const accepted = await stack.up({ ...request, allow: [entry] });
     assert.equal(accepted.code, "done", accepted.text);
+  });
+
+  it("holds the change after an autoscaler has removed the node that its pods have left", async () => {
+    const { stack, request } = await arrange(guiltyChanges["an application crashes"]);
+    await stack.up(request);
+    removeWorker(stack, workers[0]);
+    await stack.wait(hourMs);
+    assert.equal(
+      (await stack.up({ ...request, nodes: workers.slice(1) })).code,
+      "CHANGE_BREAKS_PODS",
+    );
+    assert.deepEqual(changedNodes(stack), []);
   });
 
   it("has the application back within three minutes of its first crash", async () => {

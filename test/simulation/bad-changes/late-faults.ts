@@ -16,8 +16,8 @@ import { isPodReady, isTerminating } from "../../../simulator/cluster/kubernetes
 import type { Stack } from "../cases/existing-stack";
 import { badVersion } from "./breakages";
 
-/** Prepares the cluster, and returns further arguments. */
-type Arrange = (stack: Stack) => Properties | void;
+/** Prepares the cluster, and may return further arguments. */
+export type Arrange = ((stack: Stack) => Properties) | ((stack: Stack) => undefined);
 
 export const app = "shop";
 
