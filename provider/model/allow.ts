@@ -1,3 +1,5 @@
+import type { Rejection } from "./fallback";
+import { installerContents } from "./images";
 import type { Request } from "./request";
 import { minorDistance, type Version } from "./version";
 
@@ -38,6 +40,21 @@ export function allowEntries(
     ...retryConfiguration.map(configurationEntry),
     ...(request.loseWorkloads ?? []).map(lossEntry),
   ];
+}
+
+/** The names that accept a rejection in `retry-fallback:<name>`. Advice offers the first. */
+export function acceptingNames({
+  node,
+  image,
+  needsOwnName,
+}: Rejection): readonly [string, ...string[]] {
+  const { version: ownName } = installerContents(image);
+  if (ownName === undefined) return [node];
+  return needsOwnName === true ? [ownName] : [node, ownName];
+}
+
+export function isAccepted(rejection: Rejection, retryFallback: readonly string[]): boolean {
+  return acceptingNames(rejection).some((name) => retryFallback.includes(name));
 }
 
 /** A node that runs a newer Talos than it should. */

@@ -21,8 +21,8 @@ import {
 } from "../state/fallbacks";
 import { refuse } from "./refusal";
 import { byName } from "../model/text";
-import { acceptingNames, isAccepted } from "../state/rejections";
 import { parseVersion } from "../model/version";
+import { acceptingNames, isAccepted } from "../model/allow";
 
 /** The rejections, and the fallbacks that they do not cover, sorted by node name. */
 export function heldChanges(

@@ -52,11 +52,10 @@ import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-r
 import type { ChangedNode } from "../model/unresolved";
 import type { PendingInstallation, Rejection } from "../model/fallback";
 import { installationRefusals } from "./pending-installations";
-import { allowEntries } from "../model/allow";
+import { acceptingNames, allowEntries } from "../model/allow";
 import { downgradesOnlyFrom, talosDowngrades } from "./path/downgrades";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import { markIrreversible } from "./irreversible";
-import { acceptingNames } from "../state/rejections";
 
 /** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {

@@ -7,7 +7,8 @@ import { type AnnotatedNode, isOpen } from "./fallbacks";
 import { knownBackups, type UpgradeState } from "./read-state";
 import { type LeaseRecord, recordText } from "./run-record";
 import { keepAbandoned, nextRollouts, type RolloutEvent, rolloutsAfterFailure } from "./rollouts";
-import { isAccepted, stillRejected, withRejection } from "./rejections";
+import { stillRejected, withRejection } from "./rejections";
+import { isAccepted } from "../model/allow";
 
 /** Changes to a Node's annotations. An undefined value removes one. `hasTaints` concerns the whole cluster. */
 export type AnnotationChanges =

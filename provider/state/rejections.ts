@@ -87,21 +87,6 @@ export function stillRejected(
   });
 }
 
-/** The names that accept a rejection in `retry-fallback:<name>`. Advice offers the first. */
-export function acceptingNames({
-  node,
-  image,
-  needsOwnName,
-}: Rejection): readonly [string, ...string[]] {
-  const { version: ownName } = installerContents(image);
-  if (ownName === undefined) return [node];
-  return needsOwnName === true ? [ownName] : [node, ownName];
-}
-
-export function isAccepted(rejection: Rejection, retryFallback: readonly string[]): boolean {
-  return acceptingNames(rejection).some((name) => retryFallback.includes(name));
-}
-
 /** Drops the oldest rejections until the rest fit into the run record. Undefined if there are none. */
 export function fitRejections(
   rejections: readonly Rejection[] = [],
