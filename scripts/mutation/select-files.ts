@@ -8,6 +8,7 @@ export const safetyModules: readonly string[] = [
   "provider/run/conditions",
   "provider/run/etcd/quorum.ts",
   "provider/state",
+  "provider/workloads",
 ];
 
 /** Paths of TypeScript files below the project's root. */

@@ -99,15 +99,15 @@ export async function runOperatorSeed(seed: number): Promise<readonly Action[]> 
     await act(pick(operatorActions));
     await stack.wait(hourMs);
   }
-  const story = () => `seed ${seed}: ${events.join(", ")}`;
-  assert.deepEqual(arrivals, [worker], story());
+  const scenario = () => `seed ${seed}: ${events.join(", ")}`;
+  assert.deepEqual(arrivals, [worker], scenario());
 
   await removeCause(stack);
   events.push(await acceptAndFinish(stack, request));
   const workers = [...stack.sim.nodes.values()].filter(({ role }) => role === "worker");
-  assert.ok(workers.every(runsBadVersion), story());
-  assert.deepEqual(cordonedNodes(stack), [], story());
-  assert.deepEqual(checker.finish(), [], story());
+  assert.ok(workers.every(runsBadVersion), scenario());
+  assert.deepEqual(cordonedNodes(stack), [], scenario());
+  assert.deepEqual(checker.finish(), [], scenario());
   return taken;
 }
 
