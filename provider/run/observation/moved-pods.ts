@@ -1,4 +1,5 @@
 import { hasCode, UpgradeError } from "../../errors/upgrade-error";
+import { getOrCreate } from "../../model/memoize";
 import { unlessPortError } from "../../ports";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
@@ -6,7 +7,7 @@ import { stopError } from "../stopping";
 import { storeBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
 import { listed, nameOf } from "../../model/text";
-import { describeUnreadyPod } from "../../workloads/failing-pods";
+import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
 import { needsEviction, type PodFacts } from "../../workloads/pod";
 import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
 import { observedNodes, unchangedNodes } from "./changed-nodes";
@@ -15,6 +16,7 @@ import {
   hasStayedReady,
   isExempt,
   observePods,
+  type PodFault,
   type PodObservation,
   wasHealthy,
 } from "./pod-faults";
@@ -44,8 +46,8 @@ async function observeMovedPods(run: RunState, drained: string): Promise<PodObse
 }
 
 /**
- * The error that interrupts the node's drain if one of its workloads is in a crash loop on a changed node. That would
- * hold up the drain until its timeout, or let it evict the last working replica. Undefined if the pods cannot be read.
+ * The error that interrupts the node's drain if one of its workloads crashes or does not start on a changed node. That
+ * would hold up the drain until its timeout, or let it evict the last working replica. Undefined if the pods cannot be read.
  */
 export async function findMovedPodFailure(
   run: RunState,
@@ -53,10 +55,26 @@ export async function findMovedPodFailure(
 ): Promise<UpgradeError | undefined> {
   if (changedNames(run, drained).length === 0) return undefined;
   const observation = await unlessPortError(observeMovedPods(run, drained));
-  const { pod } = observation?.faults.find(({ symptom }) => symptom === "crashing") ?? {};
+  const { pod } = observation?.faults.find((fault) => isOverdue(run, fault)) ?? {};
   if (pod === undefined) return undefined;
-  const values = { node: pod.node, symptom: `pod ${nameOf(pod)} is in a crash loop` };
+  const values = { node: pod.node, symptom: `pod ${nameOf(pod)} does not work` };
   return new UpgradeError("CHANGED_NODE_UNHEALTHY", { values });
+}
+
+/** When each pod was first seen on a changed node without a running container, by UID. */
+const notStartedSince = perRun(() => new Map<string, number>());
+
+/** Less than the 10 minutes after which a surge gives up on a Deployment with the default progress deadline. */
+const maxStartMs = 9 * 60_000;
+/** For a pod whose kubelet reports an error. Its PDB lets the drain time out sooner. */
+const maxStalledMs = 60_000;
+
+function isOverdue(run: RunState, { pod, symptom }: PodFault): boolean {
+  if (symptom !== "not-started") return symptom === "crashing";
+  const now = run.ports.clock.now();
+  const waitedMs = now - getOrCreate(notStartedSince(run), pod.uid, () => now);
+  const limitMs = isStalled(pod) ? maxStalledMs : maxStartMs;
+  return waitedMs >= Math.min(limitMs, run.request.timeouts.recoveryMs);
 }
 
 /**
@@ -144,9 +162,9 @@ export async function judgeMovedPods(run: RunState, drained: string): Promise<vo
  * @throws UpgradeError CHANGE_BREAKS_PODS, and those of `requireRecovery`.
  */
 export async function requireEvictedWorkloads(run: RunState, node: string): Promise<void> {
-  let crashLoop: UpgradeError | undefined;
+  let failure: UpgradeError | undefined;
   const endsEarly = async (): Promise<boolean> =>
-    (crashLoop = await findMovedPodFailure(run, node)) !== undefined;
+    (failure = await findMovedPodFailure(run, node)) !== undefined;
   try {
     await requireRecovery(run, [node], "NODE_HAS_LESS", { endsEarly });
   } catch (error) {
@@ -154,7 +172,7 @@ export async function requireEvictedWorkloads(run: RunState, node: string): Prom
     if (isOfPods && changedNames(run, node).length > 0) await requireInnocence(run, node);
     throw error;
   }
-  if (crashLoop === undefined) return;
+  if (failure === undefined) return;
   await requireInnocence(run, node);
   await requireRecovery(run, [node]);
 }

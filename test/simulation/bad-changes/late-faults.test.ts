@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { pdbObject } from "../../../simulator/cluster/add-ons/stateful-operators";
+import { crashingPlugin } from "../../../simulator/cluster/defects/passive-defects";
+import { deployment, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 import { operations } from "../../../simulator/cluster/operations";
 import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { existingStack } from "../cases/existing-stack";
@@ -44,6 +47,27 @@ describe("a fault that shows after a node has passed", () => {
       assert.deepEqual(stack.boots(), boots);
     });
 
+  for (const [title, more] of [
+    ["a PDB", {}],
+    ["a surge", { drain: { surge: true } }],
+  ] as const)
+    it(`tests a pod that never starts, and so holds up ${title}`, async () => {
+      const stack = await existingStack({ controlPlanes: 1, workers: 2 });
+      stack.sim.defects.add({ kind: "plugin-crashes", talosVersion: badVersion });
+      const selector = { matchLabels: { app: crashingPlugin } };
+      const pdb = pdbObject({ namespace: "default", name: "all" }, { maxUnavailable: 1, selector });
+      injectObjects(stack.sim, [deployment({ name: crashingPlugin, replicas: 2 }), pdb]);
+      await stack.wait(120_000);
+      const request = {
+        talosVersion: badVersion,
+        nodes: workers.slice(0, 2),
+        rollbackOnFailure: true,
+      };
+      const { code, text } = await stack.up({ ...request, ...more });
+      assert.equal(code, "ROLLED_BACK", text);
+      assert.deepEqual(stack.boots(), [0, 2, 0]);
+    });
+
   it("stops with the application serving, and later jobs evict nothing until the loss is accepted", async () => {
     const { stack, request } = await arrange(guiltyChanges["an application crashes"]);
     const { code, text } = await stack.up(request);
@@ -69,10 +93,10 @@ describe("a fault that shows after a node has passed", () => {
     await stack.up(request);
     removeWorker(stack, workers[0]);
     await stack.wait(hourMs);
-    assert.equal(
-      (await stack.up({ ...request, nodes: workers.slice(1) })).code,
-      "CHANGE_BREAKS_PODS",
-    );
+    const remaining = { ...request, nodes: workers.slice(1) };
+    assert.equal((await stack.up(remaining)).code, "NODE_FELL_BACK_BEFORE");
+    const allow = [`retry-fallback:${workers[0]}`];
+    assert.equal((await stack.up({ ...remaining, allow })).code, "CHANGE_BREAKS_PODS");
     assert.deepEqual(changedNodes(stack), []);
   });
 
