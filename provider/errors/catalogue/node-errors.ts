@@ -22,6 +22,10 @@ export function bootMenuAdvice(target: Message): Message {
   return msg`Only if the old system was started from the boot menu, by you or by GRUB's own fallback: the next installation would delete it. First make it the default again, with one run of this command, which reboots the node:\n  talosctl rollback ${target}`;
 }
 
+/** For a node that came back by itself. Talos has then usually reverted the entry, so the command is not offered. */
+const bootMenuWarning =
+  'If the old system was started from the boot menu, by you or by GRUB\'s own fallback, the next installation would delete it. Read "A node failed to upgrade" in docs/operations.md first.';
+
 export const rebootErrors = {
   LEADER_NOT_HANDED_OFF: {
     title: "The etcd leader did not transfer its leadership.",
@@ -98,8 +102,8 @@ export const rebootErrors = {
       if (cause === "install")
         return msg`The reboot has cleared the installer's log. A common cause is a full boot partition (boot-partition-small in the preview). Check its size: talosctl ${nodeFlag(node)} get discoveredvolumes. ${retryAdvice(node, image)}`;
       if (cause === "reverted")
-        return msg`Find out what failed on the new system. ${retryAdvice(node, image)}\n${bootMenuAdvice(nodeFlag(node))}`;
-      return msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: talosctl ${nodeFlag(node)} read /var/log/machined.log. ${powercycleAdvice} ${retryAdvice(node, image)}\n${bootMenuAdvice(nodeFlag(node))}`;
+        return msg`Find out what failed on the new system. ${retryAdvice(node, image)}\n${bootMenuWarning}`;
+      return msg`Find out why the new installation does not boot: check the console, and the log of the earlier boot: talosctl ${nodeFlag(node)} read /var/log/machined.log. ${powercycleAdvice} ${retryAdvice(node, image)}\n${bootMenuWarning}`;
     },
   },
   NODE_CAME_BACK_DIFFERENT: {
