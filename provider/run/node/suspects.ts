@@ -97,10 +97,15 @@ export async function findSuspects(run: RunState, error: unknown): Promise<reado
   const isAccusedByCheck = isOfCheck && (await healthCheckAccuses(run));
   const suspects: Suspect[] = [];
   // A turn that has failed was evaluated by `noteFailed`.
-  for (const turn of observedTurns(run).filter(({ node }) => run.progress.cleared.has(node.name))) {
+  const finished = observedTurns(run).filter(({ node }) => run.progress.cleared.has(node.name));
+  for (const turn of finished) {
+    // Only the latest nodes are cordoned. A fault that all have would otherwise leave no node in service.
+    const isLatest = passed.has(turn);
+    if (!isLatest && !run.request.rollbackOnFailure) continue;
     const hasFault = await showsFault(turn);
-    if (hasFault || (isAccusedByCheck && passed.has(turn)))
-      suspects.push({ turn, isBroken: hasFault && !(await isHealthyNow(turn)), hasPassed: true });
+    if (!hasFault && !(isAccusedByCheck && isLatest)) continue;
+    const isBroken = isLatest && hasFault && !(await isHealthyNow(turn));
+    suspects.push({ turn, isBroken, hasPassed: true });
   }
   return suspects;
 }
@@ -115,7 +120,7 @@ function observedTurns(run: RunState): readonly NodeTurn[] {
 function exposedSuspects(run: RunState, { exposed, broken }: Verdict): readonly Suspect[] {
   return observedTurns(run)
     .filter(({ node }) => exposed.includes(node.name))
-    .map((turn) => ({ turn, isBroken: broken.includes(turn.node.name), hasPassed: true }))
+    .map((turn) => ({ turn, isBroken: turn.node.name === broken, hasPassed: true }))
     .toSorted((a, b) => Number(b.isBroken) - Number(a.isBroken));
 }
 

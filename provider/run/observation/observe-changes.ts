@@ -24,8 +24,8 @@ export interface Verdict {
   readonly error: UpgradeError;
   /** The changed nodes that have such a pod, or could get one. */
   readonly exposed: readonly string[];
-  /** Those on which a pod fails that cannot move. */
-  readonly broken: readonly string[];
+  /** The node of the tested pod, if that cannot move. It is cordoned, and the others only keep their taint. */
+  readonly broken: string | undefined;
 }
 
 export function verdictOf(run: RunState): Verdict | undefined {
@@ -130,11 +130,12 @@ async function conclude(run: RunState, { stage, first, result }: Case): Promise<
   const failing = (observation?.faults ?? [])
     .map((fault) => fault.pod)
     .filter((each) => templateKey(each) === templateKey(pod));
-  const broken = hasMoved ? [] : [...new Set([pod, ...failing].map(({ node }) => node))];
+  const broken = hasMoved ? undefined : pod.node;
   memory(run).verdict = { error, exposed, broken };
   updateChangedNode(run, pod.node, {
     fault: { template: templateKey(pod), isNodeBound: !hasMoved },
   });
   if (hasMoved) await moveFailingPods(run, failing);
+  else await setTaints(run, exposed, "present");
   return error;
 }

@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { pdbObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { crashingPlugin } from "../../../simulator/cluster/defects/passive-defects";
-import { deployment, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
+import {
+  daemonSet,
+  deployment,
+  injectObjects,
+} from "../../../simulator/cluster/defects/workload-defects";
 import { operations } from "../../../simulator/cluster/operations";
 import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { existingStack } from "../cases/existing-stack";
@@ -125,6 +129,19 @@ describe("a fault that shows after a node has passed", () => {
     assert.deepEqual(stack.boots(), boots);
     const exempt = await stack.up({ ...request, brokenPods: `app=${app}` });
     assert.equal(exempt.code, "done", exempt.text);
+  });
+});
+
+describe("a fault that appears on all changed nodes at once", () => {
+  it("keeps only the latest of them out of service", async () => {
+    const { stack, request } = await arrange(
+      ({ sim }) => void injectObjects(sim, [daemonSet(crashingPlugin)]),
+    );
+    stack.at("down", 3, () =>
+      stack.sim.defects.add({ kind: "plugin-crashes", talosVersion: badVersion }),
+    );
+    assert.equal((await stack.up(request)).code, "NODE_HAS_LESS");
+    assert.deepEqual(cordonedNodes(stack), [workers[2]]);
   });
 });
 
