@@ -127,6 +127,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   LAST_REPLICA_NOT_BACK: isCaused,
   NODE_HAS_LESS: isCaused,
   SOAK_FAILED: isCaused,
+  CHANGED_NODE_REBOOTED: isCaused,
   // Backup and files.
   BACKUP_FAILED: wasUnhealthyOrCaused,
   BACKUP_UNPROVEN: isCaused,
