@@ -41,8 +41,8 @@ export interface PodObservation {
 }
 
 /**
- * Compares the pods of the changed nodes with what is known of their templates. It reads the watch, so it costs no
- * request however many nodes have changed. Throws PortError.
+ * Compares the pods of the changed nodes with what is known of their templates. While they work, it reads only the watch, so
+ * it costs no request however many nodes have changed. Throws PortError.
  */
 export async function observePods(
   run: RunState,
@@ -52,9 +52,14 @@ export async function observePods(
   const { working, unhealthy, restarts } = memory(run);
   const addOns = knownAddOns(request);
   const now = timeOfDay(ports.clock);
-  const all = await ports.kubernetes.listPods({}, "watch");
-  const pods = all.filter((pod) => isActive(pod) && !willFinish(addOns, pod));
   const hosts = new Set(changed.map(({ node }) => node));
+  const isObserved = (pod: PodFacts): boolean => isActive(pod) && !willFinish(addOns, pod);
+  const isSuspect = (pod: PodFacts): boolean => {
+    if (!hosts.has(pod.node) || !isObserved(pod) || isExempt(run, pod)) return false;
+    const symptom = symptomOf(pod, restarts.get(pod.uid) ?? 0, now);
+    return symptom !== "none" && symptom !== "starting" && wasHealthy(run, pod);
+  };
+  const pods = (await listConfirmed(run, isSuspect)).filter(isObserved);
   for (const { verified } of changed) for (const key of verified.unhealthy) unhealthy.add(key);
   for (const pod of pods) {
     if (worksSteadily(pod, now)) working.add(templateKey(pod));
@@ -70,6 +75,17 @@ export async function observePods(
     if (wasHealthy(run, pod)) faults.push({ pod, symptom });
   }
   return { pods, faults };
+}
+
+/** A stale watch shows a pod as failing long after it has started, so the nodes of suspect pods are read live. */
+async function listConfirmed(
+  { ports: { kubernetes } }: RunState,
+  isSuspect: (pod: PodFacts) => boolean,
+): Promise<readonly PodFacts[]> {
+  const watched = await kubernetes.listPods({}, "watch");
+  const nodes = new Set(watched.filter(isSuspect).map(({ node }) => node));
+  const live = await Promise.all([...nodes].map((node) => kubernetes.listPods({ node })));
+  return [...watched.filter(({ node }) => !nodes.has(node)), ...live.flat()];
 }
 
 /** A pod without a probe is also Ready in the moments between its crashes. */

@@ -43,7 +43,7 @@ describe("fallbacks", () => {
       assert.ok(render(message).includes(imageOf("1.13.0")), render(message));
       assert.match(render(message), /talosctl dmesg -n 10\.5\.0\.3/);
       assert.ok(
-        render(message).endsWith(`pulumi config set allow '["retry-fallback:${node}"]'`),
+        render(message).includes(`pulumi config set allow '["retry-fallback:${node}"]'\n`),
         render(message),
       );
     });
