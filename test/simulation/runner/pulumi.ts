@@ -113,14 +113,14 @@ function lastUnreachableIn(outputs: Properties): unknown {
   return fieldsOf(outputs["versionHistory"])["lastUnreachable"];
 }
 
-/** A refused plan gives one reason for each refusal. */
+/** A refused plan gives one reason for each refusal, and for each blocker of a plan that grew during the run. */
 function reasonsOf(error: unknown): readonly Reason[] {
   if (!(error instanceof UpgradeError)) throw error;
   const { code, values, message: text } = error;
   if (code !== "PLAN_REFUSED") return [{ code, values, text }];
-  const refusals = String(values["list"]).split(/\n(?=\[[A-Z_]+\])/);
+  const refusals = String(values["list"]).split(/\n(?=\[[\w-]+\])/);
   return refusals.map((line) => ({
-    code: /^\[([A-Z_]+)\]/.exec(line)?.[1] ?? ("PLAN_REFUSED" satisfies ErrorCode),
+    code: /^\[([\w-]+)\]/.exec(line)?.[1] ?? ("PLAN_REFUSED" satisfies ErrorCode),
     values: {},
     text: line,
   }));
