@@ -1,5 +1,4 @@
 import { hasCode, UpgradeError } from "../../errors/upgrade-error";
-import { getOrCreate } from "../../model/memoize";
 import { unlessPortError } from "../../ports";
 import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
@@ -15,6 +14,7 @@ import { judgePods } from "./observe-changes";
 import {
   hasStayedReady,
   isExempt,
+  notStartedMs,
   observePods,
   type PodFault,
   type PodObservation,
@@ -61,9 +61,6 @@ export async function findMovedPodFailure(
   return new UpgradeError("CHANGED_NODE_UNHEALTHY", { values });
 }
 
-/** When each pod was first seen on a changed node without a running container, by UID. */
-const notStartedSince = perRun(() => new Map<string, number>());
-
 /** Less than the 10 minutes after which a surge gives up on a Deployment with the default progress deadline. */
 const maxStartMs = 9 * 60_000;
 /** For a pod whose kubelet reports an error. Its PDB lets the drain time out sooner. */
@@ -71,10 +68,8 @@ const maxStalledMs = 60_000;
 
 function isOverdue(run: RunState, { pod, symptom }: PodFault): boolean {
   if (symptom !== "not-started") return symptom === "crashing";
-  const now = run.ports.clock.now();
-  const waitedMs = now - getOrCreate(notStartedSince(run), pod.uid, () => now);
   const limitMs = isStalled(pod) ? maxStalledMs : maxStartMs;
-  return waitedMs >= Math.min(limitMs, run.request.timeouts.recoveryMs);
+  return notStartedMs(run, pod) >= Math.min(limitMs, run.request.timeouts.recoveryMs);
 }
 
 /**

@@ -6,6 +6,7 @@ import { minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
 import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
 import { isSelected } from "../../model/kubernetes-objects";
+import { getOrCreate } from "../../model/memoize";
 import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
 import {
   isActive,
@@ -30,6 +31,8 @@ const memory = perRun(() => ({
   unhealthy: new Set<string>(),
   /** The restart counts of pods when their node was verified, by UID. */
   restarts: new Map<string, number>(),
+  /** Since when each pod on a changed node has been seen without a running container, by UID. */
+  notStartedSince: new Map<string, number>(),
   /** Since when each ready pod on a changed node has been seen with this restart count, by UID. */
   readySince: new Map<string, { readonly at: number; readonly restarts: number }>(),
 }));
@@ -57,7 +60,8 @@ export async function observePods(
   const isSuspect = (pod: PodFacts): boolean => {
     if (!hosts.has(pod.node) || !isObserved(pod) || isExempt(run, pod)) return false;
     const symptom = symptomOf(pod, restarts.get(pod.uid) ?? 0, now);
-    return symptom !== "none" && symptom !== "starting" && wasHealthy(run, pod);
+    if (symptom === "none" || symptom === "starting" || !wasHealthy(run, pod)) return false;
+    return symptom !== "not-started" || isSlowToStart(run, pod);
   };
   const pods = (await listConfirmed(run, isSuspect)).filter(isObserved);
   for (const { verified } of changed) for (const key of verified.unhealthy) unhealthy.add(key);
@@ -75,6 +79,19 @@ export async function observePods(
     if (wasHealthy(run, pod)) faults.push({ pod, symptom });
   }
   return { pods, faults };
+}
+
+/** Every new pod is without a running container for a while. No verdict is reached within this time. */
+const usualStartMs = 30_000;
+
+function isSlowToStart(run: RunState, pod: PodFacts): boolean {
+  return notStartedMs(run, pod) >= Math.min(usualStartMs, run.request.timeouts.recoveryMs);
+}
+
+/** The time since the pod was first seen on a changed node without a running container. */
+export function notStartedMs(run: RunState, { uid }: PodFacts): number {
+  const now = run.ports.clock.now();
+  return now - getOrCreate(memory(run).notStartedSince, uid, () => now);
 }
 
 /** A stale watch shows a pod as failing long after it has started, so the nodes of suspect pods are read live. */
