@@ -49,6 +49,8 @@ export interface ChangedNode {
   readonly configuration?: string | undefined;
   /** Distinguishes the machine from one that replaces it under its name. Absent in the records of earlier releases. */
   readonly systemUuid?: string | undefined;
+  /** Identifies a board whose UUID changes with the upgrade. */
+  readonly nodeId?: string | undefined;
   /** A run failed because of it, so retries repeat the advice to roll it back. */
   readonly hasFailed?: true | undefined;
   /** Present from the start of its rollback until the result has been verified. */

@@ -80,6 +80,7 @@ function changedNode(
     from,
     image,
     systemUuid: observed?.systemUuid,
+    nodeId: observed?.nodeId,
     ...previous,
     ...(staged && {
       configuration: configurationDigest,

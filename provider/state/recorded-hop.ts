@@ -41,6 +41,7 @@ const changedNode = z.object({
   schematic: orAbsent(word),
   extensions: orAbsent(validItems(z.string())),
   systemUuid: orAbsent(word),
+  nodeId: orAbsent(word),
   hasFailed: orAbsent(z.literal(true)),
   verified: orAbsent(
     z.object({ bootId: word, systemUuid: z.string().max(256), unhealthy: validItems(template) }),

@@ -5,7 +5,7 @@ import { installerContents } from "../model/images";
 import { isSameMachine } from "../model/node";
 import { type NodesOf, unreadNodes } from "../model/snapshot";
 import type { BegunHop, ChangedNode } from "../model/unresolved";
-import { isOlder, type Version } from "../model/version";
+import { isOlder } from "../model/version";
 import {
   type AnnotatedNode,
   hasRecovered,
@@ -48,7 +48,7 @@ export function findRejections(snapshot: NodesOf, sources: RejectionSources): re
     ...fallbacks.filter(({ isHint }) => isHint !== true),
     ...removed.flatMap((node) => lastFallback(node) ?? []),
     ...changed
-      .filter((each) => failedAndLeft(each, snapshot, hop?.to))
+      .filter((each) => failedAndLeft(each, snapshot))
       .map((each) => rejectionOf(each, "removed")),
     ...changed
       .filter((each) => wasReverted(each, snapshot))
@@ -105,14 +105,14 @@ function isPresent(node: string, snapshot: NodesOf): boolean {
 }
 
 /** A run failed on the node, which has since been removed or replaced. */
-function failedAndLeft(changed: ChangedNode, snapshot: NodesOf, to: Version | undefined): boolean {
+function failedAndLeft(changed: ChangedNode, snapshot: NodesOf): boolean {
   if (changed.hasFailed !== true) return false;
   const node = snapshot.nodes.find(({ name }) => name === changed.node);
   if (node === undefined) return !isPresent(changed.node, snapshot);
-  // An upgrade can change the UUID of a board, which then still has its annotation or runs the new version.
-  const isUpgraded = node.talosVersion === to && to !== changed.from;
-  if (node.attempt !== undefined || isUpgraded) return false;
-  return !isSameMachine(node, { systemUuid: changed.systemUuid ?? "" });
+  // An upgrade can change the UUID of a board, which keeps its node ID, and its annotation until it is verified.
+  const { systemUuid = "", nodeId } = changed;
+  const machine = { systemUuid, ...(nodeId !== undefined && { nodeId }) };
+  return node.attempt === undefined && !isSameMachine(node, machine);
 }
 
 /** The machine passed on its new system, and now runs its old one again. */

@@ -168,7 +168,10 @@ describe("a contained node that is healthy again", () => {
     const stack = await recoveredStack();
     injectDefect(stack.sim, { kind: "budget-without-disruptions", node: "demo-worker-2" });
 
-    assert.equal(await nextJob(stack, { ...upgrade, __run: { isPreview: false } }), "PLAN_REFUSED");
+    assert.equal(
+      await nextJob(stack, { ...upgrade, __run: { isPreview: false } }),
+      "drain-blocked-by-budget",
+    );
 
     assert.deepEqual(cordonedNodes(stack), []);
     assert.deepEqual(stack.boots(), [0, 0, 0, 2, 0, 0]);
