@@ -20,6 +20,7 @@ import type { External } from "./ports/external";
 import type { BackupStores, Restorations, StoredFile } from "./backup/ports";
 import type { Installer } from "./ports/installer";
 import type { EmitProgress } from "./model/progress-event";
+import type { InventoryReader } from "./ports/inventory";
 import type { NodeLogs } from "./ports/node-logs";
 
 /** A failed call of a Talos or Kubernetes port. Adapters map their protocol's codes to these kinds. */
@@ -102,7 +103,7 @@ export interface ContainerFacts {
 }
 
 /** The Talos API. `node` is a node's Talos address. Every call has a deadline. */
-export interface TalosApi extends Installer, NodeLogs {
+export interface TalosApi extends Installer, InventoryReader, NodeLogs {
   /** The machines in one node's discovery, including itself. Without `node`, queries any reachable endpoint. */
   members(node?: string): Promise<readonly DiscoveredMember[]>;
   version(node: string): Promise<TalosVersionFacts>;

@@ -5,6 +5,7 @@ import {
   type EtcdStatusFacts,
   PortError,
   type TalosApi,
+  unlessPortError,
 } from "../../provider/ports";
 import type { AccessFacts, ManifestFacts, TalosInspection } from "../../provider/ports/inspection";
 import { simulationEpoch } from "../cluster/clocks";
@@ -32,6 +33,8 @@ import { installerPort } from "./installer-port";
 import type { Installer } from "../../provider/ports/installer";
 import { pinned } from "../cluster/factory/registry";
 import { kernelLogOf, serviceLogOf } from "../cluster/node/logs";
+import { listedServicesOf } from "../cluster/node/inventory";
+import { inventoryOf } from "./inventory";
 
 /** One round trip on a local network, in milliseconds. */
 const latencyMs = 2;
@@ -52,6 +55,13 @@ export function talosApiPort(sim: SimulatedCluster, lifetime: ProcessLifetime): 
     ...machineReads(sim, query),
     ...installerPort(sim, lifetime, (node) => query(node, (found) => found)),
     ...etcdReads(sim, queryEtcd),
+    inventory: async (node) => {
+      const read = query(node, (found) => ({
+        ...inventoryOf(sim, found),
+        extensions: extensionsOf(found).map(({ name }) => name),
+      }));
+      return (await unlessPortError(read)) ?? {};
+    },
     members: (node = anyEndpoint(sim)) =>
       query(node, (found) => discoveredNodes(sim, found).map(discovered)),
     kubeconfig: () =>
@@ -112,6 +122,7 @@ function machineReads(
 ): Omit<
   TalosApi,
   | keyof Installer
+  | "inventory"
   | "members"
   | "kubeconfig"
   | "otherEndpoints"
@@ -136,8 +147,8 @@ function machineReads(
         unmetConditions: unmet.map(({ name, reason }) => `${name}: ${reason}`),
       })),
     services: (node) =>
-      query(node, ({ services }) =>
-        [...services.values()].map(({ id, state, healthy, lastMessage, lastChange }) => ({
+      query(node, (found) =>
+        listedServicesOf(sim, found).map(({ id, state, healthy, lastMessage, lastChange }) => ({
           id,
           state,
           lastEvent: lastMessage,

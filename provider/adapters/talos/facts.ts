@@ -160,6 +160,8 @@ export type SpecValue = string | readonly SpecValue[] | { readonly [key: string]
 export interface ResourceKind {
   readonly type: string;
   readonly namespace: string;
+  /** A regular expression with which the node filters a list. */
+  readonly idPattern?: string;
 }
 
 export const resourceKinds = {
@@ -174,6 +176,18 @@ export const resourceKinds = {
   nodenames: { type: "Nodenames.kubernetes.talos.dev", namespace: "k8s" },
   discoveredVolumes: { type: "DiscoveredVolumes.block.talos.dev", namespace: "runtime" },
   manifests: { type: "Manifests.kubernetes.talos.dev", namespace: "controlplane" },
+  links: { type: "LinkStatuses.net.talos.dev", namespace: "network" },
+  /**
+   * Routes of the main table that lack a gateway or a destination. A CNI adds one with both for every other node. An ID is
+   * `[table/][link/]family/gateway/destination/priority` (v1.8.0 to v1.14 resources/network/network.go, RouteID).
+   */
+  ownRoutes: {
+    type: "RouteStatuses.net.talos.dev",
+    namespace: "network",
+    idPattern: "^(inet4|[^/]*/inet6)/(/|[^/]+//)",
+  },
+  resolvers: { type: "ResolverStatuses.net.talos.dev", namespace: "network" },
+  pciDevices: { type: "PCIDevices.hardware.talos.dev", namespace: "hardware" },
 } as const satisfies Record<string, ResourceKind>;
 
 /** A discovered cluster member. The resource `id` is the name of its Kubernetes node. */

@@ -1,4 +1,10 @@
-import { type ContainerFacts, PortError, type TalosApi, unlessPortError } from "../../ports";
+import {
+  type ContainerFacts,
+  PortError,
+  type TalosApi,
+  timeOfDay,
+  unlessPortError,
+} from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
 import { type Endpoint, otherEndpoints, type TalosAccess } from "./talosconfig";
 import { lazyTalosClient, type TalosApiOptions } from "./lazy-client";
@@ -24,6 +30,7 @@ import {
 } from "./facts";
 import type { TalosClient, Target } from "./talos-client";
 import type { Installer } from "../../ports/installer";
+import { inventoryFacts, type InventoryResponses } from "./inventory-facts";
 
 export type { TalosApiOptions };
 
@@ -39,6 +46,8 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
     ...installerCalls(client),
     ...clusterReads(resources),
     ...nodeReads(resources),
+    inventory: async (node) =>
+      inventoryFacts(await requestInventory(client, resources, node), timeOfDay(options.clock)),
     otherEndpoints: otherEndpointsFinder(access.endpoints, resources),
     close,
   };
@@ -186,6 +195,25 @@ function nodeReads(resources: Resources) {
       };
     },
   } satisfies Partial<TalosApi>;
+}
+
+async function requestInventory(
+  client: Client,
+  resources: Resources,
+  node: string,
+): Promise<InventoryResponses> {
+  const list = (kind: ResourceKind) => unlessPortError(resources.list({ node }, kind));
+  const [links, routes, devices, extensions, resolvers, services, configuration] =
+    await Promise.all([
+      list(resourceKinds.links),
+      list(resourceKinds.ownRoutes),
+      list(resourceKinds.pciDevices),
+      list(resourceKinds.extensions),
+      unlessPortError(resources.spec({ node }, resourceKinds.resolvers, "resolvers")),
+      unlessPortError(client().then((talos) => talos.services({ node }))),
+      unlessPortError(nodeReads(resources).machineConfiguration(node)),
+    ]);
+  return { links, routes, devices, extensions, resolvers, services, configuration };
 }
 
 async function nodenameOf({ spec }: Resources, target: Target): Promise<string> {

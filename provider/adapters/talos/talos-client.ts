@@ -266,8 +266,10 @@ function resourceCalls(invoke: Invoke) {
       const [reply] = await invoke(target, rpc);
       return present(reply?.resource, type);
     },
-    resources: async (target: Target, { namespace, type }: ResourceKind) => {
-      const request = [namespace, type];
+    resources: async (target: Target, { namespace, type, idPattern }: ResourceKind) => {
+      const labelQuery = undefined;
+      const options = idPattern === undefined ? undefined : [labelQuery, [idPattern]];
+      const request = [namespace, type, options];
       const rpc = { name: `List ${type}`, path: "/cosi.resource.State/List", request, response };
       const replies = await invoke(target, rpc);
       return replies.map(({ resource }) => present(resource, type));

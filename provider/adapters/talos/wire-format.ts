@@ -78,12 +78,13 @@ export function decode<Shape extends Fields>(fields: Shape, encoded: Uint8Array)
   return values as Message<Shape>;
 }
 
-/** The values of a message whose fields are numbered consecutively from 1. */
-export type Request = readonly (string | number | Request)[];
+/** The values of a message whose fields are numbered consecutively from 1. Undefined omits a field. */
+export type Request = readonly (string | number | Request | undefined)[];
 
 export function encode(values: Request): Buffer {
   const writer = new BinaryWriter();
   for (const [index, value] of values.entries()) {
+    if (value === undefined) continue;
     if (typeof value === "string") writer.tag(index + 1, WireType.LengthDelimited).string(value);
     else if (typeof value === "number") writer.tag(index + 1, WireType.Varint).int32(value);
     else writer.tag(index + 1, WireType.LengthDelimited).bytes(encode(value));

@@ -29,6 +29,15 @@ export type Defect =
       readonly without?: string;
       readonly afterSeconds?: number;
     }
+  /** On this Talos version, `node` or every node lacks the item. By default it does so from its boot on, and for good. */
+  | {
+      readonly kind: "inventory-lost";
+      readonly item: (typeof harmfulLosses)[number] | (typeof harmlessLosses)[number];
+      readonly talosVersion: string;
+      readonly node?: string;
+      readonly afterSeconds?: number;
+      readonly forSeconds?: number;
+    }
   /** The node has a GPU that this Talos version does not detect. */
   | { readonly kind: "gpu-not-found"; readonly node: string; readonly talosVersion: string }
   /** The node's etcd member raises NOSPACE. */
@@ -96,6 +105,19 @@ export type Defect =
       readonly extension: string;
       readonly talosVersion: string;
     };
+
+/** `link` is a network card without its driver. */
+export const harmfulLosses = [
+  "carrier",
+  "link",
+  "bond-member",
+  "default-route",
+  "resolvers",
+  "extension-service",
+] as const;
+
+/** `passed-through` is a network card that a pod has taken, and `driver` that of an unused GPU. */
+export const harmlessLosses = ["unused-port", "link-name", "passed-through", "driver"] as const;
 
 /** An API version that is scheduled for removal. */
 export interface DeprecatedApi {

@@ -49,6 +49,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "last-replicas": injectLastReplicas,
   "plugin-crashes": injectPlugin,
   "pods-crash": passive,
+  "inventory-lost": passive,
   "gpu-not-found": injectGpu,
   "etcd-alarm": injectAlarm,
   "etcd-learner": injectLearner,
@@ -75,7 +76,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
 
 /** Changes no state: the API handlers check `sim.defects`. */
 function passive(sim: SimulatedCluster, defect: Defect): ClearDefect {
-  if ("node" in defect) nodeOf(sim, defect.node);
+  if ("node" in defect && defect.node !== undefined) nodeOf(sim, defect.node);
   return () => undefined;
 }
 

@@ -42,6 +42,7 @@ import { versionTagOf } from "../../cluster/node/version-tag";
 import type { SimulatedNode } from "../../cluster/types";
 import { ClusterError } from "../../cluster/cluster-error";
 import { type NodeCall, StatusError } from "../router/node-call";
+import { listedServicesOf } from "../../cluster/node/inventory";
 
 /** Legacy upgrade. The sequence continues after the response. */
 export async function upgrade(
@@ -107,21 +108,23 @@ function applyMode(mode: Mode): ApplyMode {
 }
 
 /** Always includes the last event and the health, because talosctl 1.9.5 to 1.13.0 panics without them. */
-export function serviceList({ node, calendar }: NodeCall): ServiceListResponse {
-  const services = [...node.services.values()].toSorted(byId).map((service) => {
-    const changed = timestampFromDate(calendar(service.lastChange));
-    return {
-      id: service.id,
-      state: service.state,
-      events: { events: [{ msg: service.lastMessage, state: service.state, ts: changed }] },
-      health: {
-        unknown: service.state !== "Running",
-        healthy: service.healthy,
-        lastMessage: service.healthy ? "" : service.lastMessage,
-        lastChange: changed,
-      },
-    };
-  });
+export function serviceList({ sim, node, calendar }: NodeCall): ServiceListResponse {
+  const services = listedServicesOf(sim, node)
+    .toSorted(byId)
+    .map((service) => {
+      const changed = timestampFromDate(calendar(service.lastChange));
+      return {
+        id: service.id,
+        state: service.state,
+        events: { events: [{ msg: service.lastMessage, state: service.state, ts: changed }] },
+        health: {
+          unknown: service.state !== "Running",
+          healthy: service.healthy,
+          lastMessage: service.healthy ? "" : service.lastMessage,
+          lastChange: changed,
+        },
+      };
+    });
   return create(ServiceListResponseSchema, { messages: [{ services }] });
 }
 

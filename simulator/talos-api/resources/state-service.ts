@@ -39,6 +39,7 @@ import {
   systemInformations,
   volumeStatuses,
 } from "./runtime-kinds";
+import { inventoryKinds } from "./inventory-kinds";
 
 /** The read methods of `cosi.resource.State`. Resources cannot be written through the API. */
 export function stateService(history: ResourceHistory): NodeMethods<typeof State> {
@@ -185,6 +186,7 @@ const kinds: readonly ResourceKind[] = [
   staticPodStatuses,
   systemInformations,
   volumeStatuses,
+  ...inventoryKinds,
 ];
 
 /** Every COSI resource type that the nodes serve, including ResourceDefinitions. */

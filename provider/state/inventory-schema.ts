@@ -1,0 +1,28 @@
+import { z } from "zod";
+import type { Inventory } from "../model/inventory";
+import { orAbsent } from "./recorded-hop";
+
+const name = z.string().max(253);
+
+const link = z.object({
+  name,
+  mac: name,
+  busPath: name,
+  hasCarrier: z.boolean(),
+  use: z.enum(["bond", "other", "none"]),
+});
+const defaultRoute = z.object({ family: z.enum(["IPv4", "IPv6"]), isLearned: z.boolean() });
+const service = z.object({ id: name, state: z.enum(["running", "finished", "restarted", "down"]) });
+const device = z.object({ busPath: name, driver: name });
+
+/** A stored inventory. An invalid part counts as one that could not be read. */
+export const inventorySchema = z.object({
+  links: orAbsent(z.array(link)),
+  defaultRoutes: orAbsent(z.array(defaultRoute)),
+  resolvers: orAbsent(z.array(name)),
+  searchDomains: orAbsent(z.array(name)),
+  services: orAbsent(z.array(service)),
+  extensions: orAbsent(z.array(name)),
+  devices: orAbsent(z.array(device)),
+  settings: orAbsent(name),
+}) satisfies z.ZodType<Inventory>;
