@@ -14,6 +14,7 @@ import type {
 } from "./model/node";
 import type { RebootMode } from "./model/request";
 import type { Version } from "./model/version";
+import type { DryRuns } from "./ports/admission";
 import type { ObjectCount } from "./ports/object-counts";
 import type { SchedulingFacts } from "./ports/scheduling";
 import type { External } from "./ports/external";
@@ -343,7 +344,7 @@ export interface KubernetesWatch {
 /** Annotations or labels to set; null removes one. */
 export type MetadataPatch = Readonly<Record<string, string | null>>;
 
-export interface KubernetesApi {
+export interface KubernetesApi extends DryRuns {
   /** From now on, follows the Nodes, pods and PodDisruptionBudgets that are read from the source `watch`. */
   watch?(): KubernetesWatch;
   /** UID of `kube-system`. */

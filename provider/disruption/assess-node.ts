@@ -19,7 +19,7 @@ import { workloadName } from "../workloads/workload";
 /** What the caller knows of the cluster. Anything that it omits is assumed not to block the drain. */
 export interface ClusterView<Pod extends PodFacts> {
   readonly request: Pick<Request, "drain" | "allow" | "brokenPods"> &
-    Partial<Pick<Request, "unevictedPods" | "addOns">>;
+    Partial<Pick<Request, "unevictedPods" | "addOns" | "loseWorkloads">>;
   /** Every Node. `takesPods`: it is Ready and not cordoned, or is being upgraded. */
   readonly nodes?: readonly { readonly name: string; readonly takesPods: boolean }[];
   /** Must include the PDBs in the namespaces of the node's pods. */

@@ -24,6 +24,8 @@ export const surgeObstacles = {
   placement: "no other node can run an additional pod",
   quota: "a ResourceQuota has no room for an additional pod",
   permission: "the kubeconfig's user cannot patch its pods",
+  admission: "admission does not let its pod be detached",
+  "loss-accepted": "allow accepts that its pods do not start again",
   unreadable: "its objects cannot be read",
 } as const;
 

@@ -232,7 +232,7 @@ export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): reado
 export interface PreflightPorts {
   readonly talos: Pick<TalosApi, "machineConfiguration" | "persistentConfiguration"> &
     TalosInspection;
-  readonly kubernetes: Pick<KubernetesApi, "pdbs"> &
+  readonly kubernetes: Pick<KubernetesApi, "pdbs" | "dryRunDetachment"> &
     WorkloadReads &
     Omit<KubernetesInspection, "pdbsOver">;
   readonly clock: Pick<Clock, "now">;

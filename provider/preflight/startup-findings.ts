@@ -5,7 +5,7 @@ import {
   type PendingRepair,
   startAdvice,
 } from "../disruption/startup/exemptions";
-import { findStartObstacles } from "../disruption/startup/start-obstacles";
+import { findStartObstacles, type StartReads } from "../disruption/startup/start-obstacles";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Finding } from "../model/plan";
 import { groupBy, listed } from "../model/text";
@@ -17,7 +17,7 @@ import { describeWorkload } from "../workloads/workload";
 import { WorkloadCache, type WorkloadReads } from "../workloads/workload-cache";
 
 interface StartupInput extends Pick<PreflightInput, "snapshot" | "plan" | "request"> {
-  readonly kubernetes: WorkloadReads;
+  readonly kubernetes: WorkloadReads & StartReads["kubernetes"];
   /** Lists all pods. */
   readonly pods: () => Promise<readonly PodFacts[]>;
   readonly repair?: PendingRepair | undefined;

@@ -8,6 +8,7 @@ import {
 import { type Deployments, readDeployments } from "../disruption/surge/read-deployments";
 import { configSetCommand } from "../errors/commands";
 import { type Message, msg } from "../errors/message";
+import { isSelected } from "../model/kubernetes-objects";
 import { getOrCreate } from "../model/memoize";
 import { surgeObstacles } from "../model/surge";
 import { groupBy, listed } from "../model/text";
@@ -35,8 +36,16 @@ export async function readSurgeFacts(
   const { kubernetes } = input.ports;
   const mayPatchPods = (namespace: string): Promise<boolean> =>
     kubernetes.permits({ verb: "patch", group: "", resource: "pods", namespace });
+  // A mere suggestion is not worth a request for each Deployment.
+  const dryRunDetachment = async (pod: PodFacts): Promise<string | undefined> =>
+    isSelected(input.request.drain.surge, pod.labels)
+      ? kubernetes.dryRunDetachment(pod)
+      : undefined;
   const read = (): Promise<Deployments> =>
-    readDeployments({ objects: (selection) => kubernetes.objects(selection), mayPatchPods }, pods);
+    readDeployments(
+      { objects: (selection) => kubernetes.objects(selection), mayPatchPods, dryRunDetachment },
+      pods,
+    );
   if (input.request.drain.surge === undefined) return unlessPortError(read());
   return attempt({ what: "the Deployments", read });
 }
@@ -100,8 +109,10 @@ export function describeSurgeObstacles(
   const unhelped: { workload: string; reason: string }[] = [];
   for (const [workload, [pod]] of groupBy(pods, workloadName)) {
     const outcome = isKind(workloadOf(pod), "Deployment") ? plan.get(workload) : "kind";
-    if (outcome !== undefined && outcome !== "surges")
-      unhelped.push({ workload, reason: surgeObstacles[outcome] });
+    if (outcome === undefined || outcome === "surges") continue;
+    const denial = outcome === "admission" ? facts.deployments?.get(workload)?.denial : undefined;
+    const quote = denial === undefined ? "" : ` (${denial})`;
+    unhelped.push({ workload, reason: surgeObstacles[outcome] + quote });
   }
   const sentences = [...groupBy(unhelped, ({ reason }) => reason)].map(([reason, group]) => {
     const workloads = listed(group.map(({ workload }) => workload));

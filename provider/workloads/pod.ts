@@ -21,6 +21,8 @@ export interface PodFacts {
   readonly intendedNode?: string;
   readonly isMirror: boolean;
   readonly controller: Controller | undefined;
+  /** Present if its controller is a ReplicaSet. */
+  readonly replicaSetUid?: string;
   readonly hasLocalData: boolean;
   readonly terminating: boolean;
   readonly finalizers: readonly string[];

@@ -3,7 +3,7 @@ import type { SimulatedClock } from "../cluster/clocks";
 import { requirePermission } from "../cluster/defects/passive-defects";
 import { requireCapacity } from "../cluster/faults/kubernetes-faults";
 import { isJsonObject } from "../cluster/json";
-import { requireAdmission } from "../cluster/kubernetes/admission";
+import { admit } from "../cluster/kubernetes/recording-store";
 import { checkEviction } from "../cluster/kubernetes/pdbs";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { Operations } from "../cluster/operations";
@@ -21,6 +21,7 @@ import {
   deleteObject,
   evictPod,
   type NamedRequest,
+  objectOf,
   readObject,
   updateObject,
 } from "./verbs/write-objects";
@@ -131,8 +132,8 @@ function handleObject(
   const store = setting.sim.kubernetes;
   // A dry run never reaches the store, but it does call webhooks.
   const updated = (object: KubernetesObject): ApiResponse => {
-    if (isDryRun) requireAdmission(setting.sim, { operation: "UPDATE", object });
-    return { code: 200, body: object };
+    if (!isDryRun) return { code: 200, body: object };
+    return { code: 200, body: admit(setting.sim, { operation: "UPDATE", object, isDryRun }) };
   };
   switch (method) {
     case "GET":
@@ -166,10 +167,12 @@ function handleCollection(
     return { code: 200, body: listObjects(readableObjects(setting), target, url.searchParams) };
   }
   if (method === "POST") {
-    const request = { body: body.value, isDryRun };
-    const object = createObject(setting.sim.kubernetes, target, request);
-    if (isDryRun) requireAdmission(setting.sim, { operation: "CREATE", object });
-    return { code: 201, body: object };
+    const { sim } = setting;
+    // Admission comes before the check that the name is free.
+    const given = isDryRun
+      ? admit(sim, { operation: "CREATE", object: objectOf(body.value, target), isDryRun })
+      : body.value;
+    return { code: 201, body: createObject(sim.kubernetes, target, { body: given, isDryRun }) };
   }
   throw methodNotAllowed();
 }

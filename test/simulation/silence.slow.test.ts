@@ -71,7 +71,11 @@ const lifecycleScenario = {
 };
 
 /** Only `drain.surge` makes these calls. */
-const surgeCalls = ["kubernetes.setPodDetached", "kubernetes.mayPatchPods"];
+const surgeCalls = [
+  "kubernetes.setPodDetached",
+  "kubernetes.mayPatchPods",
+  "kubernetes.dryRunDetachment",
+];
 const surgeScenario = {
   ...scenario,
   sim: { ...scenario.sim, workers: 2 },

@@ -211,6 +211,7 @@ export function portsOf(cluster: PreflightCluster): PreflightPorts {
       persistentVolumes: () => Promise.resolve(cluster.persistentVolumes),
       nodeLeases: () => Promise.resolve(cluster.renewals),
       deprecatedCalls: () => Promise.resolve(cluster.deprecatedCalls),
+      dryRunDetachment: () => Promise.resolve(undefined),
       featureStages: () => Promise.resolve([]),
       customResources: () => Promise.resolve(cluster.customResources),
       permits: ({ verb, resource }) =>

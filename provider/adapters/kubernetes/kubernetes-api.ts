@@ -49,6 +49,7 @@ import {
   persistentVolumeFacts,
   placedPodFacts,
 } from "./facts";
+import { dryRuns } from "./dry-runs";
 import { podFacts } from "./pod-facts";
 import { objectLister, checkPermission } from "./kubernetes-inspection";
 import { serviceProxy } from "./service-proxy";
@@ -81,6 +82,7 @@ export function kubernetesApi(
   return {
     ...nodeCalls(access),
     ...podCalls(access),
+    ...dryRuns(client),
     watch: () => (access.watches = createWatches({ client, read, clock: options.clock })),
     objectCounts: () => objectCounts(read),
     objects: objectLister(read),

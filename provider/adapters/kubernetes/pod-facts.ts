@@ -42,6 +42,7 @@ export function podFacts(pod: V1Pod): PodFacts {
     toleratesCordon: tolerates(spec?.tolerations ?? [], cordonTaint),
     ...withoutUndefined({
       mountedClaims: claims.length === 0 ? undefined : claims,
+      replicaSetUid: replicaSetUid(pod),
       createdAt: timeOf(metadata?.creationTimestamp),
       readyChangedAt: timeOf(ready?.lastTransitionTime),
       unscheduled: schedulingFailure(pod),
@@ -50,6 +51,11 @@ export function podFacts(pod: V1Pod): PodFacts {
       deletionGraceSeconds: metadata?.deletionGracePeriodSeconds,
     }),
   };
+}
+
+function replicaSetUid({ metadata }: V1Pod): string | undefined {
+  const owners = metadata?.ownerReferences ?? [];
+  return owners.find(({ kind, controller }) => controller === true && kind === "ReplicaSet")?.uid;
 }
 
 function withoutUndefined<Facts extends object>(facts: Facts): Partial<Facts> {

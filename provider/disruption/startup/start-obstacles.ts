@@ -11,8 +11,18 @@ import {
 import { keepsRevision, updatedPods } from "./revisions";
 import { failureReason, isCrashLooping, missingImages } from "../../workloads/failing-pods";
 import { isServing, type PodFacts } from "../../workloads/pod";
-import { controllerOf, isKind, workloadOf, type WorkloadRef } from "../../workloads/workload";
+import {
+  controllerOf,
+  describeWorkload,
+  isKind,
+  workloadOf,
+  type WorkloadRef,
+} from "../../workloads/workload";
 import type { WorkloadCache } from "../../workloads/workload-cache";
+import { reportedDenial } from "../../model/admission";
+import { getOrCreate } from "../../model/memoize";
+import { createDryRunQueue } from "../dry-run-queue";
+import { buildNewPod } from "./new-pod";
 
 interface Cause {
   /** A clause, such as `its ConfigMap settings does not exist`. */
@@ -28,8 +38,8 @@ export interface StartObstacle extends Cause {
 }
 
 export interface StartReads {
-  /** Must cache its responses. */
-  readonly kubernetes: Pick<KubernetesApi, "objects">;
+  /** Must cache its lists. */
+  readonly kubernetes: Pick<KubernetesApi, "objects" | "dryRunCreation">;
   readonly workloads: WorkloadCache;
   /** The time of day. */
   readonly now: number;
@@ -55,12 +65,13 @@ export async function findStartObstacles(
   reads: StartReads,
   pods: readonly PodFacts[],
 ): Promise<readonly StartObstacle[]> {
+  const findDenial = createDenialFinder(reads);
   const obstacles = pods.map(async (pod): Promise<readonly StartObstacle[]> => {
     const replacement = await readReplacement(reads, pod);
     if (replacement === undefined) return [];
     const cause =
       (await findLostDependency(reads, replacement)) ??
-      findRejection(replacement) ??
+      (await findDenial(replacement)) ??
       (await findFailingSibling(reads, replacement));
     if (cause === undefined || isCrashLooping(pod, reads.now)) return [];
     return [{ ...cause, workload: await reads.workloads.resolve(workloadOf(pod)), node: pod.node }];
@@ -150,16 +161,30 @@ async function checkDependency(
   return { reason: `its ${kind} ${name} has no key ${key}`, remedy };
 }
 
-/** Other failures to create a pod, such as an exhausted quota, may end with the eviction. */
-function findRejection({ controller }: Replacement): Cause | undefined {
-  const isRejected = listOf(fieldsOf(controller["status"])["conditions"]).some(
-    ({ type, message }) =>
-      type === "ReplicaFailure" && String(message).includes("violates PodSecurity"),
-  );
-  if (!isRejected) return undefined;
+/** Sends at most one dry run for each controller. */
+function createDenialFinder({
+  kubernetes,
+}: StartReads): (replacement: Replacement) => Promise<Cause | undefined> {
+  const queue = createDryRunQueue();
+  const denials = new Map<string, Promise<string | undefined>>();
+  return async ({ pod, owner, controller, spec, isHeldBack }) => {
+    // Its spec is that of the running pod, which admission has already mutated and may reject for that.
+    if (isHeldBack) return undefined;
+    const dryRun = (): Promise<string | undefined> =>
+      queue(() => kubernetes.dryRunCreation(buildNewPod(pod, controller, spec)));
+    const denial =
+      reportedDenial(controller) ?? (await getOrCreate(denials, describeWorkload(owner), dryRun));
+    return denial === undefined ? undefined : denialCause(owner, denial);
+  };
+}
+
+function denialCause({ namespace }: WorkloadRef, denial: string): Cause {
+  const label = `kubectl label --overwrite namespace ${shellQuote(namespace)} pod-security.kubernetes.io/enforce=privileged`;
   return {
-    reason: "Pod Security admission rejects its new pods",
-    remedy: "Make its template meet the level that its namespace enforces.",
+    reason: `the API server denies its new pods: ${denial}`,
+    remedy: denial.includes("violates PodSecurity")
+      ? `Make its template meet that level or, if the namespace is meant for privileged pods, label it: ${label}.`
+      : "Make its template meet the policy, or exempt it from the policy.",
   };
 }
 

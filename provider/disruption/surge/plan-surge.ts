@@ -13,6 +13,7 @@ import type { Deployments } from "./read-deployments";
 import { isStalled } from "../../workloads/failing-pods";
 import { isActive, isServing, type PodFacts } from "../../workloads/pod";
 import { isKind, workloadName, workloadOf } from "../../workloads/workload";
+import { isLossAccepted } from "../startup/exemptions";
 
 type Settings = ClusterView<PodFacts>["request"];
 
@@ -116,6 +117,7 @@ export function findOwnObstacle(
 ): SurgeObstacle | undefined {
   if (!isSelected(request.drain.surge, pod.labels)) return "unselected";
   if (isSelected(request.unevictedPods, pod.labels)) return "left";
+  if (isLossAccepted(request, workloadOf(pod))) return "loss-accepted";
   const deployment = deployments.get(workloadName(pod));
   if (deployment === undefined) return "unreadable";
   if (deployment.obstacle !== undefined) return deployment.obstacle;

@@ -8,19 +8,22 @@ import type { PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
 import { findSingletonReason } from "./singletons";
 import { isSelected, type LabelSelector, metadataOf } from "../../model/kubernetes-objects";
+import { createDryRunQueue } from "../dry-run-queue";
 
 /** What a Deployment and the objects around it say about an additional pod, wherever that would run. */
 export interface DeploymentFacts {
   readonly obstacle: SurgeObstacle | undefined;
   /** An obstacle unless `drain.surge` names the pods. */
   readonly singleton?: SurgeObstacle;
+  /** Why admission denies the patch, if that is the obstacle. */
+  readonly denial?: string;
   readonly charges: readonly QuotaCharge[];
 }
 
 /** By names such as `Deployment default/web`. One that may not be read has no entry. */
 export type Deployments = ReadonlyMap<string, DeploymentFacts>;
 
-type Reads = Pick<KubernetesApi, "objects" | "mayPatchPods">;
+type Reads = Pick<KubernetesApi, "objects" | "mayPatchPods" | "dryRunDetachment">;
 
 type List = (kind: string, namespace: string) => Promise<readonly Fields[]>;
 
@@ -45,7 +48,25 @@ export async function readDeployments(
     if (isPermitted) deployments.set(workload, facts);
     else deployments.set(workload, { ...facts, obstacle: facts.obstacle ?? "permission" });
   }
-  return deployments;
+  return withDenials(kubernetes, deployments, pods);
+}
+
+/** Sends the patch as a dry run, for one pod of each Deployment that has no other obstacle. */
+async function withDenials(
+  kubernetes: Reads,
+  deployments: Deployments,
+  pods: readonly PodFacts[],
+): Promise<Deployments> {
+  const queue = createDryRunQueue();
+  const result = new Map(deployments);
+  const checks = [...groupBy(pods, workloadName)].map(async ([workload, [pod]]) => {
+    const facts = deployments.get(workload);
+    if (facts === undefined || facts.obstacle !== undefined) return;
+    const denial = await queue(() => kubernetes.dryRunDetachment(pod));
+    if (denial !== undefined) result.set(workload, { ...facts, obstacle: "admission", denial });
+  });
+  await Promise.all(checks);
+  return result;
 }
 
 function createLister(kubernetes: Reads, isClusterWide: boolean): List {

@@ -24,7 +24,8 @@ export function podsCanRestart(run: RunState, node: string): Condition<CachedRea
         (pod) => isServing(pod) && !isBroken(reads, pod),
       );
       const now = timeOfDay(run.ports.clock);
-      const found = await findStartObstacles({ ...reads, now, suspects }, pods);
+      const kubernetes = { ...run.ports.kubernetes, ...reads.kubernetes };
+      const found = await findStartObstacles({ ...reads, kubernetes, now, suspects }, pods);
       obstacles = found.filter(({ workload }) => !isLossAccepted(run.request, workload));
       if (obstacles.length === 0) return { kind: "passed" };
       return { kind: "waiting", reason: describeObstacles(obstacles), upToMs: recoveryMs };

@@ -2,8 +2,9 @@ import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
 import { ClusterError } from "../cluster-error";
-import { isPodReady, isShuttingDown, isTerminating, nodeNameOf } from "./read-objects";
+import { isPodReady, isShuttingDown, isTerminating, nodeNameOf, referenceTo } from "./read-objects";
 import { type LabelSelector, matchesSelector } from "./selectors";
+import { type AdmissionRequest, applyMutations, findDenial } from "./pod-policies";
 
 export interface WebhookRule {
   readonly apiGroups: readonly string[];
@@ -31,16 +32,12 @@ export interface Webhook {
   readonly timeoutSeconds?: number;
 }
 
-interface AdmissionRequest {
-  readonly operation: "CREATE" | "UPDATE" | "DELETE";
-  readonly object: KubernetesObject;
-  readonly subresource?: string;
-}
-
-/** @throws ClusterError `internal` while a fail-closed webhook that matches the request is unavailable. */
+/** @throws ClusterError for a denial, and `internal` while a fail-closed webhook that matches is unavailable. */
 export function requireAdmission(sim: SimulatedCluster, request: AdmissionRequest): void {
   const failure = admissionFailure(sim, request);
   if (failure !== undefined) throw new ClusterError("internal", failure);
+  const denial = findDenial(sim, request);
+  if (denial !== undefined) throw denial;
 }
 
 /** The API server's message if a fail-closed webhook that matches the request is unavailable. */
@@ -62,15 +59,27 @@ export function podCreationFailure(
   sim: SimulatedCluster,
   workload: KubernetesObject,
 ): string | undefined {
-  const { template } = (workload.spec ?? {}) as { template?: { metadata?: object } };
+  const { template } = (workload.spec ?? {}) as { template?: { metadata?: object; spec?: object } };
   const { namespace = "default" } = workload.metadata;
-  const metadata = { ...template?.metadata, name: "", namespace };
-  const object = { apiVersion: "v1", kind: "Pod", metadata };
-  return admissionFailure(sim, { operation: "CREATE", object });
+  const metadata = {
+    ...template?.metadata,
+    name: "",
+    namespace,
+    ownerReferences: [referenceTo(workload)],
+  };
+  const pod = { apiVersion: "v1", kind: "Pod", metadata, spec: template?.spec };
+  const operation = "CREATE";
+  const request = { operation, object: applyMutations(sim, { operation, object: pod }) } as const;
+  const failure = admissionFailure(sim, request) ?? findDenial(sim, request)?.message;
+  if (failure !== undefined) failedCreations.set(sim, countFailedCreations(sim) + 1);
+  return failure;
 }
 
-export function hasUnavailableWebhook(sim: SimulatedCluster): boolean {
-  return unavailableWebhooks(sim).length > 0;
+const failedCreations = new WeakMap<SimulatedCluster, number>();
+
+/** How often admission has kept a controller from creating a pod. */
+export function countFailedCreations(sim: SimulatedCluster): number {
+  return failedCreations.get(sim) ?? 0;
 }
 
 function unavailableWebhooks(sim: SimulatedCluster): readonly Webhook[] {

@@ -1,7 +1,7 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster } from "../types";
-import { hasUnavailableWebhook, podCreationFailure } from "./admission";
+import { countFailedCreations, podCreationFailure } from "./admission";
 import { isOrphan } from "./change-index";
 import { ownedBy } from "./owners";
 import { behaviorOf } from "./pod-behavior";
@@ -24,6 +24,8 @@ import {
 } from "./read-objects";
 import { chooseNode } from "./schedule";
 import { getOrCreate } from "../../../provider/model/memoize";
+import { fieldsOf, listOf } from "../../../provider/model/fields";
+import { type LabelSelector, matchesSelector } from "./selectors";
 
 export { ownedBy };
 
@@ -53,10 +55,22 @@ function claimPods(sim: SimulatedCluster, set: KubernetesObject): void {
   const hash = set.metadata.labels?.["pod-template-hash"];
   for (const pod of ownedBy(store.peekAll("Pod", set.metadata.namespace), set)) {
     const matches = pod.metadata.labels?.["pod-template-hash"] === hash;
-    if (matches === (controllerOf(pod) !== undefined) || !isActive(pod)) continue;
+    if (!isActive(pod)) continue;
+    const isControlled = controllerOf(pod) !== undefined;
+    if (!matches && !isControlled && isSelectedByDaemonSet(sim, pod)) terminatePod(sim, pod);
+    if (matches === isControlled) continue;
     const ownerReferences = matches ? [referenceTo(set)] : [];
     store.write({ ...pod, metadata: { ...pod.metadata, ownerReferences } });
   }
+}
+
+/** A DaemonSet adopts a matching pod that has no controller, and then deletes it as surplus or outdated. */
+function isSelectedByDaemonSet(sim: SimulatedCluster, { metadata }: KubernetesObject): boolean {
+  const sets = internalsOf(sim).store.peekAll("DaemonSet", metadata.namespace);
+  return sets.some(({ spec }) => {
+    const { selector } = spec as { selector?: LabelSelector };
+    return selector !== undefined && matchesSelector(selector, metadata.labels ?? {});
+  });
 }
 
 function replicaSetsOf(
@@ -224,6 +238,10 @@ function writeStatus(sim: SimulatedCluster, deployment: KubernetesObject): void 
     conditions: [
       { type: "Available", status: isAvailable ? "True" : "False" },
       progressOf(deployment, { isUpdated: updated === replicas, isReady: ready === wanted }),
+      // The only condition of a ReplicaSet is ReplicaFailure, which its Deployment repeats.
+      ...replicaSetsOf(sim, deployment).flatMap((set) =>
+        listOf(fieldsOf(set.status)["conditions"]),
+      ),
     ],
   };
   internalsOf(sim).store.write({ ...deployment, status });
@@ -304,9 +322,11 @@ export function unlessSettled(
   if (before !== undefined && isSameList(before, seen)) return;
   const { store } = internalsOf(sim);
   const revision = store.resourceVersion;
+  const failures = countFailedCreations(sim);
   work();
-  // A controller whose pods a webhook rejects writes nothing either, and must try again.
-  if (store.resourceVersion === revision && !hasUnavailableWebhook(sim)) settled.set(object, seen);
+  // A controller whose pods admission rejects writes nothing either, and must try again.
+  if (store.resourceVersion === revision && countFailedCreations(sim) === failures)
+    settled.set(object, seen);
   else settled.delete(object);
 }
 

@@ -8,6 +8,7 @@ import { ClusterError } from "../cluster-error";
 import { requireAdmission } from "./admission";
 import { terminatePod } from "./pods";
 import { isCordoned } from "./read-objects";
+import { type AdmissionRequest, applyMutations } from "./pod-policies";
 
 /** The clients' view of Kubernetes: it requires etcd quorum, and logs every change. */
 export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore): ObjectStore {
@@ -22,9 +23,9 @@ export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore):
     get: (kind, namespace, name) => guarded(() => store.get(kind, namespace, name)),
     list: (kind, namespace) => guarded(() => store.list(kind, namespace)),
     watch: (listener) => store.watch(listener),
-    create: (object) =>
+    create: (given) =>
       guarded(() => {
-        requireAdmission(sim, { operation: "CREATE", object });
+        const object = admit(sim, { operation: "CREATE", object: given });
         const created = store.create(object);
         recordWrite(sim, "create", created);
         return created;
@@ -39,6 +40,13 @@ export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore):
         return deleteGracefully(sim, store, existing);
       }),
   };
+}
+
+/** Returns the object as it would be stored. @throws ClusterError if admission fails or denies the request. */
+export function admit(sim: SimulatedCluster, request: AdmissionRequest): KubernetesObject {
+  const object = applyMutations(sim, request);
+  requireAdmission(sim, { ...request, object });
+  return object;
 }
 
 function recordWrite(
@@ -61,9 +69,9 @@ function updateAndRecord(
 ): KubernetesObject {
   const { kind, metadata } = object;
   const before = store.get(kind, metadata.namespace, metadata.name);
-  requireAdmission(sim, { operation: "UPDATE", object });
+  const admitted = admit(sim, { operation: "UPDATE", object });
   if (kind === "Node") requireNoConflict(sim, metadata.name);
-  const after = store.update(object);
+  const after = store.update(admitted);
   if (after.metadata.resourceVersion === before?.metadata.resourceVersion) return after;
   const action = kind === "Node" && before !== undefined ? cordonChange(before, after) : undefined;
   if (action === undefined) recordWrite(sim, "update", after);

@@ -9,6 +9,7 @@ import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { cordonedNodes } from "../node-objects";
 import { withConfigCommands } from "../runner/config-commands";
 import { simulatedStack, type SimulatedStack } from "../simulated-stack";
+import { addPodPolicy } from "../../../simulator/cluster/kubernetes/pod-policies";
 
 const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 const nodes = ["demo-worker-1", "demo-worker-2", "demo-worker-3"];
@@ -143,4 +144,71 @@ describe("a workload that would not start again", () => {
       const running = nodes.map((name) => sim.nodes.get(name)?.running.talosVersion);
       assert.deepEqual(running, [{ ...request, ...repair }.talosVersion, "1.13.0", "1.13.0"]);
     });
+});
+
+describe("a workload whose new pods admission would deny", () => {
+  const privileged = { pod: { hostNetwork: true } };
+  const surging = { ...request, drain: { surge: true } };
+  const policy = { name: "policy.example.org", namespace: "apps", operation: "CREATE" } as const;
+
+  function enforce(sim: SimulatedCluster, level: string): void {
+    const namespace = sim.kubernetes.get("Namespace", undefined, "apps") ?? assert.fail();
+    namespace.metadata.labels = { "pod-security.kubernetes.io/enforce": level };
+    sim.kubernetes.update(namespace);
+  }
+
+  for (const kind of ["Deployment", "StatefulSet", "DaemonSet"] as const)
+    it(`is refused in the preview until Pod Security admits its ${kind} again`, async () => {
+      const { sim, job } = stackWith(kind, 1, privileged);
+      const before = sim.kubernetes.list("Pod", "apps");
+      enforce(sim, "baseline");
+      const { code, text } = await job(request);
+      assert.equal(code, "pod-cannot-restart");
+      assert.match(text, /apps\/db.*hostNetwork=true/);
+      assert.deepEqual(sim.kubernetes.list("Pod", "apps"), before);
+      enforce(sim, /enforce=(\w+)/.exec(text)?.[1] ?? assert.fail(text));
+      assert.deepEqual(await job(request), done);
+    });
+
+  it("stops the run before its node's cordon if the policy is newer than the preview", async () => {
+    const stack = stackWith("Deployment", 1, {
+      pod: { nodeSelector: { "kubernetes.io/hostname": nodes[2] } },
+    });
+    const hasBegun = (): boolean => stack.sim.log.some(({ action }) => action === "cordon");
+    addPodPolicy(stack.sim, { ...policy, validate: () => (hasBegun() ? "unsigned" : undefined) });
+    await assertRefused(stack, "POD_CANNOT_RESTART", "unsigned");
+  });
+
+  it("does not surge once its loss is accepted", async () => {
+    const { sim, job } = stackWith("Deployment", 1, privileged);
+    enforce(sim, "baseline");
+    assert.deepEqual(await job(withConfigCommands(surging, (await job(surging)).text)), done);
+  });
+
+  it("does not include one that a mutation makes valid, under a policy against bare pods", async () => {
+    const { sim, job } = stackWith("Deployment", 2);
+    addPodPolicy(sim, {
+      ...policy,
+      mutate: (pod) => ({ ...pod, metadata: { ...pod.metadata, annotations: { team: "a" } } }),
+      validate: ({ metadata }) =>
+        metadata.annotations?.["team"] && metadata.ownerReferences ? undefined : "no owner",
+    });
+    assert.deepEqual(await job(request), done);
+  });
+
+  it("is not suspected because a webhook does not support dry runs", async () => {
+    const { sim, job } = stackWith("Deployment", 2);
+    addPodPolicy(sim, { ...policy, hasSideEffects: true });
+    assert.deepEqual(await job(request), done);
+  });
+
+  it("takes one dry run for all replicas, and none without a pending reboot", async () => {
+    const { sim, job } = stackWith("Deployment", 6);
+    let requests = 0;
+    addPodPolicy(sim, { ...policy, validate: () => `request ${(requests += 1)}` });
+    assert.deepEqual(await job({ ...versions, kubernetesVersion: "1.35.4" }), done);
+    assert.equal(requests, 0);
+    const { code } = await job({ ...request, kubernetesVersion: "1.35.4" });
+    assert.deepEqual([code, requests], ["pod-cannot-restart", 1]);
+  });
 });

@@ -18,6 +18,8 @@ import { cordonedNodes } from "../node-objects";
 import { hasChanged } from "../reference-clusters/upgrade-cluster";
 import { withConfigCommands } from "../runner/config-commands";
 import { simulatedStack } from "../simulated-stack";
+import { addPodPolicy, type PodPolicy } from "../../../simulator/cluster/kubernetes/pod-policies";
+import { fieldsOf, listOf } from "../../../provider/model/fields";
 
 const plain = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
 const surge = { ...plain, drain: { surge: true } };
@@ -185,6 +187,29 @@ describe("drain.surge", () => {
       await upgrade({ ...plain, drain: { surge: setting } });
       assert.deepEqual(seen, { fewestReady: 0, most: 1 });
       assert.ok(warnings().includes(surgeObstacles[obstacle]), warnings());
+    });
+  }
+
+  const mutating = (fields: object): Partial<PodPolicy> => ({
+    mutate: (pod) => {
+      const spec = fieldsOf(pod.spec);
+      const containers = listOf(spec["containers"]).map((each) => ({ ...each, ...fields }));
+      return { ...pod, spec: { ...spec, containers } };
+    },
+  });
+  for (const [title, policy, surges] of [
+    ["denies the patch", { validate: () => "a running pod keeps its labels" }, false],
+    ["changes an immutable field", mutating({ imagePullPolicy: "Always" }), false],
+    ["rewrites the image", mutating({ image: "mirror.example.org/web:1" }), false],
+    ["changes nothing", mutating({}), true],
+    ["does not support dry runs", { hasSideEffects: true }, true],
+  ] as const) {
+    it(`${surges ? "surges" : "warns and evicts as usual"} if a policy ${title}`, async () => {
+      const { sim, upgrade, seen, warnings } = clusterWith();
+      addPodPolicy(sim, { name: "policy.example.org", namespace, operation: "UPDATE", ...policy });
+      await upgrade(surge);
+      assert.equal(seen.most, surges ? 2 : 1);
+      assert.equal(warnings().includes(surgeObstacles.admission), !surges);
     });
   }
 

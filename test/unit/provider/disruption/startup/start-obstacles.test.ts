@@ -12,6 +12,7 @@ interface Given {
   readonly status?: object;
   /** What the container of each pod on the new template waits for. */
   readonly updated?: readonly (object | "ready")[];
+  readonly denial?: string;
   readonly suspects?: readonly string[];
 }
 
@@ -63,7 +64,13 @@ async function isRefused(given: Given): Promise<boolean> {
     return Promise.resolve(objects[selection.kind] ?? []);
   });
   const workloads = new WorkloadCache(kubernetes, "node", () => false);
-  const reads = { kubernetes, workloads, now: 0, suspects: new Set(given.suspects) };
+  const dryRunCreation = (): Promise<string | undefined> => Promise.resolve(given.denial);
+  const reads = {
+    kubernetes: { ...kubernetes, dryRunCreation },
+    workloads,
+    now: 0,
+    suspects: new Set(given.suspects),
+  };
   const ready = (await workloads.allPods()).slice(0, 1);
   return (await findStartObstacles(reads, ready)).length > 0;
 }
@@ -107,6 +114,8 @@ describe("whether a ready pod would fail to start again", () => {
     ["a deleted RuntimeClass", { pod: { runtimeClassName: "gone" } }, true],
     ["a pod of an operator", { kind: "Store", ...volume({ configMap: gone }) }, false],
     ["a rejection by Pod Security", failure('violates PodSecurity "restricted:latest"'), true],
+    ["a denied dry run", { denial: "unsigned image" }, true],
+    ["one of a template that the pod will not get", { ...stuck({ rollingUpdate: { partition: 1 } }), denial: "unsigned image" }, false],
     ["an exhausted quota", failure("exceeded quota"), false],
     ["a stuck rollout", stuck({ type: "RollingUpdate", rollingUpdate: { partition: 0 } }), true],
     ["one with OnDelete", stuck({ type: "OnDelete" }), true],

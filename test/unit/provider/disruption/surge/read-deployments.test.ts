@@ -28,7 +28,10 @@ async function read(given: Objects, patchable = [""]): Promise<DeploymentFacts |
   };
   const mayPatchPods = (namespace: string): Promise<boolean> =>
     Promise.resolve(patchable.includes(namespace));
-  return (await readDeployments({ objects, mayPatchPods }, [pod])).get("Deployment default/web");
+  const dryRunDetachment = (): Promise<undefined> => Promise.resolve(undefined);
+  return (await readDeployments({ objects, mayPatchPods, dryRunDetachment }, [pod])).get(
+    "Deployment default/web",
+  );
 }
 
 const spec = (fields: object): Objects => ({ Deployment: { spec: fields } });
