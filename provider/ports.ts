@@ -16,6 +16,7 @@ import type { RebootMode } from "./model/request";
 import type { Version } from "./model/version";
 import type { DryRuns } from "./ports/admission";
 import type { ObjectCount } from "./ports/object-counts";
+import type { PodProxy } from "./ports/pod-proxy";
 import type { SchedulingFacts } from "./ports/scheduling";
 import type { External } from "./ports/external";
 import type { BackupStores, Restorations, StoredFile } from "./backup/ports";
@@ -344,7 +345,7 @@ export interface KubernetesWatch {
 /** Annotations or labels to set; null removes one. */
 export type MetadataPatch = Readonly<Record<string, string | null>>;
 
-export interface KubernetesApi extends DryRuns {
+export interface KubernetesApi extends PodProxy, DryRuns {
   /** From now on, follows the Nodes, pods and PodDisruptionBudgets that are read from the source `watch`. */
   watch?(): KubernetesWatch;
   /** UID of `kube-system`. */

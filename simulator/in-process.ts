@@ -33,8 +33,9 @@ import type { TalosctlCommand } from "./cluster/fault";
 import { kubernetesDelay } from "./cluster/faults/kubernetes-faults";
 import { clockOffset } from "./cluster/faults/upgrader-faults";
 import { evictPod } from "./cluster/kubernetes/pdbs";
-import type { SimulatedCluster } from "./cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "./cluster/types";
 import { describeEvent } from "../provider/model/progress-event";
+import { liveApiServers } from "./kubernetes-api/kubernetes-api";
 
 export interface InProcessOptions {
   /** Version of the simulated talosctl, which determines the upgrade API that it uses. */
@@ -74,6 +75,10 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
   const files = filesOnDisk(sim, options.files ?? memoryFiles());
   const clock = simulatedClockPort(sim, lifetime);
   const kubernetes = { clock, client: simulatedClient(sim, lifetime, { ...options, clock }) };
+  const nodeClient = (address: string): Promise<KubernetesClient> | undefined => {
+    const server = liveApiServers(sim).find((node) => node.address === address);
+    return server && simulatedClient(sim, lifetime, { ...options, clock }, server).client();
+  };
   const ports: InProcess = {
     talos: talosApiPort(sim, lifetime),
     talosctl: talosctlPort({
@@ -83,7 +88,7 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
       clientVersion: options.talosctlVersion,
       fault: options.talosctlFault ?? (() => undefined),
     }),
-    kubernetes: kubernetesApi("", kubernetes),
+    kubernetes: kubernetesApi("", { ...kubernetes, nodeClient }),
     talosInspection: talosInspectionPort(sim, lifetime),
     kubernetesInspection: kubernetesInspection("", kubernetes),
     leases: kubernetesLeases("", kubernetes),
@@ -111,9 +116,11 @@ function simulatedClient(
   sim: SimulatedCluster,
   lifetime: ProcessLifetime,
   { clock, onObjects }: Pick<InProcessOptions, "onObjects"> & { readonly clock: Clock },
+  server?: SimulatedNode,
 ) {
   const setting = {
     sim,
+    server,
     operations: { evictPod },
     calendar: (simulatedTime: number) => new Date(simulationEpoch + simulatedTime),
     applied: new Map(),
@@ -138,7 +145,10 @@ function simulatedClient(
   const client: KubernetesClient = {
     get: (path) => send("GET", path),
     watch: watchClient(setting, lifetime, () => onObjects?.(1, "watch")),
-    getText: async (path) => String(await send("GET", path)),
+    getText: async (path) => {
+      const response = await send("GET", path);
+      return typeof response === "string" ? response : JSON.stringify(response);
+    },
     query: ({ path, body, method = "POST", contentType = "application/json" }) =>
       send(method, path, { mediaType: contentType, value: body }),
     write: async ({ method, path, contentType, body }) =>

@@ -36,6 +36,16 @@ export interface PodFacts {
   readonly isDetached?: true;
   /** Present while it terminates: how long it may take. */
   readonly deletionGraceSeconds?: number;
+  /** Present if it is on the pod network, and has an HTTP probe that can be sent from another node. */
+  readonly httpProbe?: HttpProbe;
+}
+
+export interface HttpProbe {
+  readonly scheme: "http" | "https";
+  readonly port: number;
+  /** Starts with a slash, and is safe to append to a URL. */
+  readonly path: string;
+  readonly timeoutSeconds: number;
 }
 
 /** The controlling owner of an object. */

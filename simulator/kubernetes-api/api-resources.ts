@@ -93,6 +93,7 @@ const table: Readonly<Record<string, readonly Row[]>> = {
       subresources: ["status"],
     },
   ],
+  "networking.k8s.io/v1": [{ kind: "NetworkPolicy", plural: "networkpolicies" }],
   "coordination.k8s.io/v1": [{ kind: "Lease", plural: "leases" }],
   [rbac]: [
     { kind: "ClusterRole", plural: "clusterroles", isNamespaced: false },

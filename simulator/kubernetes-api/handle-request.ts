@@ -7,12 +7,13 @@ import { admit } from "../cluster/kubernetes/recording-store";
 import { checkEviction } from "../cluster/kubernetes/pdbs";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { Operations } from "../cluster/operations";
-import type { SimulatedCluster } from "../cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ApiError, statusOf, toApiError } from "./api-error";
 import { type ApiResource, servedResources } from "./api-resources";
 import { accessReviewPath, callOf, discover, metricsOf, reviewAccess } from "./discovery";
 import { readableObjects } from "./kubelet-leases";
 import { type Body, type ObjectRequest, parseObjectPath, readBody } from "./request";
+import { proxyPod } from "./proxy-pod";
 import { serveWatch } from "./serve-watch";
 import { type AppliedBefore, patchObject } from "./verbs/patch-object";
 import { type EventHistory, listObjects } from "./verbs/read-objects";
@@ -39,6 +40,8 @@ export interface KubernetesApiSetting {
 /** The dependencies of all requests except watches. */
 interface ChangeSetting extends Omit<KubernetesApiSetting, "realClock"> {
   readonly applied: AppliedBefore;
+  /** The node whose API server the client has addressed. Absent behind the load balancer. */
+  readonly server?: SimulatedNode | undefined;
 }
 
 export interface HandlerSetting extends ChangeSetting, KubernetesApiSetting {
@@ -137,6 +140,8 @@ function handleObject(
   };
   switch (method) {
     case "GET":
+      if (target.resource.kind === "Pod" && target.subresource === "proxy")
+        return { code: 200, body: proxyPod(setting.sim, named, setting.server) };
       return { code: 200, body: readObject(readableObjects(setting), named) };
     case "PUT":
       return updated(updateObject(store, named, { body: body.value, isDryRun }));

@@ -59,7 +59,7 @@ export function delegatingClient(
 ): LazyClient {
   const client: KubernetesClient = {
     get: (path, accept) => send((open) => open.get(path, accept), "read"),
-    getText: (path) => send((open) => open.getText(path), "read"),
+    getText: (path, limits) => send((open) => open.getText(path, limits), "read"),
     query: (request) => send((open) => open.query(request), "read"),
     write: (write) => send((open) => open.write(write), "write"),
     // A watch also ends when its API server restarts. The list that follows shows whether the server has failed.

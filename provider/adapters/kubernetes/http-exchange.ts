@@ -13,6 +13,8 @@ export interface HttpRequest {
   readonly authentication: Authentication;
   /** Timeout for the complete response. */
   readonly timeoutMs: number;
+  /** The rest of a longer response is discarded. */
+  readonly maxBytes?: number;
   /** Receives each line of a successful response as it arrives. The returned body is then empty. */
   readonly onLine?: (line: string) => void;
   readonly signal?: AbortSignal;
@@ -45,7 +47,8 @@ export async function exchange(request: HttpRequest): Promise<string> {
     const code = response.statusCode ?? 0;
     const isSuccess = code >= 200 && code < 300;
     if (isSuccess && request.onLine) return await readLines(decompressed(response), request.onLine);
-    const body = (await buffer(decompressed(response))).toString("utf8");
+    const body = (await buffer(decompressed(response), request.maxBytes)).toString("utf8");
+    if (!response.readableEnded) response.destroy();
     if (isSuccess) return body;
     throw new HttpFailure(code, body, response.headers);
   } catch (error) {
@@ -94,8 +97,15 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
 }
 
 /** The function of node:stream/consumers makes two more copies. */
-async function buffer(stream: Readable): Promise<Buffer> {
-  return Buffer.concat((await stream.toArray()) as Buffer[]);
+async function buffer(stream: Readable, maxBytes = Infinity): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of stream as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > maxBytes) break;
+  }
+  return Buffer.concat(chunks);
 }
 
 function decompressed(response: IncomingMessage): Readable {

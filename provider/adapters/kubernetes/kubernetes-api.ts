@@ -57,6 +57,7 @@ import { createWatches, type Watches } from "./watches";
 import { groupBy, nameOf } from "../../model/text";
 import { detachmentPatch } from "./detached-pods";
 import type { PodFacts } from "../../workloads/pod";
+import { podProxy } from "./pod-proxy";
 
 export type { KubernetesApiOptions };
 
@@ -94,6 +95,7 @@ export function kubernetesApi(
         checkPermission(open, { verb: "patch", group: "", resource: "pods", namespace }),
       ),
     ...serviceProxy(client, read),
+    ...podProxy(client, options.nodeClient),
     workload: (kind, namespace, name) => {
       const path = `/apis/apps/v1/namespaces/${segment(namespace)}/${kind.toLowerCase()}s/${segment(name)}`;
       const call = `read ${kind} ${namespace}/${name}`;

@@ -40,11 +40,13 @@ export interface WatchRequest {
   readonly signal: AbortSignal;
 }
 
+type ReadLimits = Partial<Pick<HttpRequest, "timeoutMs" | "maxBytes">>;
+
 /** Requests to one API server. They reject with HttpFailure for an error status, or with Node's connection error. */
 export interface KubernetesClient {
   /** `path` includes the query. Returns the parsed JSON. */
   readonly get: (path: string, accept?: string) => Promise<unknown>;
-  readonly getText: (path: string) => Promise<string>;
+  readonly getText: (path: string, limits?: ReadLimits) => Promise<string>;
   /** A request with a body but no side effects, so it can be retried. A JSON POST by default. Returns parsed JSON. */
   readonly query: (
     request: Pick<KubernetesWrite, "path" | "body"> & Partial<KubernetesWrite>,
@@ -84,8 +86,8 @@ export function kubernetesClient(
         }),
       ),
     );
-  const read = (path: string, accept: string): Promise<string> =>
-    send({ method: "GET", path, headers: { accept }, body: "", connection: "kept" });
+  const read = (path: string, accept: string, limits?: ReadLimits): Promise<string> =>
+    send({ method: "GET", path, headers: { accept }, body: "", connection: "kept", ...limits });
   const sendBody = (
     { contentType, body, ...request }: KubernetesWrite,
     connection: OutgoingRequest["connection"],
@@ -98,7 +100,7 @@ export function kubernetesClient(
     });
   return {
     get: async (path, accept = "application/json") => jsonOf(await read(path, accept)),
-    getText: (path) => read(path, "text/plain"),
+    getText: (path, limits) => read(path, "text/plain, */*", limits),
     query: async (request) =>
       jsonOf(
         await sendBody({ method: "POST", contentType: "application/json", ...request }, "kept"),

@@ -10,6 +10,8 @@ export interface KubernetesApiOptions extends KubernetesClientOptions {
   readonly clock: Clock;
   /** A shared client. By default a new one is created. */
   readonly client?: LazyClient;
+  /** A client for the API server of the control-plane node with this address. Undefined if it cannot be addressed. */
+  readonly nodeClient?: (address: string) => Promise<KubernetesClient> | undefined;
 }
 
 /** Sends a read and retries transient failures. Throws PortError. `call` describes the request. */

@@ -21,6 +21,8 @@ interface NodeFailover {
 
 export interface NodeFailoverClient extends LazyClient {
   readonly server: () => Server;
+  /** A client that stays with this server. */
+  readonly connect: (server: Server) => Promise<KubernetesClient>;
 }
 
 const probeTimeout = { ms: 3_000, message: "request timed out" };
@@ -81,5 +83,5 @@ export function withNodeFailover(options: NodeFailover): NodeFailoverClient {
       return request(await connect(active));
     }
   };
-  return { ...delegatingClient(clock, () => connect(active), send), server: () => active };
+  return { ...delegatingClient(clock, () => connect(active), send), server: () => active, connect };
 }

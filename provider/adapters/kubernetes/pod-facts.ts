@@ -1,4 +1,5 @@
 import type {
+  V1Container,
   V1ContainerState,
   V1ContainerStatus,
   V1ObjectMeta,
@@ -7,7 +8,13 @@ import type {
 import { claimsOf } from "../../model/kubernetes-objects";
 import { cordonTaint, tolerates } from "../../ports/scheduling";
 import { beforeDetachment } from "./detached-pods";
-import type { ContainerState, ContainerStatus, Controller, PodFacts } from "../../workloads/pod";
+import type {
+  ContainerState,
+  ContainerStatus,
+  Controller,
+  HttpProbe,
+  PodFacts,
+} from "../../workloads/pod";
 
 const mirrorAnnotation = "kubernetes.io/config.mirror";
 
@@ -49,6 +56,9 @@ export function podFacts(pod: V1Pod): PodFacts {
       intendedNode: intendedNode(pod),
       runsToCompletion: runsToCompletion(pod) || undefined,
       deletionGraceSeconds: metadata?.deletionGracePeriodSeconds,
+      httpProbe: spec?.hostNetwork
+        ? undefined
+        : (spec?.containers ?? []).map(httpProbe).find(Boolean),
     }),
   };
 }
@@ -81,6 +91,25 @@ function containerState({ waiting, running, terminated }: V1ContainerState = {})
   if (running !== undefined) return { kind: "running", startedAt: timeOf(running.startedAt) };
   if (terminated !== undefined) return { kind: "terminated", exitCode: terminated.exitCode };
   return { kind: "waiting", reason: waiting?.reason ?? "", message: waiting?.message };
+}
+
+/** The request carries our credentials, so the pod's author must not be able to lead it out of the pod's proxy. */
+function isPlainPath(path: string): boolean {
+  return /^[\w./-]{0,200}(?:\?[\w=&-]{0,200})?$/.test(path) && !/\.\.|\/\//.test(path);
+}
+
+function httpProbe({ readinessProbe, livenessProbe, ports }: V1Container): HttpProbe | undefined {
+  const probe = readinessProbe?.httpGet ? readinessProbe : livenessProbe;
+  if (!probe?.httpGet) return undefined;
+  const { host, scheme, port: reference, path = "/" } = probe.httpGet;
+  const port = ports?.find(({ name }) => name === reference)?.containerPort ?? reference;
+  if (host || typeof port !== "number" || !isPlainPath(path)) return undefined;
+  return {
+    scheme: scheme === "HTTPS" ? "https" : "http",
+    port,
+    path: path.startsWith("/") ? path : `/${path}`,
+    timeoutSeconds: probe.timeoutSeconds ?? 1,
+  };
 }
 
 function schedulingFailure({ status }: V1Pod): PodFacts["unscheduled"] {

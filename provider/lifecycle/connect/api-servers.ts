@@ -96,6 +96,24 @@ export function listApiServers(
     .filter((server) => URL.canParse(server) && new URL(server).host !== url.host);
 }
 
+/** Opens the API server of one control-plane node, if it is the kubeconfig's server or one that the failover may use. */
+export function nodeClientOf(
+  { connect }: NodeFailoverClient,
+  kubeconfig: string,
+  known: KnownCluster,
+): KubernetesApiOptions["nodeClient"] {
+  return (address) => {
+    const { server: endpoint } = parseKubeconfig(kubeconfig);
+    const isOfNode = (url: string): boolean =>
+      URL.canParse(url) && hostOf(new URL(url)) === address;
+    if (isOfNode(endpoint)) return connect(undefined);
+    const server = listApiServers(endpoint, known.talosEndpoints, known.controlPlane ?? []).find(
+      isOfNode,
+    );
+    return server !== undefined && pinsAuthority(kubeconfig) ? connect(server) : undefined;
+  };
+}
+
 /** The IP addresses of the kubeconfig's server. Empty if its name does not resolve on this machine. */
 export async function resolveEndpoint(kubeconfig: string, clock: Clock): Promise<string[]> {
   try {

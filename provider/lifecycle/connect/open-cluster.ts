@@ -37,6 +37,7 @@ import type { Server } from "../../adapters/kubernetes/node-failover";
 import {
   type KnownCluster,
   maxConcurrentRequests,
+  nodeClientOf,
   openKubernetesClient,
   resolveEndpoint,
 } from "./api-servers";
@@ -179,12 +180,12 @@ async function connect(
   onTalos();
   const known: KnownCluster = { talosEndpoints };
   const kubeconfig = givenKubeconfig ?? ownKubeconfig;
-  const { client, standby, nodeServer, kubeconfigInUse } = openClients(
+  const { client, standby, nodeClient, nodeServer, kubeconfigInUse } = openClients(
     { talos, known, givenKubeconfig, ownKubeconfig },
     options,
   );
   let lacksFallback = false;
-  const shared = { ...apiOptions, client };
+  const shared = { ...apiOptions, client, nodeClient };
   const inUse = kubernetesApi(kubeconfig, shared);
   const throughTalos = standby && {
     clusterUid: () =>
@@ -294,7 +295,13 @@ function openClients(
     isOnStandby
       ? forNodeServer(ownKubeconfig, standby?.server())
       : forNodeServer(kubeconfig, preferred.server());
-  return { client: failover ?? preferred, standby, nodeServer: preferred.server, kubeconfigInUse };
+  return {
+    client: failover ?? preferred,
+    standby,
+    nodeClient: nodeClientOf(preferred, kubeconfig, known),
+    nodeServer: preferred.server,
+    kubeconfigInUse,
+  };
 }
 
 function readUid(client: LazyClient, apiOptions: KubernetesApiOptions): Promise<string> {

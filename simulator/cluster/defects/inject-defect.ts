@@ -48,6 +48,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "pinned-to-node": injectPinnedPod,
   "last-replicas": injectLastReplicas,
   "plugin-crashes": injectPlugin,
+  "pod-network-down": passive,
   "pods-crash": passive,
   "inventory-lost": passive,
   "gpu-not-found": injectGpu,

@@ -163,6 +163,7 @@ function coreDns(): KubernetesObject {
               name: "coredns",
               image: "registry.k8s.io/coredns/coredns:v1.13.1",
               args: ["-conf", "/etc/coredns/Corefile"],
+              readinessProbe: { httpGet: { path: "/ready", port: 8181, scheme: "HTTP" } },
               resources: { limits: { memory: "170Mi" }, requests: { cpu: "100m", memory: "70Mi" } },
             },
           ],

@@ -42,7 +42,13 @@ async function driftOf(view: View, name: string, field: string): Promise<readonl
 }
 
 /** These defects depend on time, or are not visible through the inspection ports. */
-const seenElsewhere = ["clock-skew", "inventory-lost", "missing-extension", "pods-crash"] as const;
+const seenElsewhere = [
+  "clock-skew",
+  "inventory-lost",
+  "missing-extension",
+  "pod-network-down",
+  "pods-crash",
+] as const;
 type SeenHere = Exclude<Defect["kind"], (typeof seenElsewhere)[number]>;
 
 /** How to observe each kind of defect. */

@@ -1,0 +1,45 @@
+import { defectsOfKind } from "../cluster/defects/passive-defects";
+import { isPodReady, nodeNameOf } from "../cluster/kubernetes/read-objects";
+import type { KubernetesObject } from "../cluster/object-store";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
+import { ApiError } from "./api-error";
+import { type NamedRequest, readObject } from "./verbs/write-objects";
+
+/** Serves `pods/<scheme>:<name>:<port>/proxy` on this node's API server, by default the first one. @throws ApiError. */
+export function proxyPod(
+  sim: SimulatedCluster,
+  request: NamedRequest,
+  server: SimulatedNode | undefined = firstApiServer(sim),
+): string {
+  const parts = request.name.split(":");
+  const name = (parts.length === 3 ? parts[1] : parts[0]) ?? "";
+  const pod = readObject(sim.kubernetes, { ...request, name, subresource: undefined });
+  if (server !== undefined && isReachable(sim, pod, server)) return "ok";
+  throw new ApiError(
+    { code: 503, reason: "ServiceUnavailable" },
+    "error trying to reach service: dial tcp: i/o timeout",
+  );
+}
+
+function firstApiServer({ nodes }: SimulatedCluster): SimulatedNode | undefined {
+  return [...nodes.values()].find(
+    ({ isUp, staticPods }) => isUp && staticPods.get("kube-apiserver")?.isReady,
+  );
+}
+
+/** Every NetworkPolicy denies all ingress to its namespace. As in Kubernetes, a pod's own node is exempt. */
+function isReachable(sim: SimulatedCluster, pod: KubernetesObject, from: SimulatedNode): boolean {
+  const host = sim.nodes.get(nodeNameOf(pod) ?? "");
+  if (host?.isUp !== true || !isPodReady(pod)) return false;
+  if (host === from) return true;
+  const isIsolated = sim.kubernetes
+    .list("NetworkPolicy")
+    .some(({ metadata }) => metadata.namespace === pod.metadata.namespace);
+  return !isIsolated && !dropsPodTraffic(sim, host) && !dropsPodTraffic(sim, from);
+}
+
+function dropsPodTraffic(sim: SimulatedCluster, { name, running }: SimulatedNode): boolean {
+  return defectsOfKind(sim, "pod-network-down").some(
+    ({ talosVersion, node = name }) => talosVersion === running.talosVersion && node === name,
+  );
+}
