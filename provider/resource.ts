@@ -575,6 +575,8 @@ export interface TalosClusterVersionArgs {
    * allows it. `downgrade-from:<version>` permits only the downgrade of nodes that run this Talos version.
    * `retry-fallback:<node>` accepts the image that failed on this node, and `retry-fallback:<version>` a Talos version that failed on any node.
    * `lose-workload:<namespace>/<name>` lets a workload go down that cannot start again, and does not wait for it.
+   * `accept-loss:<signal>@<version>` lets nodes on this Talos version lose their `pod-network`, `link`, `bond-member`,
+   * `default-route`, `resolvers` or `extension-service`.
    * `retry-configuration:<id>` activates staged configurations that were held back after a failure. Default: none.
    */
   allow?: pulumi.Input<
@@ -584,6 +586,7 @@ export interface TalosClusterVersionArgs {
       | `retry-fallback:${string}`
       | `retry-configuration:${string}`
       | `lose-workload:${string}`
+      | `accept-loss:${string}`
     >[]
   >;
   /**

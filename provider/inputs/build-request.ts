@@ -126,7 +126,12 @@ function allowances(
   allowed: readonly Allowance[],
 ): Pick<
   Request,
-  "allow" | "downgradeFrom" | "retryFallback" | "retryConfiguration" | "loseWorkloads"
+  | "allow"
+  | "downgradeFrom"
+  | "retryFallback"
+  | "retryConfiguration"
+  | "loseWorkloads"
+  | "acceptedLosses"
 > {
   const named = allowed.flatMap((one) => (one.kind === "hazard" ? [one.hazard] : []));
   const nodes = allowed.flatMap((one) => (one.kind === "retry-fallback" ? [one.node] : []));
@@ -138,6 +143,8 @@ function allowances(
   };
   const lost = allowed.flatMap((one) => (one.kind === "lose-workload" ? [one.workload] : []));
   if (lost.length > 0) entries = { ...entries, loseWorkloads: [...new Set(lost)] };
+  const accepted = allowed.flatMap((one) => (one.kind === "accept-loss" ? [one.entry] : []));
+  if (accepted.length > 0) entries = { ...entries, acceptedLosses: [...new Set(accepted)] };
   if (ids.length > 0) entries = { ...entries, retryConfiguration: [...new Set(ids)] };
   return versions.length === 0 ? entries : { ...entries, downgradeFrom: [...new Set(versions)] };
 }

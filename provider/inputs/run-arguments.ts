@@ -3,8 +3,15 @@ import { type Hazard, hazards, type MaintenanceWindow, weekdays } from "../model
 import { integerInRange, readSeconds } from "./fields";
 import { closestName } from "./validation-error";
 import { unlessThrown } from "../errors/unless-thrown";
-import { downgradePrefix, configurationPrefix, lossPrefix } from "../model/allow";
+import {
+  acceptLossEntry,
+  acceptLossPrefix,
+  downgradePrefix,
+  configurationPrefix,
+  lossPrefix,
+} from "../model/allow";
 import { parseVersion, type Version } from "../model/version";
+import { lossSignals } from "../model/unresolved";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
 
@@ -84,6 +91,7 @@ export const leaseSeconds = z.unknown().transform((value, context) => {
 export type Allowance =
   | { readonly kind: "hazard"; readonly hazard: Hazard }
   | { readonly kind: "downgrade-from"; readonly version: Version }
+  | { readonly kind: "accept-loss"; readonly entry: string }
   | { readonly kind: "lose-workload"; readonly workload: string }
   | { readonly kind: "retry-configuration"; readonly id: string }
   | { readonly kind: "retry-fallback"; readonly node: string };
@@ -97,6 +105,14 @@ export function readAllowance(value: string): Allowance | string {
     if (!/^[0-9a-f]{8}$/.test(id))
       return "needs the ID that the refusal STAGED_CHANGE_REVERTED prints";
     return { kind: "retry-configuration", id };
+  }
+  if (value.startsWith(acceptLossPrefix)) {
+    const [name, release = ""] = value.slice(acceptLossPrefix.length).trim().split("@");
+    const signal = lossSignals.find((each) => each === name);
+    const version = parseVersion(release);
+    if (signal === undefined || version === undefined)
+      return `needs one of ${lossSignals.join(", ")} and a Talos version, as in accept-loss:link@1.13.9`;
+    return { kind: "accept-loss", entry: acceptLossEntry(signal, version) };
   }
   if (value.startsWith(lossPrefix)) {
     const workload = value.slice(lossPrefix.length).trim();

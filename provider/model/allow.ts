@@ -2,6 +2,7 @@ import type { Rejection } from "./fallback";
 import { installerContents } from "./images";
 import type { Request } from "./request";
 import { minorDistance, type Version } from "./version";
+import type { LossSignal } from "./unresolved";
 
 export const downgradePrefix = "downgrade-from:";
 
@@ -24,11 +25,23 @@ export function lossEntry(workload: string): string {
   return `${lossPrefix}${workload}`;
 }
 
+export const acceptLossPrefix = "accept-loss:";
+
+/** The entry of `allow` that lets nodes lack this on one Talos version. */
+export function acceptLossEntry(signal: LossSignal, version: Version): string {
+  return `${acceptLossPrefix}${signal}@${version}`;
+}
+
 /** The argument `allow`, as a user writes it. */
 export function allowEntries(
   request: Pick<
     Request,
-    "allow" | "downgradeFrom" | "retryFallback" | "retryConfiguration" | "loseWorkloads"
+    | "allow"
+    | "downgradeFrom"
+    | "retryFallback"
+    | "retryConfiguration"
+    | "loseWorkloads"
+    | "acceptedLosses"
   >,
 ): readonly string[] {
   const { allow, downgradeFrom = [], retryFallback, retryConfiguration = [] } = request;
@@ -39,6 +52,7 @@ export function allowEntries(
     ...retries,
     ...retryConfiguration.map(configurationEntry),
     ...(request.loseWorkloads ?? []).map(lossEntry),
+    ...(request.acceptedLosses ?? []),
   ];
 }
 

@@ -187,6 +187,8 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly retryConfiguration?: readonly string[];
   /** The workloads that need not come back: `lose-workload:<namespace>/<name>` in `allow`. */
   readonly loseWorkloads?: readonly string[];
+  /** The entries `accept-loss:<signal>@<version>` of `allow`. */
+  readonly acceptedLosses?: readonly string[];
   readonly onUnreachable: "warn" | "fail";
   /** Keys of the stack's safety settings that the program does not read. */
   readonly unreadSettings?: readonly string[];

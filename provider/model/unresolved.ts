@@ -1,6 +1,7 @@
 import type { Pause, TargetVersions } from "./gate";
 import type { Version } from "./version";
 import type { Hop } from "./plan";
+import type { Inventory } from "./inventory";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
@@ -59,6 +60,44 @@ export interface ChangedNode {
   readonly verified?: Verified | undefined;
   /** A pod that fails on it and works without the change, by its `templateKey`. */
   readonly fault?: { readonly template: string; readonly isNodeBound: boolean } | undefined;
+  /** Absent for a reboot that changes nothing, in the records of earlier releases, and if the record is full. */
+  readonly before?: NodeBaseline | undefined;
+  /** What it lacked of `before` when it was last compared. */
+  readonly loss?: { readonly signal: LossSignal; readonly isGuilty: boolean } | undefined;
+  /** The Kubernetes versions with which its rollback was found to be possible. */
+  readonly reversibleWith?: string | undefined;
+}
+
+/** The losses that stop a run. */
+export const lossSignals = [
+  "pod-network",
+  "link",
+  "bond-member",
+  "default-route",
+  "resolvers",
+  "extension-service",
+] as const;
+
+export type LossSignal = (typeof lossSignals)[number];
+
+/** What a node had before its drain. A part that could not be read is absent. */
+export interface NodeBaseline {
+  /** Milliseconds since 1970. */
+  readonly at: number;
+  /** The boot that the change ends. */
+  readonly bootId: string;
+  readonly network?: NetworkBaseline | undefined;
+  readonly inventory?: Inventory | undefined;
+}
+
+/** The paths across the pod network that worked. */
+export interface NetworkBaseline {
+  /** The nodes whose API server reached its pods. An empty name is the cluster's endpoint. */
+  readonly servers: readonly string[];
+  /** The nodes whose pods its own API server reached. */
+  readonly peers: readonly string[];
+  /** The `templateKey` of the pods that responded. */
+  readonly templates: readonly string[];
 }
 
 /** What a changed node is compared with until its hop ends. */

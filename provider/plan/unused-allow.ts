@@ -48,6 +48,8 @@ export function unusedAllowFindings(input: PlannedRequest): readonly Finding[] {
   if (planned.plan.changes.length === 0) {
     for (const workload of request.loseWorkloads ?? [])
       risks.set(lossEntry(workload), `leave ${workload} down`);
+    for (const entry of request.acceptedLosses ?? [])
+      risks.set(entry, "spread a change that degrades nodes");
   }
   if (risks.size === 0) return [];
   const unused = [...risks.keys()];

@@ -22,6 +22,7 @@ import { failedNodes } from "./rollback-advice";
 import { configurationLocation } from "../backup/previous-configurations";
 import { describeFields, type Node } from "../model/node";
 import { shortDigest, stagedDigests } from "../model/configuration-rollout";
+import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -61,7 +62,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
 }
 
 function changedNode(
-  { snapshot, progress: { backup } }: RunState,
+  { snapshot, request, progress: { backup, nodeBaselines } }: RunState,
   change: UpgradeNode,
 ): ChangedNode {
   const { node, kind, from } = change;
@@ -74,8 +75,15 @@ function changedNode(
       schematic: schematic.id,
       extensions: extensions.map(({ name }) => name),
     };
+  const changesSomething = image !== "" || staged !== undefined;
+  const isReversible =
+    request.rollbackOnFailure &&
+    change.noRollback === undefined &&
+    observed?.fallback === undefined;
   return {
     node,
+    ...(changesSomething && { before: nodeBaselines.get(node) }),
+    ...(isReversible && { reversibleWith: runningKubernetes(snapshot) }),
     isControlPlane: kind === "upgrade-control-plane-node",
     from,
     image,
@@ -90,6 +98,11 @@ function changedNode(
       },
     }),
   };
+}
+
+/** Such as `1.34.1,1.35.0`. */
+export function runningKubernetes(snapshot: ClusterSnapshot): string {
+  return [...new Set(kubernetesVersionsOf(snapshot))].toSorted().join();
 }
 
 /** Records that the end of this boot activates the node's staged configuration, if it has one. */

@@ -12,7 +12,7 @@ import type {
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
-import type { BegunHop, Unresolved } from "../model/unresolved";
+import type { BegunHop, NodeBaseline, Unresolved } from "../model/unresolved";
 import type { Version } from "../model/version";
 import type { Focus } from "../observe/settled-workers";
 import type { KubernetesWatch, Ports } from "../ports";
@@ -124,6 +124,8 @@ interface Progress {
   readonly cleared: Set<string>;
   /** What each node must have again after its upgrade. */
   readonly workloadBaselines: Map<string, WorkloadBaseline>;
+  /** What each node had before its drain, until the hop records it. */
+  readonly nodeBaselines: Map<string, NodeBaseline>;
   readonly nodes: NodeStatuses;
   /** Present once the run rolls back: the node whose turn it is. */
   rollback?: { readonly node: string; readonly hasPassed: boolean; readonly isOffline: boolean };
@@ -165,6 +167,7 @@ export function newProgress(): Progress {
     begun: [],
     upgraded: new Map(),
     workloadBaselines: new Map(),
+    nodeBaselines: new Map(),
     fallbacks: new Map(),
     cleared: new Set(),
     nodes: new NodeStatuses(),

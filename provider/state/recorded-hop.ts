@@ -1,11 +1,14 @@
 import { z } from "zod";
 import { components } from "../model/gate";
-import type { BegunHop } from "../model/unresolved";
+import { type BegunHop, lossSignals } from "../model/unresolved";
 import { parseVersion } from "../model/version";
+import { inventorySchema } from "./inventory-schema";
 
 const maxNodes = 64;
 /** A quarter of the run record. */
 const maxLength = 16_384;
+/** The newest nodes may not have been compared with their baselines yet. */
+const keptBaselines = 4;
 
 /** A malformed value counts as absent: any client may have written the record. */
 export function orAbsent<Value>(
@@ -29,6 +32,14 @@ const word = z.string().regex(/^[\w.-]{1,253}$/);
 const template = z.string().max(1_024);
 const checks = validItems(z.union([z.string().max(64), z.number()]));
 
+const names = z.array(z.string().max(1_024)).max(16);
+const baseline = z.object({
+  at: z.int(),
+  bootId: word,
+  network: orAbsent(z.object({ servers: names, peers: names, templates: names })),
+  inventory: orAbsent(inventorySchema),
+});
+
 const changedNode = z.object({
   node: word,
   isControlPlane: flag,
@@ -47,6 +58,9 @@ const changedNode = z.object({
     z.object({ bootId: word, systemUuid: z.string().max(256), unhealthy: validItems(template) }),
   ),
   fault: orAbsent(z.object({ template, isNodeBound: flag })),
+  before: orAbsent(baseline),
+  loss: orAbsent(z.object({ signal: z.enum(lossSignals), isGuilty: flag })),
+  reversibleWith: orAbsent(z.string().max(256)),
   rollback: orAbsent(
     z.object({
       code: word,
@@ -83,11 +97,21 @@ export function readHop(
   return known ? { ...hop, failure: known } : hop;
 }
 
-/** Drops the oldest nodes until the hop fits into the run record. */
+/** Drops the baselines of the oldest healthy nodes, and then the oldest nodes, until the hop fits into the run record. */
 export function fitHop(
   hop: BegunHop,
 ): Omit<BegunHop, "failure"> & { failure: NonNullable<BegunHop["failure"]> | null } {
   const fitted = { ...hop, failure: hop.failure ?? null, nodes: hop.nodes.slice(-maxNodes) };
-  while (fitted.nodes.length > 0 && JSON.stringify(fitted).length > maxLength) fitted.nodes.shift();
+  let excess = JSON.stringify(fitted).length - maxLength;
+  for (const [index, { before, ...node }] of fitted.nodes.slice(0, -keptBaselines).entries()) {
+    if (excess <= 0 || before === undefined || node.loss !== undefined) continue;
+    fitted.nodes[index] = node;
+    excess -= JSON.stringify(before).length;
+  }
+  while (fitted.nodes.length > 0 && JSON.stringify(fitted).length > maxLength) {
+    // A node with a loss holds the hop back, so it goes last.
+    const oldest = fitted.nodes.findIndex(({ loss }) => loss === undefined);
+    fitted.nodes.splice(Math.max(0, oldest), 1);
+  }
   return fitted;
 }

@@ -176,6 +176,7 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
   }),
   retryConfiguration: () => ({}),
   loseWorkloads: () => ({}),
+  acceptedLosses: () => ({}),
   nodes: "selection",
   nodeSelector: "selection",
   overrides: "selection",

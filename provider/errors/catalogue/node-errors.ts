@@ -220,6 +220,20 @@ export const rollErrors = {
     next: ({ namespace = "<namespace>", accept = msg`add the workload to allow` }) =>
       msg`Fix the workload, or roll the change back. No run continues the change until then. To see why the pod failed:\n  kubectl get events --namespace ${namespace}\nTo continue although the workload will be down:\n  ${accept}`,
   },
+  CHANGE_BREAKS_NODE: {
+    title: "The change breaks a node's network or one of its services.",
+    why: ({ node = "", change = "", from = "", symptom = "", evidence = "" }) =>
+      `${node} worked before its change, on Talos ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
+    next: ({ accept = msg`add the loss to allow` }) =>
+      msg`Repair the node, or roll the change back. No run continues the change until then. To continue although every node may lose the same:\n  ${accept}`,
+  },
+  CHANGED_NODE_DEGRADED: {
+    title: "A changed node has lost a part of its network, or one of its services.",
+    why: ({ node = "", change = "", from = "", symptom = "" }) =>
+      `${node} worked before its change, on Talos ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
+    next: ({ accept = msg`add the loss to allow` }) =>
+      msg`Repair the node or its network, and run ${pulumiUp} again. If the loss is intended, accept it for all nodes:\n  ${accept}`,
+  },
   CHANGED_NODE_UNHEALTHY: {
     title: "A pod fails on a node that was changed earlier in this upgrade.",
     why: ({ symptom = "", node = optional(), reason = optional() }) =>

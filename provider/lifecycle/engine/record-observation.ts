@@ -110,6 +110,8 @@ export function recordRun(
 const unhealthyCodes: readonly ErrorCode[] = [
   "CHANGED_NODE_REBOOTED",
   "CHANGED_NODE_UNHEALTHY",
+  "CHANGED_NODE_DEGRADED",
+  "CHANGE_BREAKS_NODE",
   "CHANGE_BREAKS_PODS",
   "CHECKS_FAILED",
   "COMPONENT_NOT_READY",

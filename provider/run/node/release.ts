@@ -10,12 +10,13 @@ import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/wor
 import { isStop } from "../stopping";
 import { saveEvidence } from "./evidence";
 import { hasCode, type UpgradeError } from "../../errors/upgrade-error";
+import { requireNoLoss } from "../observation/observe-losses";
 
 /**
  * Returns the nodes that earlier runs have contained to service, once their own pods are ready. The run's health check
  * has covered the rest. A broken node that this run will repair stays cordoned until then.
  *
- * @throws UpgradeError NODE_HAS_LESS, CORDON_NOT_RESTORED, RUN_STOPPED.
+ * @throws UpgradeError NODE_HAS_LESS, CORDON_NOT_RESTORED, and those of `requireNoLoss`.
  */
 export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promise<void> {
   const { workloadBaselines } = run.progress;
@@ -29,7 +30,8 @@ export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promi
       else await releaseOnceHealthy(run, node);
     } catch (error) {
       // One broken node must not keep the others out of service.
-      if (!hasCode(error, "NODE_HAS_LESS")) throw error;
+      if (!hasCode(error, "NODE_HAS_LESS", "CHANGE_BREAKS_NODE", "CHANGED_NODE_DEGRADED"))
+        throw error;
       failure ??= error;
     }
     if (baseline !== undefined) workloadBaselines.set(node.name, baseline);
@@ -45,7 +47,8 @@ function awaitsRepair(run: RunState, { name, fallback }: Node): boolean {
 
 async function releaseUnlessBroken(run: RunState, node: Node): Promise<void> {
   const { name } = node;
-  const recoveredAt = runsWrongSystem(node) ? undefined : await probeRecovery(run, name);
+  const hasLoss = run.progress.hop?.nodes.some((each) => each.node === name && each.loss);
+  const recoveredAt = hasLoss || runsWrongSystem(node) ? undefined : await probeRecovery(run, name);
   const isHealthy = await confirmRecovery(run, name, recoveredAt);
   if (!isHealthy && !(await hasPendingPods(run, name))) {
     run.ports.reporter.info(`${name}: stays out of service until it is repaired`);
@@ -61,6 +64,7 @@ async function releaseOnceHealthy(run: RunState, node: Node): Promise<void> {
     if (!isStop(error)) await saveEvidence(run, node.name);
     throw error;
   });
+  if (hasOwnPods) await requireNoLoss(run, node.name);
   await uncordon(run, node.name);
   try {
     if (!hasOwnPods) await requireOwnPods(run, node.name);

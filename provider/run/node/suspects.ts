@@ -9,7 +9,9 @@ import { followNode } from "../follow-node";
 import type { NodeTurn } from "./node-turn";
 import { perRun, type RunState } from "../run-state";
 import { unchangedNodes } from "../observation/changed-nodes";
-import { type Verdict, verdictOf } from "../observation/observe-changes";
+import { type Verdict, verdictOf } from "../observation/verdict";
+import { resumedTurn } from "./resumed-turn";
+import type { ChangedNode } from "../../model/unresolved";
 
 /** A node whose change may have caused the run's failure. */
 export interface Suspect {
@@ -70,7 +72,8 @@ export async function noteFailed(
   const isOfBoot = hasCode(error, "NODE_CAME_BACK_DIFFERENT", "NODE_NOT_BACK");
   const isOfHealth =
     turn.hasBooted && hasCode(error, "NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK", "CHECKS_FAILED");
-  if (!isOfBoot && !(isOfHealth && (await showsFault(turn)))) return false;
+  const hasLoss = hasCode(error, "CHANGE_BREAKS_NODE") && error.values["node"] === turn.node.name;
+  if (!isOfBoot && !hasLoss && !(isOfHealth && (await showsFault(turn)))) return false;
   memory(turn.run).failed.push({ turn, isBroken, hasPassed: false });
   return true;
 }
@@ -117,10 +120,20 @@ function observedTurns(run: RunState): readonly NodeTurn[] {
   return verified.flatMap(({ node }) => turns.get(node) ?? []).toReversed();
 }
 
+/** Includes the nodes that earlier runs have changed. A node whose turn in this run has failed is left to `noteFailed`. */
 function exposedSuspects(run: RunState, { exposed, broken }: Verdict): readonly Suspect[] {
-  return observedTurns(run)
-    .filter(({ node }) => exposed.includes(node.name))
-    .map((turn) => ({ turn, isBroken: turn.node.name === broken, hasPassed: true }))
+  const { turns, failed } = memory(run);
+  const turnOf = (changed: ChangedNode): NodeTurn | undefined => {
+    if (!run.progress.upgraded.has(changed.node)) return resumedTurn(run, changed);
+    return changed.verified && turns.get(changed.node);
+  };
+  return (run.progress.hop?.nodes ?? [])
+    .filter(
+      ({ node }) => exposed.includes(node) && failed.every(({ turn }) => turn.node.name !== node),
+    )
+    .toReversed()
+    .flatMap((changed) => turnOf(changed) ?? [])
+    .map((turn) => ({ turn, isBroken: broken.includes(turn.node.name), hasPassed: true }))
     .toSorted((a, b) => Number(b.isBroken) - Number(a.isBroken));
 }
 

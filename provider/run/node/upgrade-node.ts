@@ -46,6 +46,8 @@ import type { WorkloadRef } from "../../workloads/workload";
 import { requireChangedNodesHealthy, startObservation } from "../observation/observe-changes";
 import { awaitMovedPods, judgeMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
 import { explainFailure, requireNotReverted } from "./reverted";
+import { recordNodeBaseline } from "../observation/node-losses";
+import { requireNoLoss } from "../observation/observe-losses";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -116,6 +118,8 @@ export async function upgradeNode(
     await install(turn);
     await reboot(turn);
     const verification = await verify(turn);
+    // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
+    if (verification.hasOwnPods) await requireNoLoss(run, change.node, turn.change.address);
     await requireNotReverted(turn);
     await returnToService(turn, verification);
     await awaitWorkloads(turn, verification);
@@ -145,6 +149,7 @@ async function check(turn: NodeTurn): Promise<void> {
   await recordBaseline(run, [node.name], { withReplicas: true, isRetry: true, reads });
   await checkDrainAllowed(run, node.name);
   await keepPreviousConfiguration(turn);
+  await recordNodeBaseline(run, node);
 }
 
 async function takeOutOfService(turn: NodeTurn): Promise<void> {

@@ -2,6 +2,7 @@ import type { ChangedNode, Verified } from "../../model/unresolved";
 import { continuedHop, isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
+import { runsImage } from "../../model/images";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -26,6 +27,25 @@ export function observedNodes(run: RunState, stage: HopStage): readonly Observed
     // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
     return progress.upgraded.has(node) || (versions.get(node) === hop.to && !isPending(run, node));
   });
+}
+
+/** False once the node has returned to its previous system or configuration. */
+export function runsChange({ progress, snapshot }: RunState, changed: ChangedNode): boolean {
+  const upgraded = progress.upgraded.get(changed.node);
+  if (upgraded !== undefined) return !upgraded.isRolledBack;
+  const live = snapshot.nodes.find(({ name }) => name === changed.node);
+  if (live === undefined || live.bootId === changed.before?.bootId) return false;
+  if (changed.image !== "") return runsImage(live, changed.image);
+  return changed.staged !== undefined && live.configurationDigest !== changed.configuration;
+}
+
+/** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
+export function unobservedNodes(run: RunState): readonly string[] {
+  const { hop, nodes, upgraded } = run.progress;
+  return (hop?.nodes ?? [])
+    .filter((changed) => changed.verified === undefined && runsChange(run, changed))
+    .map(({ node }) => node)
+    .filter((node) => !upgraded.has(node) && nodes.statusOf(node) === "in-service");
 }
 
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */

@@ -5,32 +5,21 @@ import { withRetry } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
 import { perRun, type RunState } from "../run-state";
-import { describeChange, type HopStage, observedNodes } from "./changed-nodes";
+import { describeChange, type HopStage, observedNodes, unobservedNodes } from "./changed-nodes";
 import { moveFailingPods, runCounterTest, setTaints, type TestResult } from "./counter-test";
 import { requireSameBoots } from "./observe-boots";
 import { acceptPods, observePods, type PodFault, recordUnhealthy } from "./pod-faults";
 import { templateKey, workloadName } from "../../workloads/workload";
 import { valuesFor } from "./known-faults";
 import { awaitLastingFaults, describeFault, type Selection } from "./lasting-faults";
+import { reportUnchecked } from "./node-losses";
+import { requireNoLateLoss } from "./observe-losses";
+import { recordVerdict, verdictOf } from "./verdict";
 
 const memory = perRun(() => ({
   /** Parallel workers take turns, so that a pod is tested once. */
   queue: createQueue(),
-  verdict: undefined as Verdict | undefined,
 }));
-
-/** The change breaks a workload's pods. */
-export interface Verdict {
-  readonly error: UpgradeError;
-  /** The changed nodes that have such a pod, or could get one. */
-  readonly exposed: readonly string[];
-  /** The node of the tested pod, if that cannot move. It is cordoned, and the others only keep their taint. */
-  readonly broken: string | undefined;
-}
-
-export function verdictOf(run: RunState): Verdict | undefined {
-  return memory(run).verdict;
-}
 
 /** After a verdict, only the nodes that still have the change need to keep pods away. */
 export function untaintRolledBackNodes(run: RunState): Promise<void> {
@@ -55,21 +44,30 @@ export async function startObservation(run: RunState, node: string): Promise<voi
 /**
  * Requires that the nodes which this hop has changed are still as healthy as at their verification.
  *
- * @throws UpgradeError CHANGE_BREAKS_PODS, CHANGED_NODE_UNHEALTHY, CHANGED_NODE_REBOOTED, CLUSTER_CALL_FAILED, RUN_STOPPED.
+ * @throws UpgradeError CHANGE_BREAKS_PODS, CHANGED_NODE_UNHEALTHY, CHANGED_NODE_REBOOTED, CLUSTER_CALL_FAILED, and those
+ * of `requireNoLoss`.
  */
 export function requireChangedNodesHealthy(
   run: RunState,
   selection: Selection = { stage: "under-way" },
 ): Promise<void> {
   return memory(run).queue(async () => {
-    const { verdict } = memory(run);
+    const verdict = verdictOf(run);
     if (verdict !== undefined) throw verdict.error;
     if (run.progress.rollback !== undefined) return;
+    for (const node of unobservedNodes(run)) await startObservation(run, node);
     const changed = observedNodes(run, selection.stage);
     if (changed.length > 0) await requireSameBoots(run, changed);
+    await requireNoLateLoss(run, selection.stage);
     // A pod may need a node that is down. That node's own turn waits for its recovery.
     if (run.progress.nodes.inFlight.size === 0) await judgeFaults(run, selection);
   });
+}
+
+/** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
+export async function endObservation(run: RunState): Promise<void> {
+  await requireChangedNodesHealthy(run, { stage: "ending" });
+  reportUnchecked(run, observedNodes(run, "ending"));
 }
 
 /**
@@ -79,7 +77,7 @@ export function requireChangedNodesHealthy(
  */
 export function judgePods(run: RunState, selection: Selection): Promise<void> {
   return memory(run).queue(async () => {
-    const { verdict } = memory(run);
+    const verdict = verdictOf(run);
     if (verdict !== undefined) throw verdict.error;
     await judgeFaults(run, selection);
   });
@@ -130,8 +128,7 @@ async function conclude(run: RunState, { stage, first, result }: Case): Promise<
   const failing = (observation?.faults ?? [])
     .map((fault) => fault.pod)
     .filter((each) => templateKey(each) === templateKey(pod));
-  const broken = hasMoved ? undefined : pod.node;
-  memory(run).verdict = { error, exposed, broken };
+  recordVerdict(run, { error, exposed, broken: hasMoved ? [] : [pod.node] });
   updateChangedNode(run, pod.node, {
     fault: { template: templateKey(pod), isNodeBound: !hasMoved },
   });

@@ -34,6 +34,8 @@ import { findSuspects, type Suspect } from "../node/suspects";
 import { removeTaints } from "../drain/taints";
 import { hasOldSystem } from "../follow-node";
 import { releaseNodes } from "../node/release";
+import { evacuateIsolatedNodes } from "../node/evacuate";
+import { requireNoLoss } from "../observation/observe-losses";
 
 const refusals = perRun((): string[] => []);
 
@@ -65,6 +67,7 @@ export async function rollBackAfter(failed: RunState, error: UpgradeError): Prom
     refusals(run).push(`${turn.node.name} was not rolled back: ${rollback}.`);
     await leave(suspect);
   }
+  await evacuateIsolatedNodes(run);
   if (rollbacks.length === 0) return error;
   // A node that cannot be rolled back must not hold up the others.
   const excused = suspects.map(({ turn }) => turn.node).filter(({ role }) => role === "worker");
@@ -124,8 +127,8 @@ async function hasLostItsReason(run: RunState, open: OpenRollback, node: Node): 
   const hasBegun = isRequested || (open.staged !== undefined && node.staged !== undefined);
   if (hasBegun || nextRollbackStep(open, node) !== "reboot") return false;
   // What failed on it may have moved to other nodes, where it works, or may fail only now and then.
-  const hasFaultyPod = run.progress.hop?.nodes.some(({ fault }) => fault !== undefined) === true;
-  if (hasFaultyPod || open.rollback.code === "CHANGED_NODE_UNHEALTHY") return false;
+  const isGuilty = run.progress.hop?.nodes.some(({ fault, loss }) => fault ?? loss?.isGuilty);
+  if (isGuilty || open.rollback.code === "CHANGED_NODE_UNHEALTHY") return false;
   if (hasPassed && node.cordonState !== undefined) return false;
   if (!node.machineReady || !node.kubernetesReady) return false;
   return (await problemOf(verifyWorkloads(run, [node.name], "before the rollback"))) === undefined;
@@ -270,6 +273,7 @@ async function verifyWorkloads(
   when: string,
 ): Promise<void> {
   await requireRecovery(run, nodes);
+  for (const node of nodes) await requireNoLoss(run, node);
   await requireHealthChecks(run, when);
 }
 

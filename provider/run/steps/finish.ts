@@ -24,7 +24,7 @@ import { requireRecovery } from "../workloads/workload-baseline";
 import { pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { throwIfStopped } from "../stopping";
-import { requireChangedNodesHealthy } from "../observation/observe-changes";
+import { endObservation } from "../observation/observe-changes";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -50,7 +50,7 @@ async function passAll(run: RunState, deadlineMs: number): Promise<void> {
       run.ports.reporter.info(`Not checked: ${name}, because ${result.reason}.`);
     }
   }
-  await requireChangedNodesHealthy(run, { stage: "ending" });
+  await endObservation(run);
   await requireHealthChecks(run, "after the last change");
 }
 
@@ -117,7 +117,7 @@ export const verifyTalos: Step = {
 async function requireHealthyCluster(run: RunState, deadlineMs: number): Promise<void> {
   const what = "the whole cluster to pass every check before the next hop";
   await waitForChecks(run, { what, checks, deadlineMs, isRepeated: true });
-  await requireChangedNodesHealthy(run, { stage: "ending" });
+  await endObservation(run);
   run.progress.hasUnverifiedTalos = false;
 }
 

@@ -210,6 +210,9 @@ export const causesOf = {
 /** Codes that no simulated run may end with, and why. A scenario that ends with one fails. */
 export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   APPLICATION_NOT_READY: "an add-on's resource that stays unsafe",
+  CHANGE_BREAKS_NODE:
+    "a release that breaks a node's network, which has its own seeds in bad-changes",
+  CHANGED_NODE_DEGRADED: "the same, without evidence against the release",
   CHANGE_BREAKS_PODS: "a release that breaks pods, which has its own seeds in bad-changes",
   CHANGED_NODE_UNHEALTHY: "the same, without an unchanged node to compare with",
   // Invalid inputs are never generated: the tests of provider/inputs and test/integration/engine cover them.

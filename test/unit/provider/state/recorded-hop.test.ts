@@ -42,6 +42,15 @@ describe("the hop in a run record", () => {
     assert.deepEqual(parseRecord(recordText(record)), record);
   });
 
+  it("drops the baselines of old healthy nodes before it drops a node", () => {
+    const network = { servers: ["cp-1"], peers: [], templates: ["x".repeat(1_000)] };
+    const healthy = { ...node, before: { at: 1, bootId: "boot", network } };
+    const broken = { ...healthy, loss: { signal: "pod-network", isGuilty: true } } as const;
+    const nodes = [broken, ...Array.from({ length: 40 }, () => healthy)];
+    const kept = parseRecord(recordText(buildRecord({ hop: { ...hop, nodes } })))?.hop?.nodes ?? [];
+    assert.deepEqual([kept.length, kept[0], kept[1], kept.at(-1)], [41, broken, node, healthy]);
+  });
+
   const { failure: _, ...withoutFailure } = hop;
 
   it("keeps the indexes of an earlier release, and takes its run's failure for the hop's", () => {

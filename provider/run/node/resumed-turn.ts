@@ -1,0 +1,45 @@
+import type { UpgradeNode } from "../../model/plan";
+import type { ChangedNode } from "../../model/unresolved";
+import { runningKubernetes } from "../begun-hop";
+import type { RunState } from "../run-state";
+import { newTurn, type NodeTurn } from "./node-turn";
+
+/** The turn in which an earlier run changed the node, as far as its containment or rollback needs it. */
+export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | undefined {
+  const { snapshot, progress, request } = run;
+  const live = snapshot.nodes.find(({ name }) => name === changed.node);
+  if (live === undefined || changed.before === undefined || progress.hop === undefined)
+    return undefined;
+  const change: UpgradeNode = {
+    kind: changed.isControlPlane ? "upgrade-control-plane-node" : "upgrade-worker",
+    node: live.name,
+    address: live.address,
+    from: changed.from,
+    to: progress.hop.to,
+    image: changed.image,
+    legacy: false,
+    noRollback: whyNotReversible(run, changed, live.bootId),
+  };
+  const schematic = changed.schematic
+    ? { id: changed.schematic, factory: undefined }
+    : live.schematic;
+  const earlier = { ...live, bootId: changed.before.bootId, schematic, staged: undefined };
+  const turn = newTurn(run, earlier, change, request.timeouts.nodeMs);
+  turn.hasBooted = true;
+  if (turn.wasContained) turn.cordon = { wasCordoned: snapshot.nodes.length > 1 };
+  return turn;
+}
+
+function whyNotReversible(run: RunState, changed: ChangedNode, bootId: string): string | undefined {
+  const { node, staged, reversibleWith, verified } = changed;
+  if (staged !== undefined) return "an earlier run activated its machine configuration";
+  if (reversibleWith === undefined) return "the run that changed it had planned no rollback";
+  if (reversibleWith !== runningKubernetes(run.snapshot))
+    return "Kubernetes has changed since its upgrade";
+  // Someone may have upgraded it again, which overwrites the previous system.
+  const recorded =
+    run.unresolved.hop?.nodes.find((each) => each.node === node)?.verified ?? verified;
+  if (recorded !== undefined && recorded.bootId !== bootId)
+    return "it has rebooted since its upgrade";
+  return undefined;
+}

@@ -1,0 +1,219 @@
+import type { Node } from "../../model/node";
+import { groupBy } from "../../model/text";
+import type { NetworkBaseline } from "../../model/unresolved";
+import type { Direction, NetworkPath, Probe } from "../../verify/pod-network";
+import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
+import { templateKey } from "../../workloads/workload";
+import { perRun, type RunState } from "../run-state";
+import { unchangedNodes } from "./changed-nodes";
+import { isExempt } from "./pod-faults";
+
+// These bound the requests for one node, in a cluster of any size.
+const maxPods = 4;
+const maxServers = 2;
+
+const memory = perRun(() => ({
+  /** Templates that did not respond before a change, usually because of a network policy. They are tried last. */
+  blocked: new Set<string>(),
+  /** What was measured before the latest drain. */
+  latest: [] as readonly Probe[],
+  isForbidden: false,
+}));
+
+export function isProxyForbidden(run: RunState): boolean {
+  return memory(run).isForbidden;
+}
+
+/** Finds the paths to and from a node that work before its change. Throws PortError. */
+export async function measureNetwork(
+  run: RunState,
+  { name, role }: Node,
+): Promise<NetworkBaseline> {
+  const own = choosePods(run, await listTargets(run, name), templateKey);
+  const elsewhere = role === "controlplane" ? await listTargets(run) : [];
+  const others = elsewhere.filter(({ node }) => node !== name);
+  const probes = await sendProbes(run, [
+    ...pathsBetween(otherServers(run, [name]), own),
+    ...pathsBetween(
+      [name],
+      choosePods(run, others, ({ node }) => node),
+    ),
+  ]);
+  // This machine may have no route to the control-plane nodes. For a worker, any of them is another node.
+  if (role === "worker" && probes.every(({ result }) => result === "unknown"))
+    probes.push(...(await sendProbes(run, pathsBetween([""], own))));
+  memory(run).latest = probes;
+  memory(run).isForbidden ||= probes.some(({ result }) => result === "forbidden");
+  for (const { pod, result } of probes)
+    if (result === "unreachable") memory(run).blocked.add(templateKey(pod));
+  const reached = probes.filter(({ result }) => result === "reached");
+  const distinct = (names: readonly string[]): string[] =>
+    [...new Set(names)].filter((each) => each !== name);
+  return {
+    servers: distinct(reached.map(({ server }) => server)),
+    peers: distinct(reached.map(({ pod }) => pod.node)),
+    templates: distinct(reached.map(({ pod }) => templateKey(pod))),
+  };
+}
+
+/** Probes the paths of a baseline again, with the pods that are at their ends now. Throws PortError. */
+export async function probeNetwork(
+  run: RunState,
+  node: string,
+  { servers, peers }: NetworkBaseline,
+): Promise<Readonly<Record<Direction, readonly Probe[]>>> {
+  const own = await listKnownTargets(run, servers.length > 0 ? [node] : []);
+  const others = await listKnownTargets(
+    run,
+    peers.filter((peer) => isUsable(run, peer)),
+  );
+  const usable = servers.filter((server) => isUsable(run, server));
+  const [inbound, outbound] = await Promise.all([
+    sendProbes(run, pathsBetween(usable, choosePods(run, own, templateKey))),
+    sendProbes(
+      run,
+      pathsBetween(
+        [node],
+        choosePods(run, others, (pod) => pod.node),
+      ),
+    ),
+  ]);
+  return { inbound, outbound };
+}
+
+/** Probes failing paths with other nodes in place of this one, unchanged ones first. Throws PortError. */
+export async function probeControls(
+  run: RunState,
+  node: string,
+  direction: Direction,
+  failed: readonly Probe[],
+): Promise<readonly Probe[]> {
+  if (direction === "outbound") {
+    const paths = failed.flatMap(({ pod }) =>
+      pathsBetween(otherServers(run, [node, pod.node]), [pod]),
+    );
+    return sendProbes(run, paths);
+  }
+  const servers = [...new Set(failed.map(({ server }) => server))];
+  const failing = new Set(failed.map(({ pod }) => templateKey(pod)));
+  const known = knownTemplates(run);
+  const unchanged = new Set(unchangedNodes(run));
+  const candidates = (await listTargets(run)).filter(
+    (pod) => pod.node !== node && known.has(templateKey(pod)),
+  );
+  const ranked = byPreference(candidates, [
+    (pod) => unchanged.has(pod.node),
+    (pod) => failing.has(templateKey(pod)),
+  ]);
+  const paths = servers.flatMap((server) => {
+    const remote = ranked.filter((pod) => isRemote(run, { server, pod }));
+    return pathsBetween([server], remote.slice(0, maxPods));
+  });
+  return sendProbes(run, paths);
+}
+
+/** How these API servers reached the pods of the latest node just before its drain, which may have moved them all. */
+export function earlierControls(
+  run: RunState,
+  node: string,
+  failed: readonly Probe[],
+): readonly Probe[] {
+  const unchanged = unchangedNodes(run);
+  return memory(run).latest.filter(
+    ({ server, pod }) =>
+      pod.node !== node &&
+      unchanged.includes(pod.node) &&
+      failed.some((each) => each.server === server),
+  );
+}
+
+function sendProbes(run: RunState, paths: readonly NetworkPath[]): Promise<Probe[]> {
+  const servers = controlPlane(run);
+  const probes = paths.map(async (path): Promise<Probe> => {
+    // The endpoint leads to the only control-plane node, even through a tunnel.
+    const server =
+      servers.length > 1 ? servers.find(({ name }) => name === path.server) : undefined;
+    return { ...path, result: await run.ports.kubernetes.probePod(path.pod, server?.address) };
+  });
+  return Promise.all(probes);
+}
+
+function pathsBetween(servers: readonly string[], pods: readonly PodFacts[]): NetworkPath[] {
+  return servers.flatMap((server) => pods.map((pod) => ({ server, pod })));
+}
+
+/** A request to a pod on the API server's own node crosses neither the network nor a policy. */
+function isRemote(run: RunState, { server, pod }: NetworkPath): boolean {
+  if (server !== "") return server !== pod.node;
+  return controlPlane(run).every(({ name }) => name !== pod.node);
+}
+
+function controlPlane({ snapshot }: RunState): readonly Node[] {
+  return snapshot.nodes.filter(({ role }) => role === "controlplane");
+}
+
+/** A node that is down for its upgrade, or has failed, says nothing about the other end of a path. */
+function isUsable({ progress: { nodes } }: RunState, node: string): boolean {
+  return nodes.statusOf(node) === "in-service";
+}
+
+function otherServers(run: RunState, excluded: readonly string[]): readonly string[] {
+  const unchanged = unchangedNodes(run);
+  const names = controlPlane(run)
+    .map(({ name }) => name)
+    .filter((name) => !excluded.includes(name) && isUsable(run, name));
+  return byPreference(names, [(name) => unchanged.includes(name)]).slice(0, maxServers);
+}
+
+async function listTargets(run: RunState, node?: string): Promise<readonly PodFacts[]> {
+  const pods = await run.ports.kubernetes.listPods({ node }, "watch");
+  return pods.filter((pod) => pod.httpProbe !== undefined && isServing(pod) && !isExempt(run, pod));
+}
+
+/** The pods on these nodes that are expected to respond. Throws PortError. */
+export async function listKnownTargets(
+  run: RunState,
+  nodes: readonly string[],
+): Promise<readonly PodFacts[]> {
+  const known = knownTemplates(run);
+  const pods = await Promise.all(nodes.map((node) => listTargets(run, node)));
+  return pods.flat().filter((pod) => known.has(templateKey(pod)));
+}
+
+/** The templates whose pods have responded to another node. One that was measured on a drained node may now run on a changed one. */
+function knownTemplates({ progress }: RunState): ReadonlySet<string> {
+  const recorded = progress.hop?.nodes.flatMap(({ before }) => before ?? []) ?? [];
+  const baselines = [...recorded, ...progress.nodeBaselines.values()];
+  return new Set(baselines.flatMap(({ network }) => network?.templates ?? []));
+}
+
+/** At most one pod for each key. A DaemonSet's pod is the most useful, because a drained node still has it. */
+function choosePods(
+  run: RunState,
+  pods: readonly PodFacts[],
+  keyOf: (pod: PodFacts) => string,
+): readonly PodFacts[] {
+  const known = knownTemplates(run);
+  const ranked = byPreference(pods, [
+    (pod) => known.has(templateKey(pod)) || !memory(run).blocked.has(templateKey(pod)),
+    (pod) => !needsEviction(pod),
+    (pod) => known.has(templateKey(pod)),
+    // CoreDNS is seldom behind a network policy.
+    (pod) => pod.namespace === "kube-system",
+  ]);
+  return [...groupBy(ranked, keyOf).values()]
+    .slice(0, maxPods)
+    .flatMap((group) => group.slice(0, 1));
+}
+
+/** Sorts by the first preference in which two items differ. */
+function byPreference<Item>(
+  items: readonly Item[],
+  preferences: readonly ((item: Item) => boolean)[],
+): readonly Item[] {
+  return items.toSorted((left, right) => {
+    const decisive = preferences.find((prefers) => prefers(left) !== prefers(right));
+    if (decisive === undefined) return 0;
+    return decisive(left) ? -1 : 1;
+  });
+}

@@ -1,0 +1,139 @@
+import { acceptLossEntry } from "../../model/allow";
+import type { Node } from "../../model/node";
+import { listed, nameOf } from "../../model/text";
+import {
+  type ChangedNode,
+  type LossSignal,
+  lossSignals,
+  type NodeBaseline,
+} from "../../model/unresolved";
+import { timeOfDay, unlessPortError } from "../../ports";
+import { compareInventory, describeLoss, type Loss } from "../../verify/compare-inventory";
+import { type Direction, type Probe, summarizeProbes } from "../../verify/pod-network";
+import { perRun, type RunState } from "../run-state";
+import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
+
+/** Something that a node had before its change, and lacks now. */
+export interface NodeLoss {
+  readonly signal: LossSignal;
+  /** A clause. */
+  readonly symptom: string;
+  readonly network?: { readonly direction: Direction; readonly failed: readonly Probe[] };
+}
+
+/** A node compared with its baseline. A part that could not be read is neither lost nor intact. */
+export interface Comparison {
+  readonly loss: NodeLoss | undefined;
+  readonly isNetworkIntact: boolean;
+  readonly isInventoryIntact: boolean;
+}
+
+/** The first two sets hold the `bootId` of baselines, which differs in each hop. */
+const memory = perRun(() => ({
+  networkChecked: new Set<string>(),
+  inventoryChecked: new Set<string>(),
+  reported: new Set<string>(),
+}));
+
+/** Reads what the node is compared with after its change. Call before its drain. What cannot be read is left out. */
+export async function recordNodeBaseline(run: RunState, node: Node): Promise<void> {
+  const { ports, progress } = run;
+  const earlier = progress.hop?.nodes.find((each) => each.node === node.name);
+  // A change that repairs the node must bring back what it has lost. A node that a killed run has drained shows less.
+  const isKept = earlier?.loss !== undefined || earlier?.before?.bootId === node.bootId;
+  const before = (isKept ? earlier.before : undefined) ?? {
+    at: Math.round(timeOfDay(ports.clock)),
+    network: await unlessPortError(measureNetwork(run, node)),
+    inventory: await ports.talos.inventory(node.address),
+  };
+  progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
+}
+
+/** Whether `allow` accepts this kind of loss with the Talos version of the current hop. */
+export function isLossAllowed({ request, progress }: RunState, signal: LossSignal): boolean {
+  const entry = acceptLossEntry(signal, progress.hop?.to ?? "");
+  return request.acceptedLosses?.includes(entry) === true;
+}
+
+/** Compares a node with its baseline once, and warns of harmless losses. Throws no PortError. */
+export async function compareNode(
+  run: RunState,
+  { name, address }: Pick<Node, "name" | "address">,
+  before: NodeBaseline,
+): Promise<Comparison> {
+  const [network, inventory] = await Promise.all([
+    compareNetwork(run, name, before),
+    run.ports.talos.inventory(address),
+  ]);
+  const { failures, warnings, unchecked } = compareInventory(before.inventory ?? {}, inventory);
+  const losses = failures
+    .map((loss) => ({ signal: signalOf(loss), symptom: describeLoss(loss) }))
+    .filter(({ signal }) => !isLossAllowed(run, signal));
+  for (const loss of warnings)
+    reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
+  const isNetworkIntact = network === "intact";
+  const isInventoryIntact = losses.length === 0 && unchecked.length === 0;
+  if (isNetworkIntact) memory(run).networkChecked.add(before.bootId);
+  if (isInventoryIntact) memory(run).inventoryChecked.add(before.bootId);
+  const loss = typeof network === "string" ? losses[0] : network;
+  return { loss, isNetworkIntact, isInventoryIntact };
+}
+
+/** A lost carrier counts as a lost link. */
+function signalOf({ kind }: Loss): LossSignal {
+  return lossSignals.find((signal) => signal === kind) ?? "link";
+}
+
+async function compareNetwork(
+  run: RunState,
+  node: string,
+  { network }: NodeBaseline,
+): Promise<NodeLoss | "intact" | "unknown"> {
+  if (network === undefined || isLossAllowed(run, "pod-network")) return "unknown";
+  const probes = await unlessPortError(probeNetwork(run, node, network));
+  if (probes === undefined) return "unknown";
+  for (const direction of ["inbound", "outbound"] as const) {
+    if (summarizeProbes(probes[direction]) !== "fails") continue;
+    const failed = probes[direction].filter(({ result }) => result === "unreachable");
+    const symptom = failed.slice(0, 1).map(describeProbe).join();
+    return { signal: "pod-network", symptom, network: { direction, failed } };
+  }
+  return summarizeProbes([...probes.inbound, ...probes.outbound]) === "works"
+    ? "intact"
+    : "unknown";
+}
+
+/** Such as `cp-1 cannot reach the ready pod apps/web-1 on worker-1`. */
+export function describeProbe({ server, pod, result }: Probe): string {
+  const verb = result === "reached" ? "reached" : "cannot reach";
+  return `${server || "the API server"} ${verb} the ready pod ${nameOf(pod)} on ${pod.node}`;
+}
+
+/** Whether no pod has shown yet that the node's network still works, although one did before. */
+export function isNetworkUnproven(run: RunState, { before }: ChangedNode): boolean {
+  const hadPaths = before?.network !== undefined && before.network.templates.length > 0;
+  return hadPaths && !memory(run).networkChecked.has(before.bootId);
+}
+
+/** Names, in one line, what this run could not compare on the changed nodes. */
+export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]): void {
+  const { networkChecked, inventoryChecked } = memory(run);
+  const missingIn = (checked: ReadonlySet<string>): readonly string[] =>
+    changed.filter(({ before }) => !checked.has(before?.bootId ?? "")).map(({ node }) => node);
+  const needsNetwork = run.snapshot.nodes.length > 1 && !isLossAllowed(run, "pod-network");
+  const [network, inventory] = [missingIn(networkChecked), missingIn(inventoryChecked)];
+  const reason = isProxyForbidden(run)
+    ? "no permission to get pods/proxy"
+    : "no HTTP probe to compare";
+  const parts: string[] = [];
+  if (needsNetwork && network.length > 0)
+    parts.push(`the pod network of ${listed(network)} (${reason})`);
+  if (inventory.length > 0) parts.push(`some links, routes or services of ${listed(inventory)}`);
+  if (parts.length > 0) reportOnce(run, "info", `Not checked: ${parts.join("; ")}.`);
+}
+
+function reportOnce(run: RunState, level: "info" | "warn", line: string): void {
+  const { reported } = memory(run);
+  if (!reported.has(line)) run.ports.reporter[level](line);
+  reported.add(line);
+}

@@ -1,0 +1,55 @@
+import type { Reachability } from "../ports/pod-proxy";
+import type { PodFacts } from "../workloads/pod";
+import { templateKey } from "../workloads/workload";
+
+/** The way from an API server to a pod on another node. */
+export interface NetworkPath {
+  /** The API server's node. Empty for the cluster's endpoint, behind which any control-plane node may respond. */
+  readonly server: string;
+  readonly pod: PodFacts;
+}
+
+export interface Probe extends NetworkPath {
+  readonly result: Reachability;
+}
+
+/** Seen from a changed node: to its pods, or from its API server to the pods of others. */
+export type Direction = "inbound" | "outbound";
+
+/** One pod that responds shows that a direction works, because a single pod can fail for reasons of its own. */
+export function summarizeProbes(probes: readonly Probe[]): "works" | "fails" | "unknown" {
+  if (probes.some(({ result }) => result === "reached")) return "works";
+  return probes.some(({ result }) => result === "unreachable") ? "fails" : "unknown";
+}
+
+export interface NetworkEvidence {
+  readonly direction: Direction;
+  /** The node's paths that worked before its change, and keep failing. */
+  readonly failed: readonly Probe[];
+  /** The same paths with another node in place of the changed one. */
+  readonly controls: readonly Probe[];
+  /** The NetworkPolicies of each failing pod's namespace, compared with the start of the hop. */
+  readonly policies: readonly ("changed" | "unchanged" | "unreadable")[];
+}
+
+export type NetworkVerdict =
+  | { readonly kind: "guilty"; readonly witness: Probe | undefined }
+  | { readonly kind: "innocent" | "unknown" };
+
+/** The node is guilty only if neither a network policy nor the other end of its paths can be the cause. */
+export function evaluateNetwork(evidence: NetworkEvidence): NetworkVerdict {
+  const { direction, failed, controls, policies } = evidence;
+  const templates = new Set(failed.map(({ pod }) => templateKey(pod)));
+  const alike = controls.filter(({ pod }) => templates.has(templateKey(pod)));
+  const isReached = ({ result }: Probe): boolean => result === "reached";
+  if (policies.every((state) => state === "changed") && !alike.some(isReached))
+    return { kind: "innocent" };
+  if (alike.some(isReached)) return { kind: "guilty", witness: alike.find(isReached) };
+  if (summarizeProbes(alike) === "fails" || !policies.includes("unchanged"))
+    return { kind: "unknown" };
+  if (controls.some(isReached)) return { kind: "guilty", witness: controls.find(isReached) };
+  // The only control-plane node has no control. It is what the failing paths to different nodes have in common.
+  const peers = new Set(failed.map(({ pod }) => pod.node));
+  if (direction === "outbound" && peers.size > 1) return { kind: "guilty", witness: undefined };
+  return { kind: "unknown" };
+}

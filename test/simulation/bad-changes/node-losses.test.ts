@@ -1,0 +1,159 @@
+import assert from "node:assert/strict";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { taintedNodes } from "../../../simulator/invariants/conduct";
+import { existingStack, type Stack } from "../cases/existing-stack";
+import { badVersion, cordonedNodes } from "./breakages";
+import { type Arrange, changedNodes, guiltyChanges, workingPods } from "./late-faults";
+import { addAgent, breakNetwork, guiltyLosses, innocentLosses } from "./node-losses";
+
+const hourMs = 3_600_000;
+const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
+const withAgent = guiltyLosses["the pod network is down, and a DaemonSet shows it"];
+const withMovedPods =
+  guiltyLosses["the pod network is down, and only pods that move there show it"];
+
+/** By default only the workers are upgraded. The timeouts are the defaults. */
+async function arrange(change: Arrange, more: Properties = {}, controlPlanes = 1) {
+  const stack = await existingStack({ controlPlanes, workers: 3 });
+  const allow = ["control-plane-downtime"];
+  const request = { talosVersion: badVersion, nodes: workers, allow, ...change(stack), ...more };
+  await stack.wait(120_000);
+  return { stack, request };
+}
+
+async function assertEnds(stack: Stack, request: Properties, expected: string): Promise<string> {
+  const { code, text } = await stack.up(request);
+  assert.equal(code, expected, text);
+  return text;
+}
+
+function assertUndone(stack: Stack): void {
+  assert.deepEqual(
+    [...changedNodes(stack), ...cordonedNodes(stack), ...taintedNodes(stack.sim)],
+    [],
+  );
+  assert.deepEqual(stack.boots().filter(Boolean), [2]);
+}
+
+describe("a release that takes something from a node whose pods stay ready", () => {
+  for (const [title, change] of Object.entries(guiltyLosses))
+    it(`is rolled back before a second node reboots: ${title}`, async () => {
+      const { stack, request } = await arrange(change, { rollbackOnFailure: true });
+      assert.match(await assertEnds(stack, request, "ROLLED_BACK"), /CHANGE_BREAKS_NODE/);
+      await assertEnds(stack, request, "NODE_FELL_BACK_BEFORE");
+      assertUndone(stack);
+    });
+
+  for (const controlPlanes of [1, 3])
+    it(`is found on the first of ${controlPlanes} control-plane nodes, which has no pod to probe`, async () => {
+      const more = { rollbackOnFailure: true, nodes: undefined };
+      const { stack, request } = await arrange(withMovedPods, more, controlPlanes);
+      await assertEnds(stack, request, "ROLLED_BACK");
+      assertUndone(stack);
+    });
+
+  it("moves the pods away, and holds the empty node and the hop until the loss is accepted", async () => {
+    const { stack, request } = await arrange(withMovedPods);
+    const text = await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+    assert.match(text, /demo-worker-1.*1\.13\.0.*1\.13\.4.*pod \S+\/\S+ on demo-worker-1/s);
+    await stack.wait(hourMs);
+    await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+    assert.deepEqual(workingPods(stack), [true, true, true, true]);
+    assert.deepEqual([changedNodes(stack), cordonedNodes(stack)], [[workers[0]], [workers[0]]]);
+    const others = ["accept-loss:pod-network@1.13.3", `accept-loss:link@${badVersion}`];
+    await assertEnds(stack, { ...request, allow: others }, "CHANGE_BREAKS_NODE");
+    await assertEnds(stack, { ...request, allow: text.match(/accept-loss:[\w@.-]+/g) }, "done");
+  });
+
+  it("continues once the network works again", async () => {
+    const { stack, request } = await arrange(addAgent);
+    const repair = breakNetwork(stack);
+    await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+    repair();
+    await assertEnds(stack, request, "done");
+    assert.deepEqual([changedNodes(stack), cordonedNodes(stack)], [workers, []]);
+  });
+
+  for (const [isFixed, code] of [
+    [true, "done"],
+    [false, "CHANGE_BREAKS_NODE"],
+  ] as const)
+    it(`ends with ${code} on the next release, which is ${isFixed ? "fixed" : "broken too"}`, async () => {
+      const { stack, request } = await arrange(withAgent);
+      await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+      if (!isFixed) injectDefect(stack.sim, { kind: "pod-network-down", talosVersion: "1.13.5" });
+      await assertEnds(stack, { ...request, talosVersion: "1.13.5" }, code);
+      assert.deepEqual(stack.boots(), isFixed ? [0, 2, 1, 1] : [0, 2, 0, 0]);
+    });
+
+  it("lets the operator go back", async () => {
+    const { stack, request } = await arrange(withMovedPods);
+    await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+    await assertEnds(stack, { allow: [`downgrade-from:${badVersion}`] }, "done");
+    assertUndone(stack);
+  });
+
+  it("says that a rollback has not brought the network back", async () => {
+    const { stack, request } = await arrange(withAgent, { rollbackOnFailure: true });
+    const defect = { kind: "pod-network-down", talosVersion: "1.13.0", node: workers[0] } as const;
+    stack.at("down", 1, () => injectDefect(stack.sim, defect));
+    await assertEnds(stack, request, "ROLLBACK_DID_NOT_HELP");
+    assert.deepEqual(cordonedNodes(stack), [workers[0]]);
+  });
+
+  it("stops every job, and accuses nobody, if a link fails after the node has passed", async () => {
+    const defect = {
+      kind: "inventory-lost",
+      item: "carrier",
+      talosVersion: badVersion,
+      afterSeconds: 100,
+    } as const;
+    const { stack, request } = await arrange(({ sim }) => void injectDefect(sim, defect), {
+      rollbackOnFailure: true,
+    });
+    await assertEnds(stack, request, "CHANGED_NODE_DEGRADED");
+    const boots = stack.boots();
+    await assertEnds(stack, request, "CHANGED_NODE_DEGRADED");
+    assert.deepEqual([stack.boots(), stack.logged("rollback")], [boots, []]);
+  });
+});
+
+describe("a node that a killed run has changed", () => {
+  const faults = { withAgent, withMovedPods, withCrashes: guiltyChanges["an application crashes"] };
+  for (const [title, change] of Object.entries(faults))
+    it(`is rolled back by the next run: ${title}`, async () => {
+      const { stack, request } = await arrange(change, { rollbackOnFailure: true });
+      stack.at("down", 1, () => stack.kill());
+      await stack.up(request);
+      await stack.wait(hourMs);
+      await assertEnds(stack, request, "ROLLED_BACK");
+      assertUndone(stack);
+    });
+});
+
+describe("what only looks like a loss", () => {
+  for (const [title, event] of Object.entries(innocentLosses))
+    it(`does not stop the upgrade: ${title}`, async () => {
+      const { stack, request } = await arrange(event, {
+        rollbackOnFailure: true,
+        nodes: undefined,
+      });
+      await assertEnds(stack, request, "done");
+    });
+});
+
+describe("the line that names what was not compared", () => {
+  for (const [change, count] of [
+    [addAgent, 0],
+    [innocentLosses["a NetworkPolicy blocks the probes"], 1],
+  ] as const)
+    it(`is printed ${count} times: ${change.name}`, async () => {
+      const { stack, request } = await arrange(change);
+      await assertEnds(stack, request, "done");
+      assert.equal(
+        stack.lines.filter((line) => /Not checked.*demo-worker-1/.test(line)).length,
+        count,
+      );
+    });
+});
