@@ -1,17 +1,15 @@
-import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { execa } from "execa";
 import { projectRoot } from "../../scripts/project-root";
 import { type ApplicationCluster, otherTalos } from "../e2e/real/install-database";
-import type { RealCluster } from "../e2e/real/real-cluster";
 import { succeed } from "../integration/engine/support/engine";
 import { median, onRealNodes } from "./real-nodes";
 import { type Phase, phases, timePhases } from "./real-phases";
 import type { Route } from "./requests/client-process";
-import { installServices, nodeNetwork, resetPlacement } from "./requests/install-services";
+import { installServices, resetPlacement } from "./requests/install-services";
 import { nodeNames } from "./requests/services";
 import { ratio, type Table } from "./table";
+import { runScript, startClient } from "./requests/start-client";
 
 /** Upgrades all nodes to this version of Talos. */
 type Procedure = (cluster: ApplicationCluster, talos: string) => Promise<void>;
@@ -20,8 +18,6 @@ interface Measured {
   readonly times: Readonly<Record<Phase, number>>;
   readonly routes: readonly Route[];
 }
-
-const runScript = join(projectRoot(), "test/e2e/real/nodes/run");
 
 const pulumiUp: Procedure = async ({ upgrades }, talos) => {
   upgrades.request(
@@ -75,23 +71,6 @@ async function measure(cluster: ApplicationCluster, procedure: Procedure): Promi
   await Promise.allSettled([timing]);
   const routes = await stopClient();
   return { times: await timing, routes };
-}
-
-async function startClient(nodes: RealCluster): Promise<() => Promise<readonly Route[]>> {
-  const program = join(__dirname, "requests", "client-process.js");
-  const args = [nodes.directory, process.execPath, program, nodes.directory, nodeNetwork(nodes)];
-  const child = spawn(runScript, args, { stdio: ["pipe", "pipe", "inherit"] });
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const readLine = async (): Promise<string> => {
-    const line = await lines.next();
-    if (line.done === true) throw new Error("The client has exited.");
-    return line.value;
-  };
-  await readLine();
-  return async () => {
-    child.stdin.end();
-    return JSON.parse(await readLine()) as readonly Route[];
-  };
 }
 
 const sum = (values: readonly number[]): number => values.reduce((total, each) => total + each, 0);

@@ -1,0 +1,83 @@
+import { readFile, rename, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { execa } from "execa";
+import { nodeNames } from "../../bench/requests/services";
+import type { ApplicationCluster } from "./install-database";
+
+export const badVersion = "1.13.4";
+
+/** Makes `badVersion` faulty. The result undoes that. */
+export type BadRelease = (cluster: ApplicationCluster) => Promise<() => Promise<unknown>>;
+
+/** The nodes that have last booted `badVersion`, according to the host. */
+export async function nodesOnBadVersion(directory: string): Promise<readonly string[]> {
+  const slot = (node: string) => readFile(join(directory, "nodes", node, "slots/booted"), "utf8");
+  const versions = await Promise.all(nodeNames.map(slot));
+  return nodeNames.filter((_, index) => versions[index]?.trim() === badVersion);
+}
+
+const dropRules = `table ip overlay {
+  chain in { type filter hook prerouting priority -300; iifname "eth0" ip daddr 10.244.0.0/16 drop; }
+  chain out { type filter hook postrouting priority 300; oifname "eth0" ip daddr 10.244.0.0/16 drop; }
+}`;
+
+/** Pod traffic to and from other nodes is dropped. The node and its pods are ready. A reboot removes the rules. */
+export const podNetwork: BadRelease = async ({ nodes: { directory } }) => {
+  const name = (await readFile(join(directory, "name"), "utf8")).trim();
+  const root = join(directory, `root-${badVersion}`);
+  const nft = (node: string, command: string) =>
+    execa("ip", ["netns", "exec", `${name}-${node}`, "chroot", root, "/usr/sbin/nft", command], {
+      reject: false,
+    });
+  const ended = new AbortController();
+  const watch = async (): Promise<void> => {
+    const broken = new Set<string>();
+    while (!ended.signal.aborted) {
+      for (const node of await nodesOnBadVersion(directory)) {
+        if (!broken.has(node) && !(await nft(node, dropRules)).failed) broken.add(node);
+      }
+      await setTimeout(1_000);
+    }
+  };
+  const watching = watch();
+  return () => {
+    ended.abort();
+    return watching;
+  };
+};
+
+const labels = { app: "files" };
+const script = `if grep -q v${badVersion} /release; then echo cannot mount; exit 1; fi; touch /tmp/ready; exec sleep infinity`;
+const container = {
+  name: "files",
+  // It has a shell.
+  image: "registry.k8s.io/kube-proxy:v1.35.0",
+  command: ["sh", "-c", script],
+  readinessProbe: { exec: { command: ["test", "-e", "/tmp/ready"] }, periodSeconds: 3 },
+  volumeMounts: [{ name: "release", mountPath: "/release", readOnly: true }],
+};
+
+/** An application cannot start. An upgraded node looks healthy until a later drain moves a replica there. */
+export const movedPods: BadRelease = async ({ upgrades }) => {
+  // Pod Security admits a hostPath there.
+  const kubectl = await upgrades.inNamespace("kube-system");
+  const volumes = [{ name: "release", hostPath: { path: "/etc/os-release" } }];
+  const pod = { terminationGracePeriodSeconds: 1, volumes, containers: [container] };
+  const template = { metadata: { labels }, spec: pod };
+  const spec = { replicas: 3, selector: { matchLabels: labels }, template };
+  await kubectl("apply -f -", [
+    { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "files" }, spec },
+  ]);
+  await kubectl("rollout status deployment/files --timeout 3m");
+  return () => kubectl("delete deployment/files");
+};
+
+/** The container runtime does not start, so neither do etcd and the kubelet. The Talos API responds. */
+export const containerRuntime: BadRelease = async ({ nodes }) => {
+  const file = join(nodes.directory, `root-${badVersion}`, "etc/cri/containerd.toml");
+  // The file is a hard link into the build cache.
+  await rename(file, `${file}.working`);
+  await writeFile(file, "version = [\n");
+  return () => rename(`${file}.working`, file);
+};
