@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { runLateFaultSeed } from "./bad-changes/run-late-fault-seed";
 import { generateFleet } from "./fleet/generate-fleet";
 import { runFleet } from "./fleet/run-fleet";
 import { failingSeeds, tallyFleets, tallyLines } from "./fleet/tally";
@@ -26,6 +27,8 @@ const usage = `Simulates cluster upgrades, generated from seeds.
   npm run simulate -- --reference N --surge    the same, with drain.surge
   npm run simulate -- --fleet N [--from N]     run N scenarios of a canary and a production stack, and count violations
   npm run simulate -- --fleet-seed N           replay one of those and print its timeline
+  npm run simulate -- --late-faults N [--from N]
+                                               run N scenarios with a guilty or an innocent change, and count wrong outcomes
 
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
                                                interrupt this run at every event, or print the timeline for one
@@ -43,6 +46,7 @@ const options = {
   surge: { type: "boolean" },
   fleet: { type: "string" },
   "fleet-seed": { type: "string" },
+  "late-faults": { type: "string" },
   runs: { type: "string" },
   minutes: { type: "string" },
   jobs: { type: "string" },
@@ -75,6 +79,8 @@ async function main(): Promise<number> {
     return reference(Number(values.from), Number(values.reference), values.surge);
   if (values?.fleet !== undefined) return fleet(Number(values.from), Number(values.fleet));
   if (values?.["fleet-seed"] !== undefined) return replayFleet(Number(values["fleet-seed"]));
+  if (values?.["late-faults"] !== undefined)
+    return lateFaults(Number(values.from), Number(values["late-faults"]));
   const scenario = values?.scenario ?? values?.story;
   if (scenario !== undefined) return replayJson(scenario);
   if (values?.seed !== undefined) return replaySeed(Number(values.seed), values.shrink);
@@ -190,6 +196,21 @@ async function fleet(first: number, count: number): Promise<number> {
   const tally = await tallyFleets(first, count);
   print(tallyLines(tally).join("\n"));
   return failingSeeds(tally).length === 0 ? 0 : 1;
+}
+
+async function lateFaults(first: number, count: number): Promise<number> {
+  const counts = { guilty: 0, innocent: 0, wrong: 0 };
+  for (let seed = first; seed < first + count; seed += 1) {
+    const outcome = await runLateFaultSeed(seed).catch((error: unknown) => {
+      print(String(error));
+      return "wrong" as const;
+    });
+    counts[outcome] += 1;
+  }
+  print(
+    `${counts.guilty} guilty changes were stopped, ${counts.innocent} innocent ones were not rolled back, and ${counts.wrong} seeds failed.`,
+  );
+  return counts.wrong === 0 ? 0 : 1;
 }
 
 async function replayFleet(seed: number): Promise<number> {

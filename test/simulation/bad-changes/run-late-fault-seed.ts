@@ -10,19 +10,24 @@ import { pdbsRespected } from "../../../simulator/invariants/workloads";
 import { existingStack } from "../cases/existing-stack";
 import { happens } from "../scenario/choose";
 import { badVersion } from "./breakages";
-import { changedNodes, guiltyChanges, innocentEvents } from "./late-faults";
+import { type Arrange, changedNodes, guiltyChanges, innocentEvents } from "./late-faults";
+import { guiltyLosses, innocentLosses } from "./node-losses";
 
 const jobs = 3;
 
+/** A seed first draws whether the failure shows in pods or on a node. */
+const guilty: readonly Record<string, Arrange>[] = [guiltyChanges, guiltyLosses];
+const innocent: readonly Record<string, Arrange>[] = [innocentEvents, innocentLosses];
+
 /**
- * Hourly jobs meet a change that breaks pods later, or a failure that has another cause. The first job may be killed. The
+ * Hourly jobs meet a change that breaks pods or nodes later, or a failure that has another cause. The first job may be killed. The
  * seed knows which it is, so the product's own verdict plays no part.
  */
 export async function runLateFaultSeed(seed: number): Promise<"guilty" | "innocent"> {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
   const pick = <T>(items: readonly T[]): T => items[random.integer(items.length)] ?? assert.fail();
   const isGuilty = happens(random, 50);
-  const [title, arrange] = pick(Object.entries(isGuilty ? guiltyChanges : innocentEvents));
+  const [title, arrange] = pick(Object.entries(pick(isGuilty ? guilty : innocent)));
   const stack = await existingStack({ seed, controlPlanes: pick([1, 3]), workers: pick([3, 4]) });
   const request = {
     talosVersion: badVersion,
@@ -53,7 +58,12 @@ export async function runLateFaultSeed(seed: number): Promise<"guilty" | "innoce
   const scenario = `seed ${seed}, ${title}: ${codes.join(", ")}; changed: ${changedNodes(stack).join(" ")}`;
   assert.ok(!codes.includes("RUN_BROKE"), scenario);
   assert.deepEqual(checker.finish(), [], scenario);
-  if (isGuilty) assert.ok(!codes.includes("done"), scenario);
-  else assert.deepEqual(stack.logged("rollback"), [], scenario);
+  if (isGuilty) assert.ok(!codes.includes("done"), `A guilty change succeeded: ${scenario}`);
+  else
+    assert.deepEqual(
+      stack.logged("rollback"),
+      [],
+      `An innocent change was rolled back: ${scenario}`,
+    );
   return isGuilty ? "guilty" : "innocent";
 }
