@@ -55,6 +55,8 @@ export type PollResult<T> =
       readonly value: T;
       /** A source that is known to lag behind has not agreed yet. The poll counts as a pass, but not as the last one. */
       readonly lagging?: string;
+      /** The condition is known to have held for long enough, so no further pass is needed. */
+      readonly isSteady?: boolean | undefined;
     }
   | (Waiting & {
       /** How many items are missing. A new minimum counts as progress and restarts the deadline. */
@@ -124,7 +126,8 @@ async function pollUntilDone<T>(
     if (result.kind === "failed") throw result.error;
     const passes = count(result);
     const passDelayMs = delayAfterPass(wait, isFirst ? result : undefined, polledAt);
-    const isConfirmed = passes >= (wait.consecutivePasses ?? 1) || passDelayMs <= 0;
+    const isSteady = result.kind === "passed" && result.isSteady === true;
+    const isConfirmed = isSteady || passes >= (wait.consecutivePasses ?? 1) || passDelayMs <= 0;
     const reason = result.kind === "waiting" ? result.reason : result.lagging;
     if (reason !== undefined) report(reason);
     else if (result.kind === "passed" && isConfirmed) return result;

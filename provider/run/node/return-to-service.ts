@@ -8,6 +8,9 @@ import type { NodeTurn } from "./node-turn";
 import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
 import { awaitNodeReady, verifyClusterAfterNode } from "./verify-node";
 import { confirmRecovery, probeRecovery } from "../workloads/workload-baseline";
+import { unlessPortError } from "../../ports";
+import { staysObserved } from "../observation/changed-nodes";
+import { haveRunSteadily } from "../observation/pod-symptoms";
 
 /** What a verification has left for after the uncordon, because some pods can run only on this node. */
 export interface Verification {
@@ -34,13 +37,22 @@ export async function verify({ run, change, bootId }: NodeTurn): Promise<Verific
   const hasCoreDns = results.every(
     ({ result }) => result.kind !== "skipped" || !result.isPostponed,
   );
-  if (await confirmRecovery(run, node, recoveredAt))
-    return { hasAllPods: true, hasOwnPods: true, hasCoreDns };
+  const isSteady = (): Promise<boolean> => needsNoConfirmation(run, node);
+  const hasRecovered = async (): Promise<boolean> => {
+    if (await isSteady()) return (await probeRecovery(run, node)) !== undefined;
+    return confirmRecovery(run, node, recoveredAt);
+  };
+  if (await hasRecovered()) return { hasAllPods: true, hasOwnPods: true, hasCoreDns };
 
   recoveredAt = undefined;
-  const hasOwnPods = await awaitOwnPods(run, node, probe);
-  const hasAllPods = hasOwnPods && (await confirmRecovery(run, node, recoveredAt));
-  return { hasAllPods, hasOwnPods, hasCoreDns };
+  const hasOwnPods = await awaitOwnPods(run, node, { whileConfirming: probe, isSteady });
+  return { hasAllPods: hasOwnPods && (await hasRecovered()), hasOwnPods, hasCoreDns };
+}
+
+/** Pods that took a while to become ready do not die at their start. If they die later, the observation finds it. */
+async function needsNoConfirmation(run: RunState, node: string): Promise<boolean> {
+  if (!staysObserved(run, node)) return false;
+  return haveRunSteadily((await unlessPortError(run.ports.kubernetes.podsOnNode(node))) ?? []);
 }
 
 /**

@@ -29,6 +29,15 @@ export function observedNodes(run: RunState, stage: HopStage): readonly Observed
   });
 }
 
+/** Whether the node will be observed while another one is drained, so that a fault which shows later still stops the hop. */
+export function staysObserved(run: RunState, node: string): boolean {
+  const { hop, rollback } = run.progress;
+  if (hop === undefined || hop.isRepair || rollback !== undefined) return false;
+  const isChanged = hop.nodes.some((each) => each.node === node && each.before !== undefined);
+  const begun = new Set(hop.nodes.map((each) => each.node));
+  return isChanged && [...pendingNames(run)].some((name) => !begun.has(name));
+}
+
 /** False once the node has returned to its previous system or configuration. */
 export function runsChange({ progress, snapshot }: RunState, changed: ChangedNode): boolean {
   const upgraded = progress.upgraded.get(changed.node);

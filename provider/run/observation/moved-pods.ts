@@ -21,9 +21,18 @@ import {
   wasHealthy,
 } from "./pod-faults";
 import type { Symptom } from "./pod-symptoms";
+import { getOrCreate } from "../../model/memoize";
 
 /** The templates that no drain waits for any more, because their failure has another cause than the change. */
 const cleared = perRun(() => new Set<string>());
+
+/** Without a watch, each observation lists all pods, so it is repeated only this often. */
+const listIntervalMs = 10_000;
+const lastList = perRun(() => new Map<string, number>());
+
+function isWatching({ watch }: RunState, node: string): boolean {
+  return watch?.nextChange(node) !== undefined;
+}
 
 function changedNames(run: RunState, drained: string): readonly string[] {
   return observedNodes(run, "under-way").flatMap(({ node }) => (node === drained ? [] : node));
@@ -54,6 +63,10 @@ export async function findMovedPodFailure(
   drained: string,
 ): Promise<UpgradeError | undefined> {
   if (changedNames(run, drained).length === 0) return undefined;
+  const now = run.ports.clock.now();
+  const ageMs = now - getOrCreate(lastList(run), drained, () => now);
+  if (!isWatching(run, drained) && ageMs < listIntervalMs) return undefined;
+  lastList(run).set(drained, now);
   const observation = await unlessPortError(observeMovedPods(run, drained));
   const { pod } = observation?.faults.find((fault) => isOverdue(run, fault)) ?? {};
   if (pod === undefined) return undefined;
@@ -96,6 +109,7 @@ export async function awaitMovedPods(run: RunState, drained: string): Promise<bo
       (pod) => !proven.has(templateKey(pod)),
     );
     if (awaited.length === 0) return { kind: "passed", value: true };
+    if (!isWatching(run, drained)) await run.ports.clock.sleep(listIntervalMs);
     const reasons = awaited.map((pod) =>
       pod.ready ? `pod ${pod.name} must stay ready` : describeUnreadyPod(pod),
     );

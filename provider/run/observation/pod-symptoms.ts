@@ -4,7 +4,7 @@ import {
   isStarting,
   stallReason,
 } from "../../workloads/failing-pods";
-import { isActive, type PodFacts, restartCount } from "../../workloads/pod";
+import { isActive, lastStartedAt, type PodFacts, restartCount } from "../../workloads/pod";
 
 /**
  * What a pod on a changed node shows:
@@ -33,6 +33,17 @@ export function symptomOf(pod: PodFacts, restartsBefore: number, now: number): S
 
 /** A container that dies soon after each start is ready until then. */
 export const minSteadyMs = 10_000;
+
+/**
+ * Whether the pods of one node are ready, and every container had already run for `minSteadyMs` when the last of them became
+ * so. Both times are from the node's clock.
+ */
+export function haveRunSteadily(pods: readonly PodFacts[]): boolean {
+  const active = pods.filter(isActive);
+  if (active.length === 0 || !active.every(({ ready }) => ready)) return false;
+  const lastReady = Math.max(...active.map(({ readyChangedAt = -Infinity }) => readyChangedAt));
+  return active.every((pod) => lastReady - (lastStartedAt(pod) ?? Infinity) >= minSteadyMs);
+}
 
 /** How long a pod must work to show that it does not crash as this one does. */
 export function steadyMsFor({ containers }: PodFacts): number {

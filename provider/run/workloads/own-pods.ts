@@ -1,6 +1,6 @@
 import { unlessPortError } from "../../ports";
 import type { RunState } from "../run-state";
-import { readDisplacement, requireRecovery } from "./workload-baseline";
+import { readDisplacement, type RecoveryOptions, requireRecovery } from "./workload-baseline";
 import { newCachedReads } from "./cached-reads";
 
 /** How long pods that can run only on a node wait for its DaemonSets, which may in turn need one of them. */
@@ -15,7 +15,7 @@ export function requireOwnPods(run: RunState, node: string): Promise<void> {
 export async function awaitOwnPods(
   run: RunState,
   node: string,
-  whileConfirming?: () => Promise<void>,
+  confirmation: Pick<RecoveryOptions, "whileConfirming" | "isSteady"> = {},
 ): Promise<boolean> {
   const { clock, reporter } = run.ports;
   const limit = clock.now() + Math.min(pinnedWaitMs, run.request.timeouts.recoveryMs);
@@ -31,7 +31,7 @@ export async function awaitOwnPods(
   await requireRecovery(run, [node], "NODE_HAS_LESS", {
     isNodeOnly: true,
     endsEarly,
-    whileConfirming,
+    ...confirmation,
   });
   return areReady;
 }

@@ -163,7 +163,7 @@ async function countReady(
 
 type RecoveryCode = "NODE_HAS_LESS" | "SOAK_FAILED";
 
-interface RecoveryOptions {
+export interface RecoveryOptions {
   /** A result of `probeRecovery`, which counts as the first pass. */
   readonly recoveredAt?: number | undefined;
   /** Waits for all replicas of the workload with this key, and for nothing else. */
@@ -172,6 +172,8 @@ interface RecoveryOptions {
   readonly isNodeOnly?: boolean;
   /** Called after each poll that finds something missing. If it returns true, the wait ends without an error. */
   readonly endsEarly?: () => Promise<boolean>;
+  /** Called after a pass. If it returns true, no second pass is needed. */
+  readonly isSteady?: () => Promise<boolean>;
   /** Runs between the first pass and the one that confirms it. */
   readonly whileConfirming?: (() => Promise<void>) | undefined;
 }
@@ -191,7 +193,7 @@ interface Unrecovered {
 async function awaitBaseline(
   run: RunState,
   nodes: readonly string[],
-  { recoveredAt, endsEarly, whileConfirming, ...scope }: RecoveryOptions,
+  { recoveredAt, endsEarly, isSteady, whileConfirming, ...scope }: RecoveryOptions,
 ): Promise<Unrecovered | undefined> {
   const { recoveryMs } = run.request.timeouts;
   const limitMs = Math.max(recoveryMs, run.request.drain.waitMs);
@@ -218,7 +220,8 @@ async function awaitBaseline(
         const found = await findLosses(run, nodes, scope);
         hasEnded = found.length > 0 && (hasEnded || (await endsEarly?.()) === true);
         if (hasEnded) return { kind: "passed", value: undefined };
-        if (found.length === 0) return { kind: "passed", value: undefined };
+        if (found.length === 0)
+          return { kind: "passed", value: undefined, isSteady: await isSteady?.() };
         [losses, isRecovering] = [found, watchRecovery(found)];
         for (const advice of run.ports.clock.now() < adviseAt
           ? []

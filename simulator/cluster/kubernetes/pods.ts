@@ -22,6 +22,7 @@ import {
   withCondition,
 } from "./read-objects";
 import { asFailing, startFailure } from "./start-failures";
+import { simulationEpoch } from "../clocks";
 
 /**
  * Creates a pod that is Ready once it had time to start. Without a node it waits for the scheduler. Admission is not
@@ -359,7 +360,10 @@ export function withPodReadiness(
   });
   const isRunning = isReady || before.phase === "Running" || behaviorOf(pod).isNeverReady === true;
   const conditions = withCondition(sim, contained, { type: "Ready", status: verdict });
-  const startedAt = conditions.find(({ type }) => type === "Ready")?.lastTransitionTime;
+  const readyAt = conditions.find(({ type }) => type === "Ready")?.lastTransitionTime;
+  // A container runs while its readiness probe waits.
+  const startedAt =
+    readyAt && timestampAt(Date.parse(readyAt) - simulationEpoch - probeDelayMs(pod));
   const status = {
     ...before,
     phase: isRunning ? "Running" : "Pending",

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
-import { steadyMsFor, symptomOf } from "../../../../../provider/run/observation/pod-symptoms";
+import {
+  haveRunSteadily,
+  steadyMsFor,
+  symptomOf,
+} from "../../../../../provider/run/observation/pod-symptoms";
 import type { ContainerState, PodFacts } from "../../../../../provider/workloads/pod";
 import { buildPodFacts } from "../pods";
+import { buildPlacedPod } from "../../../../support/preflight-cluster";
+import { withContainer } from "../../../../support/pods";
 
 const now = 1_000_000;
 const running = (seconds: number): ContainerState => ({
@@ -43,4 +49,23 @@ describe("steadyMsFor", () => {
     const pods = [pod(waiting("CrashLoopBackOff"), 3), pod(waiting("ContainerCreating"), 0)];
     assert.deepEqual(pods.map(steadyMsFor), [80_000, 10_000]);
   });
+});
+
+describe("haveRunSteadily", () => {
+  const running = (startedAt: number | undefined, readyChangedAt: number, ready = true) =>
+    buildPlacedPod("agent", {
+      ready,
+      readyChangedAt,
+      ...withContainer({ kind: "running", startedAt }),
+    });
+  for (const [title, pods, expected] of [
+    ["a pod that took 10 s to become ready", [running(0, 10_000)], true],
+    ["a pod that was ready at once", [running(0, 0)], false],
+    ["such a pod, if another took 10 s more", [running(0, 0), running(0, 10_000)], true],
+    ["a pod that has restarted meanwhile", [running(5_000, 5_000), running(0, 10_000)], false],
+    ["a pod that is not ready", [running(0, 10_000, false)], false],
+    ["an unknown start", [running(undefined, 10_000)], false],
+    ["no pods", [], false],
+  ] as const)
+    it(`is ${expected} for ${title}`, () => assert.equal(haveRunSteadily(pods), expected));
 });
