@@ -20,13 +20,31 @@ export function isPulumiUp(read = readProcess, parentId = process.ppid): boolean
   for (let depth = 0; ancestor !== undefined && depth < maxAncestors; depth += 1) {
     const [executable = "", ...words] = ancestor.argv;
     if (basename(executable) === "pulumi") {
-      // A stack or a directory may be named like a command.
-      const hasWord = (...names: string[]): boolean => words.some((word) => names.includes(word));
-      return hasWord("up", "update") && !hasWord("preview", "pre", "--preview-only");
+      const isUp = ["up", "update"].includes(subcommandOf(words) ?? "");
+      return isUp && !words.includes("--preview-only");
     }
     ancestor = read(ancestor.parentId);
   }
   return false;
+}
+
+/** The global flags without a value (pulumi pkg/cmd/pulumi/pulumi.go). Before the subcommand, any other flag has one. */
+const globalSwitches: readonly string[] = [
+  "--disable-integrity-checking",
+  "--emoji",
+  "-e",
+  "--fully-qualify-stack-names",
+  "-Q",
+  "--logflow",
+  "--logtostderr",
+  "--non-interactive",
+];
+
+/** The first word that is neither a flag nor its value. A stack or a directory may be named like a command. */
+function subcommandOf([word, ...rest]: readonly string[]): string | undefined {
+  if (!word?.startsWith("-")) return word;
+  const takesNextWord = /^(?:--[^=]+|-\w)$/.test(word) && !globalSwitches.includes(word);
+  return subcommandOf(takesNextWord ? rest.slice(1) : rest);
 }
 
 /** Undefined if the process is gone or hidden. Containers often lack `ps`, and macOS has no /proc. */

@@ -11,6 +11,12 @@ describe("isPulumiUp", () => {
     { ancestors: ["pulumi preview --stack up"], expected: false },
     { ancestors: ["pulumi preview", "pulumi up"], expected: false },
     { ancestors: [shell, "make up"], expected: false },
+    { ancestors: ["pulumi up --stack preview"], expected: true },
+    { ancestors: ["pulumi -s pre up"], expected: true },
+    { ancestors: ["pulumi --non-interactive -v=3 -Cinfra up"], expected: true },
+    { ancestors: ["pulumi -C up refresh"], expected: false },
+    { ancestors: ["pulumi destroy -m update"], expected: false },
+    { ancestors: ["pulumi up --preview-only"], expected: false },
     { ancestors: [], expected: false },
   ];
   for (const { ancestors, expected } of cases)
