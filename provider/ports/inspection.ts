@@ -35,6 +35,11 @@ export interface AccessFacts {
 /** Reads of the Talos API that only preflight checks need. */
 export interface TalosInspection {
   volumes(node: string): Promise<readonly VolumeFacts[]>;
+  /**
+   * Whether a boot loader, as opposed to kexec, started this boot with an installer's tag still in META. Talos removes that
+   * tag when it reverts an upgrade by itself. False until the node is ready, and once its kernel log has wrapped.
+   */
+  bootedWithUpgradeTag(node: string): Promise<boolean>;
   /** Queried from any control-plane node. */
   manifests(): Promise<readonly ManifestFacts[]>;
   /** From the talosconfig, without a call. */

@@ -128,6 +128,7 @@ export interface Facts {
   readonly upgraders?: Upgraders;
   /** Partitions by node name. */
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
+  readonly bootedFromMenu?: readonly Node[];
   readonly manifests: readonly ManifestPair[] | undefined;
   readonly staleObjects: readonly StaleObject[] | undefined;
   /** Kubernetes API calls that the run needs but RBAC denies. */

@@ -11,6 +11,7 @@ import {
   weakRole,
 } from "./rules/access";
 import { outdatedAddOns } from "./rules/add-on-versions";
+import { otherBootEntries } from "./rules/boot-entries";
 import { drainBlockingPdbs, overlappingPdbs } from "./rules/pdbs";
 import { changedObjects, otherManagers } from "./rules/changed-objects";
 import { defaultImages } from "./rules/default-images";
@@ -99,6 +100,7 @@ export const rules: readonly Rule[] = [
   unmovableApplications,
   announcementsWithoutBackend,
   bootPartition,
+  otherBootEntries,
   otherPlatform,
   unsignedImage,
   rejectedConfigurations,

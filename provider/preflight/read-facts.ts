@@ -20,6 +20,7 @@ import { readRejected } from "./read-rejected";
 import { readUpgraders } from "./read-upgraders";
 import { readSurgeFacts } from "./surge";
 import { readCiliumAnnouncements } from "../disruption/load-balancers";
+import { readBootedFromMenu } from "./read-boot-entries";
 
 /**
  * Gathers the facts that the rules need for this plan, reading each once. Failed reads are recorded; only a bug throws.
@@ -54,6 +55,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       read: () => readPodOwners(ports.kubernetes, request, disrupted),
     }),
     deployments: await readSurgeFacts({ ...input, ...cluster }, attempt),
+    bootedFromMenu: await readBootedFromMenu(input, attempt),
     webhooks: await webhooks,
     announcedByCilium: await announcements,
     snapshot,

@@ -32,7 +32,7 @@ import {
 import { installerPort } from "./installer-port";
 import type { Installer } from "../../provider/ports/installer";
 import { pinned } from "../cluster/factory/registry";
-import { kernelLogOf, serviceLogOf } from "../cluster/node/logs";
+import { hasCommittedOtherEntry, kernelLogOf, serviceLogOf } from "../cluster/node/logs";
 import { listedServicesOf } from "../cluster/node/inventory";
 import { inventoryOf } from "./inventory";
 
@@ -300,6 +300,10 @@ export function talosInspectionPort(
           sizeBytes,
         })),
       );
+    },
+    bootedWithUpgradeTag: async (node) => {
+      await lifetime.wait(latencyMs);
+      return withPortErrors(() => hasCommittedOtherEntry(reachNode(sim, node)));
     },
     manifests: async () => {
       await lifetime.wait(latencyMs);

@@ -198,6 +198,7 @@ export function portsOf(cluster: PreflightCluster): PreflightPorts {
   return {
     talos: {
       machineConfiguration: () => Promise.resolve("machine: {}\n"),
+      bootedWithUpgradeTag: () => Promise.resolve(false),
       volumes: () => Promise.resolve(cluster.volumes),
       persistentConfiguration: () => Promise.resolve(undefined),
       manifests: () => Promise.resolve(cluster.manifests),

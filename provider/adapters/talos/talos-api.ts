@@ -257,6 +257,7 @@ export function talosInspection(
       (await list({ node }, resourceKinds.discoveredVolumes))
         .map(({ spec }) => volumeFacts(spec))
         .filter(({ label }) => label !== ""),
+    bootedWithUpgradeTag: async (node) => bootedWithUpgradeTag(await client(), { node }),
     // Only endpoints are queried, and those are control-plane nodes.
     manifests: async () => {
       const kind = resourceKinds.manifests;
@@ -265,6 +266,16 @@ export function talosInspection(
     access: () => accessFacts(access.certificate),
     close,
   };
+}
+
+/** Only x86 reports it (Linux arch/x86/kernel/kexec-bzimage64.c, type_of_loader). */
+const kexecLoaderType = 0xd0;
+
+/** Talos logs the removal of the tag (v1.8.0 to v1.14 controllers/runtime/drop_upgrade_fallback.go). */
+async function bootedWithUpgradeTag(client: TalosClient, target: Target): Promise<boolean> {
+  if (!(await client.kernelLog(target)).includes("removing fallback entry")) return false;
+  const loader = await unlessPortError(client.readFile(target, "/proc/sys/kernel/bootloader_type"));
+  return Number(loader) !== kexecLoaderType;
 }
 
 /** Uses the partition label, not the file system label. Disks have none. */

@@ -7,14 +7,25 @@ import { fail, succeed } from "../../integration/engine/support/engine";
 import { type CheckedUpgrades, until, useRealMachine } from "./checked-upgrades";
 import { longestMs } from "./real-cluster";
 import { generateRecoveryScript } from "./recovery-script";
+import { selectBootEntry } from "./boot-menu";
 
 const kubernetes = "1.35.0";
 
-function request(upgrades: CheckedUpgrades, talos: string, ...allow: readonly string[]): Versions {
+interface Options {
+  readonly allow?: readonly string[];
+  readonly rebootMode?: string;
+}
+
+function request(
+  upgrades: CheckedUpgrades,
+  talos: string,
+  { allow = [], rebootMode = "default" }: Options = {},
+): Versions {
   upgrades.request(
     { talos, kubernetes },
     {
       allow: ["control-plane-downtime", ...allow],
+      rebootMode,
       // The emulated CPU is slow.
       timeouts: { healthSeconds: 900, nodeSeconds: 3_600, verifySeconds: 1_800 },
     },
@@ -116,8 +127,43 @@ describe("a real Talos 1.13 machine", function () {
 
   it("downgrades Talos", async () => {
     const { upgrades } = real();
-    await upgrades.checked(request(upgrades, "1.13.0", "downgrade"), async () =>
+    await upgrades.checked(request(upgrades, "1.13.0", { allow: ["downgrade"] }), async () =>
       succeed(await upgrades.up().ended),
     );
+  });
+});
+
+describe("a real machine that is recovered through its boot menu", function () {
+  this.timeout(longestMs);
+  const real = useRealMachine();
+
+  it("gets no installation until talosctl rollback has made its system the default", async () => {
+    const { nodes, upgrades } = real();
+    const talosctl = (...command: string[]) => upgrades.talosctl(nodes.controlPlanes, ...command);
+    const kubectl = await upgrades.inNamespace("default");
+    const awaitHealth = () => until("a healthy cluster", () => talosctl("health").then(() => true));
+    const rollBack = async (): Promise<void> => {
+      const bootId = () => kubectl("get nodes --output=jsonpath={..bootID}");
+      const before = await bootId();
+      await talosctl("rollback");
+      await until("the machine to boot", async () => (await bootId()) !== before);
+      assert.match(await kubectl("get nodes --output=wide"), /Talos \(v1\.13\.0\)/);
+    };
+
+    request(upgrades, "1.13.4", { rebootMode: "powercycle" });
+    const [failed] = await Promise.all([
+      upgrades.up().ended,
+      selectBootEntry(nodes.directory, "1.13.0"),
+    ]);
+    assert.match(fail(failed), /NODE_FELL_BACK/);
+    await awaitHealth();
+    request(upgrades, "1.13.4", { allow: ["retry-fallback:machine"] });
+    assert.match(fail(await upgrades.up().ended), /boot-entry-not-default/);
+
+    await rollBack();
+    await awaitHealth();
+    succeed(await upgrades.up().ended);
+    // The installer has kept the system that worked.
+    await rollBack();
   });
 });

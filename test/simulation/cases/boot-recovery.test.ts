@@ -13,7 +13,7 @@ function slots({ node }: Stack) {
 }
 
 describe("a node that is recovered through its boot menu", () => {
-  it("keeps its working system if the operator follows the advice", async () => {
+  it("gets no installation until its working system is the default again", async () => {
     const stack = await existingStack(size);
     const node = stack.node(worker);
     const command = `talosctl rollback -n ${node.address}`;
@@ -30,6 +30,12 @@ describe("a node that is recovered through its boot menu", () => {
     const refused = await stack.up(request);
     assert.equal(refused.code, "NODE_FELL_BACK_BEFORE");
     assert.ok(refused.text.includes(command), refused.text);
+
+    for (const other of [{ talosVersion: "1.13.6" }, { allow: [`retry-fallback:${worker}`] }]) {
+      const { code, text } = await stack.up({ ...request, ...other });
+      assert.equal(code, "boot-entry-not-default");
+      assert.ok(text.includes(command), text);
+    }
 
     actAs(stack.sim, "operator", () => operations.rollback(stack.sim, node));
     await stack.wait(10 * minuteMs);

@@ -313,6 +313,38 @@ describe("talosInspection", () => {
     assert.equal(apid.calls.at(-1), "list");
   });
 
+  for (const [log, loader, expected] of [
+    ["[talos] removing fallback entry", "114", true],
+    ["[talos] removing fallback entry", undefined, true],
+    ["[talos] removing fallback entry", "208", false],
+    ["[talos] boot sequence: done", "114", false],
+  ] as const) {
+    it(`bootedWithUpgradeTag is ${expected} for "${log}" and boot loader ${loader}`, async () => {
+      const authority = await talosAuthority();
+      const machine: FakeApidOptions["machine"] = {
+        dmesg: (call) => {
+          call.write({ bytes: Buffer.from(log) });
+          call.end();
+        },
+        read: (call) => {
+          if (loader === undefined) return void call.emit("error", { code: grpcCode.notFound });
+          call.write({ bytes: Buffer.from(`${loader}\n`) });
+          call.end();
+        },
+      };
+      const node = await startApid({ authority, machine });
+      const own = talosInspection(await accessTo(authority, [node.endpoint]), {
+        clock: systemClock,
+      });
+      try {
+        assert.equal(await own.bootedWithUpgradeTag("n"), expected);
+      } finally {
+        own.close();
+        node.stop();
+      }
+    });
+  }
+
   it("reads the certificate's roles without a call", () => {
     const before = apid.calls.length;
     assert.deepEqual(inspection.access().roles, ["os:admin"]);

@@ -215,6 +215,7 @@ function recordingInspection(
   respond: () => Promise<readonly VolumeFacts[]>,
 ): TalosInspection {
   return {
+    bootedWithUpgradeTag: () => Promise.resolve(false),
     volumes: (address) => {
       requested.push(address);
       return respond();
