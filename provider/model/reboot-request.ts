@@ -68,6 +68,15 @@ function listEarlierValues(requests: readonly RebootRequest[], currentId: string
   return [...new Set(ids)].slice(-maxEarlierValues);
 }
 
+/** Whether reboots may be pending on a cluster that cannot be read. One that a killed run began may be the very cause. */
+export function mayHaveReboots(
+  request: Pick<Request, "rebootIfStaged" | "rebootRequest" | "storedReboot">,
+): boolean {
+  const { rebootIfStaged, rebootRequest, storedReboot } = request;
+  if (rebootIfStaged) return true;
+  return rebootRequest !== undefined && digest(rebootRequest) !== storedReboot?.id;
+}
+
 export function isRebootDue(
   request: RebootRequest | undefined,
   { bootId }: Pick<Node, "bootId">,

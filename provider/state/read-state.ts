@@ -5,7 +5,8 @@ import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BegunHop, Unresolved, OpenRollback } from "../model/unresolved";
 import type { Version } from "../model/version";
-import type { Files } from "../ports";
+import type { Node } from "../model/node";
+import { type Files, type TalosApi, unlessPortError } from "../ports";
 import { type LeaseFacts, leaseName, type Leases, recordAnnotation } from "../ports/leases";
 import {
   type AnnotatedNode,
@@ -67,6 +68,13 @@ export interface RecordSources {
   readonly files: Files;
 }
 
+interface StateSources extends RecordSources {
+  readonly cluster: RecordSources["cluster"] & {
+    /** Not needed if the snapshot already has node IDs, as in a run. */
+    readonly talos?: Pick<TalosApi, "nodeId">;
+  };
+}
+
 interface ClusterState {
   readonly snapshot: ClusterSnapshot;
   readonly state: UpgradeState;
@@ -79,14 +87,36 @@ interface ClusterState {
  * is not available: in `check` and in the CLI. Throws only the errors of `observe`.
  */
 export async function readState(
-  sources: RecordSources,
+  sources: StateSources,
   observe: () => Promise<ClusterSnapshot>,
   stored: StoredFacts | undefined,
 ): Promise<ClusterState> {
   const { lease, runsOn } = readRecords(sources);
-  const snapshot = await observe();
-  const earlier = await runsOn(snapshot.clusterUid);
+  const observed = await observe();
+  const earlier = await runsOn(observed.clusterUid);
+  const snapshot = await identifyFailedNodes(sources.cluster.talos, observed, earlier);
   return { snapshot, state: deriveState(earlier, snapshot, stored), lease };
+}
+
+/** Only its node ID distinguishes a failed board with a new UUID from a replacement, and only a run reads all IDs. */
+async function identifyFailedNodes(
+  talos: Pick<TalosApi, "nodeId"> | undefined,
+  snapshot: ClusterSnapshot,
+  { unfinished }: EarlierRuns,
+): Promise<ClusterSnapshot> {
+  const failed = unfinished
+    .flatMap(({ hop }) => hop?.nodes ?? [])
+    .filter(({ hasFailed }) => hasFailed);
+  if (talos === undefined || failed.length === 0) return snapshot;
+  const identify = async (node: Node): Promise<Node> => {
+    const hasNewUuid = failed.some(
+      (each) => each.node === node.name && each.systemUuid !== node.systemUuid,
+    );
+    if (!hasNewUuid || node.nodeId !== undefined) return node;
+    const nodeId = await unlessPortError(talos.nodeId(node.address));
+    return nodeId ? { ...node, nodeId } : node;
+  };
+  return { ...snapshot, nodes: await Promise.all(snapshot.nodes.map(identify)) };
 }
 
 /** Evaluates the same records for another observation, or once Pulumi's state is known. */

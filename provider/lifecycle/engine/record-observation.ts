@@ -21,6 +21,7 @@ import {
   type Observation,
 } from "../../state/version-history";
 import { pendingLines } from "../../state/unresolved";
+import { mayHaveReboots } from "../../model/reboot-request";
 
 export interface IdleUpdate extends InitialPlan {
   readonly inputs: Properties;
@@ -168,7 +169,8 @@ export function outputsWhileUnreachable(
   if (!isUnreachable(error) || request.onUnreachable !== "warn" || !stored || !history)
     return undefined;
   const hasSucceeded = (history.lastRun?.result ?? "succeeded") === "succeeded";
-  if (!hasSucceeded || differsFromState(request, stored)) return undefined;
+  if (!hasSucceeded || differsFromState(request, stored) || mayHaveReboots(request))
+    return undefined;
   const now = new Date(timeOfDay(clock)).toISOString();
   const versionHistory = withHealth(history, "the cluster cannot be reached", now);
   return { ...olds, versionHistory: toWire(versionHistory) };

@@ -156,6 +156,11 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
   const previousBootId = turn.bootId;
   run.progress.upgraded.set(node, { to: from, image: "", previousBootId, isRolledBack: true });
   run.progress.notes.push(`${node} was rolled back to ${describeTarget(rollback.open)}`);
+  const { staged } = turn.node;
+  if (staged !== undefined && staged.digest === live.configurationDigest)
+    run.progress.notes.push(
+      `the rollback of ${node} activated its staged change of ${describeFields(staged)}`,
+    );
   if (image === "") return;
   const fallback = { node, kind: "rolled-back", image, bootId, from } as const;
   // An entry that had accepted this change would have prevented the rollback, so this one is left from another.

@@ -9,7 +9,7 @@ import { isRebootOnly } from "../../model/plan";
 import { listed } from "../../model/text";
 import { nextRollbackStep, openRollbacks } from "../../state/rollbacks";
 import { asWaiting, withRetry } from "../../verify/wait-for";
-import { recordRollback } from "../begun-hop";
+import { recordActivation, recordRollback } from "../begun-hop";
 import { requireHealthChecks } from "../checks";
 import { containOrWarn, settleService } from "../node/containment";
 import { saveEvidence } from "../node/evidence";
@@ -294,6 +294,8 @@ async function end(turn: NodeTurn, isBroken: boolean): Promise<void> {
   const { run } = turn;
   const { node, to } = turn.change;
   if (isBroken) {
+    // A configuration that the rollback has activated may be the cause, and must then reach no other node.
+    recordActivation(run, turn.node);
     await saveEvidence(run, node);
     await settleService(turn, true);
   } else {

@@ -10,7 +10,7 @@ import {
 import { emptySchematic } from "../../../simulator/cluster/factory/registry";
 import { armFault } from "../../../simulator/cluster/faults";
 import { operations } from "../../../simulator/cluster/operations";
-import { existingStack, type Stack, worker } from "../cases/existing-stack";
+import { existingStack, member, type Stack, worker } from "../cases/existing-stack";
 import { badVersion, cordonedNodes } from "./breakages";
 import { byHand, removeWorker, rollBackByHand } from "./operator";
 
@@ -141,8 +141,9 @@ describe("an operator who changes a failed node", () => {
 });
 
 describe("a contained node that is healthy again", () => {
-  async function recoveredStack(): Promise<Stack> {
+  async function recoveredStack(changesUuid = false): Promise<Stack> {
     const stack = await brokenStack();
+    stack.node(worker).board.changesUuid = changesUuid;
     assert.equal((await stack.up(upgrade)).code, "NODE_HAS_LESS");
     stack.sim.defects.clear();
     byHand(stack, () => operations.reboot(stack.sim, stack.node(worker), "default"));
@@ -162,6 +163,15 @@ describe("a contained node that is healthy again", () => {
 
     assert.deepEqual(cordonedNodes(stack), []);
     assert.deepEqual(stack.boots(), [0, 0, 0, 2, 0, 0]);
+  });
+
+  it("is not taken for a replacement if it has a new UUID and has lost its annotations", async () => {
+    const stack = await recoveredStack(true);
+    const node = stack.sim.kubernetes.get("Node", undefined, worker) ?? assert.fail();
+    const registered = { ...node, spec: {}, metadata: { ...node.metadata, annotations: {} } };
+    byHand(stack, () => stack.sim.kubernetes.update(registered));
+
+    assert.equal(await nextJob(stack, upgrade), "done");
   });
 
   it("is released although a blocker refuses the other nodes", async () => {
@@ -363,6 +373,41 @@ describe("a rollback", () => {
     assert.equal((await stack.up(withRollback)).code, "ROLLED_BACK");
 
     assert.equal(versionOf(stack), "1.13.0");
+  });
+
+  it("holds back a configuration that it has activated, if the node then stays broken", async () => {
+    const stack = await brokenStack();
+    duringFirstWait(stack, () => stack.stage(workers, featureGates, { NoSuchGate: true }));
+    const { code, text } = await stack.up(withRollback);
+    assert.equal(code, "ROLLBACK_DID_NOT_HELP");
+    removeWorker(stack, worker);
+
+    assert.equal(
+      await nextJob(stack, { rebootIfStaged: true, timeouts }),
+      "STAGED_CHANGE_REVERTED",
+    );
+    assert.match(text, /machine\.kubelet/);
+  });
+
+  it("that was killed while etcd is down fails the next job", async () => {
+    const request = {
+      rebootIfStaged: true,
+      rollbackOnFailure: true,
+      allow: ["control-plane-downtime"],
+      timeouts,
+      __run: { isPreview: false },
+    };
+    const stack = await existingStack({ controlPlanes: 1 }, request);
+    stack.stage([member], ["cluster", "etcd", "extraArgs"], { "no-such-flag": "true" });
+    stack.at("apply-configuration", stack.logged("apply-configuration").length + 1, stack.kill);
+    assert.equal((await stack.up(request)).code, "killed");
+
+    assert.equal(await nextJob(stack, request), "CLUSTER_UNREACHABLE");
+    assert.equal(await nextJob(stack, request), "CLUSTER_UNREACHABLE");
+
+    byHand(stack, () => operations.reboot(stack.sim, stack.node(member), "default"));
+    assert.equal(await nextJob(stack, request), "done");
+    assert.deepEqual(cordonedNodes(stack), []);
   });
 
   it("does not activate a staged change of the Kubernetes version", async () => {
