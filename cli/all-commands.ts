@@ -19,25 +19,27 @@ import { unlockCommand } from "./commands/unlock";
 import { versionsCommand } from "./commands/versions";
 import { verifyBackupCommand } from "./backup/verify-backup";
 
+const groups: Readonly<Record<string, readonly Command[]>> = {
+  "Everyday commands": [versionsCommand, planCommand, statusCommand, reportCommand, pauseCommand],
+  "Control a run": [resumeCommand, stopCommand, unlockCommand],
+  Backups: [
+    backupCommand,
+    listBackupsCommand,
+    verifyBackupCommand,
+    readBackupCommand,
+    restoreHelpCommand,
+  ],
+  "Other commands": [
+    initCommand,
+    pathCommand,
+    rehearseCommand,
+    patchCommand,
+    exportTalosconfigCommand,
+    completionCommand,
+  ],
+};
+
 /** In the order that `--help` lists them. */
-export const allCommands: readonly Command[] = [
-  initCommand,
-  versionsCommand,
-  pathCommand,
-  planCommand,
-  rehearseCommand,
-  statusCommand,
-  reportCommand,
-  patchCommand,
-  backupCommand,
-  listBackupsCommand,
-  restoreHelpCommand,
-  stopCommand,
-  pauseCommand,
-  resumeCommand,
-  unlockCommand,
-  verifyBackupCommand,
-  readBackupCommand,
-  exportTalosconfigCommand,
-  completionCommand,
-];
+export const allCommands: readonly Command[] = Object.entries(groups).flatMap(([group, commands]) =>
+  commands.map((command) => ({ ...command, group })),
+);

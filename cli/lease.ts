@@ -1,6 +1,7 @@
 import { cliCommand, pulumiPreview } from "../provider/errors/commands";
 import { msg } from "../provider/errors/message";
-import { type CurrentStack, render } from "../provider/errors/render";
+import type { CurrentStack } from "../provider/errors/render";
+import { renderScreen } from "../provider/errors/screen";
 import { type Clock, PortError } from "../provider/ports";
 import { type LeaseFacts, type LeaseKey, type Leases, leaseName } from "../provider/ports/leases";
 import { replaceWhileHeld } from "../provider/lease/hold-lease";
@@ -30,7 +31,7 @@ export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise
   if (!isHeld(found)) return succeeded(describeFree(request));
   // Loaded on demand, because it imports the upgrade steps.
   const { describeLease } = await import("./describe-lease.js");
-  const shown = render(describeLease(found, clock.now()), access.stack);
+  const shown = renderScreen(describeLease(found, clock.now()), access.stack);
   if (confirm === undefined)
     return refused(shown, "Confirmation requires a terminal. To break the Lease, add --yes.");
   if (!(await confirm(`${shown}${question}`))) return refused("", "Nothing was changed.");
@@ -145,7 +146,7 @@ export function requestStop(
     const lines = [
       `Asked ${holderOf(lease)} to stop.`,
       describeNotice(lease, request),
-      render(
+      renderScreen(
         msg`${pulumiPreview} shows what remains. The next pulumi up continues. To prevent that, run: ${cliCommand("pause")}`,
         stack,
       ),

@@ -1,6 +1,6 @@
 import { cliCommand } from "../provider/errors/commands";
 import { type Message, msg } from "../provider/errors/message";
-import { render } from "../provider/errors/render";
+import { renderScreen } from "../provider/errors/screen";
 import { redact } from "../provider/errors/redact";
 import {
   stopRequestAnnotation,
@@ -38,7 +38,7 @@ export function pauseUpgrades(
     const running = isHeld(lease)
       ? [`Asked ${holderOf(lease)} to stop.`, describeNotice(lease, request)]
       : [];
-    return succeeded(`${[render(explainPause(pause), stack), ...running].join("\n")}\n`);
+    return succeeded(`${[renderScreen(explainPause(pause), stack), ...running].join("\n")}\n`);
   });
 }
 

@@ -1,5 +1,7 @@
+import { withToolCommands } from "../provider/errors/commands";
 import { joinMessages, mapText, type Message, msg } from "../provider/errors/message";
-import { type CurrentStack, render } from "../provider/errors/render";
+import type { CurrentStack } from "../provider/errors/render";
+import { renderScreen } from "../provider/errors/screen";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../provider/model/snapshot";
 import type { LeaseRecord } from "../provider/state/run-record";
 import {
@@ -54,7 +56,7 @@ export function describeStatus(status: Status, now: number, stack?: CurrentStack
     describeFailures(status.unread),
     ...status.warnings.map(findingText),
   ];
-  return render(joinMessages(sections, ""), stack);
+  return renderScreen(joinMessages(sections, ""), stack);
 }
 
 function runningText({ snapshot }: Status): string {
@@ -116,7 +118,7 @@ function refusalsOf({ planned, blockers }: Status): readonly Pick<Refusal, "code
   if (planned?.kind === "refused") return planned.refusals;
   return blockers.map(({ code, message, remedy }) => ({
     code,
-    message: msg`${message} ${remedy}`,
+    message: msg`${message} ${withToolCommands(remedy)}`,
   }));
 }
 
@@ -131,7 +133,7 @@ function installationTexts(
 }
 
 function findingText({ message, remedy }: Finding): Message {
-  return msg`${mapText(msg`${message} ${remedy}`, printable)}\n`;
+  return msg`${mapText(msg`${message} ${withToolCommands(remedy)}`, printable)}\n`;
 }
 
 function gateText({ gate, pause, blockers }: Status): Message {

@@ -1,6 +1,7 @@
 import { cliCommand, pulumiUp } from "../provider/errors/commands";
 import { type Message, msg } from "../provider/errors/message";
 import { type CurrentStack, render } from "../provider/errors/render";
+import { renderScreen } from "../provider/errors/screen";
 import { counted, describeDuration, printable } from "../provider/model/text";
 import type { LeaseFacts } from "../provider/ports/leases";
 import { heldSince, progressOn, renewedWhen } from "../provider/lease/lease";
@@ -128,13 +129,13 @@ export function describeOutcome(frame: LastFrame, stack?: CurrentStack): Command
   const left = record ? [describeUnfinishedRun(withStepTitle(record))] : [];
   switch (state) {
     case "succeeded":
-      return success(render(msg`Done. For details, run: ${cliCommand("report")}`, stack));
+      return success(renderScreen(msg`Done. For details, run: ${cliCommand("report")}`, stack));
     case "ended":
       return success("The run recorded no result in the cluster. See the output of pulumi up.");
     case "unfinished":
       return failure(
         ...left,
-        render(
+        renderScreen(
           pauseLines(frame)[0] ??
             msg`The output of pulumi up says why. Run ${pulumiUp} to continue.`,
           stack,
@@ -144,7 +145,7 @@ export function describeOutcome(frame: LastFrame, stack?: CurrentStack): Command
       return failure(
         "The run no longer renews its Lease, so it is dead or cut off from the cluster.",
         ...left,
-        render(howToResume, stack),
+        renderScreen(howToResume, stack),
       );
   }
 }

@@ -86,7 +86,7 @@ export const dependencies: Dependencies = {
   leaseClock: countingSuspension(paced),
   files,
   inputContext: readInputContext,
-  openProgress: (urn, stack) => openProgress({ urn, stack }),
+  openProgress: (urn, screen) => openProgress({ urn, screen }),
   withDetailedDiff,
   isPulumiUp,
   openRunLog,

@@ -328,7 +328,10 @@ export interface TimeoutsArgs {
  * still finished and verified, so leave time for it.
  */
 export interface MaintenanceWindowArgs {
-  /** Days on which the window opens: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. Default: every day. */
+  /**
+   * Days on which the window opens: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. A stack setting can also have
+   * full names, and ranges such as `mon-fri`. Default: every day.
+   */
   days?: pulumi.Input<pulumi.Input<Weekday>[]>;
   /** Opening time, such as `22:00`. */
   start: pulumi.Input<string>;
@@ -379,7 +382,7 @@ export interface NodeOverrideArgs {
   nodes?: pulumi.Input<pulumi.Input<string>[]>;
   /** Labels of the nodes: `"nvidia.com/gpu.present=true"`, a map of labels, or an object with `matchLabels`. */
   nodeSelector?: pulumi.Input<string | Labels | LabelSelectorArgs>;
-  /** Talos version of these nodes. A version older than the running one requires the `downgrade` hazard. */
+  /** Talos version of these nodes. A version older than the running one requires `downgrade-from:<running version>` in `allow`. */
   talosVersion?: pulumi.Input<string>;
   /**
    * Schematic of these nodes, as an object or YAML text. Set at most one of `schematic`, `schematicId` and
@@ -402,7 +405,8 @@ export interface TalosClusterVersionArgs {
   /**
    * Target Talos version for every node without an override, with or without `v`, such as `1.14.8`. Required for upgrade types `os` and
    * `both`, ignored for `k8s`. It may be several minor versions ahead: the upgrade proceeds hop by hop. A version
-   * older than a running one requires the `downgrade` hazard. Pre-releases and build suffixes are rejected.
+   * older than a running one requires `downgrade-from:<running version>` in `allow`. Pre-releases and
+   * build suffixes are rejected.
    */
   talosVersion?: pulumi.Input<string>;
   /**

@@ -1,26 +1,35 @@
 /** The sections of docs/arguments.md, in order. An argument that is in none is listed under "Advanced". */
 export const argumentGroups: Readonly<Record<string, readonly string[]>> = {
-  Versions: ["talosVersion", "kubernetesVersion", "upgradeType", "allow"],
-  Access: [
-    "talosconfig",
+  "The ten that most people need": [
+    "talosVersion",
+    "kubernetesVersion",
     "talosconfigPath",
     "context",
+    "backup",
+    "healthChecks",
+    "rollbackOnFailure",
+    "maintenanceWindows",
+    "drain",
+    "allow",
+  ],
+  Access: [
+    "talosconfig",
     "clusterStack",
     "clientConfiguration",
     "endpoints",
     "kubeconfig",
     "kubeconfigPath",
   ],
-  "Backups and checks": [
-    "backup",
-    "healthChecks",
-    "rollbackOnFailure",
-    "hooks",
-    "silences",
-    "storage",
+  "Hooks and checks": ["hooks", "silences", "storage"],
+  Timing: ["finishInWindow", "onClosedWindow", "after", "timeouts"],
+  "Nodes and workloads": [
+    "upgradeType",
+    "nodes",
+    "nodeSelector",
+    "overrides",
+    "workers",
+    "brokenPods",
   ],
-  Timing: ["maintenanceWindows", "finishInWindow", "onClosedWindow", "after", "timeouts"],
-  "Nodes and workloads": ["nodes", "nodeSelector", "overrides", "workers", "drain", "brokenPods"],
   Reboots: ["rebootMode", "rebootRequest", "rebootIfStaged"],
   Images: ["schematic", "schematicId", "installerImage"],
 };

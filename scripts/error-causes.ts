@@ -353,7 +353,8 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
       "`talosVersion` is older than the version that a node runs. See [Roll back](planning.md#downgrade).",
       {
         running,
-        advice: 'If the message offers the downgrade and you want it, add "downgrade" to allow',
+        advice:
+          "If the message offers the downgrade and you want it, add the entry that it prints to allow",
       },
     ],
   ],

@@ -15,7 +15,7 @@ import { argumentGroups } from "./argument-groups";
 import { drawTerminal } from "./demo/draw-terminal";
 import { errorCauses } from "./error-causes";
 import { catalogue, explain, type ErrorCode } from "../provider/errors/catalogue";
-import { render } from "../provider/errors/render";
+import { type CurrentStack, render } from "../provider/errors/render";
 import type { ErrorValues } from "../provider/errors/error-entry";
 import { safetyArguments } from "../provider/inputs/argument-traits";
 import { type Hazard, hazards } from "../provider/model/request";
@@ -28,6 +28,8 @@ import { pluginSchema, pluginSchemaPath } from "./plugin-schema";
 import { projectRoot } from "./project-root";
 import { type Member, readChoices, readDeclaration } from "./read-declaration";
 import { renovatePreset, renovatePresetPath } from "./renovate-preset";
+import { fieldsOf } from "../provider/model/fields";
+import { yamlValue } from "../provider/model/parse-yaml";
 
 /** Writes the generated pages, the Renovate preset and the plugin's schema into the repository. */
 async function writeDocs(root: string): Promise<void> {
@@ -103,7 +105,8 @@ function describeCommand(command: Command, isCommon: (flag: NamedFlag) => boolea
 function listFlags(flags: readonly NamedFlag[]): string {
   return bulleted(
     flags.map(
-      ([name, flag]) => `\`${flagUsage(name, flag)}\`: ${escapeMarkdown(flag.description)}`,
+      ([name, flag]) =>
+        `\`${flagUsage(name, flag)}\`: ${escapeMarkdown(flag.description).replace(hazards.join(", "), "one of the [hazards](reference.md#hazards)")}`,
     ),
   );
 }
@@ -213,10 +216,10 @@ function argumentsPage(): string {
   return [
     "# Arguments and outputs",
     "Generated from the code by `npm run docs`; `npm test` checks that it is current.",
-    settings,
     "## Arguments",
     "These are the arguments of `ClusterUpgrade`, from `pulumi-talos-upgrade/components`. You need the two versions and a talosconfig; the rest is optional.",
     ...groupedArguments(),
+    settings,
     "## Outputs",
     listMembers("upgrade", "ClusterUpgrade"),
     "`pulumi up --plan` rejects an export that differs from the saved plan. `lastUpgrade` is safe to export, because it is unknown in the preview of an upgrade. The template's `index.js` shows how to export the others.",
@@ -324,7 +327,7 @@ function referencePage(): string {
     bulleted(checks.map(titled)),
     "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard.",
     bulleted(hazards.map(describeHazard)),
-    "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Paste the commands of the message: unlike those below, they keep the defaults in `Pulumi.yaml`. See also [When a run stops](operations.md).",
+    "## Errors\n\nError codes are stable. A message has the actual names for placeholders such as `<node>`, says what has changed so far, and often gives a more specific remedy than this page. Prefer the commands of the message, which keep your settings. Those below are for a stack `prod` with the template's defaults. See also [Recovery](operations.md).",
     ...(Object.keys(catalogue) as ErrorCode[]).toSorted().map(describeError),
   ].join("\n\n");
 }
@@ -341,13 +344,23 @@ const commandPlaceholders = {
   folder: "<directory>",
 };
 
+/** A stack that inherits the template's defaults, so that the documented commands keep them. */
+function templateStack(): CurrentStack {
+  const { config } = fieldsOf(yamlValue(readText("stacks/template/Pulumi.yaml")));
+  const settings = Object.entries(fieldsOf(config)).map(
+    ([name, setting]) =>
+      [name, { value: fieldsOf(setting)["value"] ?? setting, isEditable: false }] as const,
+  );
+  return { name: "prod", settings: new Map(settings) };
+}
+
 function describeError(code: ErrorCode): string {
   const { title, why } = explain(code, placeholders);
   const causes = errorCauses[code] ?? [escapeMarkdown(render(why))];
   const items = causes.map((item) => {
     const [cause, values] = typeof item === "string" ? [item, {}] : item;
     const remedy = escapeMarkdown(
-      render(explain(code, { ...commandPlaceholders, ...values }).next),
+      render(explain(code, { ...commandPlaceholders, ...values }).next, templateStack()),
     ).replace(/\n */g, "<br>");
     return `**Cause:** ${cause}\\\n  **Remedy:** ${remedy}`;
   });

@@ -66,6 +66,8 @@ export interface Command {
   readonly name: string;
   /** Help text: one clause, without a full stop. */
   readonly summary: string;
+  /** The heading under which `--help` lists it. */
+  readonly group?: string;
   readonly positional?: Positional;
   readonly flags: Readonly<Record<string, Flag>>;
   /** Groups of flags, of each of which at most one may be given. */

@@ -1,13 +1,12 @@
-import { type CurrentStack, render } from "../../provider/errors/render";
+import { openScreen, type Screen } from "../../provider/errors/screen";
 import { type Hazard, hazards } from "../../provider/model/request";
 import type { Refusal, VersionPair } from "../../provider/model/plan";
 import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
-import { indentContinuation } from "../../provider/model/text";
 import type { Paint } from "./terminal";
 
 /** Refusals refer to stack configuration. These hints add the equivalent flags. */
 interface RefusalHints {
-  readonly stack?: CurrentStack | undefined;
+  readonly screen?: Screen;
   readonly allowed: readonly string[];
   /** Nodes that fell back and may be retried; none by default. */
   readonly retried?: readonly string[];
@@ -22,11 +21,10 @@ export function describeRefusals(
   { bad }: Paint,
 ): string {
   if (refusals.length === 0) return "";
+  const { screen = openScreen(undefined) } = hints;
   const lines = [
     bad("Refused."),
-    ...refusals.map(
-      ({ code, message }) => `[${code}] ${indentContinuation(render(message, hints.stack))}`,
-    ),
+    ...refusals.map(({ code, message }) => `[${code}] ${screen(message).replaceAll("\n", "\n  ")}`),
     ...nearestLines(refusals, hints),
     ...allowLines(refusals, hints),
   ];

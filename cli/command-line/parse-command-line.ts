@@ -2,6 +2,7 @@ import { parseArgs } from "node:util";
 import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
 import type { Command, Flag, ParsedArguments } from "./command";
 import { wrapLine } from "./wrap";
+import { groupBy } from "../../provider/model/text";
 
 /** A parsed command line. Only its syntax has been checked. */
 type CommandLine =
@@ -196,13 +197,13 @@ function programHelp(commands: readonly Command[], columns: number): string {
   return paragraphs(columns, [
     `${programName} <command> [flags]`,
     "Plans and checks upgrades of Talos Linux clusters. Only stop, pause, resume and unlock change anything in a cluster.",
-    [
-      "Commands:",
+    ...[...groupBy(commands, ({ group = "Commands" }) => group)].map(([group, members]) => [
+      `${group}:`,
       ...rows(
-        commands.map((command) => [usage(command), command.summary]),
+        members.map((command) => [usage(command), command.summary]),
         columns,
       ),
-    ],
+    ]),
     `For flags and examples, run: ${invocation} help <command>`,
   ]);
 }

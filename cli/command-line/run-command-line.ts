@@ -6,6 +6,7 @@ import {
   redactMessage,
 } from "../../provider/errors/message";
 import { type CurrentStack, render } from "../../provider/errors/render";
+import { renderScreen } from "../../provider/errors/screen";
 import { ownVersion } from "../../provider/adapters/system/environment";
 import { systemClock } from "../../provider/adapters/system/clock";
 import { explain } from "../../provider/errors/catalogue";
@@ -180,7 +181,7 @@ async function run(
 }
 
 function errorResult(error: unknown, { stderr, target }: Terminal): CommandResult {
-  const text = render(withIndentedValues(toUpgradeError(error)).text, target.stack);
+  const text = renderScreen(withIndentedValues(toUpgradeError(error)).text, target.stack);
   const [title = "", ...rest] = text.split("\n");
   return { exitCode: 1, stdout: "", stderr: `${[stderr.bad(title), ...rest].join("\n")}\n` };
 }

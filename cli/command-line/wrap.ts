@@ -4,6 +4,9 @@ import { stripVTControlCharacters } from "node:util";
 const units =
   / *(?:(?:pulumi config|(?:pulumi|talosctl|kubectl|npx) (?=(?:[\w-]+ ){0,3}-)).*?(?:[.,;](?= )|$)|--[\w-]+ [^ ]+|[^ ]+)/g;
 
+/** A command on a line of its own. Prose that starts with the name of a tool ends with punctuation. */
+const commandLine = /^ +(?:pulumi|talosctl|kubectl|virtctl|npx) .*[^.:)]$/;
+
 const widthOf = (text: string): number => stripVTControlCharacters(text).length;
 
 /**
@@ -11,7 +14,7 @@ const widthOf = (text: string): number => stripVTControlCharacters(text).length;
  * and commands stay in one piece, so that they can be copied.
  */
 export function wrapLine(line: string, columns: number, indent = 0): readonly string[] {
-  if (widthOf(line) <= columns) return [line];
+  if (widthOf(line) <= columns || commandLine.test(line)) return [line];
   const lines: string[] = [];
   let current = "";
   for (const [unit] of line.matchAll(units)) {

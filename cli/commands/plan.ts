@@ -26,6 +26,7 @@ import {
 } from "../plan/view";
 import type { StackSource } from "../plan/find-stack";
 import { downgradeEntry } from "../../provider/model/allow";
+import { openScreen } from "../../provider/errors/screen";
 
 /** Plans an upgrade of a live cluster, like `pulumi preview`. Read-only. */
 export const planCommand: Command = {
@@ -98,19 +99,19 @@ async function runPlan(
   }
   const { stdout, stderr } = terminal;
   const downgrades = (request.downgradeFrom ?? []).map(downgradeEntry);
+  const screen = openScreen(target);
   const hints = {
     allowed: [...request.allow, ...downgrades],
     retried: request.retryFallback,
     flagsFor,
-    stack: target,
+    screen,
   };
-  const refusals = describeRefusals(view.refusals, hints, stderr);
   return {
     exitCode,
     stdout: switches.has("markdown")
       ? await review(view, { preview, request, stack }, target)
-      : describeView(view, stdout, target),
-    stderr: `${refusals}${describeBlockers(view, stderr)}`,
+      : describeView(view, stdout, screen),
+    stderr: `${describeRefusals(view.refusals, hints, stderr)}${describeBlockers(view, stderr)}`,
   };
 }
 

@@ -1,7 +1,7 @@
 import { isAbsolute, relative } from "node:path";
 import { pulumiCommand } from "../../provider/errors/commands";
 import { msg } from "../../provider/errors/message";
-import { render } from "../../provider/errors/render";
+import { renderScreen } from "../../provider/errors/screen";
 import { parseJson } from "../../provider/model/fields";
 import { resolvePath } from "../../provider/model/home-directory";
 import { printable } from "../../provider/model/text";
@@ -161,7 +161,7 @@ async function findInDirectory(
   const found = await findReports({ directory, stack, isInProject }, systemFiles);
   const ofStack = stack === undefined ? "" : ` of stack ${stack.name}`;
   const whyNone = msg`There is no report${ofStack} in ${directory}.\nIf it was upgraded on another machine, run: ${pulumiCommand("stack", "export", "--file", "state.json")}\nThen run: npx --no-install pulumi-talos-upgrade report state.json`;
-  return { found, whyNone: render(whyNone, terminal.target.stack), stack, directory, source };
+  return { found, whyNone: renderScreen(whyNone, terminal.target.stack), stack, directory, source };
 }
 
 function isInside(parent: string, directory: string): boolean {

@@ -1,6 +1,6 @@
 import { pulumiPreview } from "../../provider/errors/commands";
 import { msg } from "../../provider/errors/message";
-import { render } from "../../provider/errors/render";
+import { renderScreen } from "../../provider/errors/screen";
 import { exportStack } from "../../provider/adapters/system/export-stack";
 import { readStackState } from "../../provider/gate/stack-state";
 import type { RebootRequest } from "../../provider/model/node";
@@ -25,7 +25,7 @@ export async function readStoredReboot(
     return cluster ? parseRebootRequest(cluster.inputs["__reboot"]) : newRebootRequest(value, []);
   }
   progress?.line(
-    render(
+    renderScreen(
       msg`Without the stack's state, rebootRequest counts as new unless a run has started on it. To be sure, run ${pulumiPreview}.`,
       target?.stack,
     ),

@@ -1,5 +1,5 @@
 import { type Message, msg } from "../../provider/errors/message";
-import { type CurrentStack, render } from "../../provider/errors/render";
+import { openScreen, type Screen } from "../../provider/errors/screen";
 import type { Gate } from "../../provider/model/gate";
 import type { Finding, Hop, Plan, Refusal, Severity } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
@@ -59,11 +59,15 @@ export function verdictOf({ plan, refusals, findings }: PlanView): Verdict {
 }
 
 /** Human-readable output: the preview's lines, any drift that they omit, and findings by severity. */
-export function describeView(view: PlanView, paint: Paint, stack?: CurrentStack): string {
+export function describeView(
+  view: PlanView,
+  paint: Paint,
+  screen: Screen = openScreen(undefined),
+): string {
   const sections = [
     planSection(view, paint),
     driftSection(view, paint),
-    findingsSection(view, paint, stack),
+    findingsSection(view, paint, screen),
   ];
   const lines = sections
     .filter((section) => section.length > 0)
@@ -96,14 +100,10 @@ function driftSection({ plan, drift }: PlanView, { strong, warn }: Paint): reado
   ];
 }
 
-function findingsSection(
-  { findings }: PlanView,
-  paint: Paint,
-  stack: CurrentStack | undefined,
-): readonly string[] {
+function findingsSection({ findings }: PlanView, paint: Paint, screen: Screen): readonly string[] {
   if (findings.length === 0) return [];
   const lines = mergeFindings(findings).map((finding) =>
-    render(describeOne(finding, paint), stack),
+    screen(describeOne(finding, paint)).replaceAll("\n", "\n  "),
   );
   return [paint.strong("Findings"), ...lines];
 }

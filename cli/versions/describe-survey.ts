@@ -9,6 +9,7 @@ import type { Paint } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";
 import { mergeAdvisories, type Option, type Row, type Survey } from "./survey";
 import type { Level } from "./targets";
+import { renderScreen } from "../../provider/errors/screen";
 
 export interface Layout {
   readonly paint: Paint;
@@ -40,6 +41,8 @@ export function describeSurvey(survey: Survey, layout: Layout): string {
     advisories(options, survey, layout),
     [
       ...survey.notes,
+      // For a live cluster, the preview names those on the path that was chosen.
+      ...(survey.isLive ? [] : survey.reviewNotes),
       `Release data of ${survey.updated}.${pending ? " Run plan for all checks and remedies." : ""}`,
     ].flatMap(wrap),
   ];
@@ -138,7 +141,12 @@ function entry(
 ): string[] {
   return [
     ...wrapLine(heading, columns, 2),
-    ...paragraphs.flatMap((text) => wrapLine(`  ${render(text, stack)}`, columns, 2)),
+    ...paragraphs.flatMap((text) =>
+      renderScreen(text, stack)
+        .trim()
+        .split("\n")
+        .flatMap((line) => wrapLine(`  ${line}`, columns, 2)),
+    ),
   ];
 }
 
@@ -158,8 +166,8 @@ function needs(options: readonly Option[], { allowed, isLive }: Survey, layout: 
     refusals.filter(({ hazard }) => hazard === undefined).map((each) => ({ ...each, level })),
   );
   const refusals = [...groupBy(all, ({ message }) => render(message, layout.stack))].flatMap(
-    ([message, same]) =>
-      entry(`${bad("refused")} ${same[0]?.code} (${labelsOf(same)})`, [message], layout),
+    ([, same]) =>
+      entry(`${bad("refused")} ${same[0]?.code} (${labelsOf(same)})`, [same[0].message], layout),
   );
   // The command replaces the list, so each row needs one with all its hazards.
   const hazardous = options.filter(({ needsAllow }) => needsAllow.length > 0);

@@ -67,12 +67,17 @@ function respond(
   const columns = Math.min(terminal.columns, 80);
   const result = write && describeWrite(write.option, write.written);
   const lines = (result ?? []).flatMap((line) => wrapLine(line, columns, 2));
-  const table = describeSurvey(survey, {
+  const table = describeSurvey(write ? onlyRow(survey, write.option) : survey, {
     paint: terminal.stdout,
     columns,
     stack: terminal.target.stack,
   });
   return { exitCode, stdout: result ? `${table}\n${lines.join("\n")}\n` : table, stderr: "" };
+}
+
+/** One row cannot show that the cluster is up to date, so the result counts as incomplete. */
+function onlyRow(survey: Survey, row: Option): Survey {
+  return { ...survey, rows: [row], notYet: [], isComplete: false };
 }
 
 function describeWrite(option: Option, written: Written): readonly string[] {

@@ -49,7 +49,7 @@ interface AdvisoryAsJson {
 }
 
 export function surveyAsJson(
-  { running, rows, notYet, notes, updated, isLive }: Survey,
+  { running, rows, notYet, notes, reviewNotes, updated, isLive }: Survey,
   written: Written | undefined,
 ): SurveyAsJson {
   const [patch = null, minor = null, newest = null] = rows.map(optionAsJson);
@@ -77,7 +77,7 @@ export function surveyAsJson(
       };
     }),
     notYet,
-    notes,
+    notes: [...notes, ...reviewNotes],
     dataUpdated: updated,
     written: written ?? null,
     refusals: [],

@@ -75,6 +75,8 @@ export interface Survey {
   /** Why newer stable releases are in no row. */
   readonly notYet: readonly Message[];
   readonly notes: readonly string[];
+  /** The releases whose advisories may be missing. */
+  readonly reviewNotes: readonly string[];
   /** The date of the release data. */
   readonly updated: string;
 }
@@ -93,12 +95,8 @@ export async function surveyVersions(subject: Subject): Promise<Survey> {
     allowed: allowEntries(request),
     rows,
     notYet: newest?.kind === "option" ? limitsOf(newest, subject) : [],
-    notes: [
-      ...scopeNotes(subject),
-      ...runningNotes(subject),
-      ...subject.notes,
-      ...reviewNotes(rows, subject),
-    ],
+    notes: [...scopeNotes(subject), ...runningNotes(subject), ...subject.notes],
+    reviewNotes: reviewNotes(rows, subject),
     updated: matrix.updated,
   };
 }

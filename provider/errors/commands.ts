@@ -1,5 +1,6 @@
 import { fromParts, joinMessages, type Message, msg, toParts } from "./message";
 import type { CliCommand, ConfigEdit, Part, Placeholder } from "./message-parts";
+import { redact } from "./redact";
 
 /** A command of the Pulumi CLI, for the stack that the message is about. */
 export function pulumiCommand(...words: readonly string[]): Message {
@@ -15,6 +16,23 @@ export function cliCommand(
   { words = [], needsAccess = false }: Partial<Pick<CliCommand, "words" | "needsAccess">> = {},
 ): Message {
   return fromParts([{ kind: "cli", name, words, needsAccess }]);
+}
+
+const toolCommand =
+  /(?<=: |\(|\b[Rr]un |, and |\n *)(talosctl|kubectl|virtctl|npx|df|ls|mkdir)(?= )/;
+
+/**
+ * Marks the commands of other tools, which advice and add-on data write as text: after a colon or "run", or in
+ * parentheses. Only for advice, since a cause may quote the cluster, whose text must not become a line to paste.
+ */
+export function withToolCommands(advice: Message): Message {
+  const parts = toParts(advice).flatMap((part): Part[] => {
+    if (typeof part !== "string" || !toolCommand.test(part)) return [part];
+    // A secret is not recognized once it is split.
+    const pieces = redact(part).split(toolCommand);
+    return pieces.map((piece, index) => (index % 2 === 0 ? piece : { kind: "tool", name: piece }));
+  });
+  return fromParts(parts);
 }
 
 export function placeholder(name: string): Placeholder {

@@ -11,6 +11,8 @@ export type Part =
   | ConfigEdit
   | CliCommand
   | { readonly kind: "pulumi"; readonly words: readonly string[] }
+  /** The first word of another tool's command. Its arguments follow as text, up to the end of the clause. */
+  | { readonly kind: "tool"; readonly name: string }
   /** The `-n` flag of talosctl. */
   | { readonly kind: "node"; readonly target: string }
   /** The suggestion to add an entry to `allow`. */

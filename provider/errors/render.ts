@@ -1,6 +1,7 @@
 import type { CliCommand, ConfigEdit, Message, Part, Placeholder } from "./message-parts";
 import { redact } from "./redact";
 import { shellQuote } from "./shell-quote";
+import type { RenderedPart } from "./layout";
 
 /** What a printed command must know about the stack that it is for. */
 export interface CurrentStack {
@@ -23,30 +24,52 @@ export interface WrittenSetting {
 
 /**
  * Writes a message for a POSIX shell. With a stack, its commands are safe to paste: each names that stack, whichever
- * one is selected, and keeps the settings that the stack has. The result is not redacted.
+ * one is selected, and keeps the settings that the stack has. The result is not redacted. Commands stay in their
+ * sentences, as JSON and Markdown need them. For a terminal, see `openScreen`.
  */
 export function render(message: Message, stack?: CurrentStack): string {
   if (typeof message === "string") return message;
-  // A chain of commands copies each setting once. A second copy would undo the first edit.
+  return renderParts(message.parts, stack, new Set())
+    .map(({ text }) => text)
+    .join("");
+}
+
+/** What the commands so far have done. */
+interface Earlier {
+  /** The settings that this chain has copied into the stack. */
+  readonly copied: Set<string>;
+  /** The paths that were edited. Copying their old values would undo that. */
+  readonly edited: ReadonlySet<string>;
+}
+
+/** Adds the paths that these parts edit to `edited`. */
+export function renderParts(
+  parts: readonly Part[],
+  stack: CurrentStack | undefined,
+  edited: Set<string>,
+): RenderedPart[] {
   const copied = new Set<string>();
-  let text = "";
+  const rendered: RenderedPart[] = [];
   let isChained = false;
-  for (const part of message.parts) {
+  for (const part of parts) {
     const isLink = typeof part !== "string" && part.kind === "and";
     if (!isLink && !isChained) copied.clear();
     isChained = isLink;
-    text += renderPart(part, stack, copied);
+    if (typeof part !== "string" && part.kind === "config") edited.add(part.path);
+    rendered.push({ part, text: renderPart(part, stack, { copied, edited }) });
   }
-  return text;
+  return rendered;
 }
 
-function renderPart(part: Part, stack: CurrentStack | undefined, copied: Set<string>): string {
+function renderPart(part: Part, stack: CurrentStack | undefined, earlier: Earlier): string {
   if (typeof part === "string") return part;
   switch (part.kind) {
     case "and":
       return " && ";
     case "hazard":
       return `add "${part.name}" to allow`;
+    case "tool":
+      return part.name;
     case "node":
       return `-n ${part.target}`;
     case "pulumi":
@@ -54,7 +77,7 @@ function renderPart(part: Part, stack: CurrentStack | undefined, copied: Set<str
     case "cli":
       return renderCliCommand(part, stack);
     case "config":
-      return stack === undefined ? formatEdit(part, stack) : keepingSettings(part, stack, copied);
+      return stack === undefined ? formatEdit(part, stack) : keepingSettings(part, stack, earlier);
   }
 }
 
@@ -85,12 +108,16 @@ function renderCliCommand(command: CliCommand, stack: CurrentStack | undefined):
   return commandLine([...words, ...command.words]);
 }
 
-function keepingSettings(edit: ConfigEdit, stack: CurrentStack, copied: Set<string>): string {
+function keepingSettings(
+  edit: ConfigEdit,
+  stack: CurrentStack,
+  { copied, edited }: Earlier,
+): string {
   const name = edit.path.replace(/[.[].*/, "");
   const setting = stack.settings?.get(name);
   if (setting === undefined || name === edit.path) return formatEdit(edit, stack);
   if (setting.isEditable || copied.has(name)) return formatEdit(edit, stack);
-  const fields = fieldsIn(name, setting.value).filter(({ path }) => path !== edit.path);
+  const fields = fieldsIn(name, setting.value).filter(({ path }) => !isEdited(path, edited));
   const pairs = fields.map(({ path, text }) => `${keyOf(path, stack)}=${text}`);
   if (setting.value === undefined || pairs.some(mayBeSecret)) return editInPipe(edit, name, stack);
   copied.add(name);
@@ -105,6 +132,12 @@ function keepingSettings(edit: ConfigEdit, stack: CurrentStack, copied: Set<stri
     ...stackFlag(stack),
   ]);
   return `${copy} && ${formatEdit(edit, stack)}`;
+}
+
+function isEdited(field: string, edited: ReadonlySet<string>): boolean {
+  return [...edited].some(
+    (path) => field === path || field.startsWith(`${path}.`) || field.startsWith(`${path}[`),
+  );
 }
 
 function formatEdit(edit: ConfigEdit, stack: CurrentStack | undefined): string {

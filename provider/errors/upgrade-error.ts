@@ -1,5 +1,5 @@
 import { type ErrorCode, explain, type ValuesOf } from "./catalogue";
-import { type NodeAddress, withAddresses, withAllowCommand } from "./commands";
+import { type NodeAddress, withAddresses, withAllowCommand, withToolCommands } from "./commands";
 import {
   hasCommands,
   joinMessages,
@@ -75,6 +75,11 @@ export class UpgradeError extends Error {
     return copy(this, { values: moreAdvice ? { moreAdvice } : {} });
   }
 
+  /** A copy that says whether the cluster is serving. @internal */
+  withCondition(clusterNow: string): UpgradeError {
+    return copy(this, { values: { clusterNow } });
+  }
+
   /** A copy that lists what the run changed before it failed. */
   withChanged(changed: readonly string[], nodes: readonly NodeAddress[] = []): UpgradeError {
     return copy(this, { changed, nodes });
@@ -115,7 +120,7 @@ function redactValues(values: ErrorValues): ErrorValues {
   return redacted;
 }
 
-/** The message: title, cause, changes so far if they are known, advice and code. */
+/** The message: title, cause, the changes and the cluster's condition if they are known, advice and code. */
 export function describeError(
   code: ErrorCode,
   values: ErrorValues,
@@ -124,6 +129,8 @@ export function describeError(
   const { title, why } = explain(code, values);
   const lines = [title, msg`Why: ${mapText(why, collapseFullStops)}`];
   if (changed !== undefined) lines.push(`Changed so far: ${changed.join("; ") || "nothing"}.`);
+  const { clusterNow } = values;
+  if (clusterNow !== undefined) lines.push(msg`Cluster now: ${clusterNow}.`);
   lines.push(msg`Do next: ${adviceOf(code, values)}`, `Code: ${code}`);
   return joinMessages(lines, "\n");
 }
@@ -134,7 +141,7 @@ export function adviceOf(code: ErrorCode, values: ErrorValues): Message {
   const { allowed, moreAdvice } = values;
   const advice =
     typeof allowed === "string" ? withAllowCommand(next, allowed.match(/\S+/g) ?? []) : next;
-  return moreAdvice === undefined ? advice : msg`${advice}\n${moreAdvice}`;
+  return withToolCommands(moreAdvice === undefined ? advice : msg`${advice}\n${moreAdvice}`);
 }
 
 /** The message without "Changed so far", for warnings: the changes are known only when the run ends. */
@@ -168,9 +175,9 @@ export function subjectsOf({ values }: UpgradeError): readonly string[] {
   return subjectValues.flatMap((name) => textValue(values, name) ?? []);
 }
 
-/** A quoted reason may end with a full stop already. */
+/** A quoted reason may end with a full stop or a question mark already. */
 export function collapseFullStops(text: string): string {
-  return text.replace(/(?<=[^\s.])\.\.(?=\s|$)/g, ".");
+  return text.replace(/(?<=[^\s.][.?])\.(?=\s|$)/g, "");
 }
 
 /** Pulumi receives an error in one HTTP/2 header. Node.js does not send headers over 64 KiB, so the engine would hang. */

@@ -12,6 +12,7 @@ import {
 } from "../model/allow";
 import { parseVersion, type Version } from "../model/version";
 import { lossSignals } from "../model/unresolved";
+import { expandDays } from "./weekdays";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
 
@@ -33,8 +34,12 @@ const timeZone = z
 export const maintenanceWindow = z.strictObject(
   {
     days: z
-      .array(day, { error: 'must be a list of days, such as ["sat", "sun"]' })
+      .array(z.string({ error: "must be the name of a day" }), {
+        error: 'must be a list of days, such as ["sat", "sun"]',
+      })
       .min(1, "is empty: omit it to allow every day")
+      .transform((entries) => entries.flatMap(expandDays))
+      .pipe(z.array(day))
       .optional(),
     start: timeOfDay,
     end: timeOfDay,

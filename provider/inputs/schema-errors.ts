@@ -39,8 +39,8 @@ function hintFor(group: string, name: string): string {
   if (suggestion !== undefined) return `: did you mean "${suggestion}"?`;
   // The arguments of a backup store depend on its kind.
   if (names.length === 0) return "";
-  const own = `if it is a setting of your own program, write stackSettings({ own: ["${name}"] }); `;
-  return `: ${group === "" ? own : ""}the arguments here are ${names.join(", ")}`;
+  if (group !== "") return `: the arguments here are ${names.join(", ")}`;
+  return `: if it is a setting of your own program, write stackSettings({ own: ["${name}"] }); docs/arguments.md in the package lists the arguments`;
 }
 
 /** Suggests the intended argument: a name in the same group, or the full path of one in another group. */
@@ -58,9 +58,17 @@ export function suggestArgument(name: string, group = ""): string | undefined {
   return (
     argumentNames[group]?.find((each) => withoutUnit(each) === withoutUnit(name)) ??
     reordered?.path ??
+    versionArgument(`${group}${name}`) ??
     closestName(name, argumentNames[group] ?? []) ??
     (another === undefined ? sameName?.path : undefined)
   );
+}
+
+/** For the names that upgrade scripts commonly use, such as `target_k8s_version`. */
+function versionArgument(name: string): string | undefined {
+  const [, component] = /^target_(talos|k8s|kubernetes)_version$/.exec(name) ?? [];
+  if (component === undefined) return undefined;
+  return component === "talos" ? "talosVersion" : "kubernetesVersion";
 }
 
 /** `timeouts.drainSeconds` has the words of `drain.timeoutSeconds`. */

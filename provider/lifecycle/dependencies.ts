@@ -26,6 +26,7 @@ import type { ResolvedFile } from "./connect/profile-file";
 import type { TalosctlSelection } from "./connect/with-talosctl";
 import type { Holder } from "../model/holder";
 import type { Repair } from "../state/repair";
+import type { Screen } from "../errors/screen";
 
 /** A connection to a cluster, for the duration of one provider call. */
 export interface OpenCluster {
@@ -116,9 +117,11 @@ export interface Dependencies {
   readonly files: Files;
   /** Called for each provider call. */
   readonly inputContext: () => InputContext;
-  /** The stack that printed commands name. `providerCallWrapper` sets it, and passes it to `openProgress`. */
+  /** The stack that printed commands name. `providerCallWrapper` sets it. */
   readonly stack?: CurrentStack | undefined;
-  readonly openProgress: (urn: string | undefined, stack?: CurrentStack) => Progress;
+  /** Writes all messages of one provider call. `providerCallWrapper` sets it, and passes it to `openProgress`. */
+  readonly screen?: Screen;
+  readonly openProgress: (urn: string | undefined, screen?: Screen) => Progress;
   /** Builds a `diff` result that shows these changes. If omitted, Pulumi compares the inputs itself. */
   readonly withDetailedDiff?: (inputs: ChangedInputs) => { readonly changes: boolean };
   /** Whether the engine runs `pulumi up`, so that an update follows its preview. If omitted, none does. */

@@ -207,7 +207,7 @@ function describePassing({ passing = {} }: Gate): Message {
   if (options.length === 0) return "";
   const versions = options.map((each) => each.versions).join("; ");
   const commands = chain(options.map((each) => each.command));
-  return msg`These versions would pass: ${versions}. To request the newest, run \`${commands}\`.`;
+  return msg`These versions would pass: ${versions}. To request the newest, run: ${commands}`;
 }
 
 /** `canary (reason), eu (reason) and 3 more`. */

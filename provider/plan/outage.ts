@@ -43,6 +43,6 @@ export function outageFindings(
     severity: "warning",
     node: name,
     message: "The node is down. Nothing is pending, but no upgrade can start until it is back.",
-    remedy: `Check it with \`talosctl version -n ${address}\`. If its machine is gone permanently, run: kubectl delete node ${name}`,
+    remedy: `Check it with: talosctl version -n ${address}. If its machine is gone permanently, run: kubectl delete node ${name}`,
   }));
 }

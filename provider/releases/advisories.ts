@@ -153,7 +153,7 @@ export function advisoryFinding(match: AdvisoryMatch): Finding {
     remedy,
     ...(hazard !== undefined && severity === "blocker" ? [msg`Then ${addToAllow(hazard)}.`] : []),
     `See ${source} for details.`,
-    ...(commands.length === 0 ? [] : [`Run: ${commands.join("; ")}`]),
+    ...(commands.length === 0 ? [] : [`Run: ${commands.join(" && ")}`]),
   ];
   return {
     code,

@@ -9,6 +9,7 @@ import {
   nodeFlag,
   overrideName,
   placeholder,
+  pulumiUp,
   withAddresses,
 } from "../errors/commands";
 import { joinMessages, type Message, msg, uniqueMessages } from "../errors/message";
@@ -208,15 +209,20 @@ function systemAdvice(
     ...(hazards.length === 0 ? [] : [allowCommand(allowEntries(run.request), ...hazards)]),
   ]);
   const nodes = names.join(", ");
-  const [subject, target] = names.length === 1 ? ["it", nodes] : ["one of them", "<node>"];
+  const [subject, target] = names.length === 1 ? [nodes, nodes] : ["a node", "<node>"];
+  // talosctl reboots the node without a drain, so it is not offered for one that is known to be healthy.
+  const isEachReady = names.every((name) =>
+    run.live.some((node) => node.name === name && isHealthy(node)),
+  );
+  const unready = msg`pulumi up changes only a healthy cluster. Only if ${subject} runs the new system and is not Ready, first run talosctl rollback ${nodeFlag(target)}. `;
   return joinMessages(
     [
       code === "NODE_FELL_BACK" ||
       rollbacks.every((each) => hasFallenBack(each, run) || runsPreviousVersion(each.node, run))
         ? `To keep ${nodes} on its previous system, add an override.`
-        : msg`To roll ${nodes} back, add an override. If ${subject} runs the new system and is not Ready, first run talosctl rollback ${nodeFlag(target)}, because pulumi up changes only a healthy cluster.`,
+        : msg`${isEachReady ? "" : unready}To roll ${nodes} back, add an override.`,
       ...(held.length === 0 ? [] : ["These commands also hold back the rest of the upgrade."]),
-      msg`Run: ${chain(commands)}`,
+      msg`Run: ${chain([...commands, pulumiUp])}`,
     ],
     " ",
   );

@@ -37,6 +37,7 @@ import { containmentAdvice } from "./node/containment";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
 import { untaintRolledBackNodes } from "./observation/observe-changes";
+import { describeCondition } from "../report/cluster-condition";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -186,7 +187,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await abandonTaints(run);
   await cleanUp(run, "A rolled-back node keeps its taint", untaintRolledBackNodes(run));
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
-  await observeAfterFailure(run);
+  const isObserved = await observeAfterFailure(run);
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
   // The last observation may be the first to show the other writer.
@@ -194,6 +195,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await cleanUp(run, "The failure was not recorded", recordFailure(run, cause));
   const described = cause
     .withAllowed(run.request.allow)
+    .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
     .withAdvice(adviceAfter(run, cause))
     .withChanged(facts.changed, nodes);
   const complete = withEvidence(run, described);
@@ -222,17 +224,19 @@ function adviceAfter(run: RunState, cause: UpgradeError): Message {
   );
 }
 
-// Refreshes the state to be stored. If the cluster is unreachable, the previous observation is stored instead.
-async function observeAfterFailure(run: RunState): Promise<void> {
+// Refreshes the state to be stored. If the cluster is unreachable, returns false and keeps the previous observation.
+async function observeAfterFailure(run: RunState): Promise<boolean> {
   try {
     run.snapshot = await run.observe();
     run.planned = await run.plan(run.snapshot);
     run.progress.notes.push(...describeUnfinished(run));
+    return true;
   } catch (error) {
     run.ports.reporter.warn(
       msg`Cannot read the final state of the cluster: ${withoutChanges(toUpgradeError(error))}`,
     );
     run.progress.notes.push(...describeUnseen(run));
+    return false;
   }
 }
 

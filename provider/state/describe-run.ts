@@ -14,7 +14,7 @@ export function describePreviousRun(record: LeaseRecord): string {
 /** What an earlier run was doing and where its backup is, as one sanitized line. */
 export function describeUnfinishedRun(record: LeaseRecord): string {
   const { run, startedAt, step, backup, nodes, hasTaints, failure } = record;
-  const began = `The previous run did not finish: ${holderOf({ holder: holderIdentity(run) })}, started ${new Date(startedAt).toISOString()}.`;
+  const began = `The previous run did not finish: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
   const at = step === undefined ? "" : ` It was at step ${stepText(step)}.`;
   const names = nodes.map(({ node }) => lineOf(node));
   const left =
@@ -22,8 +22,10 @@ export function describeUnfinishedRun(record: LeaseRecord): string {
   const saved = backup === undefined ? "" : ` ${backupText(backup, run)}`;
   const tainted = hasTaints ? ` Nodes may still have its taint ${waitingTaint.key}.` : "";
   const failed =
-    failure === undefined ? "" : ` It ${describeFailure(failure, record.failedChecks)}.`;
-  return `${began}${at}${failed}${left}${tainted}${saved}`;
+    failure === undefined
+      ? " It was interrupted, or could not record a failure."
+      : ` It ${describeFailure(failure, record.failedChecks)}.`;
+  return `${began}${failed}${at}${left}${tainted}${saved}`;
 }
 
 /** `failed with HEALTH_CHECK_CLOSED (failing health checks: no critical alert)`, sanitized. */
@@ -46,7 +48,7 @@ export function describeProgress(
 }
 
 function stepText({ name, since }: NonNullable<LeaseRecord["step"]>): string {
-  return `${lineOf(name)} since ${new Date(since).toISOString()}`;
+  return `${lineOf(name)} since ${timeText(since)}`;
 }
 
 function backupText(backup: string, { host }: LeaseRecord["run"]): string {
@@ -55,4 +57,8 @@ function backupText(backup: string, { host }: LeaseRecord["run"]): string {
   return isAbsolute(backup)
     ? `Its etcd backup is ${location} on ${lineOf(host)}.`
     : `Its etcd backup is ${location}.`;
+}
+
+function timeText(time: number): string {
+  return new Date(time).toISOString().replace(/T(\d\d:\d\d).*/, " $1 UTC");
 }

@@ -20,9 +20,8 @@ exports.kubernetesVersion = live(upgrade.kubernetesVersion);
 exports.gate = live(upgrade.gate);
 exports.health = live(
   upgrade.cluster.versionHistory.apply((history) => {
+    // Empty without an outage: Pulumi prints the old outputs below an error, where "healthy" would mislead.
     const outage = history?.outages?.find(({ until }) => !until);
-    return outage
-      ? { state: "unhealthy", since: outage.since, reason: outage.reason }
-      : { state: "healthy" };
+    return outage ? { state: "unhealthy", since: outage.since, reason: outage.reason } : {};
   }),
 );

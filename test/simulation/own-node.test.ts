@@ -76,7 +76,10 @@ describe("a run inside the cluster that it upgrades", () => {
     const { outcome } = await runUp(fixture, { where: "pod" });
     assert.ok(outcome?.kind === "refused");
     const text = outcome.reasons.map((reason) => reason.text).join("\n");
-    assertLike(text, `[${node}] … pod pulumi/prod-… outside this cluster … (run-on-own-node)`);
+    assertLike(
+      text.replaceAll("\n", " "),
+      `[${node}] … pod pulumi/prod-… outside this cluster … (run-on-own-node)`,
+    );
     assert.deepEqual(
       fixture.sim.log.filter(({ isMutation }) => isMutation),
       [],

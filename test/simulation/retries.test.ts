@@ -7,7 +7,7 @@ import { armFault } from "../../simulator/cluster/faults";
 import { requestReconcile } from "../../simulator/cluster/internals";
 import { inProcessPorts } from "../../simulator/in-process";
 import { buildResource, buildState } from "../support/stack-builder";
-import { withConfigCommands } from "./runner/config-commands";
+import { overrideCommandsIn, withConfigCommands } from "./runner/config-commands";
 import { openNetwork } from "./runner/failing-ports";
 import { refresh, preview as previewOf } from "./runner/pulumi";
 import { simulatedStack } from "./simulated-stack";
@@ -141,7 +141,6 @@ async function openStack() {
 }
 
 let stack: Awaited<ReturnType<typeof openStack>>;
-const commandsIn = (text: string) => /Run: (pulumi config .*)/.exec(text)?.[1];
 
 describe("hourly retries", () => {
   beforeEach(async () => {
@@ -163,9 +162,12 @@ describe("hourly retries", () => {
     it("fail with the same commands, and take down no node and at most one backup", async () => {
       for (let retry = 0; retry < 3; retry += 1) {
         const { code, text } = await stack.job(request);
-        assert.deepEqual([code, commandsIn(text)], ["SOAK_FAILED", commandsIn(first)]);
+        assert.deepEqual(
+          [code, overrideCommandsIn(text)],
+          ["SOAK_FAILED", overrideCommandsIn(first)],
+        );
       }
-      assert.ok(commandsIn(first));
+      assert.ok(overrideCommandsIn(first));
       assert.deepEqual([stack.runs(bad), stack.backups()], [2, 2]);
     });
 
@@ -176,7 +178,10 @@ describe("hourly retries", () => {
         kubernetes.update({ ...node, spec: { ...(node.spec as object), unschedulable: false } });
       stack.isWell = () => false;
       const { code, text } = await stack.job({ ...request, healthChecks });
-      assert.deepEqual([code, commandsIn(text)], ["HEALTH_CHECK_CLOSED", commandsIn(first)]);
+      assert.deepEqual(
+        [code, overrideCommandsIn(text)],
+        ["HEALTH_CHECK_CLOSED", overrideCommandsIn(first)],
+      );
     });
 
     it("soak again and take a new backup once the cause is fixed", async () => {
@@ -287,7 +292,7 @@ describe("hourly retries", () => {
     const first = await stack.job({ talosVersion: bad });
     const second = await stack.job({ talosVersion: bad });
     assert.deepEqual([first.code, second.code], ["NODE_FELL_BACK", "NODE_FELL_BACK_BEFORE"]);
-    assert.equal(commandsIn(second.text), commandsIn(first.text) ?? assert.fail());
+    assert.equal(overrideCommandsIn(second.text), overrideCommandsIn(first.text) ?? assert.fail());
     assert.doesNotMatch(first.text, /downgrade/);
   });
 
@@ -477,7 +482,7 @@ describe("repairs", () => {
       const lines = collectLines();
       await stack.preview(request);
       const preview = lines.find((line) => line.includes("last-run-failed")) ?? "";
-      assert.ok(preview.includes(commandsIn(error) ?? assert.fail(error)), preview);
+      assert.ok(preview.includes(overrideCommandsIn(error) ?? assert.fail(error)), preview);
       assert.equal(await stack.jobs(1, withConfigCommands({ ...base, ...request }, error)), "done");
       assert.equal(stack.runs(old), 4);
     });

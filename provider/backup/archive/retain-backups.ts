@@ -90,6 +90,7 @@ async function retainIn(
   if (left.length > 0)
     reporter.info(
       `${counted(left.length, "backup")} of this cluster in ${store.place}: ${sizeText(left)}.`,
+      "progress",
     );
   for (const { base } of removed) removedBases.add(base);
   const files = await store.list();

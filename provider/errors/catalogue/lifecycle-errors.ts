@@ -53,7 +53,7 @@ export const leaseErrors = {
     why: ({ lease = "", holder = "", age = "", renewed = "", inFlight = "" }) =>
       `${lease} has been held by ${holder} for ${age} and was renewed ${renewed}${inFlight === "" ? "" : `; in progress: ${inFlight}`}.`,
     next: ({ remaining = "its duration" }) =>
-      msg`Wait until that run ends (${configSetCommand("lease.waitSeconds", 3600)} makes pulumi up wait), or stop it: ${cliCommand("stop", { needsAccess: true })}. If it has crashed, run ${pulumiUp} again in ${remaining}: it watches the Lease for the same time, then takes it over. If you are sure that it is no longer running, release its Lease: ${cliCommand("unlock", { needsAccess: true })}`,
+      msg`Wait until that run ends, or let pulumi up wait: ${configSetCommand("lease.waitSeconds", 3600)}. Or stop it: ${cliCommand("stop", { needsAccess: true })}. If it has crashed, run ${pulumiUp} again in ${remaining}: it watches the Lease for the same time, then takes it over. If you are sure that it is no longer running, release its Lease: ${cliCommand("unlock", { needsAccess: true })}`,
   },
   LEASE_LOST: {
     title: "The run stopped because it lost the cluster's Lease.",

@@ -80,7 +80,7 @@ export const rebootErrors = {
     why: ({ node = "", outcome = "", tries = 0 }) =>
       `${node} refused the upgrade ${tries === 1 ? "once" : `${tries} times`}; ${outcome}.`,
     next: ({ node = "<node>" }) =>
-      msg`Find the operation with: talosctl events ${nodeFlag(node)}, talosctl etcd members -n <control-plane node>. When it has finished, ${again}`,
+      msg`Find the operation with: talosctl events ${nodeFlag(node)}, and talosctl etcd members -n <control-plane node>. When it has finished, ${again}`,
   },
   NODE_FELL_BACK: {
     title: "A node fell back to its previous Talos installation.",
@@ -167,7 +167,7 @@ const notRecovered = {
     return joinMessages(
       [
         action === ""
-          ? msg`Find the cause (kubectl describe) and fix it, then ${again}`
+          ? msg`Find the cause with kubectl describe and fix it, then ${again}`
           : msg`${action} Then ${again}`,
         longer !== "" && msg`If it is still recovering, wait longer (${longer}).`,
         ignorePods !== "" &&

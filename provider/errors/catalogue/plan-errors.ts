@@ -226,7 +226,7 @@ export const planErrors = {
     why: ({ node = "", address = "", system = "" }) =>
       `${node} runs ${system}: talosctl upgrade-k8s expects Talos on every node and fails at ${address}.`,
     next: () =>
-      msg`Upgrade only Talos with upgradeType: os (${onlyTalos}), which skips such nodes. Upgrade Kubernetes manually: talosctl upgrade-k8s --upgrade-kubelet=false (with talosctl 1.13 or later, add --manifests-no-prune), then each kubelet, using the other operating system's tools where needed.`,
+      msg`Upgrade only Talos with upgradeType: os (${onlyTalos}), which skips such nodes. Upgrade Kubernetes manually (before talosctl 1.13, without the last flag): talosctl upgrade-k8s --upgrade-kubelet=false --manifests-no-prune. Then upgrade each kubelet, using the other operating system's tools where needed.`,
   },
   NODE_IN_CONTAINER: {
     title: "Talos in a container cannot be upgraded.",
@@ -309,7 +309,7 @@ export const planErrors = {
     why: ({ problems = "", voters = 0, quorum = 0 }) =>
       `${problems}. It has ${voters} voting ${voters === 1 ? "member" : "members"} and needs ${quorum}. All must be healthy before one goes down.`,
     next: ({
-      remedy = msg`Check with: talosctl etcd status -n <control-plane node>, and likewise talosctl etcd members and talosctl etcd alarm list.`,
+      remedy = msg`Check with: talosctl etcd status -n <control-plane node>, and talosctl etcd members -n <control-plane node>, and talosctl etcd alarm list -n <control-plane node>.`,
     }) => msg`${remedy} Then run ${pulumiPreview}.`,
   },
   ...supportErrors,

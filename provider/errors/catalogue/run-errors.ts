@@ -1,4 +1,4 @@
-import { cliCommand, configSetCommand, pulumiPreview, pulumiUp } from "../commands";
+import { cliCommand, configSetCommand, pulumiUp } from "../commands";
 import { type Message, msg } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
 
@@ -50,7 +50,7 @@ export const runErrors = {
     title: "One of your health checks is failing.",
     why: ({ before = "", checks = "" }) => `The run stopped ${before}; ${checks}.`,
     next: (_: { failingChecks?: OptionalText }) =>
-      msg`Fix the cause, or correct the check in healthChecks, then ${again} If the running version is the cause, roll back, which does not wait for this check while it keeps failing. For the other ways out, see docs/operations.md in the package.`,
+      msg`Fix the cause, or correct the check in healthChecks, then run: ${pulumiUp}`,
   },
   APPLICATION_NOT_READY: {
     title: "An application cannot safely lose a node.",
@@ -111,7 +111,7 @@ export const runErrors = {
     why: ({ node = "", obstacles = "" }) => `${node}: ${obstacles}.`,
     next: ({ remedy = optionalMessage() }) =>
       remedy === ""
-        ? msg`Repair etcd (check with: talosctl etcd status -n <control-plane node>, and likewise talosctl etcd members), then ${again}`
+        ? msg`Repair etcd (check with: talosctl etcd status -n <control-plane node>), then ${again}`
         : msg`${remedy} Then ${again}`,
   },
   DRAIN_REFUSED: {
@@ -144,7 +144,7 @@ export const runErrors = {
       `After ${after} these pods were still on ${node}: ${pods}.`,
     next: ({ cause = optional(), pods = optional(), longer = msg`raise drain.timeoutSeconds` }) =>
       webhookAdvice(pods) ??
-      msg`Check ${cause === "refused" ? "what blocks their eviction (kubectl get pdb -A, and admission webhooks)" : "why they do not terminate (kubectl describe pod)"}, or wait longer: ${longer}. Then ${again}`,
+      msg`Check ${cause === "refused" ? "what blocks their eviction, an admission webhook or a PDB (kubectl get pdb -A)" : "why they do not terminate (kubectl describe pod <pod> --namespace <namespace>)"}, or wait longer: ${longer}. Then ${again}`,
   },
   REPLACEMENT_NOT_READY: {
     title: "The replacement of a pod did not become ready.",
@@ -164,7 +164,7 @@ export const runErrors = {
     why: ({ node = "", reason = "" }) => `${node}: ${reason}.`,
     next: ({ node = "the node", reason = optional() }) =>
       webhookAdvice(reason) ??
-      msg`Restore access to the Kubernetes API, then run ${pulumiUp} again, or return the node to service yourself: kubectl uncordon ${node} && ${removeOwnExclusion(node)}`,
+      msg`Restore access to the Kubernetes API, then run ${pulumiUp} again. Or return the node to service yourself: kubectl uncordon ${node} && ${removeOwnExclusion(node)}`,
   },
   IMAGE_NOT_PULLED: {
     title: "A node cannot pull an image that the upgrade needs.",
@@ -220,7 +220,7 @@ export const runErrors = {
       if (cause === "paused") {
         return msg`To continue, run ${cliCommand("resume")} && ${pulumiUp}`;
       }
-      return msg`Run ${pulumiUp} again: it skips what is done. ${pulumiPreview} shows what remains.`;
+      return msg`Run ${pulumiUp} again: it skips what is done.`;
     },
   },
   FILE_UNUSABLE: {

@@ -1,4 +1,4 @@
-import { type CurrentStack, render } from "../../errors/render";
+import { openScreen, type Screen } from "../../errors/screen";
 import { fitLabel, type RowName } from "../../plan/lines/row-names";
 import type { Activity } from "../../report/activity";
 import { onShutdownSignal } from "../../adapters/system/shutdown-handler";
@@ -16,7 +16,7 @@ import { parseUrn } from "../../model/urn";
 import { describeEvent, withNode } from "../../model/progress-event";
 
 interface ProgressOptions extends EngineLogOptions {
-  readonly stack?: CurrentStack | undefined;
+  readonly screen?: Screen | undefined;
   /** See `liveTableWidth`. Called at most once, and only if there is progress to show. */
   readonly tableWidth?: () => number | undefined;
   readonly now?: () => number;
@@ -41,6 +41,7 @@ const reporting = new Set<object>();
  */
 export function openProgress(options: ProgressOptions): Progress {
   const { urn = "", tableWidth = widthUnderPulumi, now = () => systemClock.now() } = options;
+  const { screen = openScreen(undefined) } = options;
   const log = engineLog(options);
   const self = {};
   reporting.add(self);
@@ -94,13 +95,13 @@ export function openProgress(options: ProgressOptions): Progress {
       refresh();
     },
     info: (message, kind) => {
-      const line = render(message, options.stack);
+      const line = screen(message);
       last = line;
-      if (kind === "progress") display().step(line);
+      if (kind === "progress") display().step(line.replace(/\n */g, " "));
       else log.info(line);
     },
     warn: (line) => {
-      log.warn(render(line, options.stack));
+      log.warn(screen(line));
     },
     end: async () => {
       reporting.delete(self);

@@ -1,4 +1,5 @@
-import { type CurrentStack, render } from "../../errors/render";
+import type { CurrentStack } from "../../errors/render";
+import { openScreen, type Screen } from "../../errors/screen";
 import { engineText } from "../../adapters/system/engine-log";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
@@ -30,13 +31,14 @@ export function providerCallWrapper(
       organization ??= textIn(fieldsOf(run)["organization"]);
       if (run !== undefined) namespaces.set(urn, textIn(fieldsOf(run)["namespace"]));
       const program = { organization, namespace: namespaces.get(urn) };
-      let stack: CurrentStack | undefined;
+      let screen = openScreen(undefined);
       try {
-        stack = await readStackContext(properties, program, dependencies);
-        return await method(forStack(dependencies, stack), ...args);
+        const stack = await readStackContext(properties, program, dependencies);
+        screen = openScreen(stack);
+        return await method(forStack(dependencies, stack, screen), ...args);
       } catch (error) {
         if (!(error instanceof Error)) throw error;
-        const message = error instanceof UpgradeError ? render(error.text, stack) : error.message;
+        const message = error instanceof UpgradeError ? screen(error.text) : error.message;
         error.stack = engineText((error.stack ?? "").replace(error.message, () => message));
         error.message = engineText(message);
         throw error;
@@ -44,12 +46,17 @@ export function providerCallWrapper(
     };
 }
 
-function forStack(dependencies: Dependencies, stack: CurrentStack | undefined): Dependencies {
+function forStack(
+  dependencies: Dependencies,
+  stack: CurrentStack | undefined,
+  screen: Screen,
+): Dependencies {
   return {
     ...dependencies,
     stack,
+    screen,
     inputContext: () => ({ ...dependencies.inputContext(), stack }),
-    openProgress: (urn) => dependencies.openProgress(urn, stack),
+    openProgress: (urn) => dependencies.openProgress(urn, screen),
   };
 }
 

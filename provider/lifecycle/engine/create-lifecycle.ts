@@ -42,7 +42,6 @@ import {
   failuresOfErrors,
   failuresOfRefusals,
   isUnreachable,
-  logFindings,
   renderFailures,
   withAdvice,
   withoutRepeatedAdvice,
@@ -80,6 +79,8 @@ import { unusedAllowFindings } from "../../plan/unused-allow";
 import { isClosed } from "./read-gate";
 import { forgetRefusals, notifyProblems } from "./notify-refusal";
 import { asRefusal, releaseDespiteBlockers } from "./release-first";
+import { logFindings, type Occasion } from "./log-findings";
+import { isRollback } from "../../state/repair";
 
 /** The methods that the engine calls, as in Pulumi's dynamic.ResourceProvider. */
 export interface Lifecycle {
@@ -207,7 +208,7 @@ async function check(
     problems: readonly CheckProblem[],
   ): Promise<CheckResult> => {
     if (isUpdate) await notifyProblems(inputs, problems, context.dependencies);
-    return { inputs: news, failures: renderFailures(problems, context.dependencies.stack) };
+    return { inputs: news, failures: renderFailures(problems, context.dependencies.screen) };
   };
   let given: Properties;
   try {
@@ -273,19 +274,21 @@ async function checkRequest(
     const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
     const isPreview = checked?.isPreview === true;
     await compareWithPreview(preview, { request, isPreview }, dependencies);
-    logPending(progress, preview, { storedUid, owner: checked?.owner });
     const findings = preview.findings.map((finding) => warnIfPostponed(finding, preview));
     if (checked !== undefined && findings.some((each, index) => each !== preview.findings[index]))
       checked.closedGate = preview.gate;
     const problems = findProblems({ ...preview, findings }, request);
     const isRetrying = !isPreview && !isClosed(preview.gate);
-    logFindings(progress, withoutRepeatedAdvice(findings, problems, isRetrying));
+    const occasion = occasionOf(checked, preview, problems);
+    logPending(progress, preview, { storedUid, owner: checked?.owner, occasion });
     logFindings(progress, unusedAllowFindings({ ...preview, request, storedUid }));
     await logBackup(request, preview, {
       dependencies,
       progress,
+      occasion,
       talosAuthority: authorityOf(access),
     });
+    logFindings(progress, withoutRepeatedAdvice(findings, problems, isRetrying), occasion);
     if (hasClusterChanges(preview.planned.plan)) {
       await warnIfBackupEphemeral(request, dependencies, progress);
       const files = await readCurrentStack(request.urn, dependencies);
@@ -317,6 +320,17 @@ async function checkRequest(
   } finally {
     await progress.end();
   }
+}
+
+function occasionOf(
+  checked: Checked | undefined,
+  { planned }: Preview,
+  problems: readonly CheckProblem[],
+): Occasion {
+  if (checked?.isPreview !== true && checked?.isUpdate !== true) return undefined;
+  if (problems.length > 0) return "refusal";
+  if (checked.isPreview) return "preview";
+  return isRollback(planned.plan.hops[0]) ? "rollback" : "update";
 }
 
 /** The preview of a `pulumi up` must pass, or its update could not store that the cluster is unreachable. */

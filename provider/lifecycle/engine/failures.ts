@@ -1,11 +1,12 @@
 import { joinMessages, type Message, msg, redactMessage } from "../../errors/message";
-import { type CurrentStack, render } from "../../errors/render";
+import { withToolCommands } from "../../errors/commands";
+import { openScreen, type Screen } from "../../errors/screen";
 import { explain } from "../../errors/catalogue";
 import { adviceOf, subjectsOf, UpgradeError } from "../../errors/upgrade-error";
 import { type ValidationError, invalidInputsError } from "../../inputs/validation-error";
 import type { Finding, Refusal } from "../../model/plan";
 import { mergeByNode } from "../../model/text";
-import { PortError, type Reporter } from "../../ports";
+import { PortError } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 import type { parseRequest } from "../../inputs/parse-request";
 import type { Request } from "../../model/request";
@@ -32,17 +33,19 @@ export interface CheckProblem {
 
 export function renderFailures(
   problems: readonly CheckProblem[],
-  stack: CurrentStack | undefined,
+  screen: Screen = openScreen(undefined),
 ): Failure[] {
   return problems.map((problem) => ({
     property: "",
-    reason: engineText(render(describeProblem(problem), stack)),
+    reason: engineText(screen(describeProblem(problem))),
   }));
 }
 
 export function describeProblem({ text, code, advice }: CheckProblem): Message {
   if (code === undefined) return text;
-  return advice === undefined ? msg`${text} (${code})` : msg`${text}\n${advice}\n(${code})`;
+  return advice === undefined
+    ? msg`${text} (${code})`
+    : msg`${text}\n${withToolCommands(advice)}\n(${code})`;
 }
 
 export function failuresOfErrors(validationErrors: readonly ValidationError[]): CheckProblem[] {
@@ -104,17 +107,6 @@ export function isUnreachable(error: UpgradeError): boolean {
   return !(error.cause instanceof PortError) || error.cause.kind === "unreachable";
 }
 
-/** Logs preflight warnings and notes. Blockers become failures instead. */
-export function logFindings(
-  reporter: Pick<Reporter, "info" | "warn">,
-  findings: readonly Finding[],
-): void {
-  for (const finding of mergeFindings(findings)) {
-    if (finding.severity === "warning") reporter.warn(describeFinding(finding));
-    if (finding.severity === "note") reporter.info(describeFinding(finding));
-  }
-}
-
 /** One self-contained line: node, message, remedy and code. */
 export function describeFinding(finding: Finding): Message {
   return describeProblem(findingAsProblem(finding));
@@ -122,7 +114,7 @@ export function describeFinding(finding: Finding): Message {
 
 function findingAsProblem({ code, node, message, remedy }: Finding): CheckProblem {
   const where = node === undefined ? "" : `[${node}] `;
-  return { text: msg`${where}${message} ${remedy}`, code, subjects: [node] };
+  return { text: msg`${where}${message} ${withToolCommands(remedy)}`, code, subjects: [node] };
 }
 
 /** Throws UpgradeError if the inputs are invalid or unknown. */

@@ -1,4 +1,4 @@
-import { configSetCommand, pulumiCommand } from "../../errors/commands";
+import { configSetCommand } from "../../errors/commands";
 import { type Message, msg } from "../../errors/message";
 import { render } from "../../errors/render";
 import { findReusableBackup } from "../../backup/ensure-backup";
@@ -28,6 +28,7 @@ import {
 import { deriveState } from "../../state/read-state";
 import { planUpgrade } from "./plan-upgrade";
 import { reusableAgeMs } from "../../backup/previous-configurations";
+import { type Occasion, showsNotes } from "./log-findings";
 
 /**
  * Logs the plan's summary, since most terminals truncate the diff. It is a warning if creating the resource would
@@ -39,7 +40,12 @@ export function logPending(
   {
     storedUid,
     owner,
-  }: { readonly storedUid: string | undefined; readonly owner?: string | undefined },
+    occasion,
+  }: {
+    readonly storedUid: string | undefined;
+    readonly owner?: string | undefined;
+    readonly occasion?: Occasion;
+  },
 ): void {
   const areHooksPending = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
   if (planned.kind === "refused" && areHooksPending && !isLeaseHeldByOther(findings))
@@ -50,20 +56,19 @@ export function logPending(
   if (planned.kind === "refused" || isBlocked || planned.plan.hops.length === 0) return;
   progress.addRows?.(rowNames(planned.plan));
   const [summary = ""] = planned.plan.lines;
-  const all = msg`Every step: ${pulumiCommand("preview", "--diff")}`;
   // The engine shows these again when the run is over, so they must still be true then.
   const mustWait = findings.some(({ code }) => [windowsClosed, gateClosed, paused].includes(code));
   if (storedUid !== undefined || mustWait) {
-    progress.info(msg`Plan: ${summary}. ${all}`);
+    progress.info(`Plan: ${summary}.`);
   } else {
     progress.warn(
-      msg`The first pulumi up UPGRADES A RUNNING CLUSTER: ${summary}. ${all}.${adoptionAdvice(snapshot)}`,
+      `The first pulumi up UPGRADES A RUNNING CLUSTER: ${summary}.${adoptionAdvice(snapshot)}`,
     );
   }
   const kubernetes = planned.plan.hops.findLast(({ kind }) => kind === "kubernetes");
   if (kubernetes === undefined || owner === "follows") return;
   if (owner === "same-program") progress.warn(sameProgramWarning(kubernetes.to));
-  else progress.info(storedConfigurationsAdvice(kubernetes.to));
+  else if (showsNotes(occasion)) progress.info(storedConfigurationsAdvice(kubernetes.to));
 }
 
 /** Empty for a cluster with mixed versions, which no single version describes. */
@@ -110,6 +115,7 @@ export function warnUnreachable(progress: Progress, error: UpgradeError, isPrevi
 interface BackupLogOptions {
   readonly dependencies: Dependencies;
   readonly progress: Progress;
+  readonly occasion?: Occasion;
   readonly talosAuthority?: string | undefined;
 }
 
@@ -120,10 +126,11 @@ interface BackupLogOptions {
 export async function logBackup(
   { backupDirectory: directory, backupVerification: proof, backupStorage: storage }: Request,
   { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
-  { dependencies, progress, talosAuthority }: BackupLogOptions,
+  { dependencies, progress, occasion, talosAuthority }: BackupLogOptions,
 ): Promise<void> {
   await createEncrypt(dependencies, storage.encryption);
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
+  if (!showsNotes(occasion)) return;
   const { backupStores, clock } = dependencies;
   const ports = { backupStores, clock, reporter: progress };
   const recent = await findReusableBackup(ports, {
@@ -137,13 +144,13 @@ export async function logBackup(
     const destinations = storesOf({ directory, storage }).map(nameOf).join(" and ");
     const how = storage.encryption === undefined ? "without" : "encrypted by";
     progress.info(
-      `Before it changes anything, pulumi up backs up etcd to ${destinations}, ${how} backup.encryption.`,
+      `note: pulumi up first backs up etcd to ${destinations}, ${how} backup.encryption.`,
     );
     return;
   }
   const { base, manifest } = recent;
   progress.info(
-    `The etcd backup ${base} of ${new Date(manifest.takenAt).toISOString()} is younger than backup.maxAgeSeconds, so pulumi up would reuse it.`,
+    `note: The etcd backup ${base} of ${new Date(manifest.takenAt).toISOString()} is younger than backup.maxAgeSeconds, so pulumi up would reuse it.`,
   );
 }
 

@@ -5,7 +5,7 @@ import type { StoredState } from "./outputs";
 
 /** Machine configurations name the Kubernetes images, and Talos accepts older ones (siderolabs/talos#11754). */
 export function storedConfigurationsAdvice(version: Version): string {
-  return `Applying stored machine configurations reverts Kubernetes ${version}, unless they follow the running versions: see docs/machine-configuration.md in the package.`;
+  return `note: Applying older machine configurations from Git or Terraform reverts Kubernetes ${version}: see docs/machine-configuration.md in the package.`;
 }
 
 /** A Pulumi program that provisions a cluster usually passes one version to all of its resources. */

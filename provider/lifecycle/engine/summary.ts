@@ -2,15 +2,23 @@ import { cliCommand } from "../../errors/commands";
 import { joinMessages, type Message, msg } from "../../errors/message";
 import { kubernetesVersionsOf } from "../../model/snapshot";
 import type { UpgradeReport } from "../../model/state";
-import { counted, describeDuration, groupBy } from "../../model/text";
+import { counted, describeDuration, groupBy, listed } from "../../model/text";
 import type { RunFacts } from "../../run/run-result";
+import { isOlder } from "../../model/version";
+import { isSameMachine } from "../../model/node";
 
-interface Succeeded extends Pick<RunFacts, "snapshot" | "started" | "finished"> {
+interface Succeeded extends Pick<RunFacts, "before" | "snapshot" | "started" | "finished"> {
   readonly report: Partial<Pick<UpgradeReport, "runs" | "backups">> | undefined;
 }
 
 /** The last message of a successful run: what runs now, how long it took, the backups, and where to read more. */
-export function describeSuccess({ snapshot, started, finished, report }: Succeeded): Message {
+export function describeSuccess({
+  before,
+  snapshot,
+  started,
+  finished,
+  report,
+}: Succeeded): Message {
   const { runs = [], backups = [] } = report ?? {};
   const took = describeDuration(finished - started);
   const resumed = runs.length > 1 ? ` (run ${runs.length} of this upgrade)` : "";
@@ -18,9 +26,18 @@ export function describeSuccess({ snapshot, started, finished, report }: Succeed
     ([version, nodes]) => `Talos ${version} on ${counted(nodes.length, "node")}`,
   );
   const kubernetes = [...new Set(kubernetesVersionsOf(snapshot))].join(" and ");
+  const running = `${talos.join(", ")}, Kubernetes ${kubernetes}`;
+  const rolledBack = nodesRolledBack({ before, snapshot });
+  if (rolledBack.length > 0) {
+    return [
+      `Done in ${took}: ${running}.`,
+      "To continue the upgrade later, see docs/operations.md in the package.",
+      `Rolled back: ${listed(rolledBack, 10)}.`,
+    ].join("\n");
+  }
   return joinMessages(
     [
-      `Done in ${took}${resumed}: ${talos.join(", ")}, Kubernetes ${kubernetes}.`,
+      `Done in ${took}${resumed}: ${running}.`,
       ...backups.map(
         ({ path, beforeUpgrade }) =>
           `Backup from ${beforeUpgrade ? "before" : "during"} the upgrade: ${path}`,
@@ -29,4 +46,17 @@ export function describeSuccess({ snapshot, started, finished, report }: Succeed
     ],
     "\n",
   );
+}
+
+function nodesRolledBack({ before, snapshot }: Pick<RunFacts, "before" | "snapshot">): string[] {
+  const earlier = new Map(before.nodes.map((node) => [node.name, node]));
+  return snapshot.nodes.flatMap((node) => {
+    const old = earlier.get(node.name);
+    if (old === undefined || !isSameMachine(old, node)) return [];
+    if (isOlder(node.talosVersion, old.talosVersion))
+      return `${node.name} to Talos ${node.talosVersion}`;
+    if (isOlder(node.kubeletVersion, old.kubeletVersion))
+      return `${node.name} to Kubernetes ${node.kubeletVersion}`;
+    return [];
+  });
 }

@@ -1,4 +1,4 @@
-import { render } from "../../errors/render";
+import { openScreen } from "../../errors/screen";
 import { messageOf } from "../../errors/message-of";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { parseRequest } from "../../inputs/parse-request";
@@ -14,7 +14,7 @@ import {
 } from "../../plan/lines/estimate";
 import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { refusalError } from "../../plan/refusal";
-import { rowNames } from "../../plan/lines/row-names";
+import { changedRows, rowNames } from "../../plan/lines/row-names";
 import { type Reporter, timeOfDay } from "../../ports";
 import type { Stopping } from "../../ports/external";
 import type { RunResult } from "../../run/run-result";
@@ -133,10 +133,10 @@ export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Pr
 function failWithState(
   cause: UpgradeError,
   { id, inputs, outputs }: Upgraded & Pick<UpgradeCall, "inputs">,
-  { stack }: Dependencies,
+  { screen = openScreen(undefined) }: Dependencies,
 ): Error {
   // The failure copies the message, and must know its final size.
-  cause.message = engineText(render(cause.text, stack));
+  cause.message = engineText(screen(cause.text));
   return failureAfter({ id, outputs, provider: inputs["__provider"], cause });
 }
 
@@ -358,6 +358,7 @@ async function runUnderLease(
         updateProfile: (path, versions) =>
           saveProfile({ path, versions }, { request, progress }, dependencies),
       });
+      if (result.kind === "failed") progress.addRows?.(changedRows(rows, result));
       report = await recorder.end(result);
       return result;
     }),

@@ -93,7 +93,7 @@ async function withRecord(
   work: (leased: LeasedRun) => Promise<RunResult>,
 ): Promise<RunResult> {
   const { heldLease, state, progress, holder, patches } = run;
-  for (const each of state.unfinished) progress.info(describePreviousRun(each));
+  for (const each of state.unfinished) progress.info(describePreviousRun(each), "progress");
   let recording = startRecording(state, run.snapshot, {
     run: holder,
     startedAt: clock.now(),

@@ -156,7 +156,7 @@ function etcdNotes({ etcd: changes }: TalosMove, before: Stage["before"]): reado
   if (change === undefined) return [];
   const assumed = olderMembers(changes, before).find(({ etcd }) => etcd?.isExact === false);
   return [
-    `etcd goes from ${minorOf(change.from)} to ${minorOf(change.to)}, with no rollback once the last control-plane node runs it`,
+    `etcd goes from ${minorOf(change.from)} to ${minorOf(change.to)}, with no rollback of a control-plane node once it runs that minor`,
     ...(assumed?.etcd
       ? [
           `the etcd patch of Talos ${assumed.talos.version} is not known: ${assumed.etcd.version} or later is assumed, and checked before this hop`,

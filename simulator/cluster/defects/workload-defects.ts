@@ -299,7 +299,8 @@ export function removeWithPods(sim: SimulatedCluster, { kind, metadata }: Kubern
 }
 
 /** @throws ClusterError `not-found` if there is no such node. */
-export function nodeOf(sim: SimulatedCluster, name: string): SimulatedNode {
+export function nodeOf(sim: SimulatedCluster, name: string | undefined): SimulatedNode {
+  if (name === undefined) throw new ClusterError("not-found", "this defect needs node=<name>");
   const node = sim.nodes.get(name);
   if (node !== undefined) return node;
   throw new ClusterError("not-found", `node ${name} does not exist`);

@@ -70,7 +70,7 @@ function readDiagnostics() {
 function describeSuccess() {
   const [gate, health] = ["gate", "health"].map(readOutput);
   const { state, opensAt, pause, window, passing = {}, waitingFor = [] } = gate ?? {};
-  const held = readDiagnostics().match(/\S.*\(nodes-held\)$/gm) ?? [];
+  const held = readDiagnostics().match(/\d.*\(nodes-held\)$/gm) ?? [];
   const details = [
     ...(pause ? [`Paused by ${pause.by}${pause.reason ? `: ${pause.reason}` : ""}`] : []),
     ...waitingFor.map((awaited) => `${awaited.stack}: ${awaited.reason}`),
@@ -103,8 +103,14 @@ function readErrors() {
   const errors = readDiagnostics()
     .split(/^\s*(?=error: |warning: )/m)
     .filter((message) => /^error: (?!update failed)/.test(message))
-    .map((message) => /^[^]*?\n\s*Code: [A-Z_]+$/m.exec(message)?.[0] ?? message.split("\n")[0]);
+    .map((message) => upToCode(message));
   return errors.slice(0, 5).map((error) => error.replace(/^ +/gm, ""));
+}
+
+function upToCode(message) {
+  const failure = /^[^]*?\n\s*Code: [A-Z_]+$/m.exec(message);
+  const refusal = /^.* has a problem: (?:.+\n)*?.*\([\w-]+\)$/m.exec(message);
+  return (failure ?? refusal)?.[0] ?? message.split("\n")[0];
 }
 
 /** The maintenance window is closed, timeouts.runSeconds has passed, or someone ran the command `stop` or `pause`. */

@@ -34,7 +34,7 @@ describe("the printed renewal of a talosconfig on real Talos nodes", function ()
     const { output } = succeed(await up().ended);
     assert.match(output, warning);
     const [commands] =
-      /mkdir -p ~\/\.talos.*(?= \(certificate-expires\))/.exec(output) ?? assert.fail();
+      /mkdir -p ~\/\.talos[^]*?(?=\s+\(certificate-expires\))/.exec(output) ?? assert.fail();
 
     const HOME = tempDirectory();
     engine.environment["HOME"] = HOME;

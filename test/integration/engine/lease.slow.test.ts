@@ -127,15 +127,16 @@ describe("engine: a run that fails in the middle", () => {
     assert.equal(outputs.kubernetesVersion, request.kubernetesVersion);
     assert.deepEqual(movesIn(outputs.plan), ["demo-worker-1", "demo-worker-2"]);
     assert.equal(initErrors.length, 1);
-    const lines = (initErrors[0] ?? "").split("\n");
+    const lines = (initErrors[0] ?? "").split(/\n(?=Why|Changed so far|Cluster now|Do next|Code)/);
     assert.equal(lines.length, 6, initErrors[0]);
-    const [title = "", why = "", changed = "", next = "", logs = "", code = ""] = lines;
-    assert.match(logs, /read-backup .*demo-worker-1/);
+    const [title = "", why = "", changed = "", now = "", next = "", code = ""] = lines;
+    assert.match(now, /3 of 3 nodes Ready/);
+    assert.match(next, /read-backup .*demo-worker-1/);
     assert.equal(title, "A node did not upgrade.");
     assert.match(why, /^Why: demo-worker-1 has not rebooted into Talos 1\.13\.9 /);
     assert.match(changed, /^Changed so far: Talos 1\.13\.0 → 1\.13\.9 on demo-control-plane-1;/);
     assert.match(changed, /; Kubernetes 1\.35\.0 → 1\.36\.0 on all 3 nodes[;.]/);
-    assert.match(next, /^Do next: .* pulumi up/);
+    assert.match(next, /^ +pulumi up --stack dev$/m);
     assert.equal(code, "Code: NODE_NOT_UPGRADED");
   });
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { succeed } from "./support/engine";
 import { openFixture, runningOn, type Fixture } from "./support/fixture";
+import { overrideCommandsIn } from "../../simulation/runner/config-commands";
 
 describe("engine: three schematics and one pinned node", () => {
   let fixture: Fixture;
@@ -82,7 +83,7 @@ describe("engine: a worker that comes back without its GPU", () => {
     fixture.configure({ talosVersion, timeouts: { recoverySeconds: 10 } });
     const output = await fixture.fails("up");
     assert.match(output, /Code: NODE_HAS_LESS/);
-    const [, commands = ""] = /Run: (pulumi config .*)/.exec(output) ?? assert.fail(output);
+    const commands = overrideCommandsIn(output) ?? assert.fail(output);
     for (const command of commands.split(" && ")) {
       const [, ...argv] = command.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
       succeed(await fixture.engine.run("dev", ...argv));

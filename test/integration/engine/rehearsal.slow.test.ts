@@ -38,7 +38,7 @@ describe("engine: preflight checks in a preview", function () {
       seconds: 7_200,
     });
     const { plan, messages } = await runPreview();
-    assert.match(messages, /\[demo-worker-1\] .*\(grace-period-too-long\)/);
+    assert.match(messages, /\[demo-worker-1\] .*\n.*\n\s*\(grace-period-too-long\)/);
     assert.deepEqual(plan, healthy.plan);
     clear();
   });

@@ -59,7 +59,7 @@ describe("engine: the settings of a stack", () => {
 
   it("stop an upgrade if after has another project's prefix", async () => {
     configure({ "clusters:after": { stacks: ["canary"], soak: "7d" } });
-    assert.match(await fixture.fails("up"), /clusters:after.*SETTING_NOT_READ/);
+    assert.match(await fixture.fails("up"), /clusters:after[^]*SETTING_NOT_READ/);
     assert.match(bodies.join(), /SETTING_NOT_READ/);
     // The Lease remembers that the webhook has heard of the refusal.
     const changed = mutationsOf(fixture).map(({ detail }) => detail);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { withConfigCommands } from "../runner/config-commands";
+import { overrideCommandsIn, withConfigCommands } from "../runner/config-commands";
 import { simulatedStack } from "../simulated-stack";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 
@@ -47,7 +47,7 @@ describe("nodes that were upgraded with other settings", () => {
     const overrides = [{ nodes: ["demo-control-plane-1"], talosVersion: "1.13.0" }];
     const request = { ...versions, overrides };
     const { text } = await up(request);
-    const remedied = withConfigCommands(request, /\(pulumi .*?\)/.exec(text)?.[0] ?? "");
+    const remedied = withConfigCommands(request, overrideCommandsIn(text) ?? "");
     assert.deepEqual(remedied["overrides"], [
       ...overrides,
       { nodes: ["demo-worker-1"], talosVersion: "1.13.9" },

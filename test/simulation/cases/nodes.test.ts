@@ -25,7 +25,7 @@ describe("a node that cannot be read", () => {
     const node = "demo-worker-2";
     const { preview, sim } = rebootedInto("node-stays-down", node, 3);
     const output = await preview();
-    assert.match(output, new RegExp(`permanently.* kubectl delete node ${node}`));
+    assert.match(output, new RegExp(`permanently.*\\n +kubectl delete node ${node}`));
     sim.kubernetes.delete("Node", undefined, node);
     assert.match(await preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });
@@ -38,10 +38,10 @@ describe("a node that cannot be read", () => {
     const lock = () =>
       node && sim.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
     const os = { upgradeType: "os", kubernetesVersion: undefined };
-    assert.match(await preview(os), /upgradeType: os .* kubectl annotate node demo-worker-2/);
+    assert.match(await preview(os), /upgradeType: os[^]* kubectl annotate node demo-worker-2/);
     assert.doesNotMatch(await preview({ ...os, nodes: others }), /WORKER_MISSING/);
     lock();
-    assert.match(await preview(), /upgrade-k8s contacts every node.*upgradeType: os .*, and/);
+    assert.match(await preview(), /upgrade-k8s contacts every node.*upgradeType: os:\n.*\nand/);
     const done = await up(os);
     assert.equal(done.kind, "done", JSON.stringify(done));
     assert.ok(lines.some((line) => /demo-worker-2.*stays at Talos 1\.12\.0/.test(line)));

@@ -6,7 +6,7 @@ import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { projectRoot } from "../../../scripts/project-root";
 import { armFault } from "../../../simulator/cluster/faults";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import { withConfigCommands } from "../runner/config-commands";
+import { overrideCommandsIn, withConfigCommands } from "../runner/config-commands";
 import { type CaseCluster, caseCluster } from "./case-cluster";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 
@@ -127,7 +127,7 @@ describe("the commands in the error of a node that came back badly", () => {
     // That command would boot the broken slot.
     assert.ok(!text.includes("talosctl rollback"));
     // The error first offers a retry, which is the alternative.
-    const override = text.split("\n").find((line) => line.includes("overrides[0]")) ?? "";
+    const override = overrideCommandsIn(text) ?? "";
     assert.equal(await cluster.preview(withConfigCommands(upgrade, override)), "");
   });
 });

@@ -79,7 +79,7 @@ async function moveCanaryOn(operator: Operator, { by, delayMs }: MoveOn): Promis
 /** A weekly maintenance window that stays closed for more than five days. */
 function yesterday(now: number): Properties {
   const day = new Date(simulationEpoch + now - 24 * hour).toUTCString().slice(0, 3).toLowerCase();
-  return { days: [day], start: "22:00", end: "23:59" };
+  return { days: `${day}-${day}`, start: "22:00", end: "23:59" };
 }
 
 async function handleRegression(

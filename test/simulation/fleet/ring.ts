@@ -232,6 +232,7 @@ function resultOf(outcome: Outcome | undefined, codes: readonly string[]): Job["
 function rollbackCommandsIn(text: string): string | undefined {
   const command = String.raw`pulumi config set (?:--path )?\S+ (?:'[^']*'|[^\s']*\w)`;
   const chains = text
+    .replace(/ &&\n */g, " && ")
     .replace(/ --stack \S*\w/g, "")
     .match(new RegExp(`${command}(?: && ${command})+`, "g"));
   return chains?.find((chain) => chain.includes("overrides"));

@@ -5,9 +5,19 @@ export function withConfigCommands(request: Properties, text: string): Propertie
   const commands = text.matchAll(
     /pulumi config set (?:--path )?'?([\w.[\]]+)'? (?:'([^']*)'|([^\s']*\w))/g,
   );
-  return [...commands].reduce(
-    (changed, [, path = "", quoted, bare]) =>
-      withValue(changed, path.match(/\w+/g) ?? [], quoted ?? bare ?? ""),
+  return withSettings(
+    request,
+    [...commands].map(([, path = "", quoted, bare]) => [path, quoted ?? bare ?? ""]),
+  );
+}
+
+/** The request with these values at these property paths. */
+export function withSettings(
+  request: Properties,
+  settings: Iterable<readonly [string, string]>,
+): Properties {
+  return [...settings].reduce(
+    (changed, [path, text]) => withValue(changed, path.match(/\w+/g) ?? [], text),
     request,
   );
 }
@@ -21,4 +31,10 @@ function withValue<Parent extends object>(
   const leaf = (): unknown => (/^(?:\[|\d+$)/.test(text) ? JSON.parse(text) : text);
   const value = rest.length > 0 ? withValue(child, rest, text) : leaf();
   return Object.assign(Array.isArray(parent) ? [] : {}, parent, { [key]: value });
+}
+
+/** The chain of commands in the text that edits `overrides`, on one line and without its `pulumi up`. */
+export function overrideCommandsIn(text: string): string | undefined {
+  const chains = text.replace(/ &&\n */g, " && ").match(/pulumi config .*/g);
+  return chains?.find((chain) => chain.includes("overrides["))?.replace(/ && pulumi up.*/, "");
 }

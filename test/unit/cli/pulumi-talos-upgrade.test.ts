@@ -100,7 +100,7 @@ describe("the pulumi-talos-upgrade executable", () => {
       const { stdout } = await execa("bash", ["-c", lines.join("\n")]);
       return stdout.split("\n").filter((line) => line !== "");
     };
-    assert.deepEqual(await complete("p"), ["path", "plan", "patch", "pause"]);
+    assert.deepEqual(await complete("p"), ["plan", "pause", "path", "patch"]);
     assert.deepEqual(await complete("path", "--fr"), ["--from"]);
     assert.deepEqual(await complete("plan", "--allow", "skip"), ["skip-talos-minor"]);
     assert.deepEqual(await complete("path", "--matrix", ""), []);

@@ -142,7 +142,7 @@ describe("executeCommandLine", () => {
       run(failing, "look --stack us --json"),
       run(failing, "look"),
     ]);
-    assert.match(eu.stderr, /upgradeType os --stack eu /);
+    assert.match(eu.stderr, /upgradeType os --stack eu$/m);
     assert.match(us.stdout, /upgradeType os --stack us /);
     assert.doesNotMatch(none.stderr, /--stack/);
   });
@@ -154,7 +154,8 @@ Why:
   --to is required
 
 Changed so far: nothing.
-Do next: … pulumi-talos-upgrade look --help
+Do next: …
+  … pulumi-talos-upgrade look --help
 Code: COMMAND_LINE_WRONG
 `;
   const unknownCommand = /^Invalid command line[^]*"loko" is not a com[^]*-upgrade --help\n/;

@@ -177,7 +177,7 @@ on 3 control-plane nodes and 2 workers
       "--from 1.12/1.34.1 --nodes 0 --allow luck,x --no",
     );
     assert.deepEqual([exitCode, stdout], [1, ""]);
-    const flags = stderr.split("\n").flatMap((text) => /^ {2}(\S+)/.exec(text)?.[1] ?? []);
+    const flags = stderr.split("\n").flatMap((text) => /^ {2}(--\S+)/.exec(text)?.[1] ?? []);
     assert.deepEqual(flags, ["--no", "--from", "--to", "--nodes", "--allow", "--allow"]);
   });
 

@@ -26,7 +26,7 @@ describe("plan", () => {
     const { exitCode, stdout, stderr } = await run(...args);
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
     assertLike(
-      stderr.split("\n").filter((line) => line.startsWith("  ")),
+      stderr.split("\n").filter((line) => /^ {2}(?!npx)/.test(line)),
       [
         '  "now" is not expected after plan',
         "  --talosconfg … plan: … --talosconfig?",

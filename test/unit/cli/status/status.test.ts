@@ -93,7 +93,7 @@ describe("status", () => {
     assert.match(JSON.stringify(statusAsJson(status, sim.now)), /"warnings":.*certificate-expires/);
     assert.match(
       describeStatus(status, sim.now),
-      /my config' --context demo config new .*set talosconfigPath .*rm context/,
+      /\n {2}mkdir .*\n.*my config' --context demo config new .*\n.*set talosconfigPath .*\n.*rm context/,
     );
   });
 
@@ -107,7 +107,7 @@ describe("status", () => {
       holder: "",
       annotations: { [pauseAnnotation]: "freeze" },
     });
-    assert.match(await render(false, buildRequest(), leases), /freeze.*resume/);
+    assert.match(await render(false, buildRequest(), leases), /freeze.*\n.*resume/);
   });
 
   it("is refused by a preflight blocker, unless a run holds the Lease", async () => {

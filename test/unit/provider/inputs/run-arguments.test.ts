@@ -35,7 +35,7 @@ describe("maintenanceWindows", () => {
   });
 
   it("reports every validation error with its path", () => {
-    const wrong = { days: ["Saturday"], start: 1_320, end: "24:01", timeZone: "Berlin" };
+    const wrong = { days: ["Weekend"], start: 1_320, end: "24:01", timeZone: "Berlin" };
     assertLike(validationErrorsIn({ start: "22:00", end: "05:00" }, wrong), [
       "maintenanceWindows[1].days[0] … mon, tue, wed, thu, fri, sat, sun",
       'maintenanceWindows[1].start … invalid … "22:00"',

@@ -11,7 +11,7 @@ describe("describePreviousRun", () => {
     const nodes = [buildAnnotatedNode({ cordon: "false" })];
     assertLike(
       describePreviousRun(buildRecord({ nodes })),
-      "… not finish: alice@laptop, stack dev, process 7, started 2026-11-23T10:00:00.000Z. … upgrade-workers since 2026-11-23T10:20:00.000Z. … annotations on demo-worker-1. … /srv/backups/demo.snapshot on laptop. … current state …",
+      "… not finish: alice@laptop, stack dev, process 7, started 2026-11-23 10:00 UTC. … interrupted… upgrade-workers since 2026-11-23 10:20 UTC. … annotations on demo-worker-1. … /srv/backups/demo.snapshot on laptop. … current state …",
     );
   });
 

@@ -60,7 +60,7 @@ describe("the lifecycle", () => {
     const { failures } = await check({ clusterUid: "another" }, news);
     assertLike(
       failures[0]?.reason,
-      `… pulumi config set allow '["cluster-changed","downgrade"]' --stack acme/dev …`,
+      `…\n  pulumi config set allow '["cluster-changed","downgrade"]' --stack acme/dev\n…`,
     );
   });
 
@@ -163,10 +163,10 @@ describe("check", () => {
   it("logs the plan, as a warning if creating the resource would upgrade the cluster", async () => {
     await check({ talosVersion }, { clusterUid });
     await check({ talosVersion });
-    const summary = "5 reboots, ~10 min: Talos 1.12.0 → 1.13.0. Every step: pulumi preview --diff";
+    const summary = "5 reboots, ~10 min: Talos 1.12.0 → 1.13.0";
     const backup = `info: … backs up etcd to ${join(sim.directory, "backups")}, without backup.encryption.`;
     assertLike(sim.logs, [
-      `info: Plan: ${summary}`,
+      `info: Plan: ${summary}.`,
       backup,
       `warning: … UPGRADES A RUNNING CLUSTER: ${summary}. … adopt … talosVersion: 1.12.0 and kubernetesVersion: 1.34.1.`,
       backup,
@@ -259,7 +259,7 @@ describe("check", () => {
     [
       "a downgrade",
       () => ({ talosVersion: "1.11.0" }),
-      /talosVersion: "1\.12\.\d".*TALOS_DOWNGRADE/,
+      /talosVersion: "1\.12\.\d".*TALOS_DOWNGRADE/s,
     ],
     [
       "a talosconfig that cannot be used",

@@ -7,7 +7,6 @@ import {
   failuresOfErrors,
   failuresOfRefusals,
   isUnreachable,
-  logFindings,
   renderFailures,
 } from "../../../../../provider/lifecycle/engine/failures";
 import { PortError } from "../../../../../provider/ports";
@@ -65,23 +64,6 @@ describe("describeFinding", () => {
 
   it("has no prefix for a cluster-wide finding", () => {
     assert.match(render(describeFinding(finding("note"))), /^The budget/);
-  });
-});
-
-describe("logFindings", () => {
-  it("logs warnings and notes, but not blockers", () => {
-    const lines: string[] = [];
-    logFindings(
-      {
-        info: (line) => void lines.push(`note ${line}`),
-        warn: (line) => void lines.push(`warning ${line}`),
-      },
-      [finding("blocker", "a"), finding("warning", "b"), finding("note", "c")],
-    );
-    assert.deepEqual(
-      lines.map((line) => line.slice(0, 11)),
-      ["warning [b]", "note [c] Th"],
-    );
   });
 });
 

@@ -15,6 +15,7 @@ describe("describeSuccess", () => {
       { path: "/b/2", beforeUpgrade: false },
     ];
     const text = describeSuccess({
+      before: { ...base, nodes },
       ...{ snapshot: { ...base, nodes }, started: 0, finished: 173_000 },
       report: { runs: [run, run], backups },
     });

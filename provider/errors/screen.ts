@@ -1,0 +1,44 @@
+import { layOut } from "./layout";
+import type { ConfigEdit, Message, Part } from "./message-parts";
+import { type CurrentStack, renderParts } from "./render";
+
+/** Writes the messages that a user sees together, in the order in which they appear. The result is not redacted. */
+export type Screen = (message: Message) => string;
+
+/** Each command gets its own line, and keeps what the commands above it set, so that all can be pasted in order. */
+export function openScreen(stack: CurrentStack | undefined): Screen {
+  const edits = new Map<string, ConfigEdit["change"]>();
+  const edited = new Set<string>();
+  const accumulate = (part: Part): Part => {
+    if (typeof part === "string" || part.kind !== "config") return part;
+    const change = combine(edits.get(part.path), part);
+    edits.set(part.path, change);
+    return { ...part, change };
+  };
+  return (message) => {
+    if (typeof message === "string") return message;
+    return layOut(renderParts(message.parts.map(accumulate), stack, edited));
+  };
+}
+
+/** For a message that is the whole screen. */
+export function renderScreen(message: Message, stack: CurrentStack | undefined): string {
+  return openScreen(stack)(message);
+}
+
+/** Lists add up, and the longer of two waits covers both. Other values of one setting are alternatives. */
+function combine(
+  earlier: ConfigEdit["change"] | undefined,
+  { path, change }: ConfigEdit,
+): ConfigEdit["change"] {
+  if (earlier?.kind === "merge" && change.kind === "merge") {
+    return {
+      kind: "merge",
+      entries: [...earlier.entries, ...change.entries],
+      without: [...earlier.without, ...change.without],
+    };
+  }
+  if (earlier?.kind === "set" && change.kind === "set" && path.endsWith("Seconds"))
+    return Number(earlier.value) > Number(change.value) ? earlier : change;
+  return change;
+}

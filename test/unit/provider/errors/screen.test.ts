@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { catalogue, type ErrorCode } from "../../../../provider/errors/catalogue";
+import {
+  allowCommand,
+  chain,
+  configMergeCommand,
+  configSecretCommand,
+  configSetCommand,
+  nodeFlag,
+  pulumiUp,
+  withToolCommands,
+} from "../../../../provider/errors/commands";
+import { type Message, msg } from "../../../../provider/errors/message";
+import { openScreen, renderScreen } from "../../../../provider/errors/screen";
+import { adviceOf, UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { commandLines, paste, pastedSettings } from "../../../support/paste";
+
+const stack = {
+  name: "eu",
+  settings: new Map([
+    ["allow", { value: ["kept", "unused"], isEditable: true }],
+    ["drain", { value: { surge: true, barePods: "refuse" }, isEditable: false }],
+  ]),
+};
+
+describe("a screen", () => {
+  const set = configSetCommand("a", "b. && c");
+  const line = "  pulumi config set a 'b. && c'";
+  for (const [message, expected] of [
+    [msg`Do: ${set}. Then wait. (code)`, `Do:\n${line}\nThen wait. (code)`],
+    [msg`Set it (${set}), or wait.`, `Set it:\n${line}\nor wait.`],
+    [msg`Do:\n  ${set}\n`, `Do:\n${line}\n`],
+    [msg`Run ${chain([set, pulumiUp])}.`, `Run:\n${line} &&\n  pulumi up`],
+    [msg`Run ${pulumiUp} again. Wait.`, "Run pulumi up again.\n  pulumi up\nWait."],
+    [msg`Do: other && ${pulumiUp}`, "Do: other && pulumi up"],
+    [msg`Then ${pulumiUp} refuses it.`, "Then pulumi up refuses it."],
+    [
+      msg`Do: ${configSecretCommand("a")} < a.yaml.`,
+      "Do:\n  pulumi config set --secret a < a.yaml",
+    ],
+    [
+      msg`Fix it (see: talosctl dmesg ${nodeFlag("fd00::")}).`,
+      "Fix it; see:\n  talosctl dmesg -n fd00::",
+    ],
+    [
+      `Do: kubectl patch -p '{"a": 1, "b": 2}'. Wait.`,
+      `Do:\n  kubectl patch -p '{"a": 1, "b": 2}'\nWait.`,
+    ],
+  ] as const)
+    it(`lays out ${JSON.stringify(expected)}`, () => {
+      assert.equal(renderScreen(withToolCommands(message), undefined), expected);
+    });
+
+  it("offers no command that the cause of an error quotes", () => {
+    const error = new UpgradeError("RUN_BROKE", { values: { reason: "run: kubectl delete ns a" } });
+    assert.deepEqual(paste(renderScreen(error.text, stack)), [["pulumi", "up", "--stack", "eu"]]);
+  });
+
+  it("passes no prose to the shell, and leaves no setting in prose, for any error", () => {
+    const values = { node: "w-1", address: "10.0.0.1", folder: "/backups", directory: "/backups" };
+    for (const code of Object.keys(catalogue) as ErrorCode[]) {
+      const screen = renderScreen(adviceOf(code, values), stack);
+      assert.doesNotMatch(screen, /^ *[A-Z].*(?:pulumi config|npx --no-install)/m, code);
+      const filledIn = commandLines(screen)
+        .join("\n")
+        .replace(/<\w[^>]*>/g, "x")
+        .replace(/ < \S+/g, "");
+      for (const word of paste(filledIn).flat())
+        assert.doesNotMatch(word, /[.,;:)]$|^(?:and|or|then|the|again|with)$/, code);
+    }
+  });
+
+  it("has the effect of each of its commands when all are pasted in order", () => {
+    type Settings = ReadonlyMap<string, string>;
+    const allows = (settings: Settings, name: string): boolean =>
+      (JSON.parse(settings.get("allow") ?? "[]") as string[]).includes(name);
+    const remedies: { command: Message; holds: (settings: Settings) => boolean }[] = [
+      ...["force-drain", "downgrade", "it's"].map((name) => ({
+        command: allowCommand(["unused"], name),
+        holds: (settings: Settings) => allows(settings, name) && allows(settings, "kept"),
+      })),
+      {
+        command: configMergeCommand("allow", [], ["unused"]),
+        holds: (settings) => !allows(settings, "unused"),
+      },
+      ...["drain.barePods", "drain.localData"].map((path) => ({
+        command: configSetCommand(path, "evict"),
+        holds: (settings: Settings) =>
+          settings.get(path) === "evict" && settings.get("drain.surge") === "true",
+      })),
+      ...[90, 600].map((seconds) => ({
+        command: configSetCommand("drain.waitSeconds", seconds),
+        holds: (settings: Settings) => Number(settings.get("drain.waitSeconds")) >= seconds,
+      })),
+    ];
+    fc.assert(
+      fc.property(fc.shuffledSubarray(remedies), (chosen) => {
+        const screen = openScreen(stack);
+        const text = chosen.map(({ command }) => screen(msg`Run ${command}. (code)`)).join("\n");
+        const settings = pastedSettings(text);
+        assert.ok(
+          chosen.every(({ holds }) => holds(settings)),
+          text,
+        );
+      }),
+    );
+  });
+});
