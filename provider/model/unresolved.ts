@@ -54,6 +54,8 @@ export interface ChangedNode {
   readonly nodeId?: string | undefined;
   /** A run failed because of it, so retries repeat the advice to roll it back. */
   readonly hasFailed?: true | undefined;
+  /** It had passed, and then a run found evidence against it, such as a failing health check. */
+  readonly isSuspect?: true | undefined;
   /** Present from the start of its rollback until the result has been verified. */
   readonly rollback?: RollbackRecord | undefined;
   /** Present once it has passed its verification. Absent in the records of earlier releases. */

@@ -40,7 +40,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   // The run has got past the earlier failure.
   const others = same?.nodes
     .filter(({ node }) => !("node" in change) || node !== change.node)
-    .map(({ hasFailed: _failed, rollback: _rollback, ...node }) => node);
+    .map(({ hasFailed: _failed, isSuspect: _suspect, rollback: _rollback, ...node }) => node);
   const goal = targetOf(planned.plan)[kind];
   const repair = findRepair(repairFacts(run));
   const tolerated = checkIds(run, (repair && tolerance(run).failing) ?? []);
@@ -198,10 +198,16 @@ export async function recordFailure(run: RunState, error: UpgradeError): Promise
     kind: "failed",
     code: error.code,
     nodes,
-    staged: stagedDigests(run.snapshot),
+    staged: newlyStagedDigests(run),
     checkNames: failing.map(nameOfCheck),
     ofHop: isFailureOfHop(repairFacts(run)) ? { checks: checkIds(run, failing) } : ofNode,
   });
+}
+
+/** What has replaced an earlier staged configuration during the run may be the correction, so it is left out. */
+function newlyStagedDigests({ before, snapshot }: RunState): readonly string[] {
+  const hadStaged = new Set(before.nodes.filter(({ staged }) => staged).map(({ name }) => name));
+  return stagedDigests({ nodes: snapshot.nodes.filter(({ name }) => !hadStaged.has(name)) });
 }
 
 async function failingChecks(

@@ -106,7 +106,7 @@ async function identifyFailedNodes(
 ): Promise<ClusterSnapshot> {
   const failed = unfinished
     .flatMap(({ hop }) => hop?.nodes ?? [])
-    .filter(({ hasFailed }) => hasFailed);
+    .filter(({ hasFailed, isSuspect }) => hasFailed ?? isSuspect);
   if (talos === undefined || failed.length === 0) return snapshot;
   const identify = async (node: Node): Promise<Node> => {
     const hasNewUuid = failed.some(

@@ -54,6 +54,7 @@ const changedNode = z.object({
   systemUuid: orAbsent(word),
   nodeId: orAbsent(word),
   hasFailed: orAbsent(z.literal(true)),
+  isSuspect: orAbsent(z.literal(true)),
   verified: orAbsent(
     z.object({ bootId: word, systemUuid: z.string().max(256), unhealthy: validItems(template) }),
   ),

@@ -106,7 +106,7 @@ function isPresent(node: string, snapshot: NodesOf): boolean {
 
 /** A run failed on the node, which has since been removed or replaced. */
 function failedAndLeft(changed: ChangedNode, snapshot: NodesOf): boolean {
-  if (changed.hasFailed !== true) return false;
+  if (!changed.hasFailed && !changed.isSuspect) return false;
   const node = snapshot.nodes.find(({ name }) => name === changed.node);
   if (node === undefined) return !isPresent(changed.node, snapshot);
   // An upgrade can change the UUID of a board, which keeps its node ID, and its annotation until it is verified.

@@ -9,7 +9,7 @@ import { isRebootOnly } from "../../model/plan";
 import { listed } from "../../model/text";
 import { nextRollbackStep, openRollbacks } from "../../state/rollbacks";
 import { asWaiting, withRetry } from "../../verify/wait-for";
-import { recordActivation, recordRollback } from "../begun-hop";
+import { recordActivation, recordRollback, updateChangedNode } from "../begun-hop";
 import { requireHealthChecks } from "../checks";
 import { containOrWarn, settleService } from "../node/containment";
 import { saveEvidence } from "../node/evidence";
@@ -77,6 +77,7 @@ export async function rollBackAfter(failed: RunState, error: UpgradeError): Prom
 
 /** A node that breaks after its verification, such as during a soak, is contained too. */
 async function leave({ turn, isBroken, hasPassed }: Suspect): Promise<void> {
+  if (hasPassed) updateChangedNode(turn.run, turn.node.name, { isSuspect: true });
   if (isBroken && hasPassed) await markUnverified(turn);
   await settleService(turn, isBroken);
 }

@@ -11,7 +11,7 @@ import { emptySchematic } from "../../../simulator/cluster/factory/registry";
 import { armFault } from "../../../simulator/cluster/faults";
 import { operations } from "../../../simulator/cluster/operations";
 import { existingStack, member, type Stack, worker } from "../cases/existing-stack";
-import { badVersion, cordonedNodes } from "./breakages";
+import { badVersion, breakages, cordonedNodes } from "./breakages";
 import { byHand, removeWorker, rollBackByHand } from "./operator";
 
 const [minute, hour] = [60_000, 3_600_000];
@@ -222,6 +222,19 @@ describe("a rejected change", () => {
 
     assert.equal(versionOf(stack, "demo-worker-3"), badVersion);
   });
+
+  for (const guardOnly of [false, true])
+    it(`${guardOnly ? "does not follow from a guard" : "follows from a health check"} that failed after a node that is then removed`, async () => {
+      const stack = await newStack();
+      const [check] = breakages["a health check fails"].arrange().healthChecks;
+      const healthChecks = [{ ...check, guardOnly }];
+      assert.equal((await stack.up({ ...upgrade, healthChecks })).code, "HEALTH_CHECK_CLOSED");
+      removeWorker(stack, worker);
+
+      const code = await nextJob(stack, { ...upgrade, nodes: workers.slice(1) });
+
+      assert.equal(code, guardOnly ? "done" : "NODE_FELL_BACK_BEFORE");
+    });
 
   it("is refused in another image of the same version", async () => {
     const stack = await brokenStack();
