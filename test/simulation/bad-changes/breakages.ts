@@ -19,7 +19,8 @@ export interface Breakage {
 }
 
 const runsBadVersion = ({ running }: SimulatedNode) => running.talosVersion === badVersion;
-const hasBadSetting = ({ machineConfig }: SimulatedNode) => /no-such|NoSuch/.test(machineConfig);
+export const hasBadSetting = ({ machineConfig }: SimulatedNode) =>
+  /no-such|NoSuch/.test(machineConfig);
 
 function stageEtcdFlag({ stage, names }: Stack): void {
   const members = names.filter((name) => name.includes("control-plane"));

@@ -1,17 +1,11 @@
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
-import { attachChecker } from "../../../simulator/invariants";
-import {
-  atMostOneControlPlaneNodeDown,
-  neverBelowQuorum,
-} from "../../../simulator/invariants/quorum";
-import { lastSystemBootable } from "../../../simulator/invariants/versions";
-import { pdbsRespected } from "../../../simulator/invariants/workloads";
 import { existingStack } from "../cases/existing-stack";
 import { happens } from "../scenario/choose";
 import { badVersion } from "./breakages";
 import { type Arrange, changedNodes, guiltyChanges, innocentEvents } from "./late-faults";
 import { guiltyLosses, innocentLosses } from "./node-losses";
+import { watchSafety } from "./invariants";
 
 const jobs = 3;
 
@@ -38,13 +32,7 @@ export async function runLateFaultSeed(seed: number): Promise<"guilty" | "innoce
     ...arrange(stack),
   };
   await stack.wait(120_000);
-  const invariants = [
-    neverBelowQuorum,
-    atMostOneControlPlaneNodeDown,
-    lastSystemBootable,
-    pdbsRespected,
-  ];
-  const checker = attachChecker(stack.sim, invariants, {});
+  const checker = watchSafety(stack);
   let isFirstJob = true;
   if (happens(random, 30))
     stack.clock.after(random.integer(900_000), () => isFirstJob && stack.kill());

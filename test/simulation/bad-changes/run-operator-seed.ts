@@ -1,141 +1,168 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import { installClusterAutoscaler } from "../../../simulator/cluster/add-ons/autoscalers";
-import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
-import { armFault } from "../../../simulator/cluster/faults";
 import { operations } from "../../../simulator/cluster/operations";
-import { seededRandom } from "../../../simulator/cluster/seeded-random";
+import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
 import type { SimulatedNode } from "../../../simulator/cluster/types";
-import { attachChecker } from "../../../simulator/invariants";
-import { lastSystemBootable } from "../../../simulator/invariants/versions";
-import { pdbsRespected } from "../../../simulator/invariants/workloads";
-import { existingStack, type Stack, versions, worker } from "../cases/existing-stack";
-import { refresh } from "../runner/pulumi";
-import { happens } from "../scenario/choose";
-import { badVersion, cordonedNodes } from "./breakages";
-import { byHand, removeWorker, rollBackByHand } from "./operator";
+import { existingStack, type Stack, versions } from "../cases/existing-stack";
+import { happens, oneOf } from "../scenario/choose";
+import type { JobResult } from "../simulated-stack";
+import { breakages, cordonedNodes, hasBadSetting } from "./breakages";
+import { watchSafety } from "./invariants";
+import { byHand } from "./operator";
+import {
+  type Action,
+  actions,
+  type BadChange,
+  immediateActions,
+  type Situation,
+} from "./operator-actions";
 
 const [minuteMs, hourMs] = [60_000, 3_600_000];
+const kinds = ["version", "configuration"] as const;
+const roles = ["worker", "controlplane"] as const;
+const betweenJobs = Object.keys(actions) as readonly Action[];
+const duringJobs = Object.keys(immediateActions) as readonly Action[];
 
-const runsBadVersion = (node: SimulatedNode | undefined) =>
-  node?.running.talosVersion === badVersion;
-
-/** What may happen to the worker that fails first. Each returns whether it was possible. */
-const actions = {
-  "roll back": (stack) => {
-    const node = stack.sim.nodes.get(worker);
-    if (!runsBadVersion(node) || node?.isUp !== true) return false;
-    rollBackByHand(stack, worker);
-    return true;
-  },
-  "stage a configuration": (stack) => {
-    stack.stage([...stack.sim.nodes.keys()].filter((name) => name.includes("worker")));
-    return true;
-  },
-  "replace the node": (stack) => {
-    if (!stack.sim.nodes.has(worker)) return false;
-    armFault(stack.sim, { kind: "operator-replaces-worker", node: worker });
-    return true;
-  },
-  "remove the node": (stack) => {
-    if (!stack.sim.nodes.has(worker)) return false;
-    removeWorker(stack, worker);
-    return true;
-  },
-  "scale down": ({ sim }) => {
-    installClusterAutoscaler(sim, { minWorkers: 3 });
-    return true;
-  },
-  "revert the request for one job": async (stack, request) => {
-    await stack.up({ ...request, talosVersion: versions.talosVersion });
-    return true;
-  },
-  refresh: async (stack) => {
-    await stack.settle(refresh(stack.start(), stack.state));
-    return true;
-  },
-} satisfies Record<string, (stack: Stack, request: Properties) => boolean | Promise<boolean>>;
-
-type Action = keyof typeof actions;
-
-export const operatorActions = Object.keys(actions) as readonly Action[];
+/** The events that a set of seeds must reach. */
+export const operatorEvents: readonly string[] = [
+  ...kinds.flatMap((kind) => roles.map((role) => `a bad ${kind} on a ${role}`)),
+  ...betweenJobs.map((action) => `${action} between jobs`),
+  ...duringJobs.map((action) => `${action} during a job`),
+  "killed",
+];
 
 /**
- * An hourly job meets a Talos version that breaks workers, while an operator and an autoscaler act during and between
- * the jobs. Returns the actions that were taken.
+ * An hourly job meets a change that breaks nodes, and may be killed, while an operator and an autoscaler act during and
+ * between the jobs. Returns the events and the jobs' results.
  */
-export async function runOperatorSeed(seed: number): Promise<readonly Action[]> {
+export async function runOperatorSeed(seed: number): Promise<readonly string[]> {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
-  const pick = <T>(items: readonly T[]): T => items[random.integer(items.length)] ?? assert.fail();
-  const workloads = [{ namespace: "default", name: "web", replicas: 3, minAvailable: 1 }];
-  const stack = await existingStack({ seed, workers: 4, workloads });
-  injectDefect(stack.sim, { kind: "plugin-crashes", talosVersion: badVersion });
-  await stack.wait(minuteMs);
-  const request = {
-    talosVersion: badVersion,
-    overrides: [{ nodes: stack.names.slice(0, 3), talosVersion: versions.talosVersion }],
-    rollbackOnFailure: happens(random, 60),
-    timeouts: { verifySeconds: 180, recoverySeconds: 300, healthSeconds: 60 },
-  };
-  const checker = attachChecker(stack.sim, [lastSystemBootable, pdbsRespected], {});
-  const arrivals = watchArrivals(stack);
-  const taken: Action[] = [];
-  const events: string[] = [];
-  const act = async (action: Action): Promise<void> => {
-    // A new machine has no previous system.
-    if (action === "roll back" && taken.includes("replace the node")) return;
-    if (taken.includes(action) || !(await actions[action](stack, request))) return;
-    taken.push(action);
-    events.push(action);
+  const situation = await arrange(seed, random);
+  const { stack, request, change, arrivals } = situation;
+  const checker = watchSafety(stack);
+  const events = [`a bad ${change.kind} on a ${change.role}`];
+  const scenario = () => `seed ${seed}: ${events.join(", ")}`;
+  const act = async (action: Action, when: string): Promise<void> => {
+    if (events.some((event) => event.startsWith(action))) return;
+    if (await actions[action](situation)) events.push(`${action} ${when}`);
   };
 
-  if (happens(random, 50)) {
-    const action = pick<Action>(["roll back", "stage a configuration"]);
-    const delayMs = 2 * minuteMs + random.integer(3 * minuteMs);
-    stack.at("down", 1, () => stack.clock.after(delayMs, () => void act(action)));
-  }
+  // A version is not rejected if its node leaves before any run has seen it fail.
+  let isUnseen = false;
+  let isFirstJob = true;
+  const duringFirstJob = (work: () => unknown): void => {
+    const delayMs = minuteMs + random.integer(7 * minuteMs);
+    stack.at("down", 1, () => stack.clock.after(delayMs, () => isFirstJob && work()));
+  };
+  if (happens(random, 60)) duringFirstJob(() => act(oneOf(random, duringJobs), "during a job"));
+  if (happens(random, 40)) duringFirstJob(stack.kill);
   for (let job = 0; job < 4; job += 1) {
     events.push((await stack.up(request)).code ?? "");
-    await act(pick(operatorActions));
+    isFirstJob = false;
+    await act(oneOf(random, betweenJobs), "between jobs");
     await stack.wait(hourMs);
+    if (job === 0) isUnseen = events.includes("killed") && hasLeftWithVersion(situation);
   }
-  const scenario = () => `seed ${seed}: ${events.join(", ")}`;
-  assert.deepEqual(arrivals, [worker], scenario());
+  // Neither a further node, nor the same one again.
+  assert.ok(arrivals.length === 1 || (isUnseen && arrivals.length === 2), scenario());
 
-  await removeCause(stack);
-  events.push(await acceptAndFinish(stack, request));
-  const workers = [...stack.sim.nodes.values()].filter(({ role }) => role === "worker");
-  assert.ok(workers.every(runsBadVersion), scenario());
-  assert.deepEqual(cordonedNodes(stack), [], scenario());
-  assert.deepEqual(checker.finish(), [], scenario());
-  return taken;
+  await removeCause(situation);
+  const { code, text } = await acceptAndFinish(stack, request);
+  const ending = `${scenario()}, ${code}\n${text}`;
+  assert.ok(code === "done" || code === "same", ending);
+  for (const node of nodesOf(stack, change.role)) {
+    if (change.kind === "version") assert.ok(change.affects(node), ending);
+    else assert.ok(!change.affects(node) && correction.test(node.machineConfig), ending);
+  }
+  assert.deepEqual(cordonedNodes(stack), [], ending);
+  assert.deepEqual(checker.finish(), [], ending);
+  return events;
 }
 
-/** The names of the machines that moved to the bad version, once for each move. A new machine has not moved. */
-function watchArrivals({ sim }: Stack): readonly string[] {
-  const arrivals: string[] = [];
-  const ranBadVersion = new Map<SimulatedNode, boolean>();
+const settings = {
+  worker: {
+    path: ["machine", "kubelet", "extraConfig", "featureGates"],
+    bad: { NoSuchGate: true },
+    good: { GracefulNodeShutdown: true },
+  },
+  controlplane: {
+    path: ["cluster", "etcd", "extraArgs"],
+    bad: { "no-such-flag": "true" },
+    good: { "election-timeout": "2000" },
+  },
+};
+const correction = /GracefulNodeShutdown|election-timeout/;
+
+async function arrange(seed: number, random: Random): Promise<Situation> {
+  const workloads = [{ namespace: "default", name: "web", replicas: 3, minAvailable: 1 }];
+  const stack = await existingStack({ seed, workers: 3, workloads });
+  const originals = new Map([...stack.sim.nodes].map(([name, node]) => [name, { ...node }]));
+  const [kind, role] = [oneOf(random, kinds), oneOf(random, roles)];
+  const names = () => nodesOf(stack, role).map(({ name }) => name);
+  const request: Record<string, unknown> = {
+    rollbackOnFailure: happens(random, 60),
+    timeouts: { verifySeconds: 180, recoverySeconds: 180, healthSeconds: 60, nodeSeconds: 600 },
+  };
+  let change: BadChange;
+  if (kind === "version") {
+    const breakage = breakages["a DaemonSet crashes"];
+    Object.assign(request, breakage.arrange(stack));
+    if (role === "worker")
+      request["overrides"] = [
+        { nodes: stack.names.slice(0, 3), talosVersion: versions.talosVersion },
+      ];
+    change = { kind, role, affects: breakage.affects, stageCorrection: () => stack.stage(names()) };
+  } else {
+    const { path, bad, good } = settings[role];
+    stack.stage(names(), path, bad);
+    request["rebootIfStaged"] = true;
+    change = {
+      kind,
+      role,
+      affects: hasBadSetting,
+      stageCorrection: () => stack.stage(names(), path, good),
+    };
+  }
+  await stack.wait(minuteMs);
+  return { stack, request, change, originals, arrivals: watchArrivals(stack, change) };
+}
+
+function hasLeftWithVersion({ stack, change, arrivals }: Situation): boolean {
+  const departed = arrivals.filter((node) => stack.sim.nodes.get(node.name) !== node);
+  return change.kind === "version" && departed.some(change.affects);
+}
+
+function nodesOf({ sim }: Stack, role: SimulatedNode["role"]): readonly SimulatedNode[] {
+  return [...sim.nodes.values()].filter((node) => node.role === role);
+}
+
+function watchArrivals({ sim }: Stack, { affects }: BadChange): readonly SimulatedNode[] {
+  const arrivals: SimulatedNode[] = [];
+  const wasAffected = new Map<SimulatedNode, boolean>();
   sim.listeners.add(() => {
     for (const node of sim.nodes.values()) {
-      if (runsBadVersion(node) && ranBadVersion.get(node) === false) arrivals.push(node.name);
-      ranBadVersion.set(node, runsBadVersion(node));
+      const isAffected = affects(node);
+      if (isAffected && wasAffected.get(node) === false) arrivals.push(node);
+      wasAffected.set(node, isAffected);
     }
   });
   return arrivals;
 }
 
-/** The pods that crash start again with their node. */
-async function removeCause(stack: Stack): Promise<void> {
-  stack.sim.defects.clear();
-  for (const node of [...stack.sim.nodes.values()].filter(runsBadVersion))
+/** What has crashed starts again with its node. */
+async function removeCause({ stack, change }: Situation): Promise<void> {
+  if (change.kind === "version") stack.sim.defects.clear();
+  else change.stageCorrection();
+  for (const node of [...stack.sim.nodes.values()].filter(change.affects))
     byHand(stack, () => operations.reboot(stack.sim, node, "default"));
   await stack.wait(hourMs);
 }
 
-/** Runs a job, and another with the entries of `allow` that it has printed. Returns the outcome. */
-async function acceptAndFinish(stack: Stack, request: Properties): Promise<string> {
+/** The first job may only release a node or end a rollback. The last has the entries of `allow` that the second printed. */
+async function acceptAndFinish(stack: Stack, request: Properties): Promise<JobResult> {
+  await stack.up(request);
   const { text } = await stack.up(request);
-  const allow = [...new Set(text.match(/retry-(fallback|configuration):[\w.-]*\w/g))];
-  const last = await stack.up({ ...request, allow });
-  return `${last.code ?? ""}\n${last.text}`;
+  // A corrected configuration must need no entry.
+  const allow = [...new Set(text.match(/retry-fallback:[\w.-]*\w/g))];
+  return stack.up({ ...request, allow });
 }

@@ -1,16 +1,10 @@
 import assert from "node:assert/strict";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
-import { attachChecker } from "../../../simulator/invariants";
-import {
-  atMostOneControlPlaneNodeDown,
-  neverBelowQuorum,
-} from "../../../simulator/invariants/quorum";
-import { lastSystemBootable } from "../../../simulator/invariants/versions";
-import { pdbsRespected } from "../../../simulator/invariants/workloads";
 import { existingStack, type Stack } from "../cases/existing-stack";
 import { happens } from "../scenario/choose";
 import { assertRestored, type Breakage, breakages, cordonedNodes } from "./breakages";
+import { watchSafety } from "./invariants";
 
 const hourMs = 3_600_000;
 const jobs = 4;
@@ -40,13 +34,7 @@ export async function runSeed(seed: number): Promise<string> {
     request["nodes"] = stack.names.filter((name) => name.includes("worker"));
   await stack.wait(60_000);
 
-  const invariants = [
-    neverBelowQuorum,
-    atMostOneControlPlaneNodeDown,
-    lastSystemBootable,
-    pdbsRespected,
-  ];
-  const checker = attachChecker(stack.sim, invariants, {});
+  const checker = watchSafety(stack);
   const truth = watchTruth(stack, breakage);
   const codes: (string | undefined)[] = [];
   let text = "";

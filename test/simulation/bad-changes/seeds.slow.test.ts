@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { operatorActions, runOperatorSeed } from "./run-operator-seed";
+import { operatorEvents, runOperatorSeed } from "./run-operator-seed";
 import { runSeed } from "./run-seed";
 
 describe("an hourly job with a change that breaks nodes, in more seeds", () => {
@@ -15,12 +15,15 @@ describe("an hourly job with a change that breaks nodes, in more seeds", () => {
 
 describe("an hourly job with a change that breaks nodes, an operator and an autoscaler, in more seeds", () => {
   const taken = new Set<string>();
-  for (let seed = 4; seed <= 30; seed += 1)
+  for (let seed = 5; seed <= 80; seed += 1)
     it(`seed ${seed}`, async () => {
       for (const action of await runOperatorSeed(seed)) taken.add(action);
     });
 
-  it("has taken every action", () => {
-    assert.deepEqual([...taken].toSorted(), operatorActions.toSorted());
+  it("has reached every event", () => {
+    assert.deepEqual(
+      operatorEvents.filter((event) => !taken.has(event)),
+      [],
+    );
   });
 });

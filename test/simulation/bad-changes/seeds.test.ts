@@ -6,5 +6,5 @@ describe("an hourly job with a change that breaks nodes", () => {
 });
 
 describe("an hourly job with a change that breaks nodes, an operator and an autoscaler", () => {
-  for (const seed of [1, 2, 3]) it(`seed ${seed}`, () => runOperatorSeed(seed));
+  for (const seed of [1, 2, 3, 4]) it(`seed ${seed}`, () => runOperatorSeed(seed));
 });

@@ -6,6 +6,7 @@ import {
   type FleetScenario,
   hour,
   type Incident,
+  interventionActions,
   minute,
   type MoveOn,
   type Reaction,
@@ -20,6 +21,7 @@ type Move = Pick<FleetScenario, "from" | "to" | "next" | "via">;
 /** The same seed always gives the same scenario. */
 export function generateFleet(seed: number): FleetScenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
+  if (seed >= firstInterventionSeed) return drawIntervention(random, seed);
   const scenario = drawScenario(random, seed);
   return seed < firstRecoverySeed ? scenario : withRecovery(random, scenario);
 }
@@ -51,6 +53,52 @@ function withRecovery(random: Random, scenario: FleetScenario): FleetScenario {
   const healthChecks = [{ command: ["is-well"], timeout: "30s" }];
   const settings = { ...canary.settings, healthChecks, rollbackOnFailure: true };
   return { ...scenario, regression, rings: { ...rings, canary: { ...canary, settings } } };
+}
+
+/** From here on, Talos breaks the canary's first worker, and an operator or an autoscaler acts on that worker. */
+export const firstInterventionSeed = 200_001;
+
+function drawIntervention(random: Random, seed: number): FleetScenario {
+  const patch = move("1.13.4 1.35.1", "1.13.7 1.35.1", "1.13.9 1.35.3");
+  const regression: Regression = {
+    ring: "canary",
+    component: "talos",
+    version: patch.to.talos,
+    role: "worker",
+    symptom: "check",
+    onset: "first-worker",
+    delayMs: 0,
+    reaction: {
+      ...justRepair,
+      unattendedHours: 4,
+      rollback: oneOf(random, ["none", "downgrade"] as const),
+      remedy: "next-patch",
+    },
+  };
+  const drawn = { regression, moveOn: undefined, incidents: [] };
+  const ring = drawRing(random, "canary", drawn);
+  // Without a deadline, so that the run that changes the worker also sees it fail.
+  const settings = {
+    ...ring.settings,
+    timeouts: shortTimeouts,
+    rollbackOnFailure: happens(random, 50),
+  };
+  const canary = { ...ring, settings, workers: 3, refreshes: happens(random, 50) };
+  const delayMs = happens(random, 50)
+    ? 15_000 + random.integer(minute)
+    : 30 * minute + random.integer(hour);
+  return {
+    seed,
+    ...patch,
+    soakHours: 2,
+    quietHours: 1,
+    allowNewer: false,
+    productionDelayMs: 0,
+    rings: { canary, production: drawRing(random, "production", drawn) },
+    regression,
+    incidents: [],
+    intervention: { action: oneOf(random, interventionActions), delayMs },
+  };
 }
 
 function drawScenario(random: Random, seed: number): FleetScenario {
@@ -339,6 +387,14 @@ function drawKillInFirstHop(random: Random, { via }: Move): Incident {
   return { ring: "canary", kind: "kill", after, delayMs: random.integer(10_000), lastsMs: 0 };
 }
 
+/** Every timeout that runs out costs CPU time. */
+const shortTimeouts = {
+  healthSeconds: 30,
+  verifySeconds: 120,
+  recoverySeconds: 40,
+  nodeSeconds: 300,
+};
+
 function drawRing(
   random: Random,
   name: RingName,
@@ -373,12 +429,8 @@ function drawRing(
   const settings = {
     allow: ["control-plane-downtime", "etcd-minor-crossing"],
     onUnreachable: happens(random, hasPreview ? 85 : 50) ? "fail" : "warn",
-    // Every timeout that runs out costs CPU time.
     timeouts: {
-      healthSeconds: 30,
-      verifySeconds: 120,
-      recoverySeconds: 40,
-      nodeSeconds: 300,
+      ...shortTimeouts,
       ...(stops && { runSeconds: 45 + random.integer(60) + waitSeconds }),
     },
     ...(healthChecks.length > 0 && { healthChecks }),

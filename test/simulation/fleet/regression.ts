@@ -27,7 +27,9 @@ export function startRegression(
   const running = (): readonly Tenure[] =>
     ring.truth.tenures.filter((each) => each.component === component && each.until === Infinity);
   const affected = (): readonly Tenure[] =>
-    running().filter(({ version }) => isAffected(regression, version));
+    running().filter(
+      ({ version, role }) => isAffected(regression, version) && (regression.role ?? role) === role,
+    );
   const isInstalling = (): boolean =>
     isAffected(
       regression,

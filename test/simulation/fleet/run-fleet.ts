@@ -1,6 +1,7 @@
 import { drainMicrotasks, virtualClock } from "../../../simulator/cluster/clocks";
 import type { TraceEvent } from "../runner/timeline";
 import { scheduleIncident } from "./incidents";
+import { scheduleIntervention } from "./interventions";
 import { type Fleet, operate } from "./operator";
 import { checkFleet } from "./oracle/check-fleet";
 import type { FleetTruth, Violation } from "./oracle/truth";
@@ -38,6 +39,8 @@ export async function runFleet(
     schedule(fleet, fleet[name], scenario.rings[name].startMinute * minute);
   }
   for (const incident of scenario.incidents) scheduleIncident(fleet[incident.ring], incident);
+  if (scenario.intervention)
+    scheduleIntervention(fleet.canary, scenario.intervention, scenario.to.talos);
   const passUntil = async (isDue: () => boolean): Promise<void> => {
     // A job that the operator has just started sets its first timer.
     await drainMicrotasks();

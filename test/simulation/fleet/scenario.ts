@@ -43,6 +43,16 @@ export interface FleetScenario {
   /** Only without a regression. */
   readonly moveOn?: MoveOn;
   readonly incidents: readonly Incident[];
+  readonly intervention?: Intervention;
+}
+
+export const interventionActions = ["roll back", "replace", "scale down", "stage"] as const;
+
+/** What an operator or an autoscaler does to the first worker of the canary that gets the regression. */
+export interface Intervention {
+  readonly action: (typeof interventionActions)[number];
+  /** From its boot. */
+  readonly delayMs: number;
 }
 
 /** How a healthy canary gets to `next`, while production still requests `to`. */
@@ -73,6 +83,8 @@ export interface Regression {
   readonly component: Component;
   /** A version, or a minor for all its patches. */
   readonly version: string;
+  /** Only nodes with this role cause the symptom. */
+  readonly role?: "worker";
   /** `none`: only people notice it. `fallback`, `not-ready` and `node-down` affect the cluster's last node. */
   readonly symptom:
     "pods" | "check" | "not-ready" | "node-down" | "cluster-down" | "fallback" | "none";

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { firstRecoverySeed } from "./generate-fleet";
+import { firstInterventionSeed, firstRecoverySeed } from "./generate-fleet";
+import { interventionActions } from "./scenario";
 import { failingSeeds, tallyFleets, tallyLines } from "./tally";
 
 /** For `npm run test:all`. To run more, see `npm run simulate -- --help`. */
@@ -48,6 +49,14 @@ describe("simulated fleets from seeds", () => {
       required.filter((name) => !tally.situations.has(name)),
       [],
     );
+  });
+
+  it("40 scenarios with an operator or an autoscaler at the failed worker violate no invariant", async () => {
+    const tally = await tallyFleets(firstInterventionSeed, 40);
+    assert.deepEqual(failingSeeds(tally), [], tallyLines(tally).join("\n"));
+    for (const action of interventionActions)
+      for (const when of ["during a job", "between jobs"])
+        assert.ok(tally.situations.has(`${action} ${when}`), `${action} ${when}`);
   });
 
   it("30 scenarios with refreshes and automatic rollbacks violate no invariant", async () => {

@@ -64,6 +64,9 @@ export function situationsIn(truth: FleetTruth): readonly string[] {
     });
     return [
       ...ofJobs,
+      ...ring.interventions.map(
+        ({ action, isDuringJob }) => `${action} ${isDuringJob ? "during a job" : "between jobs"}`,
+      ),
       ...retriesOf(truth, ring).flatMap(({ failure }) =>
         failure.codes.map((code) => `retry after ${code}`),
       ),

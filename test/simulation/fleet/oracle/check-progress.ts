@@ -99,9 +99,14 @@ function checkIdleJob(ring: RingTruth, job: Job): Finding | undefined {
   return { invariant: "outage-is-a-warning", detail: `an idle job ${describeEnd(job)}` };
 }
 
-/** Whether an earlier job has rolled a node back from the version of this change. */
-function isRejected({ rollbacks }: RingTruth, job: Job, { component, to }: Change): boolean {
-  if (job.request["rollbackOnFailure"] !== true) return false;
+/** Whether a node was rolled back from the version of this change, or has failed with it and left. */
+function isRejected(
+  { rollbacks, interventions }: RingTruth,
+  job: Job,
+  { component, to }: Change,
+): boolean {
+  if (interventions.some(({ at, retires }) => retires === to && at <= job.start)) return true;
+  if (job.request["rollbackOnFailure"] !== true && interventions.length === 0) return false;
   return rollbacks.some(
     (each) => each.component === component && each.from === to && each.at <= job.start,
   );

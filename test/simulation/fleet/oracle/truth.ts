@@ -69,6 +69,14 @@ interface ManualWork {
   readonly kind: "upgrade" | "rebuild" | "new-stack";
 }
 
+interface Intervened {
+  readonly at: number;
+  readonly action: string;
+  readonly isDuringJob: boolean;
+  /** The failing version with which the machine has left the cluster. */
+  readonly retires: string | undefined;
+}
+
 /** What happened to a ring. Only the jobs' results and messages come from the code under test. */
 export interface RingTruth {
   readonly log: LogEntry[];
@@ -79,6 +87,7 @@ export interface RingTruth {
   /** A machine runs an older version than before, regardless of who requested it. */
   readonly rollbacks: Change[];
   readonly manualWork: ManualWork[];
+  readonly interventions: Intervened[];
   readonly tenures: Tenure[];
   readonly periods: Period[];
   /** When a dead worker was locked, and when a job with a typo was refused. Neither excuses the gate. */
@@ -127,6 +136,7 @@ export function emptyTruth(): RingTruth {
     changes: [],
     rollbacks: [],
     manualWork: [],
+    interventions: [],
     tenures: [],
     periods: [],
     locks: [],
