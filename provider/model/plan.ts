@@ -54,6 +54,16 @@ export interface EtcdChange {
   readonly oldest?: Version;
 }
 
+/** The nodes that these changes reboot, once each and in order. */
+export function rebootedNames(changes: readonly PendingChange[]): readonly string[] {
+  return [...new Set(changes.flatMap((change) => ("image" in change ? change.node : [])))];
+}
+
+/** The first change that reboots the node. */
+export function nextBoot(node: string, changes: readonly PendingChange[]): UpgradeNode | undefined {
+  return changes.find((change): change is UpgradeNode => "image" in change && change.node === node);
+}
+
 /** Whether the change reboots a node without installing anything. */
 export function isRebootOnly(change: object): boolean {
   return "causes" in change && "image" in change && change.image === "";

@@ -9,6 +9,7 @@ import {
   isRebootOnly,
   type Refusal,
   type UpgradeNode,
+  rebootedNames,
 } from "../model/plan";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, type NodesOf, unreadNodes } from "../model/snapshot";
@@ -128,16 +129,12 @@ export function planFallbackClearing(
   hops: readonly Hop[],
   { retryFallback }: Pick<Request, "retryFallback">,
 ): readonly ClearFallback[] {
-  const changed = new Set(hops.flatMap(({ changes }) => changes.flatMap(nameOf)));
+  const changed = new Set(hops.flatMap(({ changes }) => rebootedNames(changes)));
   return nodes
     .filter(({ name }) => !changed.has(name))
     .filter((node) => hasStaleAnnotation(node, retryFallback))
     .toSorted(byName)
     .map(({ name }) => ({ kind: "lift-fallback", node: name }));
-}
-
-function nameOf(change: Hop["changes"][number]): string[] {
-  return "node" in change ? [change.node] : [];
 }
 
 function hasStaleAnnotation(node: Node, retried: readonly string[]): boolean {

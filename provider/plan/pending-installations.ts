@@ -2,7 +2,14 @@ import { explain } from "../errors/catalogue";
 import { maskImage } from "../errors/redact";
 import type { PendingInstallation } from "../model/fallback";
 import { installerContents } from "../model/images";
-import type { Finding, PendingChange, Plan, Refusal, UpgradeNode } from "../model/plan";
+import {
+  type Finding,
+  type PendingChange,
+  type Plan,
+  type Refusal,
+  type UpgradeNode,
+  nextBoot,
+} from "../model/plan";
 import { refuse } from "./refusal";
 import { render } from "../errors/render";
 
@@ -21,7 +28,7 @@ export function installationRefusals(
 ): readonly Refusal[] {
   const refusals: Refusal[] = [];
   for (const installation of installations) {
-    const change = nextChange(installation.node, changes);
+    const change = nextBoot(installation.node, changes);
     if (change === undefined || finishes(change, installation)) continue;
     refusals.push(
       refuse({ code: "INSTALLATION_PENDING", values: installationValues(installation) }),
@@ -44,7 +51,7 @@ function installationFinding(
   installation: PendingInstallation,
   changes: readonly PendingChange[],
 ): Finding {
-  const change = nextChange(installation.node, changes);
+  const change = nextBoot(installation.node, changes);
   const plan = change === undefined ? "" : "finishes";
   const { why, next } = explain("INSTALLATION_PENDING", {
     ...installationValues(installation),
@@ -62,8 +69,4 @@ export function installationValues({
 }: PendingInstallation): Record<"node" | "address" | "image" | "version" | "state", string> {
   const { version = "" } = installerContents(image);
   return { node, address, image, version, state: isComplete ? "complete" : "unconfirmed" };
-}
-
-function nextChange(node: string, changes: readonly PendingChange[]): UpgradeNode | undefined {
-  return changes.find((change): change is UpgradeNode => "image" in change && change.node === node);
 }

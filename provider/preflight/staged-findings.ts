@@ -1,5 +1,5 @@
 import type { Node } from "../model/node";
-import type { Finding, Plan, UpgradeNode } from "../model/plan";
+import { type Finding, type Plan, nextBoot } from "../model/plan";
 import type { Advisory, SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
@@ -77,9 +77,7 @@ function blocksBootedVersion(
   node: Node,
   { snapshot, plan }: Input,
 ): boolean {
-  const boot = plan.changes.find(
-    (each): each is UpgradeNode => "image" in each && each.node === node.name,
-  );
+  const boot = nextBoot(node.name, plan.changes);
   const versions: Record<Advisory["component"], Version | undefined> = {
     talos: boot?.to ?? node.talosVersion,
     etcd: boot?.etcd?.to ?? etcdSettings(node, snapshot).running,

@@ -2,7 +2,7 @@ import { groupBy, listed } from "../model/text";
 import { configSetCommand } from "../errors/commands";
 import { msg } from "../errors/message";
 import { isSelected } from "../model/kubernetes-objects";
-import type { Finding, Plan } from "../model/plan";
+import { type Finding, type Plan, rebootedNames } from "../model/plan";
 import { hasPreparingHook, type Request } from "../model/request";
 import { type KubernetesApi, PortError } from "../ports";
 import {
@@ -96,13 +96,7 @@ export async function previewStorage({
 }: PreviewInput): Promise<readonly Finding[]> {
   if (request.storage === "off") return [];
   const kubernetes = listingOnce(cluster.kubernetes);
-  const nodes = new Set(
-    plan.changes.flatMap((change) =>
-      change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker"
-        ? [change.node]
-        : [],
-    ),
-  );
+  const nodes = rebootedNames(plan.changes);
   const evictsManager = (node: string): Promise<boolean> =>
     evictsInstanceManager(cluster.kubernetes, node, request.unevictedPods).catch(() => false);
   const findings: Finding[] = [];
@@ -118,7 +112,7 @@ export async function previewStorage({
     findings.push(...findingsOf(node, risks, { ...request, isHeld }));
   }
   const similar = groupBy(findings, ({ code, message }) => `${code} ${message}`);
-  const unchecked = nodes.size === 0 ? [] : await readUncheckedStorage(kubernetes, request);
+  const unchecked = nodes.length === 0 ? [] : await readUncheckedStorage(kubernetes, request);
   return [
     ...[...similar.values()].flatMap(mergeFindings),
     ...unchecked.map((each) => uncheckedFinding(each, request)),

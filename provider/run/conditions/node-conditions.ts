@@ -12,7 +12,7 @@ import { requireConditions } from "../require-conditions";
 import { workHasFinished } from "../drain/await-work";
 import { stagedConfigurationIsChecked } from "./staged-configuration";
 import type { HealthCheck } from "../../model/request";
-import type { UpgradeNode } from "../../model/plan";
+import { nextBoot } from "../../model/plan";
 import { asWaiting } from "../../verify/wait-for";
 import { runHealthChecks } from "../../health-checks/run-health-checks";
 import { beforeDown, stopError } from "../stopping";
@@ -238,9 +238,7 @@ function observerOfHookEffects(run: RunState, node: Node): Condition<CachedReads
 
 /** An earlier stack may be paused, or fail on the node's new version, while this run waits. */
 function gateIsOpen(run: RunState, { name }: Node): Created {
-  const change = run.planned.plan.changes.find(
-    (each): each is UpgradeNode => "image" in each && each.node === name,
-  );
+  const change = nextBoot(name, run.planned.plan.changes);
   if (change === undefined) return undefined;
   return {
     what: "the gate to be read",

@@ -1,3 +1,4 @@
+import { rebootedNames } from "../../model/plan";
 import { nameOf } from "../../model/text";
 import { withRetry } from "../../verify/wait-for";
 import { requireConditions } from "../require-conditions";
@@ -22,12 +23,7 @@ export const checkDrains: Step = {
 };
 
 function rebootedNodes({ planned }: RunState): readonly string[] {
-  const nodes = planned.plan.changes.flatMap((change) =>
-    change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker"
-      ? [change.node]
-      : [],
-  );
-  return [...new Set(nodes)];
+  return rebootedNames(planned.plan.changes);
 }
 
 async function checkAll(run: RunState): Promise<void> {
