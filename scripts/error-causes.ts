@@ -98,7 +98,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
     "etcd has one or two voting members, so it has no quorum while one reboots. See [Single-node clusters](add-ons.md#single-node-clusters).",
   ],
   COMPONENT_NOT_READY: [
-    "The new version rejects a flag, feature gate or configuration file of the component. See [When a run stops](operations.md#a-kubernetes-upgrade-is-stuck).",
+    "The new version rejects a flag, feature gate or configuration file of the component. See [Recovery](operations.md#a-kubernetes-upgrade-is-stuck).",
   ],
   CORDON_NOT_RESTORED: ["The Kubernetes API was unreachable, or rejected the change to the Node."],
   DISK_FULL: ["The etcd snapshot does not fit into the backup directory."],
@@ -208,19 +208,19 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   KUBERNETES_DOWNGRADE: [
     [
-      "`kubernetesVersion` is older than the version that the cluster runs. See [Roll back](planning.md#downgrade).",
+      "`kubernetesVersion` is older than the version that the cluster runs. See [Roll back](operations.md#downgrade).",
       { running },
     ],
   ],
   KUBERNETES_NOT_UPGRADED: [
-    "`talosctl upgrade-k8s` failed or timed out, or a component or kubelet still runs the old version. See [When a run stops](operations.md).",
+    "`talosctl upgrade-k8s` failed or timed out, or a component or kubelet still runs the old version. See [Recovery](operations.md).",
   ],
   KUBERNETES_UNSUPPORTED: [
     "`kubernetesVersion` is outside the range that the nodes' Talos version supports.",
   ],
   LAST_REPLICA_NOT_BACK: ["The workload's replacement pod did not become ready after the drain."],
   LEASE_FORBIDDEN: [
-    "Your kubeconfig lacks the [permissions](configuration.md#permissions) for the Lease.",
+    "Your kubeconfig lacks the [permissions](rules.md#kubernetes-permissions) for the Lease.",
   ],
   LEASE_HELD: [
     [
@@ -350,7 +350,7 @@ export const errorCauses: Partial<Record<ErrorCode, readonly ErrorCause[]>> = {
   ],
   TALOS_DOWNGRADE: [
     [
-      "`talosVersion` is older than the version that a node runs. See [Roll back](planning.md#downgrade).",
+      "`talosVersion` is older than the version that a node runs. See [Roll back](operations.md#downgrade).",
       {
         running,
         advice:

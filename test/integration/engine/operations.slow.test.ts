@@ -44,15 +44,16 @@ const elsewhere: Readonly<Record<string, string>> = {
   "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
   "talosctl rollback -n <address>": "test/simulation/cases/overrides.test.ts",
   "kubectl describe node": "test/integration/contract/kubernetes-suite.ts",
+  "npx --no-install pulumi-talos-upgrade status": "test/integration/engine/operations.slow.test.ts",
+  "npm run update-package -- <checkout, tarball or git+URL>":
+    "test/integration/package/pack.slow.test.ts",
+  "pulumi new": "test/integration/package/pack.slow.test.ts",
   "pulumi stack output": "test/integration/engine/support/engine.ts",
 };
 
 const pages = ["docs/operations.md", "docs/configuration.md"];
 const readPage = (page: string): string => readFileSync(join(projectRoot(), page), "utf8");
-const leaseSections = readPage("docs/ci.md")
-  .split(/^## /m)
-  .filter((section) => /^(Pause upgrades|Concurrent runs)\n/.test(section));
-const documented = commandsOf([...pages.map(readPage), ...leaseSections].join("\n"));
+const documented = commandsOf(pages.map(readPage).join("\n"));
 
 describe(`engine: the commands in ${pages.join(" and ")}`, () => {
   let fixture: Fixture;

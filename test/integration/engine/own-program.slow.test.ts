@@ -57,11 +57,7 @@ describe("engine: the README's snippet in a program that creates its cluster", (
   };
 
   before(async () => {
-    const snippet = codeBlock(
-      join(projectRoot(), "README.md"),
-      "In your own program",
-      "typescript",
-    );
+    const snippet = codeBlock(join(projectRoot(), "docs/languages.md"), "TypeScript", "typescript");
     const source = ts.transpile(existingProgram + snippet, {
       module: ts.ModuleKind.CommonJS,
       target: ts.ScriptTarget.ES2022,

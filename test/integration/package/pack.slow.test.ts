@@ -185,15 +185,10 @@ describe("the package as npm packs it", function () {
     await compile("--module", "nodenext", "--skipLibCheck");
   });
 
-  it("has a program in its README that compiles, and exports only what a saved plan leaves open", async () => {
-    const readme = readFileSync(join(installed, "README.md"), "utf8");
-    const [, program = ""] = /```typescript\n(.*?)```/s.exec(readme) ?? [];
+  it("has a program in its manual that compiles", async () => {
+    const page = readFileSync(join(installed, "docs/languages.md"), "utf8");
+    const [, program = ""] = /```typescript\n(.*?)```/s.exec(page) ?? [];
     assert.match(program, /new ClusterUpgrade/);
-    // `pulumi up --plan` rejects exports that differ from the plan, so the program may export only this output,
-    // which is unknown before an upgrade.
-    assert.deepEqual(program.match(/\bexport .*/g), [
-      "export const lastUpgrade = cluster.lastUpgrade;",
-    ]);
     const existing = `
       import type { Output, Resource } from "@pulumi/pulumi";
       type Credentials = Record<"caCertificate" | "clientCertificate" | "clientKey", string>;

@@ -30,9 +30,9 @@ async function settle({ sim, up, preview }: CaseCluster, request: Properties): P
   return [...sim.nodes.values()].map(({ running }) => running.talosVersion).join(" ");
 }
 
-/** The stack files in a section of docs/configuration.md, as arguments for the simulated cluster. */
-function recipe(heading: string): readonly Properties[] {
-  const page = readFileSync(join(projectRoot(), "docs/configuration.md"), "utf8");
+/** The stack files in a section of the manual, as arguments for the simulated cluster. */
+function recipe(path: string, heading: string): readonly Properties[] {
+  const page = readFileSync(join(projectRoot(), path), "utf8");
   const section = page.split(/^#+ /m).find((text) => text.startsWith(heading)) ?? "";
   return [...section.matchAll(/```yaml\n([^`]*)```/g)].map(([, text = ""]) => {
     const { config } = parse(text.replaceAll("worker-1", w1)) as { config: Properties };
@@ -44,7 +44,10 @@ describe("the documented recipes", () => {
   it("upgrade a canary, then the others, then roll one node back", async () => {
     const cluster = smallCluster("1.13.0");
     const states: string[] = [];
-    for (const request of [...recipe("Try a version"), ...recipe("Roll back one node")])
+    for (const request of [
+      ...recipe("docs/configuration.md", "Try a version"),
+      ...recipe("docs/operations.md", "Roll back one node"),
+    ])
       states.push(await settle(cluster, request));
     assert.deepEqual(states, [
       "1.13.0 1.13.9 1.13.0",
