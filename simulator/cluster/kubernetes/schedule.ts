@@ -17,6 +17,7 @@ import {
   withCondition,
 } from "./read-objects";
 import { type LabelSelector, matchesNode, matchesSelector, type NodeSelector } from "./selectors";
+import { exceedsSkew } from "./topology-spread";
 
 export { matchesSelector };
 
@@ -196,6 +197,8 @@ function filterFor(
     if (shortage !== undefined) return shortage;
     if (!reachesVolumes(sim, { namespace, names: claimsOf(spec) }, node.name))
       return "node(s) had volume node affinity conflict";
+    if (exceedsSkew(sim, pod, node.name))
+      return "node(s) didn't match pod topology spread constraints";
     if (here.some((other) => repels(pod, other) || repels(other, pod)))
       return "node(s) didn't match pod anti-affinity rules";
     return undefined;
