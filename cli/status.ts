@@ -42,6 +42,7 @@ import type { PendingInstallation } from "../provider/model/fallback";
 import { installationFindings } from "../provider/plan/pending-installations";
 import { containmentFindings } from "../provider/plan/recovery";
 import { isContained } from "../provider/model/containment";
+import { readDetachedFindings } from "../provider/disruption/surge/detached-findings";
 
 /** For people: what runs, who is at work, what is pending, and the last backup. */
 export function describeStatus(status: Status, now: number, stack?: CurrentStack): string {
@@ -209,7 +210,7 @@ export interface Status {
   readonly pending: readonly string[];
   /** Empty unless `withPreflight` has found any. */
   readonly blockers: readonly Finding[];
-  /** Credentials that need renewal. */
+  /** Credentials that need renewal, and pods that an interrupted run has left detached. */
   readonly warnings: readonly Finding[];
   readonly held: readonly Hold[];
   readonly installations: readonly PendingInstallation[];
@@ -243,6 +244,7 @@ export async function readStatus(
       ? await planOffline({ snapshot, request, state }, dependencies)
       : undefined;
     const isActive = lease !== undefined && mayBeActive(lease, { clock, request });
+    const isRunning = isHeld(lease) && holderState(lease, clock.now()) === "running";
     return {
       snapshot,
       lease: isHeld(lease) ? lease : undefined,
@@ -250,7 +252,10 @@ export async function readStatus(
       planned,
       pending: planned ? pendingLines(planned.plan, unresolved.isUnverified && !isActive) : [],
       blockers: [],
-      warnings: await checkCredentials({ request, cluster, snapshot }, dependencies),
+      warnings: [
+        ...(await checkCredentials({ request, cluster, snapshot }, dependencies)),
+        ...(isRunning ? [] : await readDetachedFindings(cluster.kubernetes, snapshot)),
+      ],
       held: hasVersions ? findHolds(snapshot, request) : [],
       installations: state.installations,
       pause: state.pause,

@@ -276,8 +276,11 @@ export interface DrainArgs {
    * as CI jobs. Default `refuse`.
    */
   barePods?: pulumi.Input<DrainPolicy>;
-  /** What to do with pods that have emptyDir volumes, whose data is lost. Default `evict`. */
-  localData?: pulumi.Input<DrainPolicy>;
+  /**
+   * What to do with pods that have emptyDir volumes, whose data is lost: `evict`, `refuse`, or a label selector, as in
+   * `leave`, for the pods to refuse. Default `evict`.
+   */
+  localData?: pulumi.Input<DrainPolicy> | pulumi.Input<string | Labels | LabelSelectorArgs>;
   /**
    * Pods that are not evicted and go down with the node: `"app=cache"`, a map of labels, or an object with `matchLabels`. Talos 1.12
    * and earlier evicts them anyway. Default: none.

@@ -152,6 +152,8 @@ function shapingArguments({ given, request, snapshot }: PendingUpgrade): Argumen
   const { leave: _, ...drain }: Record<string, unknown> = fieldsOf(given["drain"]);
   // Likewise, `surgeObstacle` marks those that `drain.surge` does not select.
   if (request.drain.surge !== undefined) drain["surge"] = true;
+  // And only the workloads that `drain.localData` selects have `hasLocalData`.
+  if (typeof request.drain.localData === "object") drain["localData"] = "refuse";
   return Object.fromEntries(
     [
       ...Object.entries(given).filter(([name]) => shapingNames.includes(name)),

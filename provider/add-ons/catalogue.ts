@@ -8,6 +8,7 @@ import cloudnativePg from "./data/cloudnative-pg.json";
 import crunchyPostgres from "./data/crunchy-postgres.json";
 import dragonfly from "./data/dragonfly.json";
 import eck from "./data/eck.json";
+import grafana from "./data/grafana.json";
 import keda from "./data/keda.json";
 import kubevirt from "./data/kubevirt.json";
 import longhorn from "./data/longhorn.json";
@@ -17,6 +18,7 @@ import openbao from "./data/openbao.json";
 import perconaMongodb from "./data/percona-mongodb.json";
 import perconaMysql from "./data/percona-mysql.json";
 import piraeus from "./data/piraeus.json";
+import prometheus from "./data/prometheus.json";
 import rabbitmq from "./data/rabbitmq.json";
 import rancher from "./data/rancher.json";
 import rook from "./data/rook.json";
@@ -38,6 +40,7 @@ export const bundledAddOns = [
   crunchyPostgres,
   dragonfly,
   eck,
+  grafana,
   keda,
   kubevirt,
   longhorn,
@@ -47,6 +50,7 @@ export const bundledAddOns = [
   perconaMongodb,
   perconaMysql,
   piraeus,
+  prometheus,
   rabbitmq,
   rancher,
   rook,

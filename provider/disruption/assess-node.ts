@@ -15,6 +15,7 @@ import {
 } from "./pdb-outlook";
 import { isServing, needsEviction, type PodFacts } from "../workloads/pod";
 import { workloadName } from "../workloads/workload";
+import { hasProtectedData } from "./local-data";
 
 /** What the caller knows of the cluster. Anything that it omits is assumed not to block the drain. */
 export interface ClusterView<Pod extends PodFacts> {
@@ -162,7 +163,7 @@ function protectionsOf<Pod extends PodFacts>(
   const settings = request.drain;
   const outlook = willFinish(addOns, pod) ? "finishing" : "never";
   const isBare = settings.barePods === "refuse" && pod.controller === undefined;
-  const hasData = settings.localData === "refuse" && pod.hasLocalData;
+  const hasData = hasProtectedData(pod, settings);
   const protections: ProtectedPod[] = [];
   if (isBare) protections.push({ kind: "protected", outlook, pod, setting: "drain.barePods" });
   if (hasData) protections.push({ kind: "protected", outlook, pod, setting: "drain.localData" });

@@ -28,6 +28,7 @@ const podRule = z
     stopsEarly: flag,
     idle: flag,
     leavesOnEviction: flag,
+    dataDirectories: z.array(text.regex(/^\//, "must be an absolute path")).optional(),
     carries: z.enum(["kubernetes-api", "network"]).optional(),
   })
   .refine((rule) => (rule.labels ?? rule.ownerKind) !== undefined, "needs labels or ownerKind")

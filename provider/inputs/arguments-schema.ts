@@ -6,7 +6,7 @@ import { backupArguments } from "./backup-arguments";
 import { afterArguments } from "./after";
 import { coerce } from "./coerce";
 import { flag, isContent, path, readParallelism, seconds, secondsOrZero, text } from "./fields";
-import { labelSelectorArgument, flagOrSelector } from "./label-selector";
+import { labelSelectorArgument, flagOrSelector, policyOrSelector } from "./label-selector";
 import { healthCheck, healthChecks } from "./health-checks";
 import { hooksArguments } from "./hooks";
 import { silence, silences } from "./silences";
@@ -160,7 +160,7 @@ export const argumentsSchema = z.strictObject({
           })
           .optional(),
         barePods: drainPolicy.optional(),
-        localData: drainPolicy.optional(),
+        localData: policyOrSelector.optional(),
         leave: labelSelectorArgument.optional(),
         surge: flagOrSelector.optional(),
         taintWaitingNodes: flag.optional(),

@@ -74,3 +74,15 @@ export const flagOrSelector = z.preprocess(
     error: `must be true, false or a label selector: ${selectorForms}`,
   }),
 );
+
+const policyForms = `must be "evict", "refuse" or a label selector: ${selectorForms}`;
+
+/** As a selector, a misspelled "refuse" would name a label and protect nothing. */
+function isUnknownWord(value: unknown): boolean {
+  return typeof value === "string" && /^[\w\s]*$/.test(value) && !/^(?:evict|refuse)$/.test(value);
+}
+
+export const policyOrSelector = z.preprocess(
+  (value) => (isUnknownWord(value) ? false : expandLabels(value)),
+  z.union([z.enum(["evict", "refuse"]), ...labelSelector.options], { error: policyForms }),
+);

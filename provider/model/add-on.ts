@@ -20,6 +20,8 @@ export interface PodRule extends PodMatcher {
   readonly idle?: boolean;
   /** A refused eviction makes its operator move it, so the drain keeps waiting. */
   readonly leavesOnEviction?: boolean;
+  /** Mount paths at which it keeps data. The preview warns if one of them is an emptyDir volume. */
+  readonly dataDirectories?: readonly string[];
   /** Clients may reach the cluster through it: as a proxy of the Kubernetes API, or as a router for both APIs. */
   readonly carries?: "kubernetes-api" | "network";
 }

@@ -295,14 +295,24 @@ export const cordonAnnotation = "talos-upgrade.pulumi.com/cordoned";
 /** Holds the previous values of the autoscaler annotations that we changed, as JSON, so that any later run can restore them. */
 export const autoscalerAnnotation = "talos-upgrade.pulumi.com/autoscaler-annotations";
 
-/**
- * Takes a Node out of external load balancers. The value shows that a run has set it. Talos leaves a label alone whose
- * value differs from that in `machine.nodeLabels` (node_apply.go).
- */
+/** Takes a Node out of external load balancers. Most ignore the value, but Calico requires this one. */
 export const exclusionLabel = {
   key: "node.kubernetes.io/exclude-from-external-load-balancers",
-  value: "pulumi-talos-upgrade",
+  value: "true",
 } as const;
+
+/** Shows that a run has set `exclusionLabel`. Unlike an annotation, kubectl can select by it. */
+export const ownExclusionLabel = "talos-upgrade.pulumi.com/excluded";
+
+/** The keys of the labels with which a run has taken a Node out of the load balancers. */
+export function ownExclusionKeys(labels: Readonly<Record<string, string>>): readonly string[] {
+  const { key, value } = exclusionLabel;
+  const markers = ownExclusionLabel in labels ? [ownExclusionLabel] : [];
+  // Version 0.4.0 used a value of its own instead.
+  const isOwn =
+    labels[key] === "pulumi-talos-upgrade" || (markers.length > 0 && labels[key] === value);
+  return isOwn ? [key, ...markers] : markers;
+}
 
 /** During a run, the taint of the nodes that the current hop will still reboot. */
 export const waitingTaint = {

@@ -42,8 +42,8 @@ export interface DrainRequest {
   readonly surge?: LabelSelector;
   /** Pods without a controller. */
   readonly barePods: DrainPolicy;
-  /** Pods with emptyDir volumes. */
-  readonly localData: DrainPolicy;
+  /** Pods with emptyDir volumes. A selector refuses the eviction of its pods only. */
+  readonly localData: DrainPolicy | LabelSelector;
 }
 
 /** Timeouts for each kind of step. */

@@ -1,7 +1,7 @@
 import { pulumiUp } from "../errors/commands";
 import { msg } from "../errors/message";
 import { isContained, runsWrongSystem } from "../model/containment";
-import { exclusionLabel, type Node } from "../model/node";
+import { type Node, ownExclusionKeys } from "../model/node";
 import type { Finding, PendingChange, Plan, Planned, Refusal } from "../model/plan";
 import type { Request } from "../model/request";
 import type { SupportMatrix } from "../model/releases";
@@ -103,8 +103,8 @@ function mayHaveRecovered(node: Node): boolean {
 export function containmentFindings({ nodes }: Pick<ClusterSnapshot, "nodes">): readonly Finding[] {
   return nodes.filter(isContained).map(({ name, labels }) => {
     const commands = [`kubectl uncordon ${name}`];
-    if (labels[exclusionLabel.key] === exclusionLabel.value)
-      commands.push(`kubectl label node ${name} ${exclusionLabel.key}-`);
+    const removals = ownExclusionKeys(labels).map((key) => `${key}-`);
+    if (removals.length > 0) commands.push(`kubectl label node ${name} ${removals.join(" ")}`);
     return {
       code: "node-contained",
       severity: "warning",

@@ -126,6 +126,8 @@ export interface Facts {
   readonly featureStages?: readonly FeatureStage[] | undefined;
   readonly customResources: readonly string[] | undefined;
   readonly upgraders?: Upgraders;
+  /** The problems that Talos reports, by node name. */
+  readonly diagnostics?: ReadonlyMap<string, readonly string[]>;
   /** Partitions by node name. */
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
   readonly bootedFromMenu?: readonly Node[];
@@ -231,7 +233,10 @@ export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): reado
 
 /** The read-only APIs that preflight checks use. */
 export interface PreflightPorts {
-  readonly talos: Pick<TalosApi, "machineConfiguration" | "persistentConfiguration"> &
+  readonly talos: Pick<
+    TalosApi,
+    "machineConfiguration" | "persistentConfiguration" | "diagnostics"
+  > &
     TalosInspection;
   readonly kubernetes: Pick<KubernetesApi, "pdbs" | "dryRunDetachment"> &
     WorkloadReads &

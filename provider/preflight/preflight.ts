@@ -19,6 +19,7 @@ import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-compone
 import { etcdHealth, pinnedEtcd } from "./rules/etcd";
 import { bootPartition, otherPlatform, overriddenImages, unsignedImage } from "./rules/images";
 import {
+  activeDiagnostics,
   bootingNodes,
   clockSkew,
   closedWindows,
@@ -51,6 +52,7 @@ import {
 } from "./rules/release-coverage";
 import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
+import { ephemeralData } from "./rules/ephemeral-data";
 
 /**
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
@@ -79,6 +81,7 @@ export const rules: readonly Rule[] = [
   clockSkew,
   nodesAhead,
   bootingNodes,
+  activeDiagnostics,
   disabledStaticPods,
   unmanagedKubeProxy,
   manualCordons,
@@ -88,6 +91,7 @@ export const rules: readonly Rule[] = [
   overlappingPdbs,
   failClosedWebhooks,
   refusedPods,
+  ephemeralData,
   localVolumes,
   applicationEffects,
   longGracePeriods,

@@ -1,6 +1,6 @@
 import { readPodOwners } from "../disruption/pod-owners";
 import { readFailClosedWebhooks } from "../disruption/webhooks";
-import { PortError, timeOfDay } from "../ports";
+import { PortError, timeOfDay, unlessPortError } from "../ports";
 import type { ApiCall, VolumeFacts } from "../ports/inspection";
 import {
   type Attempts,
@@ -37,7 +37,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       ? undefined
       : attempt({ what: "the feature gates", read: () => ports.kubernetes.featureStages() });
   // Per-node calls are queued last, because the calls before them take the longest.
-  const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, access] =
+  const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, diagnostics, access] =
     await Promise.all([
       readRejected(input, attempt),
       readManifests(input, attempt),
@@ -45,6 +45,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       readDenied(input, attempt),
       probeTalosctlAccess(input),
       readVolumes(input, attempt),
+      readDiagnostics(input),
       attempt({ what: "the talosconfig's certificate", read: () => ports.talos.access() }),
     ]);
   const rebooted = new Set(rebootedNodes(input).map(({ name }) => name));
@@ -70,6 +71,7 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     access,
     ...cluster,
     volumes,
+    diagnostics,
     ...manifests,
     denied,
     unreachedByTalosctl,
@@ -176,6 +178,15 @@ async function readVolumes(
     }),
   );
   return new Map(read);
+}
+
+/** A failure is no finding, because the run reads them again before its first change. */
+async function readDiagnostics({ snapshot, ports }: PreflightInput): Promise<Facts["diagnostics"]> {
+  const entries = snapshot.nodes.map(async ({ name, address }) => {
+    const problems = await unlessPortError(ports.talos.diagnostics(address));
+    return [name, problems ?? []] as const;
+  });
+  return new Map(await Promise.all(entries));
 }
 
 /** The Kubernetes API calls to check permissions for. Reads that have already succeeded are not listed. */

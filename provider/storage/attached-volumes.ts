@@ -1,4 +1,4 @@
-import { type Fields, fieldsOf } from "../model/fields";
+import { type Fields, fieldsOf, textIn } from "../model/fields";
 import { type KubernetesApi, isPortError } from "../ports";
 import { isActive, type PodFacts } from "../workloads/pod";
 
@@ -9,20 +9,52 @@ export async function attachedVolumes(
 ): Promise<readonly string[]> {
   const list = async (apiVersion: string, kind: string) =>
     (await kubernetes.objects({ apiVersion, kind })) ?? [];
-  const attached = (await list("storage.k8s.io/v1", "VolumeAttachment"))
-    .filter(
-      (one) => specOf(one)["nodeName"] === node && fieldsOf(one["status"])["attached"] === true,
-    )
-    .map((one) => String(fieldsOf(specOf(one)["source"])["persistentVolumeName"]));
+  const attached = (await list("storage.k8s.io/v1", "VolumeAttachment")).filter(
+    (one) => specOf(one)["nodeName"] === node && fieldsOf(one["status"])["attached"] === true,
+  );
   if (attached.length === 0) return [];
   const claims = new Set((await kubernetes.listPods({ node })).flatMap(claimsInUseBy));
-  if (claims.size === 0) return attached;
+  if (claims.size === 0) return attached.map(describeAttachment);
   // If PersistentVolumes cannot be listed, all volumes are waited for.
   const volumes = (await list("v1", "PersistentVolume").catch(unlessForbidden)) ?? [];
   const inUse = volumes
     .filter((volume) => claims.has(claimKey(fieldsOf(specOf(volume)["claimRef"]))))
     .map((volume) => fieldsOf(volume["metadata"])["name"]);
-  return attached.filter((name) => !inUse.includes(name));
+  return attached.filter((one) => !inUse.includes(volumeOf(one))).map(describeAttachment);
+}
+
+/** The volumes of these pods that their driver fails to detach from a node, with its error. Throws PortError. */
+export async function undetachableVolumes(
+  kubernetes: StorageReads,
+  pods: readonly PodFacts[],
+): Promise<readonly string[]> {
+  const claims = new Set(pods.flatMap(claimsInUseBy));
+  if (claims.size === 0) return [];
+  const all = await kubernetes.objects({
+    apiVersion: "storage.k8s.io/v1",
+    kind: "VolumeAttachment",
+  });
+  const found: string[] = [];
+  for (const attachment of (all ?? []).filter((one) => detachError(one) !== undefined)) {
+    const selection = { apiVersion: "v1", kind: "PersistentVolume", name: volumeOf(attachment) };
+    const [volume = {}] = (await kubernetes.objects(selection)) ?? [];
+    if (claims.has(claimKey(fieldsOf(specOf(volume)["claimRef"]))))
+      found.push(describeAttachment(attachment));
+  }
+  return found;
+}
+
+function volumeOf(attachment: Fields): string {
+  return String(fieldsOf(specOf(attachment)["source"])["persistentVolumeName"]);
+}
+
+function detachError({ status }: Fields): string | undefined {
+  return textIn(fieldsOf(fieldsOf(status)["detachError"])["message"]);
+}
+
+function describeAttachment(attachment: Fields): string {
+  const error = detachError(attachment);
+  return volumeOf(attachment) + (error === undefined ? "" : ` (detachError: ${error})`);
 }
 
 /** Missing permission to read storage resources does not fail a run. */

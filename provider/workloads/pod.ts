@@ -9,6 +9,10 @@ export interface PodFacts {
   readonly images: readonly string[];
   /** Names of its PersistentVolumeClaims, including those of ephemeral volumes. Absent if there are none. */
   readonly mountedClaims?: readonly string[];
+  /** The servers of its network volumes, other than those of claims. Absent if there are none. */
+  readonly volumeHosts?: readonly string[];
+  /** Where its containers mount emptyDir volumes. Absent if they do not. */
+  readonly emptyDirMounts?: readonly string[];
   readonly createdAt?: number;
   readonly phase: string;
   readonly ready: boolean;

@@ -201,6 +201,7 @@ export function portsOf(cluster: PreflightCluster): PreflightPorts {
       bootedWithUpgradeTag: () => Promise.resolve(false),
       volumes: () => Promise.resolve(cluster.volumes),
       persistentConfiguration: () => Promise.resolve(undefined),
+      diagnostics: () => Promise.resolve([]),
       manifests: () => Promise.resolve(cluster.manifests),
       access: () => cluster.access,
     },

@@ -150,7 +150,7 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
       interrupt: undefined,
       surge: drain.surge && true,
       barePods: drain.barePods,
-      localData: drain.localData,
+      localData: drain.localData === "evict" ? "evict" : "refuse",
     } satisfies OneForEach<Request["drain"]>,
   }),
   nodePauseMs: ({ nodePauseMs }) => ({ drain: { pauseSeconds: seconds(nodePauseMs) } }),

@@ -30,6 +30,7 @@ import type { CopiedPdb, CopiedPod, CopiedWorkload } from "./schema";
 import { isStalled } from "../../../provider/workloads/failing-pods";
 import { needsEviction } from "../../../provider/workloads/pod";
 import { isStateful, workloadName, workloadOf } from "../../../provider/workloads/workload";
+import { hasProtectedData } from "../../../provider/disruption/local-data";
 
 /** What is read of the workloads of a live cluster. */
 export interface LiveWorkloads {
@@ -180,6 +181,8 @@ function copyWorkload(
   const [only, ...others] = new Set(
     copies.flatMap(({ volumeNodes }) => volumeNodes ?? [undefined]),
   );
+  const hasLocalData = (pod: PlacedPodFacts): boolean =>
+    request.drain.localData === "evict" ? pod.hasLocalData : hasProtectedData(pod, request.drain);
   const workload: CopiedWorkload = {
     kind,
     namespace,
@@ -190,7 +193,7 @@ function copyWorkload(
     ...(!isUsual && { allowedNodes: [...allowed].map(({ node }) => node) }),
     ...(pods.every(isOnePerNode) && { isOnePerNode: true }),
     ...(pods.some((pod) => pod.toleratesCordon) && { toleratesCordon: true }),
-    ...(pods.some((pod) => pod.hasLocalData) && { hasLocalData: true }),
+    ...(pods.some(hasLocalData) && { hasLocalData: true }),
     ...(pods.every((pod) => isSelected(request.unevictedPods, pod.labels)) && { isLeft: true }),
     ...(kind === "Operator" && hasDowntime && { hasDowntime }),
   };

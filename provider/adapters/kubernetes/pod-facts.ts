@@ -15,6 +15,7 @@ import type {
   HttpProbe,
   PodFacts,
 } from "../../workloads/pod";
+import { volumeHost } from "../../model/volume-hosts";
 
 const mirrorAnnotation = "kubernetes.io/config.mirror";
 
@@ -48,7 +49,9 @@ export function podFacts(pod: V1Pod): PodFacts {
     finalizers: metadata?.finalizers ?? [],
     toleratesCordon: tolerates(spec?.tolerations ?? [], cordonTaint),
     ...withoutUndefined({
-      mountedClaims: claims.length === 0 ? undefined : claims,
+      mountedClaims: unlessEmpty(claims),
+      volumeHosts: unlessEmpty(volumes.flatMap((volume) => volumeHost(volume) ?? [])),
+      emptyDirMounts: unlessEmpty(emptyDirMounts(pod)),
       replicaSetUid: replicaSetUid(pod),
       createdAt: timeOf(metadata?.creationTimestamp),
       readyChangedAt: timeOf(ready?.lastTransitionTime),
@@ -61,6 +64,18 @@ export function podFacts(pod: V1Pod): PodFacts {
         : (spec?.containers ?? []).map(httpProbe).find(Boolean),
     }),
   };
+}
+
+function unlessEmpty(list: readonly string[]): readonly string[] | undefined {
+  return list.length === 0 ? undefined : list;
+}
+
+function emptyDirMounts({ spec }: V1Pod): readonly string[] {
+  const volumes = (spec?.volumes ?? []).filter(({ emptyDir }) => emptyDir !== undefined);
+  return (spec?.containers ?? [])
+    .flatMap(({ volumeMounts }) => volumeMounts ?? [])
+    .filter((mount) => volumes.some(({ name }) => name === mount.name))
+    .map(({ mountPath }) => mountPath);
 }
 
 function replicaSetUid({ metadata }: V1Pod): string | undefined {

@@ -240,9 +240,11 @@ function findMissingImage(
   return container && missingImageCause(String(container["image"]));
 }
 
+/** containerd reports a mirror's "not found" in preference to the registry's timeout or refused login. */
 export function missingImageCause(image: string): Cause {
   return {
-    reason: `its image ${image} is no longer in the registry`,
-    remedy: "Change the image, or push it to the registry or a mirror.",
+    reason: `the pull of its image ${image} fails with "not found"`,
+    remedy:
+      "If the nodes use a mirror, check that the registry behind it is reachable and accepts their login. If the image is gone, change it or push it again.",
   };
 }

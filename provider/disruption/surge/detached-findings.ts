@@ -6,10 +6,20 @@ import { templateHashLabel } from "../../model/surge";
 import { nameOf } from "../../model/text";
 import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
+import type { ClusterSnapshot } from "../../model/snapshot";
+import { type KubernetesApi, unlessPortError } from "../../ports";
 
-/** Names the pods that an interrupted run has left outside their ReplicaSets. */
-export function detachedFindings(pods: readonly PodFacts[]): readonly Finding[] {
-  return pods
+/** Names the pods that an interrupted run has left outside their ReplicaSets, on the nodes that it has cordoned. */
+export async function readDetachedFindings(
+  kubernetes: Pick<KubernetesApi, "podsOnNode">,
+  { nodes }: Pick<ClusterSnapshot, "nodes">,
+): Promise<readonly Finding[]> {
+  const cordoned = nodes.filter(({ cordonState }) => cordonState !== undefined);
+  const lists = await Promise.all(
+    cordoned.map(({ name }) => unlessPortError(kubernetes.podsOnNode(name))),
+  );
+  return lists
+    .flatMap((pods) => pods ?? [])
     .filter((pod) => pod.isDetached && isActive(pod))
     .map((pod) => ({
       code: "pod-detached",

@@ -1,13 +1,13 @@
 import { cliCommand, configSetCommand, pulumiUp } from "../commands";
 import { type Message, msg } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
+import { exclusionLabel, ownExclusionLabel } from "../../model/node";
 
 const again = msg`run ${pulumiUp} again: it skips what is done.`;
 
 /** The selector keeps a label that someone else has set. */
 function removeOwnExclusion(node: string): string {
-  const key = "node.kubernetes.io/exclude-from-external-load-balancers";
-  return `kubectl label nodes --field-selector metadata.name=${node} -l ${key}=pulumi-talos-upgrade ${key}-`;
+  return `kubectl label nodes --field-selector metadata.name=${node} -l ${ownExclusionLabel} ${exclusionLabel.key}- ${ownExclusionLabel}-`;
 }
 
 /** Advice for a request that the API server rejected because an admission webhook is down; else undefined. */
@@ -91,7 +91,9 @@ export const runErrors = {
     title: "Kubernetes is not fully upgraded.",
     why: ({ from = "", to = "", outcome = "", missing = "" }) =>
       `From ${from} to ${to}: ${outcome}. Missing: ${missing}.`,
-    next: () => msg`Fix the cause, then ${again}`,
+    // siderolabs/talos#13109
+    next: () =>
+      msg`Fix the cause. A kubelet that hangs after its restart may need a reboot of its node; reboot one node at a time, and only while etcd is healthy: talosctl reboot -n <node>. Then ${again}`,
   },
   COMPONENT_NOT_READY: {
     title: "A control-plane component did not become ready on its new version.",
@@ -149,9 +151,15 @@ export const runErrors = {
   REPLACEMENT_NOT_READY: {
     title: "The replacement of a pod did not become ready.",
     why: ({ node = "", after = "", reason = "" }) =>
-      `No pod was evicted from ${node}, because after ${after} the run was still waiting for ${reason}.`,
-    next: ({ namespace = "<namespace>", longer = msg`raise drain.timeoutSeconds` }) =>
-      msg`Check why a new pod does not start (kubectl get events --namespace ${namespace}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off: ${configSetCommand("drain.surge", false)}. Then ${again}`,
+      `${node} was not drained, because after ${after} the run was still waiting for ${reason}.`,
+    next: ({
+      namespace = "<namespace>",
+      cause = optional(),
+      longer = msg`raise drain.timeoutSeconds`,
+    }) =>
+      cause === "denied"
+        ? msg`Do not delete the old pod, because nothing would replace it. Make its template meet the policy, or exempt it from the policy. Then ${again}`
+        : msg`Check why a new pod does not start (kubectl get events --namespace ${namespace}), or wait longer: ${longer}. To accept downtime instead, set drain.surge to a label selector that excludes these pods, or turn it off: ${configSetCommand("drain.surge", false)}. Then ${again}`,
   },
   GUARDED_POD_LEFT: {
     title: "A pod covered by a PodDisruptionBudget appeared on a drained node.",

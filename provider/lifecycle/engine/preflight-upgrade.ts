@@ -135,6 +135,7 @@ async function checkCluster(
       talos: {
         ...inspection.talos,
         machineConfiguration: (node) => cachedConfiguration(talos, node),
+        diagnostics: (node) => talos.diagnostics(node),
         persistentConfiguration: (node) => talos.persistentConfiguration(node),
       },
       kubernetes: {

@@ -140,6 +140,19 @@ function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean 
   );
 }
 
+/** Only a warning: the run waits for them, and one such as an unapproved kubelet certificate may clear by then. */
+export function activeDiagnostics({ snapshot, diagnostics }: Facts): readonly Finding[] {
+  return snapshot.nodes.flatMap(({ name, address }) =>
+    (diagnostics?.get(name) ?? []).map((problem) => ({
+      code: "talos-diagnostic",
+      severity: "warning",
+      node: name,
+      message: `The upgrade does not start while Talos reports this problem: ${problem.replace(/\.$/, "")}.`,
+      remedy: `Fix its cause. For details, run: talosctl get diagnostics -o yaml -n ${address}.`,
+    })),
+  );
+}
+
 /** Manually cordoned nodes stay cordoned (siderolabs/talos-controller-manager#31). */
 export function manualCordons({ snapshot }: Facts): readonly Finding[] {
   return snapshot.nodes.filter(isCordonedByHuman).map(({ name, cordonedByTalosctl }) => ({

@@ -3,7 +3,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
 import { describeDuration, listed } from "../../model/text";
 import { longestDrainMs } from "../../model/request";
-import { PortError } from "../../ports";
+import { PortError, unlessPortError } from "../../ports";
 import { asWaiting, type PollResult, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { beforeDown, stopError } from "../stopping";
@@ -13,6 +13,8 @@ import { isActive, type PodFacts } from "../../workloads/pod";
 import { workloadName, workloadOf } from "../../workloads/workload";
 import { replicaCounts } from "../../model/kubernetes-objects";
 import { stallReason } from "../../workloads/failing-pods";
+import { reportedDenial } from "../../model/admission";
+import { type EarlyEviction, evictReplaced } from "./evict-replaced";
 
 const intervalMs = 2_000;
 /** Gives proxies time to learn the new endpoint before they lose the old one. */
@@ -26,58 +28,56 @@ export interface Surge {
   readonly readyBefore: number;
 }
 
+export type SurgeTask = EarlyEviction & Pick<DrainTask, "findFailure">;
+
 interface Delay {
   readonly pod: PodFacts;
   readonly reason: string;
   /** How long the Deployment lets a pod start, if one is starting. */
   readonly startMs?: number;
+  /** Admission denies its new pods, so an eviction would take it down for good. */
+  readonly isDenied?: boolean;
 }
 
 /**
- * Detaches the pods, and waits until each Deployment is as available as before without its pod.
+ * Detaches the pods, and waits until each Deployment is as available as before without its pod. One that is ready
+ * before the others loses its old pod meanwhile.
  *
  * @throws UpgradeError REPLACEMENT_NOT_READY, DRAIN_OVERRULED, NODE_LEFT_KUBERNETES, RUN_STOPPED, LEASE_LOST.
  */
 export async function detachAndAwaitReplacements(
   run: RunState,
-  node: string,
+  task: SurgeTask,
   surges: readonly Surge[],
-  findFailure?: DrainTask["findFailure"],
 ): Promise<void> {
+  const { node, findFailure } = task;
   const { ports, request, progress } = run;
   const { clock, kubernetes } = ports;
-  const detached = new Set<Surge>();
-  const advance = async (surge: Surge): Promise<Delay | undefined> => {
-    try {
-      if (!detached.has(surge)) await kubernetes.setPodDetached(surge.pod, true);
-      detached.add(surge);
-      return await pollSurge(run, surge);
-    } catch (error) {
-      if (!(error instanceof PortError)) throw error;
-      return { pod: surge.pod, reason: asWaiting(error).reason };
-    }
-  };
+  const advance = createAdvancer(run);
   const started = clock.now();
-  const failure = (reason: string, pod: PodFacts | undefined): UpgradeError =>
-    notReadyError({ node, reason, namespace: pod?.namespace, waitedMs: clock.now() - started });
+  const failure = (reason: string, delays: readonly Delay[]): UpgradeError =>
+    notReadyError({ node, reason, delays, waitedMs: clock.now() - started });
   let aloneSince = started;
+  let delays: readonly Delay[] = surges.map(({ pod }) => ({ pod, reason: "not detached yet" }));
   const poll = async (): Promise<PollResult<undefined>> => {
     const error = overruledError(await kubernetes.nodes(node), node) ?? (await findFailure?.());
     if (error !== undefined) return { kind: "failed", error };
     // A replacement may need a node that is being upgraded too.
     if (othersInFlight({ node, inFlight: progress.nodes.inFlight }) > 0) aloneSince = clock.now();
     const waitedMs = clock.now() - aloneSince;
-    const delays: Delay[] = [];
-    for (const surge of surges) {
-      const delay = await advance(surge);
-      if (delay !== undefined) delays.push(delay);
-    }
+    const pending = surges.filter(({ pod }) => !task.evicted.has(pod.uid));
+    const earlier = delays;
+    delays = await advance(pending);
     if (delays.length === 0) return { kind: "passed", value: undefined };
+    // Two polls in a row give proxies time to learn the new endpoint.
+    const delayed = [...earlier, ...delays].map(({ pod }) => pod);
+    const replaced = pending.map(({ pod }) => pod).filter((pod) => !delayed.includes(pod));
+    await unlessPortError(evictReplaced(ports, task, replaced));
     const overdue = delays.filter(
       ({ startMs = 0 }) => waitedMs >= Math.max(startMs, request.drain.timeoutMs),
     );
     if (overdue.length === 0) return { kind: "waiting", reason: describeDelays(delays) };
-    return { kind: "failed", error: failure(describeDelays(overdue), overdue[0]?.pod) };
+    return { kind: "failed", error: failure(describeDelays(overdue), overdue) };
   };
   const result = await waitFor(ports, {
     node,
@@ -89,7 +89,27 @@ export async function detachAndAwaitReplacements(
     interruption: () => stopError(run, beforeDown(node)),
     poll,
   });
-  if (result.kind === "timed-out") throw failure(result.lastReason, surges[0]?.pod);
+  if (result.kind === "timed-out") throw failure(result.lastReason, delays);
+}
+
+/** Returns a function that detaches each pod once, and gives the reasons to keep waiting. */
+function createAdvancer(run: RunState): (surges: readonly Surge[]) => Promise<readonly Delay[]> {
+  const detached = new Set<Surge>();
+  return async (surges) => {
+    const delays: Delay[] = [];
+    for (const surge of surges) {
+      try {
+        if (!detached.has(surge)) await run.ports.kubernetes.setPodDetached(surge.pod, true);
+        detached.add(surge);
+        const delay = await pollSurge(run, surge);
+        if (delay !== undefined) delays.push(delay);
+      } catch (error) {
+        if (!(error instanceof PortError)) throw error;
+        delays.push({ pod: surge.pod, reason: asWaiting(error).reason });
+      }
+    }
+    return delays;
+  };
 }
 
 function describeDelays(delays: readonly Delay[]): string {
@@ -99,13 +119,15 @@ function describeDelays(delays: readonly Delay[]): string {
 interface Failure {
   readonly node: string;
   readonly reason: string;
-  readonly namespace: string | undefined;
+  readonly delays: readonly Delay[];
   readonly waitedMs: number;
 }
 
-function notReadyError({ node, reason, namespace = "default", waitedMs }: Failure): UpgradeError {
+function notReadyError({ node, reason, delays, waitedMs }: Failure): UpgradeError {
+  const namespace = delays[0]?.pod.namespace ?? "default";
+  const cause = delays.some(({ isDenied }) => isDenied) ? "denied" : "";
   const longer = configSetCommand("drain.timeoutSeconds", 120 * Math.ceil(waitedMs / 60_000));
-  const values = { node, reason, namespace, after: describeDuration(waitedMs), longer };
+  const values = { node, reason, namespace, after: describeDuration(waitedMs), longer, cause };
   return new UpgradeError("REPLACEMENT_NOT_READY", { values });
 }
 
@@ -160,6 +182,8 @@ function explainDelay(
   const stall = unready && stallReason(unready);
   if (unready && stall) return { reason: `pod ${unready.name}: ${stall}` };
   if (others.length < wanted) {
+    const denial = reportedDenial({ status });
+    if (denial !== undefined) return { reason: denial, isDenied: true };
     const conditions = listOf(fieldsOf(status)["conditions"]);
     const failure = conditions.find(({ type }) => type === "ReplicaFailure");
     return { reason: textIn(failure?.["message"]) ?? "no pod has been created" };

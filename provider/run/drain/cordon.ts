@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { cordonAnnotation, talosCordonAnnotation, exclusionLabel } from "../../model/node";
+import { cordonAnnotation, talosCordonAnnotation, ownExclusionKeys } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import {
   type KubernetesApi,
@@ -103,9 +103,9 @@ async function restoreOnce(
 }
 
 /** Undoes `withdrawTraffic`. A label that someone else has set is kept. */
-function withoutExclusion({ labels }: KubernetesNodeFacts): MetadataPatch | undefined {
-  const { key, value } = exclusionLabel;
-  return labels[key] === value ? { [key]: null } : undefined;
+export function withoutExclusion({ labels }: KubernetesNodeFacts): MetadataPatch | undefined {
+  const keys = ownExclusionKeys(labels);
+  return keys.length === 0 ? undefined : Object.fromEntries(keys.map((key) => [key, null]));
 }
 
 /** A single node goes down without a drain, so that is confirmed live. Throws PortError. */

@@ -44,6 +44,7 @@ import { createReplicaTurns, type ReplicaTurns } from "./replica-turns";
 import type { PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { doubleTimeoutCommand } from "../../errors/commands";
+import { hasClients, type VolumeClients } from "../../disruption/volume-servers";
 
 const intervalMs = 1_000;
 const maxBackoffMs = 15_000;
@@ -72,6 +73,8 @@ export interface DrainTask {
   readonly findFailure?: () => Promise<UpgradeError | undefined>;
   /** Fail-closed webhooks, whose pods are evicted in a safe order. */
   readonly webhooks?: readonly FailClosedWebhook[];
+  /** A pod that serves volumes is evicted only after its clients are gone, which cannot unmount without it. */
+  readonly volumeClients?: VolumeClients;
   /** Leaves out the pods that a load balancer still sends traffic to. */
   readonly withoutTraffic?: (pods: readonly PodFacts[]) => Promise<readonly PodFacts[]>;
   /** UIDs of the pods that run to completion but have no work, so that their eviction needs no warning. */
@@ -191,7 +194,10 @@ async function areProgressing(
   });
   const servesOthers = (pod: PodFacts): boolean =>
     progressing.length > 0 && (drain.webhooks ?? []).some((webhook) => servesWebhook(pod, webhook));
-  return pods.every((pod) => progressing.includes(pod) || servesOthers(pod));
+  // Its last client may have left just before the deadline.
+  const awaitsClients = ({ uid, terminating }: PodFacts): boolean =>
+    drain.volumeClients?.has(uid) === true && !terminating && !backoffs.has(uid);
+  return pods.every((pod) => progressing.includes(pod) || servesOthers(pod) || awaitsClients(pod));
 }
 
 /** The pods whose eviction is refused while their operator moves them. One that a PDB blocks depends on that PDB. */
@@ -285,10 +291,12 @@ async function drainInTime(ports: Ports, drain: DrainTask, state: DrainState): P
 /** The pods whose eviction is attempted now. `started` is the start of the current timeout. */
 async function duePods(
   { kubernetes, clock }: Ports,
-  { settings, evicted, webhooks = [], withoutTraffic }: DrainTask,
+  { settings, evicted, webhooks = [], withoutTraffic, volumeClients }: DrainTask,
   { pods, state, started }: { pods: readonly PodFacts[]; state: DrainState; started: number },
 ): Promise<readonly PodFacts[]> {
-  const staying = pods.filter((pod) => !pod.terminating && !evicted.has(pod.uid));
+  const staying = pods
+    .filter((pod) => !pod.terminating && !evicted.has(pod.uid))
+    .filter((pod) => !hasClients(pod, pods, volumeClients));
   // A replica of a webhook that never becomes ready must not use up the whole timeout.
   const awaitsReplicas = clock.now() - started < settings.timeoutMs / 2;
   const released = (await withoutTraffic?.(staying)) ?? staying;
@@ -457,11 +465,16 @@ async function timeoutError(
 }
 
 /** The pod's name, with the known reasons why it is still on the node. */
-function describePod(pod: PodFacts, { replaced }: DrainTask, backoffs: Backoffs): string {
+function describePod(
+  pod: PodFacts,
+  { replaced, volumeClients }: DrainTask,
+  backoffs: Backoffs,
+): string {
   const refusal = backoffs.get(pod.uid);
   const facts = [
     ...(pod.terminating ? ["terminating"] : []),
     ...(isReplacement(pod, replaced) ? ["rescheduled here because it tolerates the cordon"] : []),
+    ...(volumeClients?.has(pod.uid) ? ["leaves after the pods whose volumes it serves"] : []),
     ...(pod.finalizers.length === 0 ? [] : [`finalizers: ${pod.finalizers.join(", ")}`]),
     ...(refusal === undefined ? [] : [`eviction: ${refusal.reason}`]),
   ];
@@ -495,6 +508,7 @@ async function forceInTime(ports: Ports, drain: DrainTask, state: DrainState): P
       );
       const pdbs = due.length === 0 ? [] : await kubernetes.pdbs(namespacesOf(due));
       for (const pod of due) {
+        if (hasClients(pod, pods, drain.volumeClients)) continue;
         const recent = removals.filter(({ at }) => clock.now() - at < settings.timeoutMs);
         if (recent.some((removal) => mustAwaitMember(pod, removal, { pods, pdbs }))) continue;
         if (await evictOrDelete(ports, pod, { ...drain, backoffs, pods, pdbs }))

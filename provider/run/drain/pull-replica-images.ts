@@ -40,7 +40,7 @@ interface NeededImage {
 /**
  * Pulls the images of the workloads' last replicas on nodes that can take them. That shortens their outage, and the
  * replacement of a DNS server or a registry could not pull its image later. No pull starts after
- * `drain.timeoutSeconds`. Failed pulls stop the run only if the registry reports that the image does not exist.
+ * `drain.timeoutSeconds`. Failed pulls stop the run only if a registry or a mirror responds "not found".
  *
  * @throws UpgradeError POD_CANNOT_RESTART, LEASE_LOST, LEASE_UNPROVEN.
  */

@@ -9,39 +9,39 @@ import { watched } from "../../ports/requests";
 import { withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import { namespacesOf, viewOfNodes } from "./assess";
-import { detachAndAwaitReplacements, type Surge } from "./await-replacements";
-import type { DrainTask } from "./drain";
+import { detachAndAwaitReplacements, type Surge, type SurgeTask } from "./await-replacements";
 import { createSurgePlanner } from "./plan-live-surge";
 import { evictablePods } from "./pods";
 import type { PodFacts } from "../../workloads/pod";
 import { describeWorkload, workloadName, type WorkloadRef } from "../../workloads/workload";
 
-/** The Deployments whose detached pod is serving. */
-const surging = perRun(() => new Set<string>());
+/** For each Deployment that waits for a replacement: whether its detached pod still serves. */
+const surging = perRun(() => new Map<string, () => boolean>());
 
 /**
- * Starts the replacements that `drain.surge` asks for, and then drains the cordoned node. Nothing is evicted earlier,
- * because a replacement may need another pod of the node to start, such as its database. After a failure, the old pods
+ * Starts the replacements that `drain.surge` asks for, and then drains the cordoned node. Only replaced pods go
+ * earlier: a replacement may need another pod of the node to start, such as its database. After a failure, the old pods
  * return to their ReplicaSets, unless it is the CHANGED_NODE_UNHEALTHY of `findFailure`: that is left to the caller.
  *
  * @throws UpgradeError from `detachAndAwaitReplacements` and from `drain`; CLUSTER_CALL_FAILED.
  */
 export async function withReplacements<Result>(
   run: RunState,
-  node: string,
+  task: SurgeTask,
   drain: () => Promise<Result>,
-  findFailure?: DrainTask["findFailure"],
 ): Promise<Result> {
   if (run.request.drain.surge === undefined) return drain();
   const { ports } = run;
+  const { node } = task;
   const request = (): Promise<readonly Surge[]> => chooseSurges(run, node);
   const surges = await withRetry(ports, { node, what: "its Deployments to be listed", request });
   if (surges.length === 0) return drain();
   const workloads = surges.map(({ pod }) => workloadName(pod));
   ports.reporter.info(`${node}: starting a replacement of ${listed(workloads)} first`, "progress");
-  for (const workload of workloads) surging(run).add(workload);
+  for (const { pod } of surges)
+    surging(run).set(workloadName(pod), () => !task.evicted.has(pod.uid));
   try {
-    await detachAndAwaitReplacements(run, node, surges, findFailure).catch((error: unknown) => {
+    await detachAndAwaitReplacements(run, task, surges).catch((error: unknown) => {
       // The replacement may be on another node that has yet to be rolled back.
       if (run.progress.rollback === undefined || !hasCode(error, "REPLACEMENT_NOT_READY"))
         throw error;
@@ -121,8 +121,8 @@ export function countingDetachedPods(run: RunState): Ports {
   const { kubernetes } = run.ports;
   const workload: KubernetesApi["workload"] = async (kind, namespace, name) => {
     const counts = await kubernetes.workload(kind, namespace, name);
-    if (counts === undefined || !surging(run).has(describeWorkload({ kind, namespace, name })))
-      return counts;
+    const serves = surging(run).get(describeWorkload({ kind, namespace, name }));
+    if (counts === undefined || !serves?.()) return counts;
     return { ...counts, ready: counts.ready + 1 };
   };
   return { ...run.ports, kubernetes: { ...kubernetes, workload } };

@@ -4,7 +4,7 @@ import {
   readLoadBalancers,
   targetRole,
 } from "../../disruption/load-balancers";
-import { exclusionLabel } from "../../model/node";
+import { exclusionLabel, ownExclusionKeys, ownExclusionLabel } from "../../model/node";
 import { listed, nameOf } from "../../model/text";
 import { type KubernetesNodeFacts, unlessPortError } from "../../ports";
 import { watched } from "../../ports/requests";
@@ -12,6 +12,7 @@ import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
 import { perRun, type RunState } from "../run-state";
 import { getOrCreate } from "../../model/memoize";
 import type { PodFacts } from "../../workloads/pod";
+import { withoutExclusion } from "./cordon";
 
 // Kubernetes does not report when a load balancer has applied a change, so these are fixed times.
 /** From the label until the eviction of a pod that gets traffic only through this node. */
@@ -118,7 +119,8 @@ async function reconcile(withdrawal: Withdrawal): Promise<void> {
   const nodes = await watched(kubernetes).nodes();
   const node = nodes.find(({ name }) => name === withdrawal.node);
   if (node === undefined) return;
-  if ((node.labels[exclusionLabel.key] ?? exclusionLabel.value) !== exclusionLabel.value) {
+  const { key } = exclusionLabel;
+  if (key in node.labels && !ownExclusionKeys(node.labels).includes(key)) {
     // The label belongs to someone else, such as Talos on a control-plane node.
     withdrawal.lastOf = [];
     withdrawal.isWarmingUp = false;
@@ -157,12 +159,14 @@ function isWarm(run: RunState, { name, bootId }: KubernetesNodeFacts): boolean {
 
 async function setLabel(
   { ports }: RunState,
-  { name, labels }: KubernetesNodeFacts,
+  node: KubernetesNodeFacts,
   isExcluded: boolean,
 ): Promise<void> {
+  const { name, labels } = node;
   const { key, value } = exclusionLabel;
   if (isExcluded === key in labels) return;
-  await ports.kubernetes.annotateNode(name, {}, { [key]: isExcluded ? value : null });
+  const patch = isExcluded ? { [key]: value, [ownExclusionLabel]: "true" } : withoutExclusion(node);
+  await ports.kubernetes.annotateNode(name, {}, patch);
   const text = isExcluded ? "excluded from load balancers" : "a target of load balancers again";
   ports.reporter.emit({ kind: "status", node: name, text });
 }

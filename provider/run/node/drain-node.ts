@@ -6,9 +6,9 @@ import { withRetry } from "../../verify/wait-for";
 import { releaseWorkers } from "../drain/autoscalers";
 import { readIdlePods } from "../drain/await-work";
 import { hasPreparingHook } from "../../model/request";
-import { drain } from "../drain/drain";
+import { drain, type DrainTask } from "../drain/drain";
 import { requireDrainAllowed } from "../drain/drain-guards";
-import type { ReplacedPods } from "../drain/pods";
+import { evictablePods, type ReplacedPods } from "../drain/pods";
 import { taintWaitingNodes } from "../drain/taints";
 import { refreshNodeConditions } from "../conditions/node-conditions";
 import type { RunState } from "../run-state";
@@ -22,6 +22,8 @@ import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traff
 import { withReplacements } from "../drain/surge";
 import type { PodFacts } from "../../workloads/pod";
 import { findMovedPodFailure } from "../observation/moved-pods";
+import { readVolumeClients } from "../../disruption/volume-servers";
+import type { SurgeTask } from "../drain/await-replacements";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(
@@ -57,12 +59,7 @@ export async function drainUnlessSingle(run: RunState, target: Node): Promise<Re
   await refreshNodeConditions(run, target, "cordoned");
   await storeBeforeEviction(run, node);
   const traffic = await withdrawTraffic(run, node);
-  const replaced = await withReplacements(
-    run,
-    node,
-    () => drainNode(run, node, traffic),
-    () => findMovedPodFailure(run, node),
-  );
+  const replaced = await movePods(run, node, traffic);
   ports.reporter.emit({ kind: "status", node, text: "drained" });
   await awaitSwitchovers(run, node, () => stopError(run, beforeDown(node)));
   await awaitDetached(run, node);
@@ -71,14 +68,46 @@ export async function drainUnlessSingle(run: RunState, target: Node): Promise<Re
   return replaced;
 }
 
-async function drainNode(
+async function movePods(
   run: RunState,
   node: string,
   traffic: TrafficWithdrawal,
 ): Promise<ReplacedPods> {
-  const { ports, request, progress } = run;
+  const { kubernetes } = run.ports;
+  const volumeClients = await withRetry(run.ports, {
+    node,
+    what: "the volumes of its pods to be read",
+    request: async () => readVolumeClients(kubernetes, await evictablePods(kubernetes, node)),
+  });
   const evicted = new Set<string>();
   const deleted = new Set<string>();
+  const findFailure: SurgeTask["findFailure"] = () => findMovedPodFailure(run, node);
+  const task = {
+    node,
+    evicted,
+    deleted,
+    volumeClients,
+    withoutTraffic: traffic.evictable,
+    findFailure,
+  };
+  try {
+    return await withReplacements(run, task, () => drainNode(run, task));
+  } finally {
+    const { notes } = run.progress;
+    if (evicted.size > 0) notes.push(`pods evicted from ${node}: ${evicted.size}`);
+    if (deleted.size > 0) {
+      const names = [...deleted].toSorted().join(", ");
+      notes.push(`pods deleted from ${node} despite disruption budgets: ${names}`);
+    }
+  }
+}
+
+async function drainNode(
+  run: RunState,
+  shared: SurgeTask & Pick<DrainTask, "deleted">,
+): Promise<ReplacedPods> {
+  const { ports, request, progress } = run;
+  const { node } = shared;
   const replaced: ReplacedPods = new Map();
   const { drain: settings, allow } = request;
   // The preview warns if webhooks cannot be read. The drain then evicts without ordering their pods.
@@ -89,19 +118,15 @@ async function drainNode(
       readFailClosedWebhooks(ports.kubernetes, request.lease.namespace).catch(unlessForbidden),
   });
   const task = {
-    node,
+    ...shared,
     settings,
     allow,
     brokenPods: request.brokenPods,
     addOns: request.addOns,
     inFlight: progress.nodes.inFlight,
     webhooks: webhooks ?? [],
-    withoutTraffic: traffic.evictable,
-    findFailure: () => findMovedPodFailure(run, node),
     interruption: () => stopError(run, beforeDown(node)),
     idle: await readIdlePods(run, node),
-    evicted,
-    deleted,
     replaced,
   };
   const evictOnly = ({ uid }: PodFacts): Promise<void> => {
@@ -110,15 +135,7 @@ async function drainNode(
     const kubernetes = { ...ports.kubernetes, podsOnNode };
     return drain({ ...ports, kubernetes }, { ...task, replaced: new Map() });
   };
-  try {
-    await evictSurplusMembers(run, node, evictOnly);
-    await drain(ports, task);
-    return replaced;
-  } finally {
-    if (evicted.size > 0) progress.notes.push(`pods evicted from ${node}: ${evicted.size}`);
-    if (deleted.size > 0) {
-      const names = [...deleted].toSorted().join(", ");
-      progress.notes.push(`pods deleted from ${node} despite disruption budgets: ${names}`);
-    }
-  }
+  await evictSurplusMembers(run, node, evictOnly);
+  await drain(ports, task);
+  return replaced;
 }

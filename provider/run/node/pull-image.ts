@@ -3,7 +3,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { type TalosApi, unlessPortError } from "../../ports";
 import type { RunState } from "../run-state";
 import { describeOutcome, endWhenStalled } from "../talosctl-command";
-import { describeDuration } from "../../model/text";
+import { describeDuration, groupBy } from "../../model/text";
 import { throwIfStopped } from "../stopping";
 import { withRetry } from "../../verify/wait-for";
 import { readNode } from "../drain/cordon";
@@ -106,13 +106,19 @@ export function namesImage(names: readonly string[], image: string): boolean {
   return names.includes(storedName(image));
 }
 
-/** Builds IMAGE_NOT_PULLED with each node's reason. The suggested command is for the first node. */
+/** The addresses and durations by which the same failure differs between nodes. */
+const varyingParts = /\b\d{1,3}(?:\.\d{1,3}){3}(?::\d+)?|\b[\d.]{1,9} (?:ms|s|min)\b/g;
+
+/** Builds IMAGE_NOT_PULLED with each distinct reason. The suggested command is for the first node. */
 export function notPulled(failures: readonly (readonly [ImagePull, string])[]): UpgradeError {
   const node = failures.map(([change]) => change.node).join(", ");
   const image = [...new Set(failures.map(([change]) => change.image))].join(", ");
-  const outcomes = failures.map(([change, outcome]) => `${change.node}: ${outcome}`).join("; ");
+  const groups = groupBy(failures, ([, outcome]) => outcome.replace(varyingParts, ""));
+  const outcomes = [...groups.values()]
+    .map((group) => `${group.map(([change]) => change.node).join(", ")}: ${group[0][1]}`)
+    .join("; ");
   const [first] = failures;
-  const outcome = failures.length === 1 ? (first?.[1] ?? "") : outcomes;
+  const outcome = groups.size === 1 ? (first?.[1] ?? "") : outcomes;
   const example = first && { oneImage: first[0].image, address: first[0].address };
   return new UpgradeError("IMAGE_NOT_PULLED", { values: { node, image, outcome, ...example } });
 }

@@ -14,6 +14,7 @@ import {
 } from "../../workloads/workload";
 import type { PodKeys } from "../../workloads/workload-cache";
 import { type CachedReads, isBroken } from "./cached-reads";
+import { readOutageCauses } from "./outage-causes";
 
 /** A workload that has fewer ready pods than it had. */
 export interface Shortfall {
@@ -62,7 +63,8 @@ export async function replicaShortfall(
     return undefined;
   }
   const left = isDown ? "no ready replica" : `${ready} of ${desired} replicas are ready`;
-  const text = `${describeWorkload(owner)}: ${listed([left, ...unreadyPods.map(describeUnreadyPod)])}`;
+  const causes = isDown ? await readOutageCauses(reads, owner, pods) : [];
+  const text = `${describeWorkload(owner)}: ${listed([left, ...causes, ...unreadyPods.map(describeUnreadyPod)])}`;
   const jobPods = isReplicated(owner)
     ? []
     : await reads.workloads.podsBy(jobKeys, owner.namespace, describeWorkload(owner));

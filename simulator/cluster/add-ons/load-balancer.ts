@@ -9,6 +9,8 @@ export interface LoadBalancerOptions {
   /** Of the Service, and the label `app` of its pods. */
   readonly name: string;
   readonly policy: "Cluster" | "Local";
+  /** Like Calico, it ignores the label unless its value is `true`. */
+  readonly needsTrue?: boolean;
 }
 
 const label = "node.kubernetes.io/exclude-from-external-load-balancers";
@@ -57,7 +59,7 @@ export function installLoadBalancer(
 
 function takeSample(
   sim: SimulatedCluster,
-  { namespace, name, policy }: LoadBalancerOptions,
+  { namespace, name, policy, needsTrue }: LoadBalancerOptions,
 ): Sample {
   const { store } = internalsOf(sim);
   const hosts = store
@@ -69,7 +71,9 @@ function takeSample(
   );
   const included = store
     .peekAll("Node")
-    .filter(({ metadata }) => metadata.labels?.[label] === undefined);
+    .filter(({ metadata: { labels = {} } }) =>
+      needsTrue ? labels[label] !== "true" : !(label in labels),
+    );
   return {
     included: included.map(({ metadata }) => metadata.name),
     serving: serving.map((node) => node.name),

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { exclusionLabel } from "../../../provider/model/node";
+import { exclusionLabel, ownExclusionLabel } from "../../../provider/model/node";
 import { installCilium } from "../../../simulator/cluster/add-ons/cilium";
 import { installObjects, pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { installLoadBalancer } from "../../../simulator/cluster/add-ons/load-balancer";
@@ -62,6 +62,21 @@ describe("an upgrade behind a load balancer", () => {
       assert.deepEqual(labelled(sim, value), []);
       assert.equal(labelled(sim, "").length, 3);
     });
+
+  it("loses no request if only the value true counts, and keeps such a label of the user", async () => {
+    const { sim, job } = stackWith("DaemonSet", 1, 3);
+    const node = sim.kubernetes.get("Node", undefined, "demo-worker-3") ?? assert.fail();
+    node.metadata.labels = { ...node.metadata.labels, [key]: "true" };
+    sim.kubernetes.update(node);
+    const failedSeconds = installLoadBalancer(sim, {
+      ...gateway,
+      policy: "Local",
+      needsTrue: true,
+    });
+    assert.equal((await job(request)).code, "done");
+    assert.deepEqual([failedSeconds(), labelled(sim, "true")], [0, ["demo-worker-3"]]);
+    assert.ok(!JSON.stringify(sim.kubernetes.list("Node")).includes(ownExclusionLabel));
+  });
 
   it("completes, and loses requests, if Services may not be listed", async () => {
     const { sim, job } = stackWith("Deployment", 2);

@@ -179,6 +179,17 @@ describe("a workload whose new pods admission would deny", () => {
     await assertRefused(stack, "POD_CANNOT_RESTART", "unsigned");
   });
 
+  it("is named with its denial, and not given up, if dry runs are not permitted", async () => {
+    const { sim, job } = stackWith("Deployment", 1, privileged);
+    enforce(sim, "baseline");
+    injectDefect(sim, { kind: "missing-permission", verb: "create", resource: "pods" });
+    const stopped = await job(surging);
+    assert.deepEqual([stopped.code, countServing(sim)], ["REPLACEMENT_NOT_READY", 1]);
+    assert.match(stopped.text, /PodSecurity/);
+    assert.deepEqual(withConfigCommands(surging, stopped.text), surging);
+    assert.match((await job(request)).text, /PodSecurity[^]*LAST_REPLICA_NOT_BACK/);
+  });
+
   it("does not surge once its loss is accepted", async () => {
     const { sim, job } = stackWith("Deployment", 1, privileged);
     enforce(sim, "baseline");

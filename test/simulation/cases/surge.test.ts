@@ -20,6 +20,10 @@ import { withConfigCommands } from "../runner/config-commands";
 import { simulatedStack } from "../simulated-stack";
 import { addPodPolicy, type PodPolicy } from "../../../simulator/cluster/kubernetes/pod-policies";
 import { fieldsOf, listOf } from "../../../provider/model/fields";
+import { readStatus } from "../../../cli/status";
+import { render } from "../../../provider/errors/render";
+import { parseRequest } from "../../../provider/inputs/parse-request";
+import { startProcess } from "../runner/engine-process";
 
 const plain = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
 const surge = { ...plain, drain: { surge: true } };
@@ -141,6 +145,50 @@ describe("drain.surge", () => {
     const { upgrade, seen } = clusterWith({ names: ["a", "b", "c"], pdb: { maxUnavailable: 0 } });
     await upgrade(surge);
     assert.deepEqual(seen, { fewestReady: 3, most: 6 });
+  });
+
+  for (const pdb of [undefined, { maxUnavailable: 0 }])
+    it(`evicts a replaced pod while another replacement never starts, ${pdb ? "with" : "without"} a PDB`, async () => {
+      const cluster = clusterWith({ names: ["a", "b"], pdb });
+      const { sim, job, seen } = cluster;
+      breakNewPods(cluster, { isNeverReady: true });
+      assert.equal(
+        (await job({ ...surge, nodes: ["demo-worker-1"] })).code,
+        "REPLACEMENT_NOT_READY",
+      );
+      const [detached, evicted] = sim.log.filter(
+        ({ isMutation, detail }) => isMutation && detail.includes("default/b-"),
+      );
+      assert.equal(evicted?.action, "evict");
+      assert.ok(evicted.at - (detached?.at ?? 0) < (startSeconds + 20) * 1_000);
+      assert.deepEqual([seen.fewestReady, cluster.pods().length, detachedPods(sim)], [2, 2, []]);
+    });
+
+  it("shows a killed run's detached pod in status, with a command that returns it", async () => {
+    const cluster = clusterWith();
+    const { sim, settle, files, wait } = cluster;
+    const { dependencies } = startProcess({ sim, files, name: "cli", onLine: () => undefined });
+    const parsed = parseRequest({ ...surge, talosconfig: "none" }, dependencies.inputContext());
+    const readRemedies = async (): Promise<string> => {
+      assert.ok(parsed.kind === "request");
+      const { warnings } = await settle(readStatus(parsed.request, false, dependencies));
+      return warnings
+        .filter(({ code }) => code === "pod-detached")
+        .map(({ remedy }) => render(remedy))
+        .join();
+    };
+    onFirstDetachment(cluster, cluster.kill);
+    await cluster.job(surge);
+    assert.equal(await readRemedies(), "", "the run still counts as alive");
+    await wait(3_600_000);
+    const [, name = "", key = "", value = ""] =
+      /kubectl label pod (\S+) -n default (\S+)=(\w+)/.exec(await readRemedies()) ?? assert.fail();
+    const pod = sim.kubernetes.get("Pod", namespace, name) ?? assert.fail();
+    pod.metadata.labels = { ...pod.metadata.labels, [key]: value };
+    sim.kubernetes.update(pod);
+    await wait(60_000);
+    assert.deepEqual([cluster.pods().length, await readRemedies()], [1, ""]);
+    await cluster.upgrade(surge);
   });
 
   it("keeps a replica ready while workers are upgraded in parallel", async () => {

@@ -365,7 +365,7 @@ function isRefusedBySetting(
     .podsSince(startedAt)
     .filter(({ metadata }) => names.includes(`${metadata.namespace ?? ""}/${metadata.name}`));
   const applies = setting === "barePods" ? isBare : hasEmptyDir;
-  return drain[setting] === "refuse" && pods.length > 0 && pods.every(applies);
+  return (drain[setting] ?? "evict") !== "evict" && pods.length > 0 && pods.every(applies);
 }
 
 function isBare({ metadata }: KubernetesObject): boolean {

@@ -235,10 +235,13 @@ function drawGroups(random: Random): readonly string[] {
 }
 
 function drawDrain(random: Random): Properties {
+  const timeoutSeconds = 60 + random.integer(600);
+  // The selector matches every pod. It takes no draw of its own, which would change the scenarios of the fixed seeds.
+  const refusal = timeoutSeconds % 2 === 0 ? "refuse" : "!disposable";
   return {
-    timeoutSeconds: 60 + random.integer(600),
+    timeoutSeconds,
     barePods: happens(random, 60) ? "evict" : "refuse",
-    localData: happens(random, 80) ? "evict" : "refuse",
+    localData: happens(random, 80) ? "evict" : refusal,
   };
 }
 

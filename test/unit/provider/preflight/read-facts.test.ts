@@ -24,12 +24,13 @@ function countingPorts(workers: number) {
 }
 
 describe("readFacts", () => {
-  it("makes a constant number of Kubernetes calls and one Talos call per node", async () => {
+  it("makes a constant number of Kubernetes calls and two Talos calls per node", async () => {
     for (const workers of [2, 100]) {
       const { input, calls } = countingPorts(workers);
       await readFacts(input);
-      const { volumes, machineConfiguration, ...rest } = Object.fromEntries(calls);
+      const { volumes, diagnostics, machineConfiguration, ...rest } = Object.fromEntries(calls);
       assert.equal(volumes, 3 + workers);
+      assert.equal(diagnostics, 3 + workers);
       // One per role: all nodes of a role have the same shape.
       assert.equal(machineConfiguration, 2);
       assert.deepEqual(rest, {

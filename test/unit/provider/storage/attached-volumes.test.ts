@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import type { Fields } from "../../../../provider/model/fields";
 import { PortError } from "../../../../provider/ports";
-import { attachedVolumes } from "../../../../provider/storage/attached-volumes";
+import {
+  attachedVolumes,
+  undetachableVolumes,
+} from "../../../../provider/storage/attached-volumes";
 import { readsFrom } from "../../../support/pods";
+import { buildPodFacts } from "../run/pods";
 
 /** A cluster that serves only these kinds. */
 const clusterOf = (objects: Readonly<Record<string, readonly Fields[]>>) =>
@@ -60,5 +64,25 @@ describe("attachedVolumes", () => {
     };
     const all = ["kept", "scratch", "leaving"];
     assert.deepEqual(await attachedVolumes(restricted, "w-1"), all);
+  });
+});
+
+describe("a volume that does not detach", () => {
+  const cluster = clusterOf({
+    VolumeAttachment: [
+      {
+        spec: { nodeName: "w-1", source: { persistentVolumeName: "a" } },
+        status: { attached: true, detachError: { message: "device is busy" } },
+      },
+    ],
+    PersistentVolume: [{ spec: { claimRef: { namespace: "default", name: "data" } } }],
+  });
+
+  it("is quoted with its error for its node, and only for the pods that need it", async () => {
+    const of = (claim: string): Promise<readonly string[]> =>
+      undetachableVolumes(cluster, [buildPodFacts({ mountedClaims: [claim] })]);
+    assert.match((await attachedVolumes(cluster, "w-1")).join(), /device is busy/);
+    assert.match((await of("data")).join(), /device is busy/);
+    assert.deepEqual(await of("other"), []);
   });
 });

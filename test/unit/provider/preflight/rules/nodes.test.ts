@@ -3,6 +3,7 @@ import type { Node } from "../../../../../provider/model/node";
 import type { Plan } from "../../../../../provider/model/plan";
 import type { Request } from "../../../../../provider/model/request";
 import {
+  activeDiagnostics,
   bootingNodes,
   clockSkew,
   closedWindows,
@@ -13,9 +14,10 @@ import {
 } from "../../../../../provider/preflight/rules/nodes";
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
-import { now } from "../../../../support/preflight-cluster";
+import { healthyCluster, inputOf, now } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
+import { readFacts } from "../../../../../provider/preflight/read-facts";
 
 const names = buildSnapshot().nodes.map(({ name }) => name);
 
@@ -206,4 +208,17 @@ describe("bootingNodes", () => {
       );
     });
   }
+});
+
+describe("activeDiagnostics", () => {
+  it("quotes what Talos reports on a node", async () => {
+    const input = inputOf(healthyCluster());
+    const { name, address } = input.snapshot.nodes[1] ?? assert.fail();
+    const diagnostics = (node: string): Promise<readonly string[]> =>
+      Promise.resolve(node === address ? ["CSR is not approved"] : []);
+    const ports = { ...input.ports, talos: { ...input.ports.talos, diagnostics } };
+    const [finding, ...others] = activeDiagnostics(await readFacts({ ...input, ports }));
+    assert.match(finding?.message ?? "", /CSR is not approved/);
+    assert.deepEqual([finding?.severity, finding?.node, others], ["warning", name, []]);
+  });
 });

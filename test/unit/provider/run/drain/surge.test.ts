@@ -14,7 +14,13 @@ async function begin() {
   /** Resolves to the number of detached pods when the drain starts. */
   const surge = (kubernetes = run.ports.kubernetes): Promise<number> => {
     const drain = (): Promise<number> => Promise.resolve(detachedPods(sim).length);
-    return settle(withReplacements({ ...run, ports: { ...run.ports, kubernetes } }, node, drain));
+    return settle(
+      withReplacements(
+        { ...run, ports: { ...run.ports, kubernetes } },
+        { node, evicted: new Set() },
+        drain,
+      ),
+    );
   };
   return { run, node, surge };
 }

@@ -5,7 +5,12 @@ import type { UpgradeNode } from "../../../../../provider/model/plan";
 import { pendingNodes } from "../../../../../provider/run/progress";
 import { PortError } from "../../../../../provider/ports";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import { namesImage, pullImage, requireImage } from "../../../../../provider/run/node/pull-image";
+import {
+  namesImage,
+  pullImage,
+  requireImage,
+  notPulled,
+} from "../../../../../provider/run/node/pull-image";
 import { mutations } from "../../../../simulation/assertions";
 
 const deadlineMs = 1_800_000;
@@ -144,5 +149,18 @@ describe("namesImage", () => {
     const others = [digest, "registry.local:5000/installer:v1.13.0", "ghcr.io/installer:v1.13.9"];
     assert.equal(namesImage(others, image), false);
     assert.equal(namesImage([], "no reference at all"), false);
+  });
+});
+
+describe("notPulled", () => {
+  it("quotes a reason once for all nodes that have it", () => {
+    const failures = ["no such host", "no such host", "disk full"].map((reason, index) => {
+      const pull = { node: `node-${index}`, address: `192.0.2.${index}`, image: "example.org/a:1" };
+      return [pull, `${pull.address}: ${reason}`] as const;
+    });
+    assert.deepEqual(notPulled(failures).message.match(/no such host|disk full/g), [
+      "no such host",
+      "disk full",
+    ]);
   });
 });

@@ -1,0 +1,3 @@
+pods:
+  - { labels: { app.kubernetes.io/name: prometheus }, is: [member] }
+  - { labels: { app.kubernetes.io/name: prometheus-agent }, is: [] }
