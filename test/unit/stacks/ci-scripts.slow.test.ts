@@ -168,6 +168,13 @@ describe("the CI scripts of the template", () => {
         expected: /^\*\*Held[^]*nodes: w-1/,
       },
       {
+        title: "a blocker with a command",
+        log: "    error: Talos has a problem: Run:\n      pulumi config rm a\n    (bare-pod)\n    private",
+        pulumiCode: 1,
+        exitCode: 1,
+        expected: /pulumi config rm a\n +\(bare-pod\)\n$/,
+      },
+      {
         title: "a refusal",
         log: unreadable,
         pulumiCode: 1,
