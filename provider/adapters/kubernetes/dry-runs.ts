@@ -29,7 +29,7 @@ export function dryRuns(client: Client): DryRuns {
   };
 }
 
-/** The real patch is the same request of the same user, so every rejection counts, whoever makes it. */
+/** The real patch is the same request of the same user, so a rejection from any source counts. */
 async function dryRunDetachment(client: Client, pod: PodFacts): Promise<string | undefined> {
   const body = detachmentPatch(identityOf(pod), true);
   if (body === undefined) return undefined;
