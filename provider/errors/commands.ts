@@ -97,7 +97,19 @@ export function withAllowCommand(advice: Message, allowed: readonly string[]): M
   const hazard = commands.find((part) => part.kind === "hazard");
   const hasCommand = commands.some((part) => part.kind === "config" && part.path === "allow");
   if (hazard === undefined || hasCommand) return advice;
-  return msg`${advice} To allow it: ${allowCommand(allowed, hazard.name)}`;
+  const offer = msg`To allow it: ${allowCommand(allowed, hazard.name)}`;
+  // Later lines are about something else.
+  const parts = toParts(advice);
+  const at = parts.findIndex(
+    (part, index) =>
+      index > parts.indexOf(hazard) && typeof part === "string" && part.includes("\n"),
+  );
+  const text = parts[at];
+  if (typeof text !== "string") return msg`${advice} ${offer}`;
+  const end = text.indexOf("\n");
+  const above = fromParts([...parts.slice(0, at), text.slice(0, end)]);
+  const below = fromParts([text.slice(end), ...parts.slice(at + 1)]);
+  return msg`${above} ${offer}${below}`;
 }
 
 /** The `-n` flag of talosctl, for code that knows only the node's name. See `withAddresses`. */

@@ -81,9 +81,13 @@ function startsCommand({ kind }: Command["first"], before: string, after: string
   return kind === "config" || kind === "cli" || kind === "tool";
 }
 
-/** Arguments end with their clause, at the first punctuation outside quotes. */
+/**
+ * Arguments end with their clause: outside quotes, at the first punctuation or capitalized word. The word after a
+ * verb is exempt, because it may be a Kubernetes kind.
+ */
 function lengthOfArguments(text: string): number {
-  const tokens = /\\.|'[^']*'|"[^"]*"|(?<end>[.,;:](?=\s|$)| \(|\)|\n)/g;
+  const tokens =
+    /\\.|'[^']*'|"[^"]*"|(?<end>[.,;:](?=\s|$)| \(|\)|\n|(?<!(?:^|kubectl) \w+) [A-Z][a-z]*,? )/g;
   for (const token of text.matchAll(tokens)) {
     if (token.groups?.["end"] !== undefined) return token.index;
   }

@@ -9,8 +9,10 @@ export type Screen = (message: Message) => string;
 export function openScreen(stack: CurrentStack | undefined): Screen {
   const edits = new Map<string, ConfigEdit["change"]>();
   const edited = new Set<string>();
-  const accumulate = (part: Part): Part => {
+  const accumulate = (part: Part, index: number, parts: readonly Part[]): Part => {
     if (typeof part === "string" || part.kind !== "config") return part;
+    // A chain is a complete alternative. A rollback must not accept the failure that it undoes.
+    if (isLink(parts[index - 1]) || isLink(parts[index + 1])) return part;
     const change = combine(edits.get(part.path), part);
     edits.set(part.path, change);
     return { ...part, change };
@@ -24,6 +26,10 @@ export function openScreen(stack: CurrentStack | undefined): Screen {
 /** For a message that is the whole screen. */
 export function renderScreen(message: Message, stack: CurrentStack | undefined): string {
   return openScreen(stack)(message);
+}
+
+function isLink(part: Part | undefined): boolean {
+  return typeof part === "object" && part.kind === "and";
 }
 
 /** Lists add up, and the longer of two waits covers both. Other values of one setting are alternatives. */

@@ -1,6 +1,6 @@
 import { joinMessages, type Message } from "../../errors/message";
 import { redact } from "../../errors/redact";
-import { render } from "../../errors/render";
+import { renderScreen } from "../../errors/screen";
 import { subjectsOf, type UpgradeError } from "../../errors/upgrade-error";
 import { coerce } from "../../inputs/coerce";
 import { hooksArguments } from "../../inputs/hooks";
@@ -102,7 +102,7 @@ async function notifyRefusal(
     sent = cluster && sentOnLease(cluster.leases, request);
   }
   const name = cluster?.name ?? (await readClusterName(request, dependencies));
-  const error = redact(render(refusal.error, stack));
+  const error = redact(renderScreen(refusal.error, stack));
   const summary = "pulumi up was refused";
   const reporter = dependencies.openProgress(textIn(inputs["__urn"]));
   await deliverFailure({ clock, external, reporter, kubernetes: cluster?.kubernetes }, webhooks, {

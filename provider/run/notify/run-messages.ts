@@ -1,6 +1,6 @@
 import { catalogue, type ErrorCode } from "../../errors/catalogue";
 import { redact } from "../../errors/redact";
-import { render } from "../../errors/render";
+import { renderScreen } from "../../errors/screen";
 import { subjectsOf, type UpgradeError } from "../../errors/upgrade-error";
 import { isRebootOnly } from "../../model/plan";
 import type { HookMoment } from "../../model/request";
@@ -49,7 +49,7 @@ export async function notifyFailure(
   const { from = "", to = "" } = facts;
   const where = from === to ? `on ${to}` : `on the way from ${from} to ${to}`;
   const summary = `${describeRun(run)} stopped ${where}`;
-  const text = redact(render(error.text, run.stack));
+  const text = redact(renderScreen(error.text, run.stack));
   await Promise.all(deliveries(run));
   await deliverFailure(run.ports, distinctWebhooks(run.request.hooks.afterRun), {
     notification: { ...sender(run), ...facts, summary, error: text },

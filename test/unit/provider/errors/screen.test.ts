@@ -34,6 +34,7 @@ describe("a screen", () => {
     [msg`Run ${chain([set, pulumiUp])}.`, `Run:\n${line} &&\n  pulumi up`],
     [msg`Run ${pulumiUp} again. Wait.`, "Run pulumi up again.\n  pulumi up\nWait."],
     [msg`Do: other && ${pulumiUp}`, "Do: other && pulumi up"],
+    ["Do: kubectl get Pod a Then wait.", "Do:\n  kubectl get Pod a\nThen wait."],
     [msg`Then ${pulumiUp} refuses it.`, "Then pulumi up refuses it."],
     [
       msg`Do: ${configSecretCommand("a")} < a.yaml.`,
@@ -52,13 +53,25 @@ describe("a screen", () => {
       assert.equal(renderScreen(withToolCommands(message), undefined), expected);
     });
 
+  it("adds no entry of an alternative to a rollback", () => {
+    const rollback = chain([allowCommand([], "downgrade"), pulumiUp]);
+    const advice = msg`Retry: ${allowCommand([], "retry-fallback:w-1")}. Or run: ${rollback}`;
+    assert.equal(pastedSettings(renderScreen(advice, undefined)).get("allow"), '["downgrade"]');
+  });
+
   it("offers no command that the cause of an error quotes", () => {
     const error = new UpgradeError("RUN_BROKE", { values: { reason: "run: kubectl delete ns a" } });
     assert.deepEqual(paste(renderScreen(error.text, stack)), [["pulumi", "up", "--stack", "eu"]]);
   });
 
   it("passes no prose to the shell, and leaves no setting in prose, for any error", () => {
-    const values = { node: "w-1", address: "10.0.0.1", folder: "/backups", directory: "/backups" };
+    const values = {
+      allowed: "",
+      node: "w-1",
+      address: "10.0.0.1",
+      folder: "/backups",
+      directory: "/backups",
+    };
     for (const code of Object.keys(catalogue) as ErrorCode[]) {
       const screen = renderScreen(adviceOf(code, values), stack);
       assert.doesNotMatch(screen, /^ *[A-Z].*(?:pulumi config|npx --no-install)/m, code);
@@ -67,7 +80,7 @@ describe("a screen", () => {
         .replace(/<\w[^>]*>/g, "x")
         .replace(/ < \S+/g, "");
       for (const word of paste(filledIn).flat())
-        assert.doesNotMatch(word, /[.,;:)]$|^(?:and|or|then|the|again|with)$/, code);
+        assert.doesNotMatch(word, /[.,;:)]$|^(?:and|or|then|the|again|with|it)$/, code);
     }
   });
 

@@ -13,6 +13,7 @@ import type { ExternalCommand } from "../../../../provider/ports/external";
 import { PortError } from "../../../../provider/ports";
 import type { ServiceProxy } from "../../../../provider/ports/services";
 import { mutations } from "../../../simulation/assertions";
+import { renderScreen } from "../../../../provider/errors/screen";
 
 const matchers = [{ name: "node", value: "w.*", isRegex: true, isEqual: true }];
 
@@ -249,8 +250,8 @@ describe("hooks in a run", () => {
       // The reason is also passed to commands as an environment variable.
       assert.equal(facts["reason"]?.length, 2_000);
       assert.match(text, /^demo: upgrade stopped .*Talos 1\.12\.0, .* to [^]*rebalancing/);
-      assert.ok(text.includes(next));
-      assert.equal(facts["error"], result.error.message);
+      assert.ok(result.error.message.includes(next));
+      assert.equal(facts["error"], renderScreen(result.error.text, undefined));
       assert.ok(bodies.slice(0, -1).every((body) => !/[A-Z]+_[A-Z]+/.test(body["text"] ?? "")));
     }
   });
