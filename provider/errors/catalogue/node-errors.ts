@@ -64,8 +64,9 @@ export const rebootErrors = {
       if (state === "complete")
         return msg`${finish} To cancel it, drain ${node}, and reboot it into the running system: ${cancel}`;
       // Without a new installation, a rollback boots the system that came before the running one. With one, a reboot
-      // starts it. Not every Talos logs these words, so their absence shows neither.
-      return msg`${finish} To cancel it, drain ${node}, and check: talosctl logs machined -n ${address}. If that shows "upgrade completed", run: ${cancel}. Otherwise either a rollback or a reboot may start the wrong system, so finish it, and downgrade afterwards.`;
+      // starts it. Not every Talos logs these words, so their absence shows neither (v1.13.0 and 4fb48dfa,
+      // internal/app/lifecycle/lifecycle.go).
+      return msg`${finish} To cancel it, drain ${node}, and check: talosctl logs machined -n ${address}. If that shows "upgrade completed", or the console shows "upgrade via LifecycleService succeeded", run: ${cancel}. Otherwise either a rollback or a reboot may start the wrong system, so finish it, and downgrade afterwards.`;
     },
   },
   NODE_NOT_UPGRADED: {

@@ -73,7 +73,7 @@ import { parseUrn } from "../../model/urn";
 import { upgrade, type UpgradeCall } from "./upgrade";
 import { withNodesAtStart } from "../../model/desired-system";
 import { ifSameCluster, deriveState } from "../../state/read-state";
-import { currentRebootRequest, newRebootRequest } from "../../model/reboot-request";
+import { currentRebootRequest, mayHaveReboots, newRebootRequest } from "../../model/reboot-request";
 import { repeatsEtcdRefusal } from "../../preflight/rules/etcd";
 import { unusedAllowFindings } from "../../plan/unused-allow";
 import { isClosed } from "./read-gate";
@@ -398,6 +398,7 @@ async function hasChanges(
     if (!(error instanceof UpgradeError)) throw error;
     // `check` has reported any other error. A refresh calls `diff` without `check`.
     if (!isUnreachable(error) || differsFromState(request, state)) return true;
+    if (checked?.isPreview === false && mayHaveReboots(request)) return true;
     return checked?.isPreview === false && openOutage(state.versionHistory) === undefined;
   }
 }

@@ -291,6 +291,22 @@ describe("a rejected change", () => {
   });
 });
 
+describe("an update of a cluster whose outage is already recorded", () => {
+  for (const [request, expected] of [
+    [{ rebootRequest: "1" }, "same"],
+    [{ rebootRequest: "2" }, "CLUSTER_UNREACHABLE"],
+    [{ rebootIfStaged: true }, "CLUSTER_UNREACHABLE"],
+  ] as const)
+    it(`ends as ${expected} with ${JSON.stringify(request)}`, async () => {
+      const created = { rebootRequest: "1" };
+      const stack = await existingStack({}, created);
+      armFault(stack.sim, { kind: "kubernetes-api-away" });
+      assert.equal(await nextJob(stack, created), "done");
+
+      assert.equal(await nextJob(stack, request), expected);
+    });
+});
+
 describe("downgrade-from in allow", () => {
   const downgrade = { talosVersion: "1.11.5", kubernetesVersion: "1.34.1" };
   const running = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
