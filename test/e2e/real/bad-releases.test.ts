@@ -114,6 +114,7 @@ async function forgetUpgrade({ nodes, upgrades }: ApplicationCluster): Promise<v
   await kubectl("delete lease pulumi-talos-upgrade --ignore-not-found");
   await kubectl(`annotate nodes --all ${annotations.map((key) => `${prefix}/${key}-`).join(" ")}`);
   await kubectl("label nodes --all node.kubernetes.io/exclude-from-external-load-balancers-");
+  await kubectl(`label nodes --all ${prefix}/excluded-`);
   await kubectl(`taint nodes --all --overwrite ${prefix}/waiting:PreferNoSchedule`);
   await kubectl(`taint nodes --all ${prefix}/waiting-`);
   await kubectl("uncordon --selector kubernetes.io/os");
