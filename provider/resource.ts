@@ -598,8 +598,9 @@ export interface TalosClusterVersionArgs {
   >;
   /**
    * What a preview does if the cluster is unreachable. `warn` (default): keep the previous values and plan nothing;
-   * `pulumi up` fails before making any change if the requested versions differ from the state. `fail`: report an
-   * error. The preview of `pulumi up` leaves that error to the update, which records it for the stacks that follow.
+   * `pulumi up` fails before making any change if the requested versions differ from the state, `rebootIfStaged` is set
+   * or `rebootRequest` is new. `fail`: report an error. The preview of `pulumi up` leaves that error to the update,
+   * which records it for the stacks that follow.
    */
   onUnreachable?: pulumi.Input<"warn" | "fail">;
 }
