@@ -19,13 +19,24 @@ export function openScreen(stack: CurrentStack | undefined): Screen {
   };
   return (message) => {
     if (typeof message === "string") return message;
-    return layOut(renderParts(message.parts.map(accumulate), stack, edited));
+    const text = layOut(renderParts(message.parts.map(accumulate), stack, edited));
+    return withoutSecondRollback(text);
   };
 }
 
 /** For a message that is the whole screen. */
 export function renderScreen(message: Message, stack: CurrentStack | undefined): string {
   return openScreen(stack)(message);
+}
+
+/** Several remedies can need `talosctl rollback`. It switches between two boot entries, so a second one starts the failed system. */
+function withoutSecondRollback(text: string): string {
+  const printed = new Set<string>();
+  return text.replace(/\n {2}talosctl rollback -n \S+$/gm, (line) => {
+    if (printed.has(line)) return " the same rollback command as above, but only once.";
+    printed.add(line);
+    return line;
+  });
 }
 
 function isLink(part: Part | undefined): boolean {

@@ -40,7 +40,7 @@ export interface PodFacts {
   readonly isDetached?: true;
   /** Present while it terminates: how long it may take. */
   readonly deletionGraceSeconds?: number;
-  /** Present if it is on the pod network, and has an HTTP probe that can be sent from another node. */
+  /** Present if it is on the pod network, and has an HTTP readiness probe that can be sent from another node. */
   readonly httpProbe?: HttpProbe;
 }
 

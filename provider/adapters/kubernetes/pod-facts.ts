@@ -113,8 +113,8 @@ function isPlainPath(path: string): boolean {
   return /^[\w./-]{0,200}(?:\?[\w=&-]{0,200})?$/.test(path) && !/\.\.|\/\//.test(path);
 }
 
-function httpProbe({ readinessProbe, livenessProbe, ports }: V1Container): HttpProbe | undefined {
-  const probe = readinessProbe?.httpGet ? readinessProbe : livenessProbe;
+/** A liveness probe would not do: a pod that has only that one is ready before it listens. */
+function httpProbe({ readinessProbe: probe, ports }: V1Container): HttpProbe | undefined {
   if (!probe?.httpGet) return undefined;
   const { host, scheme, port: reference, path = "/" } = probe.httpGet;
   const port = ports?.find(({ name }) => name === reference)?.containerPort ?? reference;

@@ -98,7 +98,7 @@ export function listApiServers(
 
 /** Opens the API server of one control-plane node, if it is the kubeconfig's server or one that the failover may use. */
 export function nodeClientOf(
-  { connect }: NodeFailoverClient,
+  { connect }: Pick<NodeFailoverClient, "connect">,
   kubeconfig: string,
   known: KnownCluster,
 ): KubernetesApiOptions["nodeClient"] {

@@ -3,6 +3,7 @@ import type { ChangedNode } from "../../model/unresolved";
 import { runningKubernetes } from "../begun-hop";
 import type { RunState } from "../run-state";
 import { newTurn, type NodeTurn } from "./node-turn";
+import { runsChange } from "../observation/changed-nodes";
 
 /** The turn in which an earlier run changed the node, as far as its containment or rollback needs it. */
 export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | undefined {
@@ -10,6 +11,7 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
   if (live === undefined || changed.before === undefined || progress.hop === undefined)
     return undefined;
+  if (!runsChange(run, changed)) return undefined;
   const change: UpgradeNode = {
     kind: changed.isControlPlane ? "upgrade-control-plane-node" : "upgrade-worker",
     node: live.name,
@@ -31,15 +33,13 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
 }
 
 function whyNotReversible(run: RunState, changed: ChangedNode, bootId: string): string | undefined {
-  const { node, staged, reversibleWith, verified } = changed;
+  const { staged, reversibleWith, verified } = changed;
   if (staged !== undefined) return "an earlier run activated its machine configuration";
-  if (reversibleWith === undefined) return "the run that changed it had planned no rollback";
+  if (reversibleWith === undefined) return "the run that changed it had planned no rollback, or it has rebooted since";
   if (reversibleWith !== runningKubernetes(run.snapshot))
     return "Kubernetes has changed since its upgrade";
   // Someone may have upgraded it again, which overwrites the previous system.
-  const recorded =
-    run.unresolved.hop?.nodes.find((each) => each.node === node)?.verified ?? verified;
-  if (recorded !== undefined && recorded.bootId !== bootId)
+  if (verified !== undefined && verified.bootId !== bootId)
     return "it has rebooted since its upgrade";
   return undefined;
 }

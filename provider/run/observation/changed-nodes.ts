@@ -3,6 +3,7 @@ import { continuedHop, isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { runsImage } from "../../model/images";
+import { isSameMachine, type Node } from "../../model/node";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -38,12 +39,18 @@ export function staysObserved(run: RunState, node: string): boolean {
   return isChanged && [...pendingNames(run)].some((name) => !begun.has(name));
 }
 
+/** Whether another machine has taken the name of a node that an earlier run changed. */
+export function isReplaced({ verified, systemUuid = "", nodeId }: ChangedNode, live: Node): boolean {
+  return !isSameMachine(live, verified ?? { systemUuid, nodeId });
+}
+
 /** False once the node has returned to its previous system or configuration. */
 export function runsChange({ progress, snapshot }: RunState, changed: ChangedNode): boolean {
   const upgraded = progress.upgraded.get(changed.node);
   if (upgraded !== undefined) return !upgraded.isRolledBack;
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
   if (live === undefined || live.bootId === changed.before?.bootId) return false;
+  if (isReplaced(changed, live)) return false;
   if (changed.image !== "") return runsImage(live, changed.image);
   return changed.staged !== undefined && live.configurationDigest !== changed.configuration;
 }

@@ -124,7 +124,7 @@ export function reportUnchecked(run: RunState, changed: readonly ChangedNode[]):
   const [network, inventory] = [missingIn(networkChecked), missingIn(inventoryChecked)];
   const reason = isProxyForbidden(run)
     ? "no permission to get pods/proxy"
-    : "no HTTP probe to compare";
+    : "no reachable HTTP readiness probe";
   const parts: string[] = [];
   if (needsNetwork && network.length > 0)
     parts.push(`the pod network of ${listed(network)} (${reason})`);

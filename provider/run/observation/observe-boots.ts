@@ -37,7 +37,8 @@ export async function requireSameBoots(
     if (live === undefined || !isSameMachine(live, verified)) continue;
     const { bootId, ready, times } = live;
     if (bootId === "" || bootId === verified.bootId) continue;
-    updateChangedNode(run, node, { verified: { ...verified, bootId } });
+    // Someone may have installed again, which overwrites the previous system.
+    updateChangedNode(run, node, { verified: { ...verified, bootId }, reversibleWith: undefined });
     const upMs = ready && times ? timeOfDay(clock) - times.readyChanged : 0;
     const isOfEarlierRun = !run.progress.upgraded.has(node);
     if (!isOfEarlierRun || upMs < stableMs)

@@ -9,7 +9,7 @@ import { updateChangedNode } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { type Blame, blameLoss } from "./blame-loss";
-import { describeChange, type HopStage, observedNodes, runsChange } from "./changed-nodes";
+import { describeChange, type HopStage, isReplaced, observedNodes, runsChange } from "./changed-nodes";
 import { setTaints } from "./counter-test";
 import {
   type Comparison,
@@ -19,7 +19,6 @@ import {
   type NodeLoss,
 } from "./node-losses";
 import { recordVerdict } from "./verdict";
-import { isSameMachine } from "../../model/node";
 import { unlessPortError } from "../../ports";
 import { listKnownTargets } from "./network-paths";
 import { removeTaints } from "../drain/taints";
@@ -92,13 +91,12 @@ async function canShowNetwork(run: RunState, subject: Subject): Promise<boolean>
 function subjectsOf(run: RunState, changed: readonly ChangedNode[]): readonly Subject[] {
   const nodes = new Map(run.snapshot.nodes.map((node) => [node.name, node]));
   return changed.flatMap((each) => {
-    const { before, from, verified } = each;
+    const { before, from } = each;
     const live = nodes.get(each.node);
     if (before === undefined || live === undefined) return [];
     if (isOlder(run.progress.hop?.to ?? from, from)) return [];
-    const isReplaced =
-      !run.progress.upgraded.has(each.node) && verified && !isSameMachine(live, verified);
-    return isReplaced ? [] : { ...each, before, address: live.address };
+    if (!run.progress.upgraded.has(each.node) && isReplaced(each, live)) return [];
+    return { ...each, before, address: live.address };
   });
 }
 

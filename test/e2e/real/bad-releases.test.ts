@@ -64,9 +64,8 @@ describe("a bad release on real Talos nodes, with default timeouts and no health
         assert.ok(seen.outageMs < maxOutageMs);
         // The client sends five requests a second on each route.
         assert.ok(routes.every((route) => route.failures.length * 200 < maxOutageMs));
-        await kubectl(
-          "wait deployments --all --all-namespaces --for=condition=Available --timeout=5s",
-        );
+        const replicas = "jsonpath={.items[*].status.unavailableReplicas}";
+        assert.equal(await kubectl(`get deployments --all-namespaces --output ${replicas}`), "");
         if (!rollsBack) return;
         assert.deepEqual(await nodesOnBadVersion(nodes.directory), []);
         assert.doesNotMatch(await kubectl("get nodes"), /Disabled|NotReady/);

@@ -184,8 +184,8 @@ describe("drain.surge and admission with the real controllers", function () {
       await eventually(async () => {
         const path = "{.items[*].endpoints[*].targetRef.name}";
         assert.equal(await kubectl(`get endpointslices -o jsonpath=${path}`), pod.name);
-        const { expectedPods, disruptionsAllowed } = await readPdb("web");
-        assert.deepEqual([expectedPods, disruptionsAllowed], [0, 0]);
+        const counts = "{.status.expectedPods},{.status.disruptionsAllowed}";
+        assert.equal(await kubectl(`get pdb web -o jsonpath=${counts}`), "0,0");
       });
       assert.equal((await kubernetes.evict(pod)).kind, "refused");
       await kubectl(reattachCommand(await firstPod("web")).replace("kubectl ", ""));

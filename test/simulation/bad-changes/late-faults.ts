@@ -8,6 +8,7 @@ import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import {
   daemonSet,
   deployment,
+  injectFullNodes,
   injectObjects,
 } from "../../../simulator/cluster/defects/workload-defects";
 import { armFault } from "../../../simulator/cluster/faults";
@@ -51,6 +52,13 @@ function pinnedTo(node: string, name: string) {
   return deployment({ name, pod: { nodeSelector: { "kubernetes.io/hostname": node } } });
 }
 
+/** Gives the workload's container these fields. */
+export function appWith(fields: object, workload = deployment({ name: app, replicas: 3 })) {
+  const { template } = workload.spec as { template: { spec: { containers: object[] } } };
+  template.spec.containers = [{ name: app, image: pauseImage, ...fields }];
+  return workload;
+}
+
 const lastWorker = ({ names }: Stack): string => names.at(-1) ?? "";
 
 /** Things that fail during an upgrade to a Talos that is fine. */
@@ -76,6 +84,15 @@ export const innocentEvents = {
       sim.clock.after(1, () => injectObjects(sim, [deployment({ name: app })])),
     );
   },
+  "an application's image can no longer be pulled": ({ sim, at }) => {
+    injectObjects(sim, [appWith({ image: "example.org/shop:1", imagePullPolicy: "Always" })]);
+    at("uncordon", 1, () => armFault(sim, { kind: "image-missing", reference: "example.org/shop:1" }));
+  },
+  "an application takes 100 s to start": ({ sim }) => {
+    injectObjects(sim, [appWith({ readinessProbe: { initialDelaySeconds: 100 } })]);
+    return { timeouts: { recoverySeconds: 60 } };
+  },
+  "an application has no room on another node": ({ sim }) => void injectFullNodes(sim),
   "a backup starts": ({ sim, at }) => {
     const spec = { restartPolicy: "Never", containers: [{ name: "backup", image: pauseImage }] };
     const metadata = { namespace: "default", name: "backup" };

@@ -6,6 +6,7 @@ import { existingStack, type Stack } from "../cases/existing-stack";
 import { badVersion, cordonedNodes } from "./breakages";
 import { type Arrange, changedNodes, guiltyChanges, workingPods } from "./late-faults";
 import { addAgent, breakNetwork, guiltyLosses, innocentLosses } from "./node-losses";
+import { operations } from "../../../simulator/cluster/operations";
 
 const hourMs = 3_600_000;
 const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
@@ -64,6 +65,13 @@ describe("a release that takes something from a node whose pods stay ready", () 
     const others = ["accept-loss:pod-network@1.13.3", `accept-loss:link@${badVersion}`];
     await assertEnds(stack, { ...request, allow: others }, "CHANGE_BREAKS_NODE");
     await assertEnds(stack, { ...request, allow: text.match(/accept-loss:[\w@.-]+/g) }, "done");
+  });
+
+  it("refuses an acceptance that lacks a known signal or a version", async () => {
+    const { stack, request } = await arrange(addAgent);
+    for (const entry of ["accept-loss:link", `accept-loss:network@${badVersion}`])
+      assert.match((await stack.up({ ...request, allow: [entry] })).text, /allow.*accept-loss:link@/);
+    assert.deepEqual(changedNodes(stack), []);
   });
 
   it("continues once the network works again", async () => {
@@ -129,6 +137,25 @@ describe("a node that a killed run has changed", () => {
       await stack.wait(hourMs);
       await assertEnds(stack, request, "ROLLED_BACK");
       assertUndone(stack);
+    });
+});
+
+describe("a node that an earlier run has changed", () => {
+  const reboot = ({ sim, node }: Stack) => operations.reboot(sim, node(workers[0]), "default");
+  for (const [title, rollbackOnFailure, act] of [
+    ["that run had planned no rollback", false, () => undefined],
+    ["it has rebooted since", true, reboot],
+  ] as const)
+    it(`is contained, but not rolled back, if ${title}`, async () => {
+      const { stack, request } = await arrange(addAgent, { rollbackOnFailure });
+      stack.at("cordon", 2, () => stack.kill());
+      await stack.up(request);
+      act(stack);
+      await stack.wait(hourMs);
+      breakNetwork(stack);
+      await assertEnds(stack, { ...request, rollbackOnFailure: true }, "CHANGE_BREAKS_NODE");
+      await assertEnds(stack, { ...request, rollbackOnFailure: true }, "CHANGE_BREAKS_NODE");
+      assert.deepEqual([stack.logged("rollback"), cordonedNodes(stack)], [[], [workers[0]]]);
     });
 });
 

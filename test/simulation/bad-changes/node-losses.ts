@@ -1,4 +1,3 @@
-import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import { harmfulLosses, harmlessLosses } from "../../../simulator/cluster/defects/defect";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import {
@@ -6,24 +5,18 @@ import {
   deployment,
   injectObjects,
 } from "../../../simulator/cluster/defects/workload-defects";
-import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import type { Stack } from "../cases/existing-stack";
 import { badVersion } from "./breakages";
-import { app, type Arrange } from "./late-faults";
+import { app, appWith, type Arrange } from "./late-faults";
 
-function withHttpProbe(workload: KubernetesObject): KubernetesObject {
-  const readinessProbe = { httpGet: { port: 8080 } };
-  const { template } = workload.spec as { template: { spec: { containers: object[] } } };
-  template.spec.containers = [{ name: app, image: pauseImage, readinessProbe }];
-  return workload;
-}
+const httpProbe = { readinessProbe: { httpGet: { port: 8080 } } };
 
 export function addAgent({ sim }: Stack): undefined {
-  injectObjects(sim, [withHttpProbe(daemonSet("agent"))]);
+  injectObjects(sim, [appWith(httpProbe, daemonSet("agent"))]);
 }
 
 export function addApplication({ sim }: Stack): undefined {
-  injectObjects(sim, [withHttpProbe(deployment({ name: app, replicas: 4 }))]);
+  injectObjects(sim, [appWith(httpProbe, deployment({ name: app, replicas: 4 }))]);
 }
 
 /** Returns the repair. */

@@ -20,7 +20,7 @@ describe("a node that is recovered through its boot menu", () => {
     const powerOn = armFault(stack.sim, { kind: "node-stays-down", node: worker });
     const failed = await stack.up(request);
     assert.equal(failed.code, "NODE_NOT_BACK");
-    assert.ok(failed.text.includes(command), failed.text);
+    assert.equal(failed.text.split(command).length - 1, 1, failed.text);
 
     node.bootsOtherEntry = true;
     powerOn();

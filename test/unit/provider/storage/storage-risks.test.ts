@@ -289,7 +289,7 @@ const lists: Objects = {
   Node: nodes(),
 };
 const changes = ["w-1", "w-2", "w-3"].map(
-  (node) => ({ kind: "upgrade-worker", node }) as UpgradeNode,
+  (node) => ({ kind: "upgrade-worker", node, image: "installer" }) as UpgradeNode,
 );
 
 interface PreviewOptions {

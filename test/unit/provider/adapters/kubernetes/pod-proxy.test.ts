@@ -76,6 +76,11 @@ describe("podProxy", () => {
       assert.equal(await probe(), result);
     });
 
+  it("does not send a liveness probe, which fails during a slow start", () => {
+    const containers = [{ name: "web", livenessProbe: { httpGet: { port: 80 } } }];
+    assert.equal(podFacts({ spec: { containers } }).httpProbe, undefined);
+  });
+
   it("does not use the endpoint in place of a node that cannot be addressed", async () => {
     responses = { proxy: ok({}), pod: ok(podWith()) };
     assert.equal(await probe(podWith(), "127.0.0.1"), "unknown");

@@ -4,7 +4,7 @@ import { mock } from "node:test";
 import type * as httpModule from "../../../../../provider/adapters/kubernetes/http-exchange";
 import { parseKubeconfig } from "../../../../../provider/adapters/kubernetes/kubeconfig";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
-import { listApiServers } from "../../../../../provider/lifecycle/connect/api-servers";
+import { listApiServers, nodeClientOf } from "../../../../../provider/lifecycle/connect/api-servers";
 import { openCluster } from "../../../../../provider/lifecycle/connect/open-cluster";
 import type { OpenCluster } from "../../../../../provider/lifecycle/dependencies";
 import { checkCredentials } from "../../../../../provider/lifecycle/engine/check-credentials";
@@ -32,6 +32,29 @@ describe("listApiServers", () => {
         listApiServers(`https://${endpoint}`, talos, addresses),
         expected.map((host) => `https://${host}`),
       );
+    });
+});
+
+describe("nodeClientOf", () => {
+  for (const [endpoint, talos, isPinned, expected] of [
+    ["10.0.0.1", "10.0.0.1", false, [undefined]],
+    ["lb.example", "10.0.0.1", true, ["https://10.0.0.1:6443"]],
+    ["lb.example", "10.0.0.1", false, []],
+    ["127.0.0.1", "127.0.0.1", true, []],
+  ] as const)
+    it(`${endpoint}, Talos at ${talos}, ${isPinned ? "with" : "without"} a pinned authority`, async () => {
+      const cluster = { server: `https://${endpoint}:6443`, "certificate-authority-data": "eA==", "insecure-skip-tls-verify": !isPinned };
+      const kubeconfig = JSON.stringify({
+        "current-context": "a",
+        contexts: [{ name: "a", context: { cluster: "a", user: "a" } }],
+        clusters: [{ name: "a", cluster }],
+        users: [{ name: "a", user: { token: "a-token-for-this-spec" } }],
+      });
+      const servers: unknown[] = [];
+      const connect = (server: unknown) => Promise.resolve(servers.push(server) as never);
+      const known = { talosEndpoints: [talos], controlPlane: ["10.0.0.1"] };
+      await nodeClientOf({ connect }, kubeconfig, known)?.("10.0.0.1");
+      assert.deepEqual(servers, expected);
     });
 });
 
