@@ -36,6 +36,7 @@ import { evictPod } from "./cluster/kubernetes/pdbs";
 import type { SimulatedCluster, SimulatedNode } from "./cluster/types";
 import { describeEvent } from "../provider/model/progress-event";
 import { liveApiServers } from "./kubernetes-api/kubernetes-api";
+import { defectsOfKind } from "./cluster/defects/passive-defects";
 
 export interface InProcessOptions {
   /** Version of the simulated talosctl, which determines the upgrade API that it uses. */
@@ -76,6 +77,7 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
   const clock = simulatedClockPort(sim, lifetime);
   const kubernetes = { clock, client: simulatedClient(sim, lifetime, { ...options, clock }) };
   const nodeClient = (address: string): Promise<KubernetesClient> | undefined => {
+    if (defectsOfKind(sim, "private-api-servers").length > 0) return undefined;
     const server = liveApiServers(sim).find((node) => node.address === address);
     return server && simulatedClient(sim, lifetime, { ...options, clock }, server).client();
   };

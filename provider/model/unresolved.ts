@@ -98,6 +98,8 @@ export interface NetworkBaseline {
   readonly servers: readonly string[];
   /** The nodes whose pods its own API server reached. */
   readonly peers: readonly string[];
+  /** Its own API server could not be addressed, so `peers` were reached through the cluster's endpoint. */
+  readonly usesEndpoint?: true | undefined;
   /** The `templateKey` of the pods that responded. */
   readonly templates: readonly string[];
 }

@@ -36,7 +36,7 @@ import { isContained } from "../model/containment";
 import { containmentAdvice } from "./node/containment";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
-import { untaintRolledBackNodes } from "./observation/observe-changes";
+import { endEarlierObservation, untaintRolledBackNodes } from "./observation/observe-changes";
 import { describeCondition } from "../report/cluster-condition";
 
 /**
@@ -124,6 +124,7 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   const { plan } = run.planned;
   const name = describeMove({ ...hop, from: hop.to });
   throwIfStopped(run, `before the ${hop.kind === "reboot" ? name : `hop to ${name}`}`);
+  if (completed === 0) await endEarlierObservation(run);
   run.hop = hop;
   reportHop(run, hop, completed);
   const isRepair = isRepairing(run);

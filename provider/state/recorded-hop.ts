@@ -36,7 +36,14 @@ const names = z.array(z.string().max(1_024)).max(16);
 const baseline = z.object({
   at: z.int(),
   bootId: word,
-  network: orAbsent(z.object({ servers: names, peers: names, templates: names })),
+  network: orAbsent(
+    z.object({
+      servers: names,
+      peers: names,
+      templates: names,
+      usesEndpoint: orAbsent(z.literal(true)),
+    }),
+  ),
   inventory: orAbsent(inventorySchema),
 });
 

@@ -28,8 +28,10 @@ export interface NetworkEvidence {
   readonly failed: readonly Probe[];
   /** The same paths with another node in place of the changed one. */
   readonly controls: readonly Probe[];
-  /** The NetworkPolicies of each failing pod's namespace, compared with the start of the hop. */
+  /** The NetworkPolicies that select each failing pod, compared with the start of the hop. */
   readonly policies: readonly ("changed" | "unchanged" | "unreadable")[];
+  /** Present if the node's network has worked with the change: the nodes that do not have the change. */
+  readonly unchanged?: readonly string[] | undefined;
 }
 
 export type NetworkVerdict =
@@ -38,16 +40,23 @@ export type NetworkVerdict =
 
 /** The node is guilty only if neither a network policy nor the other end of its paths can be the cause. */
 export function evaluateNetwork(evidence: NetworkEvidence): NetworkVerdict {
-  const { direction, failed, controls, policies } = evidence;
+  const { direction, failed, controls, policies, unchanged } = evidence;
   const templates = new Set(failed.map(({ pod }) => templateKey(pod)));
   const alike = controls.filter(({ pod }) => templates.has(templateKey(pod)));
-  const isReached = ({ result }: Probe): boolean => result === "reached";
-  if (policies.every((state) => state === "changed") && !alike.some(isReached))
+  if (policies.every((state) => state === "changed") && summarizeProbes(alike) !== "works")
     return { kind: "innocent" };
-  if (alike.some(isReached)) return { kind: "guilty", witness: alike.find(isReached) };
+  // Any control-plane node may have served these requests.
+  if (direction === "outbound" && failed.some(({ server }) => server === ""))
+    return { kind: "unknown" };
+  // A node that works with the change is no evidence that a later failure comes from the change.
+  const isWitness = ({ server, pod, result }: Probe): boolean =>
+    result === "reached" &&
+    (unchanged?.includes(direction === "inbound" ? pod.node : server) ?? true);
+  if (alike.some(isWitness)) return { kind: "guilty", witness: alike.find(isWitness) };
   if (summarizeProbes(alike) === "fails" || !policies.includes("unchanged"))
     return { kind: "unknown" };
-  if (controls.some(isReached)) return { kind: "guilty", witness: controls.find(isReached) };
+  if (controls.some(isWitness)) return { kind: "guilty", witness: controls.find(isWitness) };
+  if (unchanged !== undefined) return { kind: "unknown" };
   // The only control-plane node has no control. It is what the failing paths to different nodes have in common.
   const peers = new Set(failed.map(({ pod }) => pod.node));
   if (direction === "outbound" && peers.size > 1) return { kind: "guilty", witness: undefined };

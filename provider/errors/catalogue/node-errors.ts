@@ -225,8 +225,8 @@ export const rollErrors = {
     title: "The change breaks a node's network or one of its services.",
     why: ({ node = "", change = "", from = "", symptom = "", evidence = "" }) =>
       `${node} worked before its change, on Talos ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
-    next: ({ accept = msg`add the loss to allow` }) =>
-      msg`Repair the node, or roll the change back. No run continues the change until then. To continue although every node may lose the same:\n  ${accept}`,
+    next: ({ accept = msg`add the loss to allow`, needsPod = optional() }) =>
+      msg`Repair the node, or roll the change back. No run continues the change until then. ${needsPod && "To show that it is repaired, uncordon it, and start a pod with an HTTP readiness probe there. "}To continue although every node may lose the same:\n  ${accept}`,
   },
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, or one of its services.",

@@ -35,7 +35,8 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
 function whyNotReversible(run: RunState, changed: ChangedNode, bootId: string): string | undefined {
   const { staged, reversibleWith, verified } = changed;
   if (staged !== undefined) return "an earlier run activated its machine configuration";
-  if (reversibleWith === undefined) return "the run that changed it had planned no rollback, or it has rebooted since";
+  if (reversibleWith === undefined)
+    return "the run that changed it had planned no rollback, or it has rebooted since";
   if (reversibleWith !== runningKubernetes(run.snapshot))
     return "Kubernetes has changed since its upgrade";
   // Someone may have upgraded it again, which overwrites the previous system.

@@ -46,7 +46,7 @@ import type { WorkloadRef } from "../../workloads/workload";
 import { requireChangedNodesHealthy, startObservation } from "../observation/observe-changes";
 import { awaitMovedPods, judgeMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
 import { explainFailure, requireNotReverted } from "./reverted";
-import { recordNodeBaseline } from "../observation/node-losses";
+import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
 import { requireNoLoss } from "../observation/observe-losses";
 
 /**
@@ -164,6 +164,7 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
 
   while (!(await cordonAndDrain(turn))) await tryWayBack(turn);
   await requireChangedNodesHealthy(run);
+  await completeNodeBaseline(run, node);
 
   await renewBackup(run);
   await awaitNodeConditions(run, node, "drained");

@@ -4,7 +4,10 @@ import { unlessPortError } from "../../ports";
 import { evaluateNetwork, type NetworkEvidence } from "../../verify/pod-network";
 import type { RunState } from "../run-state";
 import { earlierControls, probeControls } from "./network-paths";
-import { describeProbe, type NodeLoss } from "./node-losses";
+import { describeProbe, isNetworkUnproven, type NodeLoss } from "./node-losses";
+import { isSelected } from "../../model/kubernetes-objects";
+import type { PodFacts } from "../../workloads/pod";
+import { unchangedNodes } from "./changed-nodes";
 
 export type Blame =
   /** `evidence` is a clause. */
@@ -19,7 +22,7 @@ export async function blameLoss(
 ): Promise<Blame> {
   if (changed.loss?.isGuilty && changed.loss.signal === loss.signal)
     return { kind: "guilty", evidence: "an earlier run has traced it to the change" };
-  if (loss.network !== undefined) return blameNetwork(run, changed.node, loss.network);
+  if (loss.network !== undefined) return blameNetwork(run, changed, loss.network);
   // A link that worked after the boot and fails later looks the same as a pulled cable.
   const isSinceBoot = changed.verified === undefined && run.progress.upgraded.has(changed.node);
   if (!isSinceBoot) return { kind: "unknown" };
@@ -28,16 +31,20 @@ export async function blameLoss(
 
 async function blameNetwork(
   run: RunState,
-  node: string,
+  changed: ChangedNode,
   { direction, failed }: Pick<NetworkEvidence, "direction" | "failed">,
 ): Promise<Blame> {
-  const namespaces = [...new Set(failed.map(({ pod }) => pod.namespace))];
-  const policies = await Promise.all(namespaces.map((namespace) => readPolicies(run, namespace)));
+  const { node, verified } = changed;
+  const isFirstTest = run.progress.upgraded.has(node)
+    ? isNetworkUnproven(run, changed)
+    : verified === undefined;
+  const unchanged = isFirstTest ? undefined : unchangedNodes(run);
+  const policies = await Promise.all(failed.map(({ pod }) => readPolicies(run, pod)));
   let controls = await unlessPortError(probeControls(run, node, direction, failed));
   if (controls === undefined) return { kind: "unknown" };
   if (controls.length === 0 && direction === "inbound" && policies.includes("unchanged"))
     controls = earlierControls(run, node, failed);
-  const verdict = evaluateNetwork({ direction, failed, controls, policies });
+  const verdict = evaluateNetwork({ direction, failed, controls, policies, unchanged });
   if (verdict.kind !== "guilty") return verdict;
   const evidence = verdict.witness
     ? describeProbe(verdict.witness)
@@ -47,7 +54,7 @@ async function blameNetwork(
 
 async function readPolicies(
   { ports, progress }: RunState,
-  namespace: string,
+  { namespace, labels }: PodFacts,
 ): Promise<NetworkEvidence["policies"][number]> {
   const selection = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", namespace };
   const policies = await unlessPortError(ports.kubernetes.objects(selection));
@@ -55,7 +62,10 @@ async function readPolicies(
   const hopStart = Math.min(
     ...(progress.hop?.nodes.flatMap(({ before }) => before?.at ?? []) ?? []),
   );
-  return policies.flatMap(writeTimes).some((time) => time >= hopStart) ? "changed" : "unchanged";
+  const selecting = policies.filter(({ spec }) =>
+    isSelected(fieldsOf(fieldsOf(spec)["podSelector"]), labels),
+  );
+  return selecting.flatMap(writeTimes).some((time) => time >= hopStart) ? "changed" : "unchanged";
 }
 
 function writeTimes({ metadata }: Fields): readonly number[] {

@@ -4,6 +4,7 @@ import { pendingHop } from "../progress";
 import type { RunState } from "../run-state";
 import { runsImage } from "../../model/images";
 import { isSameMachine, type Node } from "../../model/node";
+import { isOlder } from "../../model/version";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -15,10 +16,24 @@ export type HopStage = "under-way" | "ending";
 
 /** The nodes that stay under observation until their hop ends. A repair does not wait for what is broken already. */
 export function observedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
+  const isRepair = run.progress.hop?.isRepair || (stage === "under-way" && isRepairing(run));
+  return isRepair ? [] : verifiedNodes(run, stage);
+}
+
+/** The nodes that are compared with their baselines, also in a repair: the release that replaces a bad one may be bad too. */
+export function comparedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
+  return verifiedNodes(run, stage).filter((changed) => !isDowngraded(run, changed));
+}
+
+/** A downgrade is the way back, which no comparison may hold up. */
+export function isDowngraded({ progress }: RunState, { from }: ChangedNode): boolean {
+  return isOlder(progress.hop?.to ?? from, from);
+}
+
+function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
   const { progress, snapshot } = run;
   const hop = stage === "ending" ? progress.hop : continuedHop(run);
-  if (hop === undefined || hop.isRepair || progress.rollback !== undefined) return [];
-  if (stage === "under-way" && isRepairing(run)) return [];
+  if (hop === undefined || progress.rollback !== undefined) return [];
   const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
   return hop.nodes.filter((changed): changed is ObservedNode => {
     const { node, image, staged, verified, rollback } = changed;
@@ -40,7 +55,10 @@ export function staysObserved(run: RunState, node: string): boolean {
 }
 
 /** Whether another machine has taken the name of a node that an earlier run changed. */
-export function isReplaced({ verified, systemUuid = "", nodeId }: ChangedNode, live: Node): boolean {
+export function isReplaced(
+  { verified, systemUuid = "", nodeId }: ChangedNode,
+  live: Node,
+): boolean {
   return !isSameMachine(live, verified ?? { systemUuid, nodeId });
 }
 

@@ -34,14 +34,15 @@ export async function measureNetwork(
   const others = elsewhere.filter(({ node }) => node !== name);
   const probes = await sendProbes(run, [
     ...pathsBetween(otherServers(run, [name]), own),
-    ...pathsBetween(
-      [name],
-      choosePods(run, others, ({ node }) => node),
-    ),
+    ...pathsBetween([name], onePerNode(run, others)),
   ]);
-  // This machine may have no route to the control-plane nodes. For a worker, any of them is another node.
-  if (role === "worker" && probes.every(({ result }) => result === "unknown"))
-    probes.push(...(await sendProbes(run, pathsBetween([""], own))));
+  // This machine may have no route to the control-plane nodes. For a worker's pod, any of them is another node.
+  const needsEndpoint = probes.every(({ result }) => result === "unknown");
+  if (needsEndpoint) {
+    const onWorkers = others.filter((pod) => isRemote(run, { server: "", pod }));
+    const pods = role === "worker" ? own : onePerNode(run, onWorkers);
+    probes.push(...(await sendProbes(run, pathsBetween([""], pods))));
+  }
   memory(run).latest = probes;
   memory(run).isForbidden ||= probes.some(({ result }) => result === "forbidden");
   for (const { pod, result } of probes)
@@ -50,9 +51,10 @@ export async function measureNetwork(
   const distinct = (names: readonly string[]): string[] =>
     [...new Set(names)].filter((each) => each !== name);
   return {
-    servers: distinct(reached.map(({ server }) => server)),
+    servers: distinct(reached.filter(({ pod }) => pod.node === name).map(({ server }) => server)),
     peers: distinct(reached.map(({ pod }) => pod.node)),
     templates: distinct(reached.map(({ pod }) => templateKey(pod))),
+    ...(needsEndpoint && role === "controlplane" && { usesEndpoint: true }),
   };
 }
 
@@ -60,7 +62,7 @@ export async function measureNetwork(
 export async function probeNetwork(
   run: RunState,
   node: string,
-  { servers, peers }: NetworkBaseline,
+  { servers, peers, usesEndpoint }: NetworkBaseline,
 ): Promise<Readonly<Record<Direction, readonly Probe[]>>> {
   const own = await listKnownTargets(run, servers.length > 0 ? [node] : []);
   const others = await listKnownTargets(
@@ -69,16 +71,28 @@ export async function probeNetwork(
   );
   const usable = servers.filter((server) => isUsable(run, server));
   const [inbound, outbound] = await Promise.all([
-    sendProbes(run, pathsBetween(usable, choosePods(run, own, templateKey))),
-    sendProbes(
-      run,
-      pathsBetween(
-        [node],
-        choosePods(run, others, (pod) => pod.node),
-      ),
-    ),
+    own.length > 0
+      ? sendProbes(run, pathsBetween(usable, choosePods(run, own, templateKey)))
+      : probeOtherPods(run, node, usable),
+    sendProbes(run, pathsBetween([usesEndpoint ? "" : node], onePerNode(run, others))),
   ]);
   return { inbound, outbound };
+}
+
+/** Any pod can show that a node has recovered from a loss. One that was never measured proves nothing by failing. */
+async function probeOtherPods(
+  run: RunState,
+  node: string,
+  servers: readonly string[],
+): Promise<readonly Probe[]> {
+  if (!run.progress.hop?.nodes.some((each) => each.node === node && each.loss)) return [];
+  const pods = choosePods(run, await listTargets(run, node), templateKey);
+  const probes = await sendProbes(run, pathsBetween(servers, pods));
+  return probes.filter(({ result }) => result === "reached");
+}
+
+function onePerNode(run: RunState, pods: readonly PodFacts[]): readonly PodFacts[] {
+  return choosePods(run, pods, ({ node }) => node);
 }
 
 /** Probes failing paths with other nodes in place of this one, unchanged ones first. Throws PortError. */
@@ -152,9 +166,16 @@ function controlPlane({ snapshot }: RunState): readonly Node[] {
   return snapshot.nodes.filter(({ role }) => role === "controlplane");
 }
 
-/** A node that is down for its upgrade, or has failed, says nothing about the other end of a path. */
-function isUsable({ progress: { nodes } }: RunState, node: string): boolean {
-  return nodes.statusOf(node) === "in-service";
+/** A node that is down for its upgrade, has failed or awaits its repair says nothing about the other end of a path. */
+function isUsable(
+  { progress: { nodes, hop, upgraded }, snapshot }: RunState,
+  node: string,
+): boolean {
+  if (nodes.statusOf(node) !== "in-service") return false;
+  if (hop?.replaces === undefined || upgraded.has(node)) return true;
+  return !snapshot.nodes.some(
+    ({ name, talosVersion }) => name === node && talosVersion === hop.replaces,
+  );
 }
 
 function otherServers(run: RunState, excluded: readonly string[]): readonly string[] {

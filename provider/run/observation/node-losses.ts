@@ -49,6 +49,16 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
   progress.nodeBaselines.set(node.name, { ...before, bootId: node.bootId });
 }
 
+/** Call after the drain. A control-plane node may have had the only pods to probe, which now run on other nodes. */
+export async function completeNodeBaseline(run: RunState, node: Node): Promise<void> {
+  const { nodeBaselines } = run.progress;
+  const before = nodeBaselines.get(node.name);
+  if (node.role !== "controlplane" || before?.network?.peers.length !== 0) return;
+  const network = await unlessPortError(measureNetwork(run, node));
+  if (network !== undefined && network.peers.length > 0)
+    nodeBaselines.set(node.name, { ...before, network });
+}
+
 /** Whether `allow` accepts this kind of loss with the Talos version of the current hop. */
 export function isLossAllowed({ request, progress }: RunState, signal: LossSignal): boolean {
   const entry = acceptLossEntry(signal, progress.hop?.to ?? "");
@@ -73,7 +83,8 @@ export async function compareNode(
     reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
   const isNetworkIntact = network === "intact";
   const isInventoryIntact = losses.length === 0 && unchecked.length === 0;
-  if (isNetworkIntact) memory(run).networkChecked.add(before.bootId);
+  if (isNetworkIntact && !before.network?.usesEndpoint)
+    memory(run).networkChecked.add(before.bootId);
   if (isInventoryIntact) memory(run).inventoryChecked.add(before.bootId);
   const loss = typeof network === "string" ? losses[0] : network;
   return { loss, isNetworkIntact, isInventoryIntact };

@@ -2,10 +2,16 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { unlessPortError } from "../../ports";
 import { createQueue } from "../../ports/waiting";
 import { withRetry } from "../../verify/wait-for";
-import { updateChangedNode } from "../begun-hop";
+import { continuedHop, isRepairing, updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
 import { perRun, type RunState } from "../run-state";
-import { describeChange, type HopStage, observedNodes, unobservedNodes } from "./changed-nodes";
+import {
+  comparedNodes,
+  describeChange,
+  type HopStage,
+  observedNodes,
+  unobservedNodes,
+} from "./changed-nodes";
 import { moveFailingPods, runCounterTest, setTaints, type TestResult } from "./counter-test";
 import { requireSameBoots } from "./observe-boots";
 import { acceptPods, observePods, type PodFault, recordUnhealthy } from "./pod-faults";
@@ -64,10 +70,16 @@ export function requireChangedNodesHealthy(
   });
 }
 
+/** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
+export async function endEarlierObservation(run: RunState): Promise<void> {
+  const isOtherHop = continuedHop(run) === undefined && !isRepairing(run);
+  if (isOtherHop && run.progress.hop?.nodes.length) await endObservation(run);
+}
+
 /** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
 export async function endObservation(run: RunState): Promise<void> {
   await requireChangedNodesHealthy(run, { stage: "ending" });
-  reportUnchecked(run, observedNodes(run, "ending"));
+  reportUnchecked(run, comparedNodes(run, "ending"));
 }
 
 /**

@@ -2,14 +2,20 @@ import { allowCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { acceptLossEntry, allowEntries } from "../../model/allow";
 import type { ChangedNode, NodeBaseline } from "../../model/unresolved";
-import { isOlder } from "../../model/version";
 import { requestLimiter } from "../../ports/requests";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { type Blame, blameLoss } from "./blame-loss";
-import { describeChange, type HopStage, isReplaced, observedNodes, runsChange } from "./changed-nodes";
+import {
+  describeChange,
+  type HopStage,
+  isDowngraded,
+  isReplaced,
+  comparedNodes,
+  runsChange,
+} from "./changed-nodes";
 import { setTaints } from "./counter-test";
 import {
   type Comparison,
@@ -19,7 +25,7 @@ import {
   type NodeLoss,
 } from "./node-losses";
 import { recordVerdict } from "./verdict";
-import { unlessPortError } from "../../ports";
+import { timeOfDay, unlessPortError } from "../../ports";
 import { listKnownTargets } from "./network-paths";
 import { removeTaints } from "../drain/taints";
 
@@ -28,6 +34,10 @@ const intervalMs = 3_000;
 const convergenceMs = 90_000;
 /** Longer than Kubernetes takes to report the pods of a dead node as unready. */
 const lateLossMs = 60_000;
+/** Added while a loss can be neither confirmed nor ruled out. */
+const unreadableMs = 60_000;
+/** A fault that shows this soon after a node's change may be about to show on the nodes that followed it. */
+const recentMs = 30 * 60_000;
 /** Between two nodes, so that the load per node does not grow with the cluster. */
 const nodesPerRound = 3;
 /** Probes that hang must leave connections for the renewal of the Lease. */
@@ -70,7 +80,7 @@ export async function requireNoLoss(run: RunState, node: string, address?: strin
 export async function requireNoLateLoss(run: RunState, stage: HopStage): Promise<void> {
   const { comparedAt } = memory(run);
   const lastTime = ({ node }: Subject): number => comparedAt.get(node) ?? 0;
-  const all = subjectsOf(run, observedNodes(run, stage)).toSorted(
+  const all = subjectsOf(run, comparedNodes(run, stage)).toSorted(
     (a, b) => lastTime(a) - lastTime(b),
   );
   const due: Subject[] = [];
@@ -87,14 +97,13 @@ async function canShowNetwork(run: RunState, subject: Subject): Promise<boolean>
   return pods !== undefined && pods.length > 0;
 }
 
-/** A downgrade is the way back, which nothing may hold up. */
 function subjectsOf(run: RunState, changed: readonly ChangedNode[]): readonly Subject[] {
   const nodes = new Map(run.snapshot.nodes.map((node) => [node.name, node]));
   return changed.flatMap((each) => {
-    const { before, from } = each;
+    const { before } = each;
     const live = nodes.get(each.node);
     if (before === undefined || live === undefined) return [];
-    if (isOlder(run.progress.hop?.to ?? from, from)) return [];
+    if (isDowngraded(run, each)) return [];
     if (!run.progress.upgraded.has(each.node) && isReplaced(each, live)) return [];
     return { ...each, before, address: live.address };
   });
@@ -111,14 +120,17 @@ async function requireIntact(run: RunState, subjects: readonly Subject[]): Promi
     updateChangedNode(run, subject.node, { loss: { signal: loss.signal, isGuilty } });
   }
   const error = lossError(run, reported);
-  if (guilty.length > 0) await convict(run, guilty, error);
+  if (guilty.length > 0) await declareGuilty(run, guilty, error);
   throw error;
 }
 
 async function examine(run: RunState, subject: Subject): Promise<readonly Case[]> {
   const { node, before } = subject;
   const comparison = await awaitComparison(run, subject);
-  const loss = comparison.loss ?? unrefutedLoss(run, subject, comparison);
+  // A guilty node must show that it has recovered. It would otherwise pass once its unreachable pods have moved away.
+  const needsEvidence = subject.loss?.isGuilty === true;
+  const loss =
+    comparison.loss ?? (needsEvidence ? unrefutedLoss(run, subject, comparison) : undefined);
   if (loss === undefined) {
     if (subject.loss !== undefined) updateChangedNode(run, node, { loss: undefined });
     return [];
@@ -135,14 +147,14 @@ async function examine(run: RunState, subject: Subject): Promise<readonly Case[]
   return examine(run, { ...subject, before: withoutNetwork });
 }
 
-/** A guilty node must show that it has recovered. It would otherwise pass once its unreachable pods have been moved away. */
+/** The loss that an earlier comparison has recorded, unless this one shows that it is over. */
 function unrefutedLoss(
   run: RunState,
   subject: Subject,
   comparison: Comparison,
 ): NodeLoss | undefined {
   const { loss } = subject;
-  if (!loss?.isGuilty || isLossAllowed(run, loss.signal) || !runsChange(run, subject))
+  if (loss === undefined || isLossAllowed(run, loss.signal) || !runsChange(run, subject))
     return undefined;
   if (isIntact(comparison, loss)) return undefined;
   return { signal: loss.signal, symptom: `nothing shows that its ${loss.signal} has recovered` };
@@ -152,26 +164,27 @@ function isIntact(comparison: Comparison, { signal }: Pick<NodeLoss, "signal">):
   return signal === "pod-network" ? comparison.isNetworkIntact : comparison.isInventoryIntact;
 }
 
-/** Gives a loss time to end, and returns the last comparison. */
+/** Gives a loss time to end, and returns the last comparison. One that cannot be read does not end the wait at once. */
 async function awaitComparison(run: RunState, subject: Subject): Promise<Comparison> {
   const { clock } = run.ports;
   let last = await compare(run, subject);
-  if (last.loss === undefined) return last;
-  let { loss } = last;
+  const first = last.loss ?? unrefutedLoss(run, subject, last);
+  if (first === undefined) return last;
+  let loss = first;
   let since = clock.now();
   const poll = async (): Promise<PollResult<undefined>> => {
     last = await compare(run, subject);
     if (last.loss !== undefined && last.loss.signal !== loss.signal) since = clock.now();
     loss = last.loss ?? loss;
-    const isOver = isIntact(last, loss) || clock.now() - since >= graceMs(run, subject, loss);
-    return isOver
-      ? { kind: "passed", value: undefined }
-      : { kind: "waiting", reason: loss.symptom };
+    const limitMs = graceMs(run, subject, loss) + (last.loss === undefined ? unreadableMs : 0);
+    if (isIntact(last, loss) || clock.now() - since >= limitMs)
+      return { kind: "passed", value: undefined };
+    return { kind: "waiting", reason: loss.symptom };
   };
   await waitFor(run.ports, {
     node: subject.node,
     what: "it to be as healthy as before its change",
-    deadlineMs: run.request.timeouts.recoveryMs + convergenceMs,
+    deadlineMs: run.request.timeouts.recoveryMs + convergenceMs + unreadableMs,
     intervalMs,
     interruption: () => stopError(run, `while ${subject.node} was degraded`),
     poll,
@@ -202,6 +215,7 @@ function lossError(run: RunState, { subject, loss, blame }: Case): UpgradeError 
     change: runsChange(run, subject) ? describeChange(run, subject) : "its previous system",
     from: subject.from,
     symptom: loss.symptom,
+    ...(loss.signal === "pod-network" && loss.network === undefined && { needsPod: "yes" }),
     accept: allowCommand(allowEntries(run.request), entry),
   };
   if (blame.kind !== "guilty") return new UpgradeError("CHANGED_NODE_DEGRADED", { values });
@@ -212,20 +226,30 @@ function lossError(run: RunState, { subject, loss, blame }: Case): UpgradeError 
 
 /**
  * Another changed node is exposed if it has the same loss. A broken pod network may also be hidden on a node that has had
- * no pod to show it, or less time.
+ * no pod to show it or less time, or is still rebooting.
  */
-async function convict(run: RunState, guilty: readonly Case[], error: UpgradeError): Promise<void> {
+async function declareGuilty(
+  run: RunState,
+  guilty: readonly Case[],
+  error: UpgradeError,
+): Promise<void> {
   const broken = guilty.map(({ subject }) => subject.node);
   const signals = new Set(guilty.map(({ loss }) => loss.signal));
   const firstAt = Math.min(...guilty.map(({ subject }) => subject.before.at));
-  const exposed = [...broken];
-  const others = subjectsOf(run, observedNodes(run, "ending")).filter(
+  const isRecent = timeOfDay(run.ports.clock) - firstAt < recentMs;
+  const { hop, nodes } = run.progress;
+  const rebooting = (hop?.nodes ?? [])
+    .map(({ node }) => node)
+    .filter((node) => nodes.inFlight.has(node));
+  const exposed = [...new Set([...broken, ...(signals.has("pod-network") ? rebooting : [])])];
+  const others = subjectsOf(run, comparedNodes(run, "ending")).filter(
     ({ node }) => !broken.includes(node),
   );
   for (const other of others) {
     const { loss } = await compare(run, other);
+    const hasHadLessTime = isRecent && other.before.at > firstAt;
     const mayHideIt =
-      signals.has("pod-network") && (isNetworkUnproven(run, other) || other.before.at > firstAt);
+      signals.has("pod-network") && (isNetworkUnproven(run, other) || hasHadLessTime);
     // A control-plane node's own requests also fail if they go to a broken node.
     const isOwnLoss = loss?.network?.failed.some(({ pod }) => !broken.includes(pod.node)) ?? true;
     if (mayHideIt || (loss !== undefined && signals.has(loss.signal) && isOwnLoss))

@@ -49,6 +49,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "last-replicas": injectLastReplicas,
   "plugin-crashes": injectPlugin,
   "pod-network-down": passive,
+  "private-api-servers": passive,
   "pods-crash": passive,
   "inventory-lost": passive,
   "gpu-not-found": injectGpu,

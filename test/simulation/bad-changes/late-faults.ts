@@ -86,7 +86,9 @@ export const innocentEvents = {
   },
   "an application's image can no longer be pulled": ({ sim, at }) => {
     injectObjects(sim, [appWith({ image: "example.org/shop:1", imagePullPolicy: "Always" })]);
-    at("uncordon", 1, () => armFault(sim, { kind: "image-missing", reference: "example.org/shop:1" }));
+    at("uncordon", 1, () =>
+      armFault(sim, { kind: "image-missing", reference: "example.org/shop:1" }),
+    );
   },
   "an application takes 100 s to start": ({ sim }) => {
     injectObjects(sim, [appWith({ readinessProbe: { initialDelaySeconds: 100 } })]);

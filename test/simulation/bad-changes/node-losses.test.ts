@@ -5,7 +5,13 @@ import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { existingStack, type Stack } from "../cases/existing-stack";
 import { badVersion, cordonedNodes } from "./breakages";
 import { type Arrange, changedNodes, guiltyChanges, workingPods } from "./late-faults";
-import { addAgent, breakNetwork, guiltyLosses, innocentLosses } from "./node-losses";
+import {
+  addAgent,
+  addApplication,
+  breakNetwork,
+  guiltyLosses,
+  innocentLosses,
+} from "./node-losses";
 import { operations } from "../../../simulator/cluster/operations";
 
 const hourMs = 3_600_000;
@@ -70,7 +76,10 @@ describe("a release that takes something from a node whose pods stay ready", () 
   it("refuses an acceptance that lacks a known signal or a version", async () => {
     const { stack, request } = await arrange(addAgent);
     for (const entry of ["accept-loss:link", `accept-loss:network@${badVersion}`])
-      assert.match((await stack.up({ ...request, allow: [entry] })).text, /allow.*accept-loss:link@/);
+      assert.match(
+        (await stack.up({ ...request, allow: [entry] })).text,
+        /allow.*accept-loss:link@/,
+      );
     assert.deepEqual(changedNodes(stack), []);
   });
 
@@ -94,6 +103,60 @@ describe("a release that takes something from a node whose pods stay ready", () 
       await assertEnds(stack, { ...request, talosVersion: "1.13.5" }, code);
       assert.deepEqual(stack.boots(), isFixed ? [0, 2, 1, 1] : [0, 2, 0, 0]);
     });
+
+  it("stops the next release too, if only pods that move show that it is broken", async () => {
+    const { stack, request } = await arrange(withMovedPods);
+    await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+    injectDefect(stack.sim, { kind: "pod-network-down", talosVersion: "1.13.5" });
+    await assertEnds(stack, { ...request, talosVersion: "1.13.5" }, "CHANGE_BREAKS_NODE");
+    assert.deepEqual(stack.boots(), [0, 2, 0, 0]);
+  });
+
+  it("takes a new pod as evidence that an emptied node has recovered", async () => {
+    const { stack, request } = await arrange(addApplication);
+    const repair = breakNetwork(stack);
+    await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+    repair();
+    addAgent(stack);
+    await assertEnds(stack, request, "done");
+  });
+
+  for (const [nodes, code] of [
+    [undefined, "CHANGED_NODE_DEGRADED"],
+    [workers, "ROLLED_BACK"],
+  ] as const)
+    it(`ends with ${code} if the API servers are behind a load balancer`, async () => {
+      const { stack, request } = await arrange(withAgent, { nodes, rollbackOnFailure: true }, 3);
+      injectDefect(stack.sim, { kind: "private-api-servers" });
+      await assertEnds(stack, request, code);
+      assert.deepEqual(
+        workers.filter((name) => changedNodes(stack).includes(name)),
+        [],
+      );
+    });
+
+  it("blames nobody if the first node fails while the others work, and starts no further hop", async () => {
+    const { stack, request } = await arrange(addAgent, {
+      nodes: undefined,
+      rollbackOnFailure: true,
+    });
+    const defect = {
+      kind: "pod-network-down",
+      talosVersion: badVersion,
+      node: workers[0],
+    } as const;
+    stack.at("down", 4, () => injectDefect(stack.sim, defect));
+    await assertEnds(stack, request, "CHANGED_NODE_DEGRADED");
+    await assertEnds(stack, { ...request, rebootRequest: "now" }, "CHANGED_NODE_DEGRADED");
+    assert.deepEqual(stack.boots(), [1, 1, 1, 1]);
+  });
+
+  it("is not cleared by probes that cannot be sent", async () => {
+    const { stack, request } = await arrange(withAgent);
+    await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+    injectDefect(stack.sim, { kind: "missing-permission", verb: "get", resource: "pods/proxy" });
+    await assertEnds(stack, request, "CHANGE_BREAKS_NODE");
+  });
 
   it("lets the operator go back", async () => {
     const { stack, request } = await arrange(withMovedPods);

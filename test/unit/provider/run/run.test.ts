@@ -102,7 +102,10 @@ describe("runUpgrade", () => {
       const [subjects = ""] = text.split(": ");
       const isNamed = subjects.split(", ").every((subject) => names.includes(subject));
       const mentioned = names.filter((name) => text.includes(name));
-      assert.ok(isNamed || mentioned.length === 0 || /^(waiting|taking|no etcd|Not checked)/.test(text), text);
+      assert.ok(
+        isNamed || mentioned.length === 0 || /^(waiting|taking|no etcd|Not checked)/.test(text),
+        text,
+      );
     }
   });
 

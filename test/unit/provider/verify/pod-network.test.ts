@@ -52,6 +52,22 @@ describe("evaluateNetwork", () => {
     ],
     ["the same template fails elsewhere too", { controls: [failingSibling, otherApp] }, "unknown"],
     ["the API server reaches nothing", { controls: [probe("dns", "unreachable")] }, "unknown"],
+    [
+      "it fails later, and an unchanged node works",
+      { controls: [sibling], unchanged: ["other"] },
+      "guilty",
+    ],
+    [
+      "it fails later, and only a changed node works",
+      { controls: [sibling], unchanged: [] },
+      "unknown",
+    ],
+    ["the only API server fails later", { ...twoPeers, unchanged: ["a", "other"] }, "unknown"],
+    [
+      "an unknown API server fails",
+      { direction: "outbound", failed: twoPeers.failed.map((each) => ({ ...each, server: "" })) },
+      "unknown",
+    ],
     ["there is no control", {}, "unknown"],
     ["the only API server fails to reach one node", { direction: "outbound" }, "unknown"],
     ["it fails to reach two nodes", twoPeers, "guilty"],

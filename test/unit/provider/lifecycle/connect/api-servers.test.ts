@@ -4,7 +4,10 @@ import { mock } from "node:test";
 import type * as httpModule from "../../../../../provider/adapters/kubernetes/http-exchange";
 import { parseKubeconfig } from "../../../../../provider/adapters/kubernetes/kubeconfig";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
-import { listApiServers, nodeClientOf } from "../../../../../provider/lifecycle/connect/api-servers";
+import {
+  listApiServers,
+  nodeClientOf,
+} from "../../../../../provider/lifecycle/connect/api-servers";
 import { openCluster } from "../../../../../provider/lifecycle/connect/open-cluster";
 import type { OpenCluster } from "../../../../../provider/lifecycle/dependencies";
 import { checkCredentials } from "../../../../../provider/lifecycle/engine/check-credentials";
@@ -43,7 +46,11 @@ describe("nodeClientOf", () => {
     ["127.0.0.1", "127.0.0.1", true, []],
   ] as const)
     it(`${endpoint}, Talos at ${talos}, ${isPinned ? "with" : "without"} a pinned authority`, async () => {
-      const cluster = { server: `https://${endpoint}:6443`, "certificate-authority-data": "eA==", "insecure-skip-tls-verify": !isPinned };
+      const cluster = {
+        server: `https://${endpoint}:6443`,
+        "certificate-authority-data": "eA==",
+        "insecure-skip-tls-verify": !isPinned,
+      };
       const kubeconfig = JSON.stringify({
         "current-context": "a",
         contexts: [{ name: "a", context: { cluster: "a", user: "a" } }],

@@ -48,6 +48,7 @@ const seenElsewhere = [
   "missing-extension",
   "pod-network-down",
   "pods-crash",
+  "private-api-servers",
 ] as const;
 type SeenHere = Exclude<Defect["kind"], (typeof seenElsewhere)[number]>;
 
