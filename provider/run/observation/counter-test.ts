@@ -8,7 +8,12 @@ import { stopError } from "../stopping";
 import { unchangedNodes } from "./changed-nodes";
 import { steadyMsFor } from "./pod-symptoms";
 import { listed, nameOf } from "../../model/text";
-import { describeUnreadyPod, failureReason } from "../../workloads/failing-pods";
+import {
+  describeUnreadyPod,
+  failureReason,
+  isStalled,
+  isStarting,
+} from "../../workloads/failing-pods";
 import {
   isActive,
   isServing,
@@ -17,6 +22,7 @@ import {
   restartCount,
 } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
+import { notStartedMs } from "./pod-faults";
 
 const intervalMs = 2_000;
 
@@ -102,6 +108,8 @@ async function moveToUnchangedNode(
   );
   const known = new Set(siblings.map(({ uid }) => uid));
   const unchanged = unchangedNodes(run);
+  // A start that is slow everywhere, as with a large volume, must not pass here only because it gets more time.
+  const startLimitMs = isCreating(pod) ? notStartedMs(run, pod) / 2 : Infinity;
   let isEvicted = false;
   let readySince: number | undefined;
   const poll = async (): Promise<PollResult<TestResult>> => {
@@ -118,7 +126,9 @@ async function moveToUnchangedNode(
       const reason = `its replacement was scheduled on ${replacement.node}, which has the change too`;
       return { kind: "passed", value: { kind: "unknown", reason } };
     }
-    if (restartCount(replacement) > 0) return { kind: "passed", value: { kind: "innocent" } };
+    const isSlowToo = isCreating(replacement) && notStartedMs(run, replacement) > startLimitMs;
+    if (isSlowToo || restartCount(replacement) > 0)
+      return { kind: "passed", value: { kind: "innocent" } };
     readySince = replacement.ready ? (readySince ?? clock.now()) : undefined;
     if (readySince === undefined)
       return { kind: "waiting", reason: describeUnreadyPod(replacement) };
@@ -140,6 +150,11 @@ async function moveToUnchangedNode(
   });
   if (result.kind === "passed") return result.value;
   return { kind: "unknown", reason: `the attempt to move it timed out: ${result.lastReason}` };
+}
+
+/** Whether none of the pod's containers has run yet, and its kubelet reports no error. */
+function isCreating(pod: PodFacts): boolean {
+  return !pod.ready && restartCount(pod) === 0 && !isStarting(pod) && !isStalled(pod);
 }
 
 /** Evicts the pods, so that their replacements start on unchanged nodes. Whatever fails here only leaves a pod down. */

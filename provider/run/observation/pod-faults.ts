@@ -88,7 +88,7 @@ function isSlowToStart(run: RunState, pod: PodFacts): boolean {
   return notStartedMs(run, pod) >= Math.min(usualStartMs, run.request.timeouts.recoveryMs);
 }
 
-/** The time since the pod was first seen on a changed node without a running container. */
+/** The time since the pod was first seen without a running container. */
 export function notStartedMs(run: RunState, { uid }: PodFacts): number {
   const now = run.ports.clock.now();
   return now - getOrCreate(memory(run).notStartedSince, uid, () => now);
