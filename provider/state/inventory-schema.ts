@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Inventory } from "../model/inventory";
-import { orAbsent } from "./recorded-hop";
+import { orAbsent } from "./lenient-schemas";
 
 const name = z.string().max(253);
 

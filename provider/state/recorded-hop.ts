@@ -3,25 +3,13 @@ import { components } from "../model/gate";
 import { type BegunHop, lossSignals } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
+import { orAbsent, validItems } from "./lenient-schemas";
 
 const maxNodes = 64;
 /** A quarter of the run record. */
 const maxLength = 16_384;
 /** The newest nodes may not have been compared with their baselines yet. */
 const keptBaselines = 4;
-
-/** A malformed value counts as absent: any client may have written the record. */
-export function orAbsent<Value>(
-  schema: z.ZodType<Value>,
-): z.ZodCatch<z.ZodOptional<z.ZodType<Value>>> {
-  return schema.optional().catch(undefined);
-}
-
-/** A list without its malformed items. */
-export function validItems<Item>(item: z.ZodType<Item>): z.ZodType<Item[]> {
-  const items = z.array(z.unknown()).catch([]);
-  return items.transform((all) => all.flatMap((each) => item.safeParse(each).data ?? []));
-}
 
 export const version = z.string().transform(parseVersion).pipe(z.string());
 export const targetSchema = z.object({ talos: orAbsent(version), kubernetes: orAbsent(version) });

@@ -12,7 +12,8 @@ import {
   lastFallback,
   type UnresolvedFallback,
 } from "./fallbacks";
-import { orAbsent, validItems, version } from "./recorded-hop";
+import { orAbsent, validItems } from "./lenient-schemas";
+import { version } from "./recorded-hop";
 
 /** An eighth of the run record. */
 const maxLength = 8_192;

@@ -8,7 +8,8 @@ import {
   stagedDigests,
 } from "../model/configuration-rollout";
 import type { NodesOf } from "../model/snapshot";
-import { flag, validItems } from "./recorded-hop";
+import { validItems } from "./lenient-schemas";
+import { flag } from "./recorded-hop";
 
 const maxActivations = 16;
 const maxDigests = 1_000;

@@ -4,16 +4,8 @@ import { parseJson } from "../model/fields";
 import type { TargetVersions } from "../model/gate";
 import type { BackupPoint, BegunHop, WorkWait } from "../model/unresolved";
 import type { Version } from "../model/version";
-import {
-  fitHop,
-  flag,
-  hopSchema,
-  orAbsent,
-  readHop,
-  targetSchema,
-  validItems,
-  version,
-} from "./recorded-hop";
+import { orAbsent, validItems } from "./lenient-schemas";
+import { fitHop, flag, hopSchema, readHop, targetSchema, version } from "./recorded-hop";
 import type { Holder } from "../model/holder";
 import type { ConfigurationRollout } from "../model/configuration-rollout";
 import type { Rejection } from "../model/fallback";

@@ -1,13 +1,14 @@
 import { cliCommand, configSetCommand, pulumiUp } from "../commands";
 import { type Message, msg } from "../message";
 import { optional, type OptionalText, optionalMessage } from "../error-entry";
-import { exclusionLabel, ownExclusionLabel } from "../../model/node";
 
 const again = msg`run ${pulumiUp} again: it skips what is done.`;
 
 /** The selector keeps a label that someone else has set. */
 function removeOwnExclusion(node: string): string {
-  return `kubectl label nodes --field-selector metadata.name=${node} -l ${ownExclusionLabel} ${exclusionLabel.key}- ${ownExclusionLabel}-`;
+  const key = "node.kubernetes.io/exclude-from-external-load-balancers";
+  const marker = "talos-upgrade.pulumi.com/excluded";
+  return `kubectl label nodes --field-selector metadata.name=${node} -l ${marker} ${key}- ${marker}-`;
 }
 
 /** Advice for a request that the API server rejected because an admission webhook is down; else undefined. */
