@@ -146,6 +146,11 @@ function specOf(type: ts.Type, name: string, conversion: Conversion): TypeSpec {
     const own = name + suffix.replace(/^./, (letter) => letter.toUpperCase());
     return JSON.stringify(alternativeOf(each, own, conversion));
   });
+  // Keywords next to free text, as in `drain.localData`, keep their enum.
+  const keywords = present.filter((each) => each.isStringLiteral()).map(({ value }) => value);
+  const takesText = present.some(({ flags }) => flags & ts.TypeFlags.String);
+  if (conversion.isInput && takesText && keywords.length > 1)
+    specs.push(JSON.stringify(enumOf(keywords.toSorted(), name, conversion)));
   // Sorted, because the compiler orders a union by when it first met each type.
   const distinct = [...new Set(specs)].toSorted().map((text) => JSON.parse(text) as TypeSpec);
   return distinct.length > 1 ? { oneOf: distinct } : (distinct[0] ?? anyType);
