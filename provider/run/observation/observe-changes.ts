@@ -21,6 +21,7 @@ import { awaitLastingFaults, describeFault, type Selection } from "./lasting-fau
 import { reportUnchecked } from "./node-losses";
 import { requireNoLateLoss } from "./observe-losses";
 import { recordVerdict, verdictOf } from "./verdict";
+import { recordFailingReplacement } from "../workloads/crashing-pods";
 
 const memory = perRun(() => ({
   /** Parallel workers take turns, so that a pod is tested once. */
@@ -105,6 +106,7 @@ async function judgeFaults(run: RunState, selection: Selection): Promise<void> {
     const result = await runCounterTest(run, first.pod, changed);
     if (result.kind !== "innocent") throw await conclude(run, { stage, first, result });
     recordUnhealthy(run, first.pod);
+    recordFailingReplacement(run, first.pod);
     run.ports.reporter.warn(
       `${workloadName(first.pod)} also fails on an unchanged node, so the change is not the cause`,
     );

@@ -1,7 +1,7 @@
 import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { timeOfDay } from "../../ports";
 import { perRun, type RunState } from "../run-state";
-import type { ObservedNode } from "./changed-nodes";
+import { type ObservedNode, unchangedNodes } from "./changed-nodes";
 import { minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
 import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
@@ -12,6 +12,7 @@ import {
   isActive,
   isServing,
   lastStartedAt,
+  needsEviction,
   type PodFacts,
   restartCount,
 } from "../../workloads/pod";
@@ -65,8 +66,12 @@ export async function observePods(
   };
   const pods = (await listConfirmed(run, isSuspect)).filter(isObserved);
   for (const { verified } of changed) for (const key of verified.unhealthy) unhealthy.add(key);
+  // An interrupted run may have moved every replica to a changed node. Only the counter-test shows whether they worked.
+  const isResuming = progress.begun.length === 0 && unchangedNodes(run).length > 0;
+  const mayHaveMoved = (pod: PodFacts): boolean =>
+    isResuming && hosts.has(pod.node) && pod.controller !== undefined && needsEviction(pod);
   for (const pod of pods) {
-    if (worksSteadily(pod, now)) working.add(templateKey(pod));
+    if (worksSteadily(pod, now) || mayHaveMoved(pod)) working.add(templateKey(pod));
     // Later, a pod may also fail because a node that it needs is down.
     else if (progress.begun.length === 0 && isFailingWithoutChange(pod, hosts, now))
       unhealthy.add(templateKey(pod));

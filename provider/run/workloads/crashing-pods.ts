@@ -1,7 +1,7 @@
 import { timeOfDay } from "../../ports";
 import { perRun, type RunState } from "../run-state";
 import { isCrashLooping } from "../../workloads/failing-pods";
-import { isServing, type PodFacts } from "../../workloads/pod";
+import { isServing, type PodFacts, restartCount } from "../../workloads/pod";
 import { controllerOf, workloadKey, workloadOf } from "../../workloads/workload";
 import type { CachedReads } from "./cached-reads";
 
@@ -20,8 +20,17 @@ export function recordCrashingPods(run: RunState, pods: readonly PodFacts[]): vo
   atStart(run).controllers = new Set(crashing.map(controllerKey));
 }
 
+/** The controllers whose pod a counter-test has replaced before the run's first change. */
+const replaced = perRun(() => new Set<string>());
+
+/** Call if the pod's replacement fails too. That has not crashed often enough yet to show its loop. */
+export function recordFailingReplacement(run: RunState, pod: PodFacts): void {
+  if (run.progress.begun.length === 0) replaced(run).add(controllerKey(pod));
+}
+
 /** Whether the pod is in a crash loop that the run has not caused. It may be Ready between two crashes. */
 export function isStillCrashing(run: RunState, pod: PodFacts): boolean {
+  if (replaced(run).has(controllerKey(pod)) && restartCount(pod) > 0) return true;
   const predatesRun =
     atStart(run).controllers?.has(controllerKey(pod)) ?? run.progress.begun.length === 0;
   return predatesRun && isCrashLooping(pod, timeOfDay(run.ports.clock));

@@ -185,6 +185,20 @@ describe("a failure that the change has not caused", () => {
     });
 });
 
+describe("an application that is rolled out between two jobs, and crashes on every node", () => {
+  it("does not stop the resumed hop", async () => {
+    const { stack, request } = await arrange(() => ({ rollbackOnFailure: true }));
+    stack.at("cordon", 2, () => stack.kill());
+    await stack.up(request);
+    stack.sim.defects.add({ kind: "pods-crash", app });
+    injectObjects(stack.sim, [deployment({ name: app })]);
+    await stack.wait(hourMs);
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "done", text);
+  });
+});
+
 describe("seeded upgrades with a late fault or an innocent event", () => {
-  for (const seed of [1, 2, 3, 4]) it(`seed ${seed}`, () => runLateFaultSeed(seed));
+  // In 367, a run is killed after it has moved every replica to a changed node.
+  for (const seed of [1, 2, 3, 4, 367]) it(`seed ${seed}`, () => runLateFaultSeed(seed));
 });
