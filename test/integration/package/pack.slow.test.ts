@@ -170,7 +170,7 @@ describe("the package as npm packs it", function () {
       const { v1 } = createRequire(process.cwd() + "/_.js")("pulumi-talos-upgrade/runtime");
       v1.check({}, { talosVersion: "latest" }).then(({ failures }) =>
         console.log(failures.map(({ reason }) => reason).sort().join(" ")));`;
-    assert.match(await node("-e", program), /kubernetesVersion.*talosVersion/);
+    assert.match(await node("-e", program), /kubernetesVersion.*talosVersion/s);
   });
 
   it("has types that a strict program compiles against", async () => {
