@@ -74,7 +74,10 @@ export function requireChangedNodesHealthy(
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
 export async function endEarlierObservation(run: RunState): Promise<void> {
   const isOtherHop = continuedHop(run) === undefined && !isRepairing(run);
-  if (isOtherHop && run.progress.hop?.nodes.length) await endObservation(run);
+  if (!isOtherHop || !run.progress.hop?.nodes.length) return;
+  // Boots are not compared: an operator may have power-cycled the nodes before requesting a fixed release.
+  await requireNoLateLoss(run, "ending");
+  await judgePods(run, { stage: "ending" });
 }
 
 /** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
