@@ -4,6 +4,10 @@
 import { spawnSync } from "node:child_process";
 
 const { env } = process;
+if (!env.STACK) {
+  console.error("Nothing was run. Set the environment variable STACK to the name of a stack.");
+  process.exit(1);
+}
 
 function github() {
   const issues = `${env.GITHUB_API_URL}/repos/${env.GITHUB_REPOSITORY}/issues`;

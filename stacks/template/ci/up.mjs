@@ -10,6 +10,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const { env } = process;
+if (!env.STACK) {
+  console.error("Nothing was run. Set the environment variable STACK to the name of a stack.");
+  process.exit(1);
+}
 const stack = ["--stack", env.STACK];
 
 // GitHub empties RUNNER_TEMP for each job.

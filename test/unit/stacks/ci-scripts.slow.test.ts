@@ -43,6 +43,13 @@ describe("the CI scripts of the template", () => {
     return job;
   }
 
+  for (const script of ["plan.mjs", "up.mjs"])
+    it(`${script} fails without STACK, and names the variable`, async () => {
+      const { exitCode, stderr } = await run([script], { STACK: undefined });
+      assert.equal(exitCode, 1);
+      assert.match(stderr, /variable STACK/);
+    });
+
   describe("stacks.mjs", () => {
     function commit(...files: readonly string[]): void {
       for (const file of files) write(file, files.join());
