@@ -11,6 +11,7 @@ import {
 } from "./defaults";
 import { isNeeded } from "./requested-versions";
 import type { Allowance } from "./run-arguments";
+import type { AllowFields } from "../model/allow";
 
 /** The fields that depend on where the program runs. */
 type Located = "programDirectory" | "backupDirectory" | "backupStorage";
@@ -122,22 +123,12 @@ function buildOverride(data: NonNullable<Arguments["overrides"]>[number]): NodeO
   };
 }
 
-function allowances(
-  allowed: readonly Allowance[],
-): Pick<
-  Request,
-  | "allow"
-  | "downgradeFrom"
-  | "retryFallback"
-  | "retryConfiguration"
-  | "loseWorkloads"
-  | "acceptedLosses"
-> {
+function allowances(allowed: readonly Allowance[]): AllowFields {
   const named = allowed.flatMap((one) => (one.kind === "hazard" ? [one.hazard] : []));
   const nodes = allowed.flatMap((one) => (one.kind === "retry-fallback" ? [one.node] : []));
   const versions = allowed.flatMap((one) => (one.kind === "downgrade-from" ? [one.version] : []));
   const ids = allowed.flatMap((one) => (one.kind === "retry-configuration" ? [one.id] : []));
-  let entries: ReturnType<typeof allowances> = {
+  let entries: AllowFields = {
     allow: [...new Set(named)],
     retryFallback: [...new Set(nodes)],
   };

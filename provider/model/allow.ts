@@ -32,18 +32,19 @@ export function acceptLossEntry(signal: LossSignal, version: Version): string {
   return `${acceptLossPrefix}${signal}@${version}`;
 }
 
+/** The parts of a request that come from the argument `allow`. */
+export type AllowFields = Pick<
+  Request,
+  | "allow"
+  | "downgradeFrom"
+  | "retryFallback"
+  | "retryConfiguration"
+  | "loseWorkloads"
+  | "acceptedLosses"
+>;
+
 /** The argument `allow`, as a user writes it. */
-export function allowEntries(
-  request: Pick<
-    Request,
-    | "allow"
-    | "downgradeFrom"
-    | "retryFallback"
-    | "retryConfiguration"
-    | "loseWorkloads"
-    | "acceptedLosses"
-  >,
-): readonly string[] {
+export function allowEntries(request: AllowFields): readonly string[] {
   const { allow, downgradeFrom = [], retryFallback, retryConfiguration = [] } = request;
   const retries = retryFallback.map((node) => `retry-fallback:${node}`);
   return [
