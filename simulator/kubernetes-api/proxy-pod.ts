@@ -1,5 +1,6 @@
 import { defectsOfKind } from "../cluster/defects/passive-defects";
 import { isPodReady, nodeNameOf } from "../cluster/kubernetes/read-objects";
+import { type LabelSelector, matchesSelector } from "../cluster/kubernetes/selectors";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { ApiError } from "./api-error";
@@ -27,15 +28,19 @@ function firstApiServer({ nodes }: SimulatedCluster): SimulatedNode | undefined 
   );
 }
 
-/** Every NetworkPolicy denies all ingress to its namespace. As in Kubernetes, a pod's own node is exempt. */
+/** Every NetworkPolicy denies all ingress to the pods that it selects. As in Kubernetes, a pod's own node is exempt. */
 function isReachable(sim: SimulatedCluster, pod: KubernetesObject, from: SimulatedNode): boolean {
   const host = sim.nodes.get(nodeNameOf(pod) ?? "");
   if (host?.isUp !== true || !isPodReady(pod)) return false;
   if (host === from) return true;
-  const isIsolated = sim.kubernetes
-    .list("NetworkPolicy")
-    .some(({ metadata }) => metadata.namespace === pod.metadata.namespace);
+  const isIsolated = sim.kubernetes.list("NetworkPolicy").some((policy) => selects(policy, pod));
   return !isIsolated && !dropsPodTraffic(sim, host) && !dropsPodTraffic(sim, from);
+}
+
+function selects({ metadata, spec }: KubernetesObject, pod: KubernetesObject): boolean {
+  if (metadata.namespace !== pod.metadata.namespace) return false;
+  const { podSelector = {} } = (spec ?? {}) as { podSelector?: LabelSelector };
+  return matchesSelector(podSelector, pod.metadata.labels ?? {});
 }
 
 function dropsPodTraffic(sim: SimulatedCluster, { name, running }: SimulatedNode): boolean {

@@ -1,19 +1,21 @@
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { bootRemedy, describeStage, readPendingServices } from "../../ports/pending-services";
-import type { Ports } from "../../ports";
+import { type Ports, unlessPortError } from "../../ports";
 import { checks } from "../../verify/checks";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { checksFailedError, waitForChecks } from "../checks";
 import { findNode, throwIfDeleted } from "../drain/cordon";
 import type { RunState } from "../run-state";
 import type { NamedResult } from "../../verify/check";
+import type { PodFacts } from "../../workloads/pod";
 
 const intervalMs = 2_000;
 
 /**
- * Waits until a node that has left the given boot is ready for both Talos and Kubernetes.
+ * Waits until a node that has left the given boot is ready for both Talos and Kubernetes, and lets its DaemonSets
+ * start again.
  *
- * @throws UpgradeError CHECKS_FAILED.
+ * @throws UpgradeError CHECKS_FAILED, LEASE_LOST.
  */
 export async function awaitNodeReady(
   run: RunState,
@@ -27,12 +29,28 @@ export async function awaitNodeReady(
     intervalMs,
     poll: () => checkReady(run.ports, change, previousBootId),
   });
-  if (result.kind === "passed") return;
+  if (result.kind === "passed") return removeFailedDaemonPods(run.ports, result.value);
   throw checksFailedError(
     { what: describeGoal(change), node: change.node },
     result.lastReason,
     result.remedy,
   );
+}
+
+/**
+ * A shutdown fails a node's DaemonSet pods. Their controller replaces a pod only after deleting it, and delays that more
+ * after each recent reboot, by up to 15 minutes (Kubernetes: pkg/controller/daemon, failedPodsBackoff). The delay would
+ * look like a fault of the change.
+ */
+async function removeFailedDaemonPods(
+  { kubernetes, reporter }: Ports,
+  pods: readonly PodFacts[],
+): Promise<void> {
+  for (const pod of pods) {
+    if (pod.controller?.kind !== "DaemonSet" || pod.phase !== "Failed") continue;
+    reporter.emit({ kind: "status", node: pod.node, text: `removing the failed pod ${pod.name}` });
+    await unlessPortError(kubernetes.evict(pod));
+  }
 }
 
 /**
@@ -61,11 +79,12 @@ function describeGoal(change: UpgradeNode): string {
   return `the cluster to be healthy after its ${isRebootOnly(change) ? "reboot" : "upgrade"}`;
 }
 
+/** Passes with the pods of the node. */
 export async function checkReady(
   { talos, kubernetes }: Ports,
   change: UpgradeNode,
   previousBootId: string,
-): Promise<PollResult<undefined>> {
+): Promise<PollResult<readonly PodFacts[]>> {
   const { node, address } = change;
   const { stage, ready, unmetConditions } = await talos
     .machineStatus(address)
@@ -91,6 +110,5 @@ export async function checkReady(
   }
   if (!facts.ready) return { kind: "waiting", reason: `${node} is not Ready` };
   // From now on, the watch is trusted only if it knows what the reboot did to the node's pods.
-  await kubernetes.podsOnNode(node);
-  return { kind: "passed", value: undefined };
+  return { kind: "passed", value: await kubernetes.podsOnNode(node) };
 }

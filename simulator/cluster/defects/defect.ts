@@ -42,6 +42,8 @@ export type Defect =
   | { readonly kind: "gpu-not-found"; readonly node: string; readonly talosVersion: string }
   /** Nodes that run this Talos version, or only the named one, drop pod traffic to and from other nodes. Their pods stay ready. */
   | { readonly kind: "pod-network-down"; readonly talosVersion: string; readonly node?: string }
+  /** A shutdown fails the node's DaemonSet pods, and their controller is in backoff, so it does not delete them. */
+  | { readonly kind: "daemon-set-backoff" }
   /** The upgrader reaches the API servers only through the cluster's endpoint. */
   | { readonly kind: "private-api-servers" }
   /** The node's etcd member raises NOSPACE. */

@@ -50,6 +50,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "plugin-crashes": injectPlugin,
   "pod-network-down": passive,
   "private-api-servers": passive,
+  "daemon-set-backoff": passive,
   "pods-crash": passive,
   "inventory-lost": passive,
   "gpu-not-found": injectGpu,

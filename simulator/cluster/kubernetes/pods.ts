@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { isCrashing } from "../defects/passive-defects";
+import { defectsOfKind, isCrashing } from "../defects/passive-defects";
 import { isStuck, addStuckFinalizer } from "../faults/kubernetes-faults";
 import { internalsOf, reconcileAfter } from "../internals";
 import { copyJson } from "../json";
@@ -148,8 +148,11 @@ function shutDownPods(sim: SimulatedCluster, node: SimulatedNode): void {
   if (shutDownBoots.get(node) === node.bootId) return;
   shutDownBoots.set(node, node.bootId);
   const { store } = internalsOf(sim);
+  const isInBackoff = defectsOfKind(sim, "daemon-set-backoff").length > 0;
   for (const pod of store.peekAll("Pod")) {
-    if (nodeNameOf(pod) !== node.name || !mayMove(pod) || isFinished(pod)) continue;
+    if (nodeNameOf(pod) !== node.name || isFinished(pod)) continue;
+    const staysFailed = controllerOf(pod)?.kind === "DaemonSet" ? isInBackoff : mayMove(pod);
+    if (!staysFailed) continue;
     const message = "Pod was terminated in response to imminent node shutdown.";
     store.write(asFinished(sim, pod, { phase: "Failed", reason: "Terminated", message }));
   }

@@ -9,10 +9,12 @@ import {
   addAgent,
   addApplication,
   breakNetwork,
+  denyIngress,
   guiltyLosses,
   innocentLosses,
 } from "./node-losses";
 import { operations } from "../../../simulator/cluster/operations";
+import { armFault } from "../../../simulator/cluster/faults";
 
 const hourMs = 3_600_000;
 const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
@@ -59,6 +61,39 @@ describe("a release that takes something from a node whose pods stay ready", () 
       await assertEnds(stack, request, "ROLLED_BACK");
       assertUndone(stack);
     });
+
+  it("is not excused by a new NetworkPolicy that selects other pods", async () => {
+    const more = { rollbackOnFailure: true, nodes: undefined };
+    const { stack, request } = await arrange(withMovedPods, more);
+    const others = { matchLabels: { app: "other" } };
+    stack.at("down", 1, () => stack.clock.after(1, () => denyIngress(stack, others)));
+    await assertEnds(stack, request, "ROLLED_BACK");
+    assertUndone(stack);
+  });
+
+  it("is rolled back on a parallel worker that was still rebooting at the verdict", async () => {
+    const more = { rollbackOnFailure: true, workers: { parallel: 2 } };
+    const { stack, request } = await arrange(addAgent, more);
+    injectDefect(stack.sim, {
+      kind: "pod-network-down",
+      talosVersion: badVersion,
+      node: workers[1],
+    });
+    armFault(stack.sim, { kind: "boot-slow", node: workers[2], ms: 240_000 });
+    await assertEnds(stack, request, "ROLLED_BACK");
+    assert.deepEqual(stack.boots(), [0, 1, 2, 2]);
+  });
+
+  it("is found on the only control-plane node, if only CoreDNS can be probed and ran there before the drain", async () => {
+    const { stack, request } = await arrange(() => undefined, {
+      rollbackOnFailure: true,
+      nodes: undefined,
+    });
+    breakNetwork(stack);
+    // With a single path, either end may be at fault.
+    await assertEnds(stack, request, "CHANGED_NODE_DEGRADED");
+    assert.deepEqual(stack.boots(), [1, 0, 0, 0]);
+  });
 
   it("moves the pods away, and holds the empty node and the hop until the loss is accepted", async () => {
     const { stack, request } = await arrange(withMovedPods);
@@ -231,6 +266,15 @@ describe("what only looks like a loss", () => {
       });
       await assertEnds(stack, request, "done");
     });
+});
+
+describe("DaemonSet pods that a shutdown has failed", () => {
+  it("do not hold up the upgrade while their controller is in backoff", async () => {
+    const { stack, request } = await arrange(addAgent, { rollbackOnFailure: true });
+    injectDefect(stack.sim, { kind: "daemon-set-backoff" });
+    await assertEnds(stack, request, "done");
+    assert.deepEqual(changedNodes(stack), workers);
+  });
 });
 
 describe("the line that names what was not compared", () => {

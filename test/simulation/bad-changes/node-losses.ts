@@ -52,12 +52,12 @@ export const guiltyLosses = {
   ...inventoryLosses(harmfulLosses),
 } satisfies Record<string, Arrange>;
 
-function denyIngress({ sim }: Stack): void {
+export function denyIngress({ sim }: Stack, podSelector: object = {}): void {
   const policies = ["default", "kube-system"].map((namespace) => ({
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
     metadata: { namespace, name: "deny" },
-    spec: { podSelector: {} },
+    spec: { podSelector },
   }));
   injectObjects(sim, policies);
 }

@@ -44,6 +44,7 @@ async function driftOf(view: View, name: string, field: string): Promise<readonl
 /** These defects depend on time, or are not visible through the inspection ports. */
 const seenElsewhere = [
   "clock-skew",
+  "daemon-set-backoff",
   "inventory-lost",
   "missing-extension",
   "pod-network-down",
