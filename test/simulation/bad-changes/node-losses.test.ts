@@ -15,6 +15,7 @@ import {
 } from "./node-losses";
 import { operations } from "../../../simulator/cluster/operations";
 import { armFault } from "../../../simulator/cluster/faults";
+import { terminatePod } from "../../../simulator/cluster/kubernetes/pods";
 
 const hourMs = 3_600_000;
 const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
@@ -35,6 +36,13 @@ async function assertEnds(stack: Stack, request: Properties, expected: string): 
   const { code, text } = await stack.up(request);
   assert.equal(code, expected, text);
   return text;
+}
+
+function moveCoreDnsToControlPlane({ sim, clock }: Stack): undefined {
+  for (const node of workers)
+    clock.after(60_000, injectDefect(sim, { kind: "human-cordon", node }));
+  for (const pod of sim.kubernetes.list("Pod"))
+    if (pod.metadata.name.startsWith("coredns")) terminatePod(sim, pod);
 }
 
 function assertUndone(stack: Stack): void {
@@ -84,13 +92,11 @@ describe("a release that takes something from a node whose pods stay ready", () 
     assert.deepEqual(stack.boots(), [0, 1, 2, 2]);
   });
 
-  it("is found on the only control-plane node, if only CoreDNS can be probed and ran there before the drain", async () => {
-    const { stack, request } = await arrange(() => undefined, {
-      rollbackOnFailure: true,
-      nodes: undefined,
-    });
+  it("stops at the only control-plane node, if all pods to probe ran there before its drain", async () => {
+    const more = { rollbackOnFailure: true, nodes: undefined };
+    const { stack, request } = await arrange(moveCoreDnsToControlPlane, more);
     breakNetwork(stack);
-    // With a single path, either end may be at fault.
+    // Either end of a single path may be at fault.
     await assertEnds(stack, request, "CHANGED_NODE_DEGRADED");
     assert.deepEqual(stack.boots(), [1, 0, 0, 0]);
   });
