@@ -152,10 +152,12 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   "etcd-learner": ({ sim }) => sim.etcd.members.some(({ isLearner }) => isLearner),
   "drain-blocked-by-budget": hasNamedPdb,
   "drain-has-no-place": (seen, reason) => {
-    // A node may have joined after the preflight checks had read the cluster.
-    const joined = seen.sim.log.flatMap(({ at, action, node = "" }) =>
-      action === "joined" && at >= seen.startedAt ? [node] : [],
-    );
+    // After the preflight checks had read the cluster, a node may have joined, or come back from someone else's upgrade.
+    const joined = seen.sim.log
+      .filter(({ at }) => at >= seen.startedAt)
+      .filter(
+        ({ action, by }) => action === "joined" || (action === "uncordon" && by !== undefined),
+      );
     return (
       hasPdb(seen) &&
       (schedulableNodes(seen.sim) - joined.length < 2 ||
