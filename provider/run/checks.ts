@@ -52,7 +52,13 @@ interface Polled {
 }
 
 type WaitOptions =
-  "node" | "what" | "deadlineMs" | "interruption" | "whileConfirming" | "nextEvent";
+  | "node"
+  | "what"
+  | "deadlineMs"
+  | "interruption"
+  | "whileWaiting"
+  | "whileConfirming"
+  | "nextEvent";
 
 interface AwaitedChecks extends Polled, Pick<Wait<Checked>, WaitOptions> {
   /** Required passes in a row, all with the same etcd leader and term. Default: 2, since a cluster may flap. */

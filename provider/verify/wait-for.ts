@@ -30,6 +30,8 @@ export interface Wait<T> {
    * delay between the two runs during other work.
    */
   readonly passedAt?: (value: T) => number | undefined;
+  /** Runs after each poll that does not pass, unless the deadline is reached. */
+  readonly whileWaiting?: (() => Promise<void>) | undefined;
   /** Runs during the delay after a pass that still needs confirming. */
   readonly whileConfirming?: (() => Promise<void>) | undefined;
   /** Cuts the current delay short when it resolves. Must not reject. */
@@ -138,6 +140,7 @@ async function pollUntilDone<T>(
       const { remedy = "" } = result.kind === "waiting" ? result : {};
       return { kind: "timed-out", lastReason, remedy };
     }
+    if (passes === 0) await wait.whileWaiting?.();
     const elapsed = clock.now() - started;
     const left = Math.max(0, deadline - clock.now());
     if (passes === 0 && event) await untilEvent(clock, event, Math.min(wait.intervalMs, left));

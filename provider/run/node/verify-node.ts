@@ -1,6 +1,6 @@
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { bootRemedy, describeStage, readPendingServices } from "../../ports/pending-services";
-import { type Ports, unlessPortError } from "../../ports";
+import type { Ports } from "../../ports";
 import { checks } from "../../verify/checks";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { checksFailedError, waitForChecks } from "../checks";
@@ -8,6 +8,7 @@ import { findNode, throwIfDeleted } from "../drain/cordon";
 import type { RunState } from "../run-state";
 import type { NamedResult } from "../../verify/check";
 import type { PodFacts } from "../../workloads/pod";
+import { failedDaemonPodRemover, removeFailedDaemonPods } from "../workloads/failed-daemon-pods";
 
 const intervalMs = 2_000;
 
@@ -27,6 +28,7 @@ export async function awaitNodeReady(
     what: "it to be ready",
     deadlineMs: run.request.timeouts.verifyMs,
     intervalMs,
+    whileWaiting: failedDaemonPodRemover(run.ports, change.node),
     poll: () => checkReady(run.ports, change, previousBootId),
   });
   if (result.kind === "passed") return removeFailedDaemonPods(run.ports, result.value);
@@ -35,22 +37,6 @@ export async function awaitNodeReady(
     result.lastReason,
     result.remedy,
   );
-}
-
-/**
- * A shutdown fails a node's DaemonSet pods. Their controller replaces a pod only after deleting it, and delays that more
- * after each recent reboot, by up to 15 minutes (Kubernetes: pkg/controller/daemon, failedPodsBackoff). The delay would
- * look like a fault of the change.
- */
-async function removeFailedDaemonPods(
-  { kubernetes, reporter }: Ports,
-  pods: readonly PodFacts[],
-): Promise<void> {
-  for (const pod of pods) {
-    if (pod.controller?.kind !== "DaemonSet" || pod.phase !== "Failed") continue;
-    reporter.emit({ kind: "status", node: pod.node, text: `removing the failed pod ${pod.name}` });
-    await unlessPortError(kubernetes.evict(pod));
-  }
 }
 
 /**
@@ -68,6 +54,7 @@ export function verifyClusterAfterNode(
     what: describeGoal(change),
     checks,
     deadlineMs: run.request.timeouts.verifyMs,
+    whileWaiting: failedDaemonPodRemover(run.ports, change.node),
     whileConfirming,
     focus: {},
     toleratesLag: true,

@@ -2,13 +2,17 @@ import { unlessPortError } from "../../ports";
 import type { RunState } from "../run-state";
 import { readDisplacement, type RecoveryOptions, requireRecovery } from "./workload-baseline";
 import { newCachedReads } from "./cached-reads";
+import { failedDaemonPodRemover } from "./failed-daemon-pods";
 
 /** How long pods that can run only on a node wait for its DaemonSets, which may in turn need one of them. */
 const pinnedWaitMs = 180_000;
 
 /** Waits for a node's DaemonSet pods, static pods and resources. Throws the errors of `requireRecovery`. */
 export function requireOwnPods(run: RunState, node: string): Promise<void> {
-  return requireRecovery(run, [node], "NODE_HAS_LESS", { isNodeOnly: true });
+  return requireRecovery(run, [node], "NODE_HAS_LESS", {
+    isNodeOnly: true,
+    whileWaiting: failedDaemonPodRemover(run.ports, node),
+  });
 }
 
 /** Like `requireOwnPods`, for a cordoned node. Returns false if the node must be uncordoned before they are ready. */
@@ -31,6 +35,7 @@ export async function awaitOwnPods(
   await requireRecovery(run, [node], "NODE_HAS_LESS", {
     isNodeOnly: true,
     endsEarly,
+    whileWaiting: failedDaemonPodRemover(run.ports, node),
     ...confirmation,
   });
   return areReady;

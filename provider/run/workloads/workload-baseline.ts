@@ -174,6 +174,8 @@ export interface RecoveryOptions {
   readonly endsEarly?: () => Promise<boolean>;
   /** Called after a pass. If it returns true, no second pass is needed. */
   readonly isSteady?: () => Promise<boolean>;
+  /** Runs after each poll that does not pass, unless the deadline is reached. */
+  readonly whileWaiting?: (() => Promise<void>) | undefined;
   /** Runs between the first pass and the one that confirms it. */
   readonly whileConfirming?: (() => Promise<void>) | undefined;
 }
@@ -193,7 +195,7 @@ interface Unrecovered {
 async function awaitBaseline(
   run: RunState,
   nodes: readonly string[],
-  { recoveredAt, endsEarly, isSteady, whileConfirming, ...scope }: RecoveryOptions,
+  { recoveredAt, endsEarly, isSteady, whileWaiting, whileConfirming, ...scope }: RecoveryOptions,
 ): Promise<Unrecovered | undefined> {
   const { recoveryMs } = run.request.timeouts;
   const limitMs = Math.max(recoveryMs, run.request.drain.waitMs);
@@ -212,6 +214,7 @@ async function awaitBaseline(
       intervalMs,
       consecutivePasses: 2,
       passIntervalMs: steadyMs,
+      whileWaiting,
       whileConfirming,
       passedAt: () => (isExtension ? undefined : recoveredAt),
       interruption: () =>

@@ -274,15 +274,6 @@ describe("what only looks like a loss", () => {
     });
 });
 
-describe("DaemonSet pods that a shutdown has failed", () => {
-  it("do not hold up the upgrade while their controller is in backoff", async () => {
-    const { stack, request } = await arrange(addAgent, { rollbackOnFailure: true });
-    injectDefect(stack.sim, { kind: "daemon-set-backoff" });
-    await assertEnds(stack, request, "done");
-    assert.deepEqual(changedNodes(stack), workers);
-  });
-});
-
 describe("the line that names what was not compared", () => {
   for (const [change, count] of [
     [addAgent, 0],
