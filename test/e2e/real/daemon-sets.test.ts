@@ -29,6 +29,11 @@ async function replaceProxy(kubectl: Kubectl): Promise<void> {
   const query = `get pods --selector k8s-app=kube-proxy --field-selector ${fields} --output name`;
   const runningPod = async () => (await kubectl(query)).trim();
   const pod = await runningPod();
-  await kubectl(`patch ${pod} --subresource status --patch {"status":{"phase":"Failed"}}`);
-  await until(`a replacement of ${pod}`, async () => !["", pod].includes(await runningPod()));
+  await until(`a replacement of ${pod}`, async () => {
+    const running = await runningPod();
+    if (running !== pod) return running !== "";
+    // The kubelet restores the status, so the patch is repeated until the controller's delay has ended.
+    await kubectl(`patch ${pod} --subresource status --patch {"status":{"phase":"Failed"}}`);
+    return false;
+  });
 }
