@@ -23,6 +23,7 @@ import { configurationLocation } from "../backup/previous-configurations";
 import { describeFields, type Node } from "../model/node";
 import { shortDigest, stagedDigests } from "../model/configuration-rollout";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
+import { plannedParts } from "../model/changes/parts";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -75,7 +76,7 @@ function changedNode(
       schematic: schematic.id,
       extensions: extensions.map(({ name }) => name),
     };
-  const changesSomething = image !== "" || staged !== undefined;
+  const changesSomething = plannedParts(change, observed ?? {}).length > 0;
   const isReversible =
     request.rollbackOnFailure &&
     change.noRollback === undefined &&

@@ -200,9 +200,9 @@ async function checkOnce(run: RunState, checks: readonly Check[], focus?: Focus)
 export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot): Expectation {
   const upgraded = [...run.progress.upgraded];
   const earlier = nodesByName(run.before);
-  const schematics = upgraded
-    .filter(([, { image }]) => image !== "")
-    .map(([node, { image }]) => [node, schematicIn(image)] as const);
+  const schematics = upgraded.flatMap(([node, { image }]) =>
+    image === undefined ? [] : [[node, schematicIn(image)] as const],
+  );
   return {
     before: withoutRemovedWorkers(withoutRolledBack(run), now),
     talosVersions: new Map(upgraded.map(([node, { to }]) => [node, to])),
@@ -227,9 +227,8 @@ function requestedIfReached({ planned, request }: RunState): Version | undefined
 
 /** A run that finishes a rollback has begun with the system that failed. */
 function withoutRolledBack({ before, progress }: RunState): ClusterSnapshot {
-  if (progress.rollback === undefined) return before;
   const nodes = before.nodes.filter(({ name }) => !progress.upgraded.get(name)?.isRolledBack);
-  return { ...before, nodes };
+  return nodes.length === before.nodes.length ? before : { ...before, nodes };
 }
 
 function withoutRemovedWorkers(before: ClusterSnapshot, now: ClusterSnapshot): ClusterSnapshot {

@@ -101,8 +101,11 @@ interface Confirmation {
   readonly isComplete: boolean;
 }
 
-/** A node that has booted a new image in this run, or has only rebooted, with an empty `image`. */
-interface UpgradedNode extends Pick<UpgradeNode, "to" | "image"> {
+/** A node that has rebooted in this run. */
+interface UpgradedNode {
+  readonly to: Version;
+  /** The last image that this run has installed on it, unless it was rolled back. */
+  readonly image?: string | undefined;
   readonly previousBootId: string;
   readonly isRolledBack?: true;
 }
@@ -127,8 +130,6 @@ interface Progress {
   /** What each node had before its drain, until the hop records it. */
   readonly nodeBaselines: Map<string, NodeBaseline>;
   readonly nodes: NodeStatuses;
-  /** Present once the run rolls back: the node whose turn it is. */
-  rollback?: { readonly node: string; readonly hasPassed: boolean; readonly isOffline: boolean };
   /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
   confirmed?: Confirmation | undefined;
   /** The cluster before the run's first change; undefined until it has been read. */
@@ -146,6 +147,18 @@ interface Progress {
   checks: readonly ReportedCheck[];
 }
 
+/** Whether a turn makes a change, or undoes that of one node. */
+export type Direction =
+  | { readonly kind: "apply" }
+  | {
+      readonly kind: "revert";
+      readonly node: string;
+      /** The node's workloads had recovered before the failure. */
+      readonly hasPassed: boolean;
+      /** The node's failure has taken the Kubernetes API with it, so there is neither a Lease to confirm nor a drain. */
+      readonly isOffline: boolean;
+    };
+
 /** A run between two steps. `snapshot` and `planned` are replaced after every step that changed the cluster. */
 export interface RunState extends UpgradeRun {
   /** The cluster as it was when the run began. */
@@ -155,7 +168,13 @@ export interface RunState extends UpgradeRun {
   /** The current hop, as it was planned at its start; undefined before the first. */
   hop: Hop | undefined;
   readonly progress: Progress;
+  /** A turn that reverts has its own copy of the run, so that no other work sees its direction. */
+  readonly direction: Direction;
   readonly watch?: KubernetesWatch | undefined;
+}
+
+export function isReverting({ direction }: Pick<RunState, "direction">): boolean {
+  return direction.kind === "revert";
 }
 
 export function newProgress(): Progress {

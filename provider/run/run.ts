@@ -103,6 +103,7 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
     planned,
     hop: undefined,
     progress,
+    direction: { kind: "apply" },
     watch: kubernetes.watch?.(),
   };
 }

@@ -1,6 +1,7 @@
 import { runsImage } from "../model/images";
 import type { Node } from "../model/node";
 import type { BegunHop, OpenRollback } from "../model/unresolved";
+import { findPart, hasPart, type NodeChange, recordedParts } from "../model/changes/parts";
 
 /** The rollbacks that a run has begun and not ended. */
 export function openRollbacks(hop: BegunHop | undefined): readonly OpenRollback[] {
@@ -9,6 +10,11 @@ export function openRollbacks(hop: BegunHop | undefined): readonly OpenRollback[
     if (rollback !== undefined) open.push({ ...changed, rollback });
   }
   return open;
+}
+
+/** What the rollback undoes. */
+export function revertedParts(open: OpenRollback): NodeChange {
+  return recordedParts(open, open.rollback.version);
 }
 
 /**
@@ -26,7 +32,7 @@ type LiveNode = Pick<
 
 /** `talosctl rollback` switches between two boot entries, so a second one would start the failed system again. */
 export function nextRollbackStep(open: OpenRollback, node: LiveNode): RollbackStep {
-  const { image, staged, configuration, rollback } = open;
+  const { staged, configuration, rollback } = open;
   if (node.stage !== "running" && node.stage !== "booting") return "wait";
   const isSameBoot = node.bootId === rollback.bootId;
   const hasOldConfiguration = staged === undefined || node.configurationDigest === configuration;
@@ -36,12 +42,13 @@ export function nextRollbackStep(open: OpenRollback, node: LiveNode): RollbackSt
     return "abandon";
   if (isSameBoot) return "reboot";
   if (rollback.isRequested) return "abandon";
-  return image === "" || runsImage(node, image) ? "reboot" : "abandon";
+  const system = findPart(revertedParts(open), "system");
+  return system === undefined || runsImage(node, system.image) ? "reboot" : "abandon";
 }
 
 function runsOldSystem(open: OpenRollback, node: LiveNode): boolean {
-  const { image, from, schematic, rollback } = open;
-  if (image === "") return true;
+  const { from, schematic, rollback } = open;
+  if (!hasPart(revertedParts(open), "system")) return true;
   if (node.talosVersion !== from) return false;
   if (schematic !== undefined) return node.schematic?.id === schematic;
   return from !== rollback.version || rollback.isRequested;

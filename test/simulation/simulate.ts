@@ -74,5 +74,13 @@ export function simulate(options: SimulationOptions = {}): Simulation {
 async function begin(upgrade: UpgradeRun): Promise<RunState> {
   const before = await upgrade.observe();
   const planned = await upgrade.plan(before);
-  return { ...upgrade, before, snapshot: before, planned, hop: undefined, progress: newProgress() };
+  return {
+    ...upgrade,
+    before,
+    snapshot: before,
+    planned,
+    hop: undefined,
+    progress: newProgress(),
+    direction: { kind: "apply" },
+  };
 }

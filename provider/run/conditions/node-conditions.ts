@@ -121,11 +121,11 @@ const entries = Object.values<NodeCondition>(nodeConditions);
  * A rollback does not wait for what the node's failure has broken. It does wait for the work that has started on the node
  * since its upgrade. Once the node's workloads had recovered, their data may depend on it again too.
  */
-function applies(entry: NodeCondition, { progress: { rollback } }: RunState): boolean {
-  if (rollback === undefined) return true;
+function applies(entry: NodeCondition, { direction }: RunState): boolean {
+  if (direction.kind === "apply") return true;
   const { otherNodes, etcd, stagedConfiguration, runningWork, storage, addOns } = nodeConditions;
   const required: NodeCondition[] = [otherNodes, etcd, stagedConfiguration, runningWork];
-  if (rollback.hasPassed) required.push(storage, addOns);
+  if (direction.hasPassed) required.push(storage, addOns);
   return required.includes(entry);
 }
 

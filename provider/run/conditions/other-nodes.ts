@@ -3,7 +3,7 @@ import { etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../veri
 import { asWaiting } from "../../verify/wait-for";
 import { checkIntervalMs, checksFailedError, pollChecks } from "../checks";
 import type { Condition } from "../../verify/await-conditions";
-import type { RunState } from "../run-state";
+import { type RunState, isReverting } from "../run-state";
 
 const safetyChecks = [nodesReady, machinesRunning, etcdMembers, etcdAlarms];
 
@@ -14,7 +14,7 @@ export function otherNodesAreHealthy(
   isLast = true,
 ): Condition {
   // The member of a node that is rolled back may be down. The quorum guard checks the others.
-  const hasFailedMember = run.progress.rollback !== undefined && role === "controlplane";
+  const hasFailedMember = isReverting(run) && role === "controlplane";
   const polled = {
     checks: hasFailedMember ? [nodesReady, machinesRunning] : safetyChecks,
     focus: { isSafetyCheck: true },

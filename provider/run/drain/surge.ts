@@ -7,7 +7,7 @@ import { groupBy, listed } from "../../model/text";
 import type { KubernetesApi, Ports } from "../../ports";
 import { watched } from "../../ports/requests";
 import { withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
+import { perRun, type RunState, isReverting } from "../run-state";
 import { namespacesOf, viewOfNodes } from "./assess";
 import { detachAndAwaitReplacements, type Surge, type SurgeTask } from "./await-replacements";
 import { createSurgePlanner } from "./plan-live-surge";
@@ -43,8 +43,7 @@ export async function withReplacements<Result>(
   try {
     await detachAndAwaitReplacements(run, task, surges).catch((error: unknown) => {
       // The replacement may be on another node that has yet to be rolled back.
-      if (run.progress.rollback === undefined || !hasCode(error, "REPLACEMENT_NOT_READY"))
-        throw error;
+      if (!isReverting(run) || !hasCode(error, "REPLACEMENT_NOT_READY")) throw error;
       ports.reporter.warn(
         `${node}: the rollback continues, although not every replacement of ${listed(workloads)} is ready`,
       );

@@ -20,7 +20,7 @@ import { asWaiting, firstLineOf } from "../../verify/wait-for";
 import { isRecentlyConfirmed } from "../checks";
 import type { Condition, Verdict } from "../../verify/await-conditions";
 import { requireConditions } from "../require-conditions";
-import type { RunState } from "../run-state";
+import { type RunState, isReverting } from "../run-state";
 import { handOffLeadership, leads, readEtcd } from "./leadership";
 
 // An election after a member rejoins takes seconds. The rest is margin for a slow disk.
@@ -156,10 +156,10 @@ async function checkOnce(
 }
 
 /** Why no control-plane node may go down now; empty if one may. `allow` can permit a loss of quorum. */
-function obstaclesTo({ request, progress }: RunState, seen: ObservedEtcd): readonly Obstacle[] {
+function obstaclesTo({ request, direction }: RunState, seen: ObservedEtcd): readonly Obstacle[] {
   const allowsDowntime = request.allow.includes("control-plane-downtime");
-  if (progress.rollback !== undefined)
-    return obstaclesToRollback(seen, progress.rollback.node, { allowsDowntime });
+  if (direction.kind === "revert")
+    return obstaclesToRollback(seen, direction.node, { allowsDowntime });
   return [...findEtcdProblems(seen), ...(allowsDowntime ? [] : checkMemberLoss(seen.etcd))];
 }
 
@@ -201,7 +201,7 @@ function memberReader(run: RunState): () => Promise<ControlPlaneStatus> {
   };
   return async () => {
     const seen = await read().catch(() => undefined);
-    if (seen !== undefined && (run.progress.rollback ?? !listsUnknown(seen.etcd))) return seen;
+    if (seen !== undefined && (isReverting(run) || !listsUnknown(seen.etcd))) return seen;
     nodes = await controlPlaneNow(run, nodes);
     return read();
   };
@@ -209,14 +209,14 @@ function memberReader(run: RunState): () => Promise<ControlPlaneStatus> {
 
 /** Requests to a broken member hang, so that of a node that is rolled back is read only if it leads. */
 async function readViews(
-  { ports, progress: { rollback } }: RunState,
+  { ports, direction }: RunState,
   nodes: readonly Node[],
 ): Promise<readonly EtcdView[]> {
-  if (rollback === undefined) return readEtcd(ports.talos, nodes);
-  if (rollback.isOffline) return [];
+  if (direction.kind === "apply") return readEtcd(ports.talos, nodes);
+  if (direction.isOffline) return [];
   const others = await readEtcd(
     ports.talos,
-    nodes.filter(({ name }) => name !== rollback.node),
+    nodes.filter(({ name }) => name !== direction.node),
   );
   const ids = others.map(({ memberId }) => memberId);
   const isLeader = others.some((view) => hasLeader(view) && !ids.includes(view.leaderId));

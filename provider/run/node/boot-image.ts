@@ -1,21 +1,22 @@
 import { UpgradeError, hasCode } from "../../errors/upgrade-error";
 import { schematicIn } from "../../model/images";
 import type { Node } from "../../model/node";
-import { isRebootOnly, type UpgradeNode } from "../../model/plan";
+import type { UpgradeNode } from "../../model/plan";
 import type { RebootMode, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { type CommandResult, unlessPortError } from "../../ports";
 import { awaitNodeConditions } from "../conditions/node-conditions";
 import { requireNoCoveredPod } from "../drain/drain-guards";
 import { isSafeNow, obstacleReader, quorumAtRisk } from "../etcd/quorum";
-import { perRun } from "../run-state";
+import { perRun, isReverting } from "../run-state";
 import { waitForExit, startCommand, type StartedCommand } from "../talosctl-command";
 import { followNode, bootIdWithRetry } from "../follow-node";
 import { recordStaticPods } from "../workloads/static-pods";
 import { type Reboot, waitForReboot } from "./wait-for-reboot";
-import { installsWithReboot, type NodeTurn } from "./node-turn";
+import { installsWithReboot, type NodeTurn, installedImage } from "./node-turn";
 import { bootsAsPlanned } from "../conditions/staged-configuration";
 import { reportSlowShutdown } from "./slow-shutdown";
+import { hasPart } from "../../model/changes/parts";
 
 // Each attempt waits a minute, which is long enough for the Talos upgrade mutex of a dead upgrade to expire.
 const maxAttempts = 5;
@@ -49,9 +50,9 @@ export async function bootImage(turn: NodeTurn): Promise<"booted" | "not-install
   turn.isAttemptOpen = false;
   turn.hasBooted = true;
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
-  const image = change.image || (run.progress.upgraded.get(node.name)?.image ?? "");
+  const image = installedImage(turn) ?? run.progress.upgraded.get(node.name)?.image;
   run.progress.upgraded.set(node.name, { to: change.to, image, previousBootId: turn.bootId });
-  if (isRebootOnly(change) && run.progress.rollback === undefined)
+  if (!hasPart(turn.parts, "system") && !isReverting(run))
     run.progress.notes.push(`${node.name} was rebooted`);
   run.progress.hasUnverifiedTalos = true;
   return "booted";
@@ -168,8 +169,10 @@ async function requestReboot(
   const endpoints = await ports.talos.otherEndpoints(address);
   if (!installsWithReboot(turn)) {
     ports.reporter.emit({ kind: "phase-started", of: "node", name: change.node, does: "reboots" });
-    const { revertsBootEntry } = turn;
-    const options = { deadlineMs, signal, withoutLease: run.progress.rollback?.isOffline };
+    const { direction } = run;
+    const revertsBootEntry = direction.kind === "revert" && hasPart(turn.parts, "system");
+    const withoutLease = direction.kind === "revert" && direction.isOffline;
+    const options = { deadlineMs, signal, withoutLease };
     return ports.talosctl.reboot(
       { node: address, rebootMode, endpoints, revertsBootEntry },
       options,

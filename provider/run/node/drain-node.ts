@@ -11,7 +11,7 @@ import { requireDrainAllowed } from "../drain/drain-guards";
 import { evictablePods, type ReplacedPods } from "../drain/pods";
 import { taintWaitingNodes } from "../drain/taints";
 import { refreshNodeConditions } from "../conditions/node-conditions";
-import type { RunState } from "../run-state";
+import { type RunState, isReverting } from "../run-state";
 import { beforeDown, stopError } from "../stopping";
 import { storeBeforeEviction } from "../workloads/stored-baselines";
 import { evictSurplusMembers } from "../drain/surplus-members";
@@ -55,7 +55,7 @@ export async function drainUnlessSingle(run: RunState, target: Node): Promise<Re
     return new Map();
   }
   ports.reporter.emit({ kind: "phase-started", of: "node", name: node, does: "drains" });
-  if (run.progress.rollback === undefined) await taintWaitingNodes(run);
+  if (!isReverting(run)) await taintWaitingNodes(run);
   await refreshNodeConditions(run, target, "cordoned");
   await storeBeforeEviction(run, node);
   const traffic = await withdrawTraffic(run, node);

@@ -1,21 +1,24 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { InstallationState } from "../../model/fallback";
 import type { Node } from "../../model/node";
-import { isRebootOnly, takesLegacyPath, type UpgradeNode } from "../../model/plan";
+import { takesLegacyPath, type UpgradeNode } from "../../model/plan";
 import { finishes, installationValues } from "../../plan/pending-installations";
 import type { ReplacedPods } from "../drain/pods";
-import type { RunState } from "../run-state";
+import { type RunState, isReverting } from "../run-state";
 import { type ExpectedSystem, expectedSystem } from "../follow-node";
+import { findPart, type NodeChange, plannedParts } from "../../model/changes/parts";
 
-/** One node's upgrade, and what its phases have done so far. */
+/** One node's change or its rollback, and what its phases have done so far. */
 export interface NodeTurn {
+  /** Its `direction` says whether the turn applies its parts or reverts them. */
   readonly run: RunState;
+  readonly parts: NodeChange;
   /** The node as it was when the change was planned. */
   readonly node: Node;
   readonly expected: ExpectedSystem;
   /** The timeout of each of the pull, the installation and the reboot. */
   readonly deadlineMs: number;
-  /** With the address at which the node last responded. */
+  /** Where the turn takes the node, with the address at which it last responded. */
   change: UpgradeNode;
   /** The boot that the reboot ends. */
   bootId: string;
@@ -35,8 +38,6 @@ export interface NodeTurn {
   openHooks: "none" | "all" | "webhooks";
   /** Secret. Kept for a rollback, if the reboot activates a staged configuration. */
   previousConfiguration?: string | undefined;
-  /** The reboot is the rollback of an installation. */
-  revertsBootEntry?: boolean;
   /** Present until the cordon is restored. The only node of a cluster gets just the annotation. */
   cordon: { readonly wasCordoned: boolean } | undefined;
   replaced: ReplacedPods;
@@ -48,7 +49,7 @@ export function startTurn(run: RunState, change: UpgradeNode, deadlineMs: number
   if (node === undefined)
     throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: change.node } });
   return {
-    ...newTurn(run, node, change, deadlineMs),
+    ...newTurn(run, node, { change, parts: plannedParts(change, node), deadlineMs }),
     installation: inheritInstallation(run, change),
   };
 }
@@ -56,11 +57,11 @@ export function startTurn(run: RunState, change: UpgradeNode, deadlineMs: number
 export function newTurn(
   run: RunState,
   node: Node,
-  change: UpgradeNode,
-  deadlineMs: number,
+  { change, parts, deadlineMs }: Pick<NodeTurn, "change" | "parts" | "deadlineMs">,
 ): NodeTurn {
   return {
     run,
+    parts,
     node,
     expected: expectedSystem(node, change, run.request),
     deadlineMs,
@@ -87,8 +88,13 @@ function inheritInstallation(run: RunState, change: UpgradeNode): NodeTurn["inst
   return pending.isComplete ? "complete" : "unconfirmed";
 }
 
-export function needsInstaller({ change, installation }: NodeTurn): boolean {
-  return installation === undefined && !isRebootOnly(change);
+/** The Talos image that the turn installs, if any. */
+export function installedImage({ run, parts }: NodeTurn): string | undefined {
+  return isReverting(run) ? undefined : findPart(parts, "system")?.image;
+}
+
+export function needsInstaller(turn: NodeTurn): boolean {
+  return turn.installation === undefined && installedImage(turn) !== undefined;
 }
 
 /** Whether one request both installs the image and reboots the node. */

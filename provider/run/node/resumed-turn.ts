@@ -4,6 +4,7 @@ import { runningKubernetes } from "../begun-hop";
 import type { RunState } from "../run-state";
 import { newTurn, type NodeTurn } from "./node-turn";
 import { runsChange } from "../observation/changed-nodes";
+import { recordedParts } from "../../model/changes/parts";
 
 /** The turn in which an earlier run changed the node, as far as its containment or rollback needs it. */
 export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | undefined {
@@ -26,7 +27,8 @@ export function resumedTurn(run: RunState, changed: ChangedNode): NodeTurn | und
     ? { id: changed.schematic, factory: undefined }
     : live.schematic;
   const earlier = { ...live, bootId: changed.before.bootId, schematic, staged: undefined };
-  const turn = newTurn(run, earlier, change, request.timeouts.nodeMs);
+  const parts = recordedParts(changed, progress.hop.to);
+  const turn = newTurn(run, earlier, { change, parts, deadlineMs: request.timeouts.nodeMs });
   turn.hasBooted = true;
   if (turn.wasContained) turn.cordon = { wasCordoned: snapshot.nodes.length > 1 };
   return turn;

@@ -3,7 +3,7 @@ import { waitForChecks } from "../checks";
 import { restoreCordon } from "../drain/cordon";
 import { factsOfNode, notifyWebhooks, runCommandHooks } from "../hooks";
 import { pendingNodes } from "../progress";
-import type { RunState } from "../run-state";
+import { type RunState, isReverting } from "../run-state";
 import type { NodeTurn } from "./node-turn";
 import { awaitOwnPods, requireOwnPods } from "../workloads/own-pods";
 import { awaitNodeReady, verifyClusterAfterNode } from "./verify-node";
@@ -98,8 +98,8 @@ export async function uncordon(
 
 /** A node stays protected from autoscalers only then, so that after a kill the next run has a reason to release it. */
 function hasPendingWorker(run: RunState): boolean {
-  const { nodes, upgraded, rollback } = run.progress;
-  if (rollback !== undefined) return false;
+  const { nodes, upgraded } = run.progress;
+  if (isReverting(run)) return false;
   return pendingNodes(run, "upgrade-worker").some(
     ({ node, to }) => !nodes.inFlight.has(node) && upgraded.get(node)?.to !== to,
   );

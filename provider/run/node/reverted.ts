@@ -1,11 +1,11 @@
 import { hasCode, UpgradeError } from "../../errors/upgrade-error";
-import { isRebootOnly } from "../../model/plan";
 import { unlessPortError } from "../../ports";
 import { withRetry } from "../../verify/wait-for";
 import { followNode, hasOldSystem, ownBootId, readSystem } from "../follow-node";
 import { isStop } from "../stopping";
 import type { NodeTurn } from "./node-turn";
 import { throwIfDeleted } from "../drain/cordon";
+import { hasPart } from "../../model/changes/parts";
 
 /**
  * Call after a wait for the node's health. An operator who runs `talosctl rollback` ends that wait too, but on the old
@@ -34,7 +34,7 @@ export async function explainFailure(turn: NodeTurn, error: unknown): Promise<un
 
 async function findReversion(turn: NodeTurn): Promise<UpgradeError | undefined> {
   const { run, expected } = turn;
-  if (isRebootOnly(turn.change)) return undefined;
+  if (!hasPart(turn.parts, "system")) return undefined;
   const change = await followNode(run.ports, turn.change);
   const runs = await readSystem(run.ports.talos, change.address);
   if (!hasOldSystem(runs, { change, expected })) return undefined;

@@ -1,5 +1,5 @@
 import { hasCode, UpgradeError, reasonOf } from "../../errors/upgrade-error";
-import { isRebootOnly, type UpgradeNode } from "../../model/plan";
+import type { UpgradeNode } from "../../model/plan";
 import { warnOfRemainingWork } from "../drain/await-work";
 import { pullReplicaImages } from "../drain/pull-replica-images";
 import { cordon } from "../drain/cordon";
@@ -48,6 +48,7 @@ import { awaitMovedPods, judgeMovedPods, requireEvictedWorkloads } from "../obse
 import { explainFailure, requireNotReverted } from "./reverted";
 import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
 import { requireNoLoss } from "../observation/observe-losses";
+import { hasPart } from "../../model/changes/parts";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -135,7 +136,8 @@ export async function upgradeNode(
 
   const kind = turn.node.role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
   // A reboot says little about how long the next upgrade will take.
-  if (!isRebootOnly(change)) progress.timings.push({ kind, ms: ports.clock.now() - started });
+  if (hasPart(turn.parts, "system"))
+    progress.timings.push({ kind, ms: ports.clock.now() - started });
 }
 
 async function check(turn: NodeTurn): Promise<void> {
@@ -227,7 +229,8 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
     await requireNotReverted(turn);
   }
   await closeHooks(turn, successOutcome(change.to));
-  if (turn.node.staged) run.record.note({ kind: "activation-verified", node: change.node });
+  if (hasPart(turn.parts, "configuration"))
+    run.record.note({ kind: "activation-verified", node: change.node });
   startPause(run);
   await clearAfterUpgrade(run, change.node);
   notePassed(turn);

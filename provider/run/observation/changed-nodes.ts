@@ -1,10 +1,11 @@
 import type { ChangedNode, Verified } from "../../model/unresolved";
 import { continuedHop, isRepairing } from "../begun-hop";
 import { pendingHop } from "../progress";
-import type { RunState } from "../run-state";
-import { runsImage } from "../../model/images";
+import { type RunState, isReverting } from "../run-state";
 import { isSameMachine, type Node } from "../../model/node";
 import { isOlder } from "../../model/version";
+import { type NodeChange, recordedParts } from "../../model/changes/parts";
+import { describeParts, isRunningOn } from "../../model/changes/part-traits";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -33,12 +34,12 @@ export function isDowngraded({ progress }: RunState, { from }: ChangedNode): boo
 function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
   const { progress, snapshot } = run;
   const hop = stage === "ending" ? progress.hop : continuedHop(run);
-  if (hop === undefined || progress.rollback !== undefined) return [];
+  if (hop === undefined || isReverting(run)) return [];
   const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
   return hop.nodes.filter((changed): changed is ObservedNode => {
-    const { node, image, staged, verified, rollback } = changed;
+    const { node, verified, rollback } = changed;
     if (verified === undefined || rollback !== undefined) return false;
-    const isPlainReboot = image === "" && staged === undefined;
+    const isPlainReboot = partsOf(run, changed).length === 0;
     if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
     // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
     return progress.upgraded.has(node) || (versions.get(node) === hop.to && !isPending(run, node));
@@ -47,8 +48,8 @@ function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] 
 
 /** Whether the node will be observed while another one is drained, so that a fault which shows later still stops the hop. */
 export function staysObserved(run: RunState, node: string): boolean {
-  const { hop, rollback } = run.progress;
-  if (hop === undefined || hop.isRepair || rollback !== undefined) return false;
+  const { hop } = run.progress;
+  if (hop === undefined || hop.isRepair || isReverting(run)) return false;
   const isChanged = hop.nodes.some((each) => each.node === node && each.before !== undefined);
   const begun = new Set(hop.nodes.map((each) => each.node));
   return isChanged && [...pendingNames(run)].some((name) => !begun.has(name));
@@ -63,14 +64,14 @@ export function isReplaced(
 }
 
 /** False once the node has returned to its previous system or configuration. */
-export function runsChange({ progress, snapshot }: RunState, changed: ChangedNode): boolean {
+export function runsChange(run: RunState, changed: ChangedNode): boolean {
+  const { progress, snapshot } = run;
   const upgraded = progress.upgraded.get(changed.node);
   if (upgraded !== undefined) return !upgraded.isRolledBack;
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
   if (live === undefined || live.bootId === changed.before?.bootId) return false;
   if (isReplaced(changed, live)) return false;
-  if (changed.image !== "") return runsImage(live, changed.image);
-  return changed.staged !== undefined && live.configurationDigest !== changed.configuration;
+  return isRunningOn(partsOf(run, changed), live);
 }
 
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
@@ -107,8 +108,11 @@ function pendingNames(run: RunState): ReadonlySet<string> {
 }
 
 /** Such as `Talos 1.13.4`. */
-export function describeChange({ progress }: RunState, { image, staged }: ChangedNode): string {
-  const configuration = staged && `its new machine configuration (${staged.fields})`;
-  const system = image === "" ? undefined : `Talos ${progress.hop?.to ?? ""}`;
-  return [system, configuration].filter((part) => part !== undefined).join(" with ");
+export function describeChange(run: RunState, changed: ChangedNode): string {
+  return describeParts(partsOf(run, changed));
+}
+
+/** What the current hop has changed on the node. */
+function partsOf({ progress }: RunState, changed: ChangedNode): NodeChange {
+  return recordedParts(changed, progress.hop?.to ?? changed.from);
 }

@@ -4,7 +4,7 @@ import { createQueue } from "../../ports/waiting";
 import { withRetry } from "../../verify/wait-for";
 import { continuedHop, isRepairing, updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
-import { perRun, type RunState } from "../run-state";
+import { perRun, type RunState, isReverting } from "../run-state";
 import {
   comparedNodes,
   describeChange,
@@ -61,7 +61,7 @@ export function requireChangedNodesHealthy(
   return memory(run).queue(async () => {
     const verdict = verdictOf(run);
     if (verdict !== undefined) throw verdict.error;
-    if (run.progress.rollback !== undefined) return;
+    if (isReverting(run)) return;
     for (const node of unobservedNodes(run)) await startObservation(run, node);
     const changed = observedNodes(run, selection.stage);
     if (changed.length > 0) await requireSameBoots(run, changed);

@@ -195,10 +195,10 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
 /** After a boot, the node is still cordoned, and an extension service may take minutes to start. */
 function graceMs(
   { request, progress }: RunState,
-  { verified }: Subject,
+  { node, verified }: Subject,
   { signal }: NodeLoss,
 ): number {
-  if (verified !== undefined && progress.rollback === undefined) return lateLossMs;
+  if (verified !== undefined && !progress.upgraded.get(node)?.isRolledBack) return lateLossMs;
   return signal === "extension-service" ? request.timeouts.recoveryMs : convergenceMs;
 }
 

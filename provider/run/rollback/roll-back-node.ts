@@ -5,7 +5,7 @@ import type { OpenRollback } from "../../model/unresolved";
 import { digestConfiguration } from "../../observe/staged-configuration";
 import { unlessPortError } from "../../ports";
 import { redactValues } from "../../preflight/read-rejected";
-import { nextRollbackStep, type RollbackStep } from "../../state/rollbacks";
+import { nextRollbackStep, type RollbackStep, revertedParts } from "../../state/rollbacks";
 import { withRetry } from "../../verify/wait-for";
 import { recordRollback } from "../begun-hop";
 import { awaitNodeConditions } from "../conditions/node-conditions";
@@ -24,12 +24,14 @@ import { reattachPods } from "../drain/surge";
 import { readStaged } from "../../observe/configuration-reader";
 import { warnOfRemainingWork } from "../drain/await-work";
 import { stagedRefusals } from "../../plan/reboot-refusals";
+import { findPart } from "../../model/changes/parts";
+import { describePrevious } from "../../model/changes/part-traits";
 
 /** One node's rollback: a reboot without an installer, through the phases of an upgrade. */
 export interface NodeRollback {
   open: OpenRollback;
   readonly turn: NodeTurn;
-  /** The node's failure has taken the Kubernetes API with it, so there is neither a Lease to confirm nor a drain. */
+  /** See `Direction`. */
   readonly isOffline: boolean;
 }
 
@@ -63,27 +65,37 @@ export async function newRollback(
   open: OpenRollback,
   live: Node,
 ): Promise<NodeRollback> {
-  const change: UpgradeNode = {
-    kind: open.isControlPlane ? "upgrade-control-plane-node" : "upgrade-worker",
-    node: live.name,
-    address: live.address,
-    from: open.rollback.version,
-    to: open.from,
-    image: "",
-    causes: [],
-    legacy: false,
-  };
+  const change = rebootBack(open, live);
   // The conditions refuse a reboot into any other configuration than this one.
   const configurationDigest = open.configuration ?? live.configurationDigest;
   // Like any reboot, the rollback of an image activates what someone else has staged, once that has been checked.
   const staged = open.staged === undefined ? live.staged : undefined;
   const node = { ...live, configurationDigest, staged, extensions: [] };
   const plan = { ...run.planned.plan, changes: [change], hops: [], ungated: undefined };
-  const own: RunState = staged === undefined ? run : { ...run, planned: { kind: "plan", plan } };
-  const turn = newTurn(own, node, change, run.request.timeouts.nodeMs);
+  const isOffline = await hasLostKubernetes(run, live);
+  const reverting: RunState = {
+    ...run,
+    direction: { kind: "revert", node: live.name, hasPassed: open.rollback.hasPassed, isOffline },
+    planned: staged === undefined ? run.planned : { kind: "plan", plan },
+  };
+  const deadlineMs = run.request.timeouts.nodeMs;
+  const turn = newTurn(reverting, node, { change, parts: revertedParts(open), deadlineMs });
   turn.bootId = open.rollback.bootId;
-  turn.revertsBootEntry = open.image !== "";
-  return { open, turn, isOffline: await hasLostKubernetes(run, live) };
+  return { open, turn, isOffline };
+}
+
+/** The rollback's reboot in the plan's format, which the checks of a staged configuration read. */
+function rebootBack(open: OpenRollback, { name, address }: Node): UpgradeNode {
+  return {
+    kind: open.isControlPlane ? "upgrade-control-plane-node" : "upgrade-worker",
+    node: name,
+    address,
+    from: open.rollback.version,
+    to: open.from,
+    image: "",
+    causes: [],
+    legacy: false,
+  };
 }
 
 /** Only where the cluster cannot work without the node. No other run can acquire the Lease then. */
@@ -140,7 +152,7 @@ function stoppedBy(reason: string): UpgradeError {
 export async function revertNode(rollback: NodeRollback): Promise<void> {
   const { turn, isOffline } = rollback;
   const { run } = turn;
-  const { node, from, image } = rollback.open;
+  const { node, from } = rollback.open;
   if ((await readStep(rollback)).step === "reboot") {
     requireHarmlessStaged(rollback);
     run.ports.reporter.warn(`${node}: rolling back to ${describeTarget(rollback.open)}`);
@@ -154,14 +166,15 @@ export async function revertNode(rollback: NodeRollback): Promise<void> {
   if (step !== "verify") throw stoppedBy(`${node} does not run ${describeTarget(rollback.open)}`);
   turn.hasBooted = true;
   const previousBootId = turn.bootId;
-  run.progress.upgraded.set(node, { to: from, image: "", previousBootId, isRolledBack: true });
+  run.progress.upgraded.set(node, { to: from, previousBootId, isRolledBack: true });
   run.progress.notes.push(`${node} was rolled back to ${describeTarget(rollback.open)}`);
   const { staged } = turn.node;
   if (staged !== undefined && staged.digest === live.configurationDigest)
     run.progress.notes.push(
       `the rollback of ${node} activated its staged change of ${describeFields(staged)}`,
     );
-  if (image === "") return;
+  const { image } = findPart(turn.parts, "system") ?? {};
+  if (image === undefined) return;
   const fallback = { node, kind: "rolled-back", image, bootId, from } as const;
   // An entry that had accepted this change would have prevented the rollback, so this one is left from another.
   const needsOwnName = run.request.retryFallback.includes(node) || undefined;
@@ -229,10 +242,6 @@ async function reboot(rollback: NodeRollback): Promise<void> {
 }
 
 /** Such as `Talos 1.13.0 and its previous machine configuration`. */
-export function describeTarget({ image, from, staged, rollback }: OpenRollback): string {
-  const parts: string[] = [];
-  if (image !== "") parts.push(from === rollback.version ? "its previous image" : `Talos ${from}`);
-  if (staged !== undefined)
-    parts.push(`its machine configuration from before the change of ${staged.fields}`);
-  return parts.join(" and ");
+export function describeTarget(open: OpenRollback): string {
+  return describePrevious(revertedParts(open));
 }

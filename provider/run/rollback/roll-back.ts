@@ -5,7 +5,6 @@ import { isContained, runsWrongSystem } from "../../model/containment";
 import { attemptAnnotation } from "../../model/fallback";
 import type { Node } from "../../model/node";
 import type { OpenRollback } from "../../model/unresolved";
-import { isRebootOnly } from "../../model/plan";
 import { listed } from "../../model/text";
 import { nextRollbackStep, openRollbacks } from "../../state/rollbacks";
 import { asWaiting, withRetry } from "../../verify/wait-for";
@@ -200,7 +199,7 @@ function findChangeSince(turn: NodeTurn, live: Node): string | undefined {
 function findObstacle(turn: NodeTurn): string | undefined {
   const { run, node, change } = turn;
   if (change.noRollback !== undefined) return change.noRollback;
-  if (isRebootOnly(change) && node.staged === undefined) return "its reboot changed nothing";
+  if (turn.parts.length === 0) return "its reboot changed nothing";
   if (runsWrongSystem(node) || run.progress.hop?.replaces === change.from)
     return "its previous system had failed too";
   if (node.staged !== undefined && turn.previousConfiguration === undefined)
@@ -250,10 +249,9 @@ async function rollBack(
 
 /** Returns the error if the node is unhealthy on its previous system too. */
 async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | undefined> {
-  const { open, turn, isOffline } = rollback;
+  const { open, turn } = rollback;
   const { node } = open;
   const { progress, ports } = turn.run;
-  progress.rollback = { node, hasPassed: open.rollback.hasPassed, isOffline };
   progress.confirmed = undefined;
   progress.nodes.startUpgrade(node);
   try {

@@ -178,8 +178,8 @@ describe("expectationOf", () => {
     const run = await simulate({ request: { allow: ["generic-image"] } })
       .start()
       .begin();
-    run.progress.upgraded.set("demo-worker-1", { to: "1.12.11", image: "", previousBootId: "" });
-    run.progress.upgraded.set("demo-worker-1", { to: "1.13.0", image: "", previousBootId: "" });
+    run.progress.upgraded.set("demo-worker-1", { to: "1.12.11", previousBootId: "" });
+    run.progress.upgraded.set("demo-worker-1", { to: "1.13.0", previousBootId: "" });
     run.progress.nodes.startUpgrade("demo-worker-2");
     const expected = expectationOf(run);
     assert.equal(expected.before, run.before);

@@ -53,8 +53,8 @@ describe("replan", () => {
     const { sim, settle, start } = simulate();
     const run = await start().begin();
     run.progress.upgraded
-      .set("demo-worker-1", { to: "1.13.0", image: "", previousBootId: "" })
-      .set("demo-worker-2", { to: "1.13.0", image: "", previousBootId: "" });
+      .set("demo-worker-1", { to: "1.13.0", previousBootId: "" })
+      .set("demo-worker-2", { to: "1.13.0", previousBootId: "" });
     armFault(sim, { kind: "operator-replaces-worker", node: "demo-worker-1" });
     await settle(replan(run));
     assert.deepEqual([...run.progress.upgraded.keys()], ["demo-worker-2"]);

@@ -12,11 +12,11 @@ async function begin() {
   const [{ node } = assert.fail()] = await settle(run.ports.kubernetes.podsIn("default"));
   cordonByHuman(sim, node);
   /** Resolves to the number of detached pods when the drain starts. */
-  const surge = (kubernetes = run.ports.kubernetes): Promise<number> => {
+  const surge = (kubernetes = run.ports.kubernetes, direction = run.direction): Promise<number> => {
     const drain = (): Promise<number> => Promise.resolve(detachedPods(sim).length);
     return settle(
       withReplacements(
-        { ...run, ports: { ...run.ports, kubernetes } },
+        { ...run, direction, ports: { ...run.ports, kubernetes } },
         { node, evicted: new Set() },
         drain,
       ),
@@ -29,8 +29,8 @@ describe("withReplacements", () => {
   it("stops an upgrade for a replacement that is not ready, but not a rollback", async () => {
     const { run, node, surge } = await begin();
     await assert.rejects(surge(), { code: "REPLACEMENT_NOT_READY" });
-    run.progress.rollback = { node, hasPassed: false, isOffline: false };
-    assert.equal(await surge(), 1);
+    const direction = { kind: "revert", node, hasPassed: false, isOffline: false } as const;
+    assert.equal(await surge(run.ports.kubernetes, direction), 1);
   });
 
   it("drains as usual if the kubeconfig may not patch pods", async () => {

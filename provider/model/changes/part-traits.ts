@@ -1,0 +1,45 @@
+import { runsImage } from "../images";
+import type { Node } from "../node";
+import type { NodeChange, Part, PartOf } from "./parts";
+
+/** What can be said of a part without a request. */
+interface PartTraits<Own extends Part> {
+  readonly isRunningOn: (part: Own, node: Node) => boolean;
+  /** Such as `Talos 1.13.4`. */
+  readonly describe: (part: Own) => string;
+  /** What a rollback returns to. */
+  readonly describePrevious: (part: Own) => string;
+}
+
+const traits: { readonly [Kind in Part["kind"]]: PartTraits<PartOf<Kind>> } = {
+  system: {
+    isRunningOn: ({ image }, node) => runsImage(node, image),
+    describe: ({ to }) => `Talos ${to}`,
+    describePrevious: ({ from, to }) => (from === to ? "its previous image" : `Talos ${from}`),
+  },
+  configuration: {
+    isRunningOn: ({ from }, node) => node.configurationDigest !== from,
+    describe: ({ fields }) => `its new machine configuration (${fields})`,
+    describePrevious: ({ fields }) =>
+      `its machine configuration from before the change of ${fields}`,
+  },
+};
+
+function traitsOf<Kind extends Part["kind"]>(kind: Kind): PartTraits<PartOf<Kind>> {
+  return traits[kind];
+}
+
+/** Whether the node runs the main part. A plain reboot leaves nothing to recognize. */
+export function isRunningOn([main]: NodeChange, node: Node): boolean {
+  return main !== undefined && traitsOf(main.kind).isRunningOn(main, node);
+}
+
+/** Such as `Talos 1.13.4 with its new machine configuration (machine.sysctls)`. */
+export function describeParts(parts: NodeChange): string {
+  return parts.map((part) => traitsOf(part.kind).describe(part)).join(" with ");
+}
+
+/** Such as `Talos 1.13.0 and its machine configuration from before the change of machine.sysctls`. */
+export function describePrevious(parts: NodeChange): string {
+  return parts.map((part) => traitsOf(part.kind).describePrevious(part)).join(" and ");
+}
