@@ -1,7 +1,7 @@
 import type { Hop, Severity } from "../../provider/model/plan";
 import type { Advisory } from "../../provider/model/releases";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
-import { matchAdvisories } from "../../provider/releases/advisories";
+import { type AdvisoryNode, talosAfter, matchAdvisories } from "../../provider/releases/advisories";
 import type { Paint } from "../command-line/terminal";
 
 /** An advisory of a path, as `path --json` prints it. */
@@ -24,9 +24,17 @@ export function pathAdvisories(
   { nodes }: Pick<ClusterSnapshot, "nodes">,
 ): readonly PathAdvisory[] {
   const unknown = { extensions: undefined, documents: undefined };
-  const subjects = nodes.map(({ name, role }) => ({ name, role, ...unknown }));
+  const nodesBefore = (index: number): readonly AdvisoryNode[] => {
+    const earlier = hops.slice(0, index).flatMap(({ changes }) => changes);
+    return nodes.map((node) => ({
+      ...unknown,
+      name: node.name,
+      role: node.role,
+      talosVersion: talosAfter(earlier, node),
+    }));
+  };
   const all = hops.flatMap((hop, index) =>
-    matchAdvisories(advisories, [hop], subjects).map(({ advisory, isCertain }) => {
+    matchAdvisories(advisories, [hop], nodesBefore(index)).map(({ advisory, isCertain }) => {
       const { code, severity, message, remedy, source } = advisory;
       return { code, severity, hop: index + 1, conditional: !isCertain, message, remedy, source };
     }),

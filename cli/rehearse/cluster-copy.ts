@@ -25,6 +25,7 @@ import { selectionArguments } from "./copy/copy-selection";
 import { currentRebootRequest, isRebootDue } from "../../provider/model/reboot-request";
 import { savePlan } from "./saved-plan";
 import { withSurgeObstacles } from "./copy/copy-surge";
+import { hasUserVolumes } from "../../provider/plan/requested";
 
 export type { ClusterCopy };
 
@@ -62,6 +63,7 @@ export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promi
       isTainted: tainted.has(node.name),
       ...(isRebootDue(reboot, node) && { isRebootRequested: true }),
       ...(node.staged && request.rebootIfStaged && { hasStagedConfiguration: true }),
+      ...(hasUserVolumes(node) && { hasUserVolumes: true }),
       ...((untainted?.has(node.name) ?? true) && { staysUntainted: true }),
       ...(node.name === leader && { leadsEtcd: true }),
     })),

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { nodeTraits, type SupportMatrix } from "../../provider/model/releases";
+import { badReleaseEffects, nodeTraits, type SupportMatrix } from "../../provider/model/releases";
 import { hazards } from "../../provider/model/request";
 import { parseVersion, type Version } from "../../provider/model/version";
 import { withPatches } from "../../provider/plan/path/patches";
@@ -33,7 +33,7 @@ export const savedReleasesSchema = z.object({
       kubernetes: z.string().optional(),
       etcd: z.string().optional(),
       cluster: z.enum(["any", "etcd-members", ...nodeTraits]),
-      effect: z.enum(["forbid", "avoid", "note"]),
+      effect: z.enum(badReleaseEffects),
       hazard: z.enum(hazards).optional(),
     }),
   ),

@@ -46,8 +46,9 @@ export async function surveyHypothetical(
   const snapshot = syntheticCluster(from, size);
   const releases = await readReleases(supportMatrix, () => [factory], sources);
   const { matrix } = releases;
-  const nodes = snapshot.nodes.map(({ name, role }) => ({
+  const nodes = snapshot.nodes.map(({ name, role, talosVersion }) => ({
     name,
+    talosVersion,
     role,
     extensions: undefined,
     documents: undefined,

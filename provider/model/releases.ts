@@ -87,9 +87,20 @@ export const nodeTraits = [
   "install-extensions",
   /** Another system, such as Omni, writes META keys that Talos owns. */
   "writes-meta",
+  /** Talos mounts volumes of the machine configuration under `/var/mnt`. */
+  "user-volumes",
 ] as const;
 
 export type NodeTrait = (typeof nodeTraits)[number];
+
+export const badReleaseEffects = [
+  "forbid",
+  /** Taken only if there is no other path, even at the price of a reboot. */
+  "avoid",
+  "note",
+  /** What is avoided is a Kubernetes hop while a node runs a Talos in the range `to`. */
+  "avoid-kubernetes-upgrade",
+] as const;
 
 /** A Talos upgrade that the path search forbids, avoids or mentions in the plan. */
 export interface BadRelease {
@@ -104,8 +115,7 @@ export interface BadRelease {
   readonly etcd?: string;
   /** `etcd-members`: a member moves to a newer etcd minor, and any member of an older one is in the range `from`. */
   readonly cluster: "any" | "etcd-members" | NodeTrait;
-  /** `avoid`: taken only if there is no other path, even at the price of a reboot. */
-  readonly effect: "forbid" | "avoid" | "note";
+  readonly effect: (typeof badReleaseEffects)[number];
   /** What the hop needs in `allow` if it cannot be avoided. */
   readonly hazard?: Hazard;
   /** A clause without a full stop. */
@@ -124,6 +134,8 @@ export interface Advisory {
   /** npm semver ranges of the versions before and after one hop; pre-releases count. */
   readonly from: string;
   readonly to: string;
+  /** It applies only to nodes that run a Talos in this range when the hop starts. */
+  readonly talos?: string;
   readonly when?: Condition;
   readonly severity: Severity;
   /** Listed in `allow`, it turns a blocker into a warning. */

@@ -98,6 +98,7 @@ export function traitsOf(node: Node, desired: ImageChoice): readonly NodeTrait[]
     ["ghcr-installer", !isImageChosen(desired) && runsGhcrInstaller(node)],
     ["install-extensions", node.configuration?.installsExtensions === true],
     ["legacy-path", needsLegacyPath(node)],
+    ["user-volumes", hasUserVolumes(node)],
     ["writes-meta", isLinkedToOmni(node)],
   ];
   return traits.flatMap(([trait, has]) => (has ? [trait] : []));
@@ -111,6 +112,12 @@ function runsGhcrInstaller({ schematic, install }: Node): boolean {
     image?.registry === "ghcr.io" &&
     image.repository.startsWith("siderolabs/")
   );
+}
+
+const userVolumeKinds = ["UserVolumeConfig", "ExistingVolumeConfig"];
+
+export function hasUserVolumes({ configuration }: Node): boolean {
+  return configuration?.documentKinds.some((kind) => userVolumeKinds.includes(kind)) === true;
 }
 
 /** Omni connects to its machines through SideroLink (v1.13.0 pkg/machinery/config/types/siderolink). */

@@ -47,6 +47,7 @@ async function advisoryFindings(node: Node, input: Input): Promise<readonly Find
   const active = {
     name: node.name,
     role: node.role,
+    talosVersion: node.talosVersion,
     extensions,
     documents: await cachedDocuments(talos, node.address),
   };

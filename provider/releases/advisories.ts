@@ -4,13 +4,15 @@ import type { Finding, Hop } from "../model/plan";
 import type { Advisory } from "../model/releases";
 import type { Hazard } from "../model/request";
 import { byName, listed } from "../model/text";
-import { highestVersion, lowestVersion, minorOf } from "../model/version";
+import { highestVersion, isInRange, lowestVersion, minorOf, type Version } from "../model/version";
 import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
 import { isRebootOnly } from "../model/plan";
 
 export interface AdvisoryNode extends ConditionSubject {
   readonly name: string;
+  /** Before the first hop. */
+  readonly talosVersion: Version;
   /** For the commands in remedies; absent without a live cluster. */
   readonly address?: string;
 }
@@ -52,13 +54,18 @@ export function matchAdvisories(
   const evaluate = conditionEvaluator(nodes);
   return advisories.flatMap((advisory) => {
     const isKubernetes = advisory.component === "kubernetes";
-    const covered = changes.flatMap((change) => {
+    const covered = changes.flatMap((change, index) => {
       const move = moveOf(advisory.component, change);
-      return move && isBetween(advisory, move.from, move.to) ? { ...change, ...move } : [];
+      return move && isBetween(advisory, move.from, move.to) ? { ...change, ...move, index } : [];
     });
     if (covered.length === 0) return [];
     const names = new Set(covered.flatMap((change) => ("node" in change ? change.node : [])));
+    const { talos } = advisory;
+    const runsTalos = (node: AdvisoryNode): boolean =>
+      talos === undefined ||
+      covered.some(({ index }) => isInRange(talosAfter(changes.slice(0, index), node), talos));
     const results = nodes
+      .filter(runsTalos)
       .filter(({ name }) => isKubernetes || names.has(name))
       .map((node) => ({ node, result: evaluate(advisory.when ?? {}, node) }))
       .filter(({ result }) => result !== "no");
@@ -76,6 +83,15 @@ export function matchAdvisories(
       ...remedyFor(advisory, affected),
     };
   });
+}
+
+/** The Talos version that a node runs after these changes. */
+export function talosAfter(
+  changes: readonly Hop["changes"][number][],
+  node: Pick<AdvisoryNode, "name" | "talosVersion">,
+): Version {
+  const last = changes.findLast((change) => "node" in change && change.node === node.name);
+  return last?.to ?? node.talosVersion;
 }
 
 type Move = Pick<Hop, "from" | "to">;

@@ -1,6 +1,11 @@
 import { validRange } from "semver";
 import { z } from "zod";
-import { type Condition, type MatrixAdditions, nodeTraits } from "../model/releases";
+import {
+  badReleaseEffects,
+  type Condition,
+  type MatrixAdditions,
+  nodeTraits,
+} from "../model/releases";
 import { hazards } from "../model/request";
 import { parseVersion, type Version } from "../model/version";
 
@@ -143,7 +148,7 @@ const badRelease = object(
     kubernetes: versionRange.optional(),
     etcd: versionRange.optional(),
     cluster: oneOf(["any", "etcd-members", ...nodeTraits]).default("any"),
-    effect: oneOf(["forbid", "avoid", "note"]),
+    effect: oneOf(badReleaseEffects),
     hazard: oneOf(hazards).optional(),
     problem: text,
     remedy: text,
@@ -222,6 +227,7 @@ const advisory = object(
     component: oneOf(["talos", "kubernetes", "etcd"]).default("talos"),
     from: versionRange.default("*"),
     to: versionRange,
+    talos: versionRange.optional(),
     when: boundedCondition.optional(),
     severity: oneOf(["blocker", "warning", "note"]),
     hazard: oneOf(hazards).optional(),

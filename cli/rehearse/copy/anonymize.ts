@@ -255,6 +255,7 @@ function anonymousNode(node: CopiedNode, { workerGroups }: Request, names: Names
     isLocked: node.isLocked,
     isRebootRequested: node.isRebootRequested,
     hasStagedConfiguration: node.hasStagedConfiguration,
+    hasUserVolumes: node.hasUserVolumes,
     leadsEtcd: node.leadsEtcd,
   };
 }

@@ -18,6 +18,7 @@ import { installPrimaries } from "./install-primaries";
 import { installWorkloads, isCoreDns, taintKeys } from "./install-workloads";
 import type { ClusterCopy, CopiedNode } from "./schema";
 import { stageConfiguration } from "../../../simulator/cluster/machine-configuration/stage";
+import { withDocuments } from "../../../simulator/cluster/defects/configuration-defects";
 
 export const publicFactory = "factory.talos.dev";
 
@@ -58,6 +59,7 @@ export function buildSimulated(
   if (copy.version > 1 && !copy.workloads.some(isCoreDns)) disableComponent(sim, "coredns");
   changeAndConverge(sim, () => {
     for (const node of copy.nodes) patchNode(sim, node);
+    for (const node of copy.nodes) if (node.hasUserVolumes === true) addUserVolume(sim, node);
     for (const { name, hasStagedConfiguration } of copy.nodes)
       if (hasStagedConfiguration === true)
         stageConfiguration(sim, name, ["machine", "env", "REHEARSAL"], "1");
@@ -80,6 +82,13 @@ function nodeOptions(node: CopiedNode): NodeOptions {
     platform: platforms.has(node.platform) ? node.platform : "metal",
     schematic: schematic && { id: schematic.id, factory: publicFactory, extensions: [] },
   };
+}
+
+function addUserVolume(sim: SimulatedCluster, { name }: CopiedNode): void {
+  const node = sim.nodes.get(name);
+  if (node === undefined) return;
+  const volume = "apiVersion: v1alpha1\nkind: UserVolumeConfig\nname: data\n";
+  node.machineConfig = withDocuments(node.machineConfig, [volume]);
 }
 
 function patchNode(sim: SimulatedCluster, node: CopiedNode): void {

@@ -58,6 +58,8 @@ const node = z.object({
   /** `rebootRequest` is still to reboot it. */
   isRebootRequested: flag,
   hasStagedConfiguration: flag,
+  /** They can change the order of the hops. */
+  hasUserVolumes: flag,
   /** Of the control-plane nodes it is upgraded last. */
   leadsEtcd: flag,
 });

@@ -24,7 +24,7 @@ export async function clusterAdvisories({
 }: Input): Promise<readonly AdvisoryMatch[]> {
   const finalImages = new Map(nodeMoves(plan).map(({ node, image }) => [node, image]));
   const nodes = snapshot.nodes.map(async (node): Promise<AdvisoryNode> => {
-    const { name, role, address } = node;
+    const { name, role, address, talosVersion } = node;
     const documents = await unlessPortError(cachedDocuments(talos, address));
     const planned = imageExtensions(
       node,
@@ -32,7 +32,7 @@ export async function clusterAdvisories({
       request ?? { schematic: undefined },
     );
     const extensions = planned?.map(withoutPublisher) ?? node.extensions.map((each) => each.name);
-    return { name, role, address, extensions, documents };
+    return { name, role, address, talosVersion, extensions, documents };
   });
   const advisories = withAllowedHazards(matrix.advisories, request?.allow ?? []);
   return matchAdvisories(advisories, plan.hops, await Promise.all(nodes));

@@ -12,7 +12,7 @@ import {
   violationOf,
 } from "./search-space";
 import { olderMembers } from "./etcd-moves";
-import { edgeApplies, type KubernetesMove, type TalosMove } from "./moves";
+import { edgeApplies, kubernetesEdges, type KubernetesMove, type TalosMove } from "./moves";
 import { type Stage } from "./search";
 import { joinClauses, type ReasonClause } from "../../model/plan";
 
@@ -61,6 +61,7 @@ function hopReason(stage: Stage, rest: readonly Stage[], space: SearchSpace): Re
   return [
     talosCause(move, before, space),
     ...(move.hazards.includes("skip-talos-minor") ? ["two minors at once, as allowed"] : []),
+    ...orderNotes(stage, rest, space),
     ...etcdNotes(move, before),
     ...edgeNotes(move),
     ...versionNotes(move.to, requested),
@@ -149,6 +150,15 @@ function blockedKubernetes({ talos, kubernetes }: Stage["before"], space: Search
   return refusing === undefined
     ? undefined
     : `Talos ${refusing.entry.minor} accepts Kubernetes only up to 1.${String(refusing.entry.kubernetes.to)}`;
+}
+
+/** Why a Talos hop precedes the Kubernetes hops, which usually go first. */
+function orderNotes(stage: Stage, rest: readonly Stage[], space: SearchSpace): readonly string[] {
+  if (!rest.some(({ move }) => move.kind === "kubernetes")) return [];
+  const remaining = kubernetesEdges(stage.move.after, space);
+  return kubernetesEdges(stage.before, space)
+    .filter((edge) => !remaining.includes(edge))
+    .map(({ problem }) => `before Kubernetes, because ${problem}`);
 }
 
 function etcdNotes({ etcd: changes }: TalosMove, before: Stage["before"]): readonly string[] {

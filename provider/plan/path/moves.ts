@@ -44,10 +44,21 @@ export function kubernetesMoves(
       kind: "kubernetes",
       to,
       hazards: isDowngrade ? ["downgrade"] : [],
-      cost: { ...noCost, kubernetesMoves: 1 },
+      cost: { ...noCost, badEdges: kubernetesEdges(state, space).length, kubernetesMoves: 1 },
       after: withKubernetes(state, to),
     },
   ];
+}
+
+/** The reasons not to upgrade Kubernetes on the Talos versions of this state. */
+export function kubernetesEdges(state: ClusterState, space: SearchSpace): readonly BadRelease[] {
+  const affects = (edge: BadRelease, group: Group): boolean => {
+    const hasTrait = edge.cluster === "any" || group.traits.some((trait) => trait === edge.cluster);
+    return hasTrait && space.takesEdge(edge, group, group.talos);
+  };
+  return space.edges
+    .filter(({ effect }) => effect === "avoid-kubernetes-upgrade")
+    .filter((edge) => state.groups.some((group) => affects(edge, group)));
 }
 
 function realignedKubernetes(
@@ -265,6 +276,7 @@ export function edgeApplies(
   groups: readonly Group[],
   context: MoveContext,
 ): boolean {
+  if (edge.effect === "avoid-kubernetes-upgrade") return false;
   const { to, state, space } = context;
   const takesEdge = (group: Group) => space.takesEdge(edge, group, to);
   const { cluster } = edge;
@@ -280,6 +292,7 @@ export function edgeApplies(
     case "legacy-path":
     case "ghcr-installer":
     case "install-extensions":
+    case "user-volumes":
     case "writes-meta":
       return groups.some((group) => group.traits.includes(cluster) && takesEdge(group));
   }

@@ -29,7 +29,7 @@ function node(name: string, yaml?: string, extensions: readonly string[] = []): 
   const role = name.startsWith("w") ? "worker" : "controlplane";
   const parsed = yaml === undefined ? undefined : [...parseAllDocuments(yaml)];
   const documents = parsed?.map((document) => document.toJS() as Fields);
-  return { name, role, address: `${name}.test`, extensions, documents };
+  return { name, role, address: `${name}.test`, talosVersion: "1.12.4", extensions, documents };
 }
 
 function talosHop(from: string, to: string, ...names: string[]): Pick<Hop, "changes"> {
@@ -342,4 +342,32 @@ describe("the bundled advisories", () => {
   it("cite an https source", () => {
     for (const { source } of builtInMatrix.advisories) assert.match(source, /^https:\/\//);
   });
+});
+
+describe("the bundled advisories for Kubernetes hops", () => {
+  const volume = "kind: UserVolumeConfig";
+  const discovery = (registries: string): string =>
+    `cluster: { discovery: { enabled: true, registries: { ${registries} } } }`;
+  const patch = kubernetesHop("1.35.1", "1.35.4");
+  const fix = talosHop("1.12.4", "1.12.5", "w");
+  const to132 = kubernetesHop("1.31.4", "1.32.4");
+  // prettier-ignore
+  const rows = [
+    ["user volumes", volume, [patch], ["kubelet-restart-hangs"]],
+    ["user volumes, if Talos is fixed too late", volume, [patch, fix], ["kubelet-restart-hangs"]],
+    ["user volumes, if Talos is fixed first", volume, [fix, patch], []],
+    ["a node without user volumes", "{}", [patch], []],
+    ["the default discovery registries", discovery(""), [to132], ["kubernetes-discovery-forbidden"]],
+    ["the service registry alone", discovery("kubernetes: { disabled: true }"), [to132], []],
+    ["a bad patch", "{}", [kubernetesHop("1.30.3", "1.30.4")], ["kubelet-nfs-mounts-fail"]],
+    ["leaving a bad patch", "{}", [kubernetesHop("1.30.4", "1.30.5")], []],
+  ] as const;
+  for (const [title, yaml, hops, expected] of rows)
+    it(`are [${expected.join()}] for ${title}`, () => {
+      const matches = matchAdvisories(builtInMatrix.advisories, hops, [node("w", yaml)]);
+      assert.deepEqual(
+        matches.map(({ advisory }) => advisory.code),
+        expected,
+      );
+    });
 });

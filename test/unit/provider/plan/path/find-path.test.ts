@@ -193,7 +193,13 @@ function minorOf(version: Version): number {
   return Number(version.split(".")[1]);
 }
 
-const traits: NodeTrait[] = ["ghcr-installer", "install-extensions", "legacy-path", "writes-meta"];
+const traits: NodeTrait[] = [
+  "ghcr-installer",
+  "install-extensions",
+  "legacy-path",
+  "user-volumes",
+  "writes-meta",
+];
 
 const patch = fc.integer({ min: 0, max: 12 });
 
@@ -431,4 +437,20 @@ describe("unknownRefusals", () => {
       });
     });
   }
+});
+
+describe("findPath for nodes with user volumes", () => {
+  for (const [talos, kubernetes, to, expected] of [
+    ["1.12.4", "1.34.1", "1.12.5/1.35.4", "t1.12.5 k1.35.4"],
+    ["1.12.4", "1.34.1", "1.13.9/1.35.4", "t1.13.9 k1.35.4"],
+    ["1.12.5", "1.34.1", "1.13.9/1.35.4", "k1.35.4 t1.13.9"],
+    ["1.12.0", "1.34.1", "1.12.4/1.35.4", "k1.35.4 t1.12.4"],
+    ["1.12.4", "1.34.1", "-/1.35.4", "k1.35.4"],
+    ["1.12.4", "1.30.5", "1.13.9/1.31.4", "t1.12.11 k1.31.4 t1.13.9"],
+    ["1.10.4", "1.32.1", "1.10.5/1.32.4", "t1.10.5 k1.32.4"],
+  ] as const)
+    it(`goes from ${talos}/${kubernetes} to ${to} by ${expected}`, () => {
+      const nodes = buildNodes(talos, kubernetes, { traits: ["user-volumes"] });
+      assert.equal(summarize(findPath(buildRequest(nodes, to), fixedMatrix)), expected);
+    });
 });
