@@ -4,7 +4,7 @@ import { requestLimiter } from "../ports/requests";
 /** Each dry run calls the cluster's admission webhooks, which real pods need too. */
 const maxInFlight = 8;
 
-export type DryRunQueue = (send: () => Promise<string | undefined>) => Promise<string | undefined>;
+export type DryRunQueue = <Result>(send: () => Promise<Result>) => Promise<Result | undefined>;
 
 /**
  * Sends the dry runs of one check. A request without a response is no denial, and the rest are then skipped: a fail-open

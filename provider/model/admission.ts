@@ -1,20 +1,33 @@
 import { type Fields, fieldsOf, listOf, textIn } from "./fields";
 
-/**
- * How the API server reports a denial by a webhook, an admission policy, Pod Security and a LimitRange. A status code
- * would not do: RBAC, a ResourceQuota and an authenticating proxy respond with 403 too.
- */
-const denials = [
-  /admission webhook "[^"]*" denied the request/,
-  /AdmissionPolicy '[^']*' (?:with binding '[^']*' )?denied request/,
-  /violates PodSecurity/,
-  /(?:usage|limit to request ratio) per (?:Container|Pod) is/,
+/** How the API server starts a rejection of the pod itself. RBAC and proxies reject the request, and name no pod. */
+const rejection =
+  /pods "[^"]*" is forbidden|Pod "[^"]*" is invalid|admission webhook "[^"]*" denied the request/;
+
+export function isPodRejection(message: string): boolean {
+  return rejection.test(message);
+}
+
+/** The rejections that do not show that a replacement would be rejected. Any other one is a denial. */
+const noDenials: readonly RegExp[] = [
+  // The old pod's eviction frees its share, also of a webhook's own quota.
+  /^(?=.*quota)(?=.*exceed)/is,
+  // These end by themselves.
+  /status unknown for quota/,
+  /not yet ready to handle request/,
+  /failed calling webhook/,
+  // The workload is being deleted.
+  /because it is being terminated/,
+  // These concern the requester.
+  /User "[^"]*" cannot /,
+  /cannot set (?:an ownerRef|blockOwnerDeletion)/,
+  // A controller creates it again.
+  /serviceaccount "default" not found/,
 ];
 
-/** Whether a failure to create a pod would persist after the old pod's eviction. That of a webhook's own quota may not. */
+/** Whether a failure to create a pod would persist after the old pod's eviction. */
 export function isAdmissionDenial(message: string): boolean {
-  const isOverQuota = /quota/i.test(message) && /exceed/i.test(message);
-  return !isOverQuota && denials.some((pattern) => pattern.test(message));
+  return isPodRejection(message) && !noDenials.some((pattern) => pattern.test(message));
 }
 
 const maxQuoteLength = 500;

@@ -23,6 +23,8 @@ export interface KubernetesWrite {
   readonly contentType:
     "application/json" | "application/strategic-merge-patch+json" | "application/apply-patch+yaml";
   readonly body: object;
+  /** The user to impersonate. */
+  readonly user?: string | undefined;
 }
 
 export interface WatchEvent {
@@ -89,12 +91,12 @@ export function kubernetesClient(
   const read = (path: string, accept: string, limits?: ReadLimits): Promise<string> =>
     send({ method: "GET", path, headers: { accept }, body: "", connection: "kept", ...limits });
   const sendBody = (
-    { contentType, body, ...request }: KubernetesWrite,
+    { contentType, body, user, ...request }: KubernetesWrite,
     connection: OutgoingRequest["connection"],
   ): Promise<string> =>
     send({
       ...request,
-      headers: { "content-type": contentType },
+      headers: { "content-type": contentType, ...(user && { "Impersonate-User": user }) },
       body: JSON.stringify(body),
       connection,
     });

@@ -23,6 +23,7 @@ import { reportedDenial } from "../../model/admission";
 import { getOrCreate } from "../../model/memoize";
 import { createDryRunQueue } from "../dry-run-queue";
 import { buildNewPod } from "./new-pod";
+import type { CreationResult } from "../../ports/admission";
 
 interface Cause {
   /** A clause, such as `its ConfigMap settings does not exist`. */
@@ -166,15 +167,38 @@ function createDenialFinder({
   kubernetes,
 }: StartReads): (replacement: Replacement) => Promise<Cause | undefined> {
   const queue = createDryRunQueue();
-  const denials = new Map<string, Promise<string | undefined>>();
+  const results = new Map<string, Promise<CreationResult | undefined>>();
   return async ({ pod, owner, controller, spec, isHeldBack }) => {
     // Its spec is that of the running pod, which admission has already mutated and may reject for that.
     if (isHeldBack) return undefined;
-    const dryRun = (): Promise<string | undefined> =>
+    const dryRun = (): Promise<CreationResult | undefined> =>
       queue(() => kubernetes.dryRunCreation(buildNewPod(pod, controller, spec)));
-    const denial =
-      reportedDenial(controller) ?? (await getOrCreate(denials, describeWorkload(owner), dryRun));
-    return denial === undefined ? undefined : denialCause(owner, denial);
+    const result = await getOrCreate(results, describeWorkload(owner), dryRun);
+    return admissionCause(owner, result, reportedDenial(controller));
+  };
+}
+
+/** A ReplicaSet reports a denial until its next attempt, which can be 17 minutes after the remedy. So the dry run goes first. */
+function admissionCause(
+  owner: WorkloadRef,
+  result: CreationResult | undefined,
+  reported: string | undefined,
+): Cause | undefined {
+  if (result?.kind === "denied") {
+    const { reason, remedy } = denialCause(owner, result.reason);
+    if (result.requester === "controller") return { reason, remedy };
+    const hint =
+      "If the policy exempts controllers, let the kubeconfig's user impersonate their service accounts, or exempt dry runs.";
+    return { reason, remedy: `${remedy} ${hint}` };
+  }
+  const isDisproved = result?.kind === "admitted" && result.requester === "controller";
+  if (reported === undefined || isDisproved) return undefined;
+  const { reason, remedy } = denialCause(owner, reported);
+  // Any update of a ReplicaSet ends its back-off.
+  const retry = `kubectl annotate --overwrite replicaset ${shellQuote(owner.name)} -n ${shellQuote(owner.namespace)} retried-at="$(date +%s)"`;
+  return {
+    reason,
+    remedy: `${remedy} Once that is done, make its ReplicaSet try again: ${retry}.`,
   };
 }
 

@@ -27,6 +27,12 @@ describe("dryRuns", () => {
     [400, `${webhook} denied the request: \n\nunsigned`, true, true],
     [422, `${forbidden} ValidatingAdmissionPolicy 'a' with binding 'b' denied request: no`, true, true],
     [403, `${forbidden} maximum cpu usage per Container is 1, but limit is 2`, true, true],
+    [403, `${forbidden} failed quota: memory: must specify limits.memory for: main`, true, true],
+    [422, 'Pod "web" is invalid: requests: must be less than or equal to memory limit', true, true],
+    [403, `${forbidden} a reason of a future admission plugin`, true, true],
+    [409, `${webhook} denied the request: reserved name`, true, true],
+    [403, `${forbidden} status unknown for quota: memory`, false, true],
+    [403, `${forbidden} unable to create new content in namespace a because it is being terminated`, false, true],
     [403, `${forbidden} exceeded quota: pods, requested: pods=1`, false, true],
     [403, `${webhook} denied the request: tenant quota exceeded`, false, true],
     [403, 'pods is forbidden: User "ci" cannot create resource "pods"', false, true],
@@ -41,13 +47,32 @@ describe("dryRuns", () => {
     it(`${code} ${JSON.stringify(message)} denies a pod: ${creation}, a patch: ${patch}`, async () => {
       const paths: string[] = [];
       const api = failingWith(code, message, paths);
-      assert.equal((await api.dryRunCreation({})) !== undefined, creation);
+      assert.equal((await api.dryRunCreation({})).kind === "denied", creation);
       assert.equal((await api.dryRunDetachment(pod)) !== undefined, patch);
       assert.deepEqual(
         paths.map((path) => path.split("?")[1]),
         ["dryRun=All", "dryRun=All"],
       );
     });
+
+  it("falls back to its own user, and does not repeat a refused impersonation", async () => {
+    const users: (string | undefined)[] = [];
+    const message = 'serviceaccounts "a" is forbidden: User "ci" cannot impersonate resource';
+    const refusal = Object.assign(new Error(), { code: 403, body: { message } });
+    const query: KubernetesClient["query"] = ({ user }) => {
+      users.push(user);
+      return user === undefined ? Promise.resolve({}) : Promise.reject(refusal);
+    };
+    const api = dryRuns(() => Promise.resolve({ query } as KubernetesClient));
+    const owned = { metadata: { ownerReferences: [{ kind: "ReplicaSet" }] } };
+    await api.dryRunCreation(owned);
+    assert.deepEqual(await api.dryRunCreation(owned), { kind: "admitted", requester: "user" });
+    assert.deepEqual(users, [
+      "system:serviceaccount:kube-system:replicaset-controller",
+      undefined,
+      undefined,
+    ]);
+  });
 
   it("does not quote the diff of a pod's spec", async () => {
     const message =

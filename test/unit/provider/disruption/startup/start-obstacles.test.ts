@@ -3,6 +3,7 @@ import { findStartObstacles } from "../../../../../provider/disruption/startup/s
 import type { Fields } from "../../../../../provider/model/fields";
 import { WorkloadCache } from "../../../../../provider/workloads/workload-cache";
 import { readsFrom } from "../../../../support/pods";
+import type { CreationResult } from "../../../../../provider/ports/admission";
 
 interface Given {
   readonly kind?: string;
@@ -12,7 +13,7 @@ interface Given {
   readonly status?: object;
   /** What the container of each pod on the new template waits for. */
   readonly updated?: readonly (object | "ready")[];
-  readonly denial?: string;
+  readonly dryRun?: CreationResult;
   readonly suspects?: readonly string[];
 }
 
@@ -64,7 +65,8 @@ async function isRefused(given: Given): Promise<boolean> {
     return Promise.resolve(objects[selection.kind] ?? []);
   });
   const workloads = new WorkloadCache(kubernetes, "node", () => false);
-  const dryRunCreation = (): Promise<string | undefined> => Promise.resolve(given.denial);
+  const dryRunCreation = (): Promise<CreationResult> =>
+    Promise.resolve(given.dryRun ?? { kind: "unknown" });
   const reads = {
     kubernetes: { ...kubernetes, dryRunCreation },
     workloads,
@@ -92,11 +94,14 @@ const failure = (message: string): Given => ({
   kind: "ReplicaSet",
   status: { conditions: [{ type: "ReplicaFailure", message }] },
 });
+const denied = failure('pods "db-" is forbidden: violates PodSecurity');
 
 describe("whether a ready pod would fail to start again", () => {
   // prettier-ignore
   const rows: readonly (readonly [string, Given, boolean])[] = [
     ["a ConfigMap that exists", volume({ configMap: { name: "present", items: [{ key: "a" }] } }), false],
+    ["a reported denial that the controller no longer gets", { ...denied, dryRun: { kind: "admitted", requester: "controller" } }, false],
+    ["a reported denial that only our user does not get", { ...denied, dryRun: { kind: "admitted", requester: "user" } }, true],
     ["a deleted ConfigMap", volume({ configMap: gone }), true],
     ["an optional one", volume({ configMap: { ...gone, optional: true } }), false],
     ["one that is not mounted", volume({ name: "unused", configMap: gone }), false],
@@ -114,8 +119,8 @@ describe("whether a ready pod would fail to start again", () => {
     ["a deleted RuntimeClass", { pod: { runtimeClassName: "gone" } }, true],
     ["a pod of an operator", { kind: "Store", ...volume({ configMap: gone }) }, false],
     ["a rejection by Pod Security", failure('violates PodSecurity "restricted:latest"'), true],
-    ["a denied dry run", { denial: "unsigned image" }, true],
-    ["one of a template that the pod will not get", { ...stuck({ rollingUpdate: { partition: 1 } }), denial: "unsigned image" }, false],
+    ["a denied dry run", { dryRun: { kind: "denied", requester: "controller", reason: "unsigned image" } }, true],
+    ["one of a template that the pod will not get", { ...stuck({ rollingUpdate: { partition: 1 } }), dryRun: { kind: "denied", requester: "controller", reason: "unsigned image" } }, false],
     ["an exhausted quota", failure("exceeded quota"), false],
     ["a stuck rollout", stuck({ type: "RollingUpdate", rollingUpdate: { partition: 0 } }), true],
     ["one with OnDelete", stuck({ type: "OnDelete" }), true],
