@@ -42,6 +42,7 @@ import {
   refusedPods,
   runningWork,
   unmovableApplications,
+  migrationsWithoutTarget,
   surgedWorkloads,
 } from "./rules/pods";
 import { refusedSettings } from "./rules/refused-settings";
@@ -102,6 +103,7 @@ export const rules: readonly Rule[] = [
   evictedDespiteLeave,
   runningWork,
   unmovableApplications,
+  migrationsWithoutTarget,
   announcementsWithoutBackend,
   bootPartition,
   otherBootEntries,

@@ -18,6 +18,11 @@ function webhookAdvice(reason: string): Message | undefined {
   return msg`Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore for the upgrade (find it with: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations). Then ${again}`;
 }
 
+function migrationAdvice(advice: string, longer: Message): Message | undefined {
+  if (advice === "") return undefined;
+  return msg`Check that another node can run them. ${advice.replace(/\.$/, "")}. If a migration is only slow, wait longer: ${longer}. Then ${again}`;
+}
+
 export const runErrors = {
   NODE_LEFT_KUBERNETES: {
     title: "A node is no longer in Kubernetes.",
@@ -145,8 +150,14 @@ export const runErrors = {
     title: "The drain of a node timed out.",
     why: ({ node = "", after = "", pods = "" }) =>
       `After ${after} these pods were still on ${node}: ${pods}.`,
-    next: ({ cause = optional(), pods = optional(), longer = msg`raise drain.timeoutSeconds` }) =>
+    next: ({
+      cause = optional(),
+      pods = optional(),
+      advice = optional(),
+      longer = msg`raise drain.timeoutSeconds`,
+    }) =>
       webhookAdvice(pods) ??
+      migrationAdvice(advice, longer) ??
       msg`Check ${cause === "refused" ? "what blocks their eviction, an admission webhook or a PDB (kubectl get pdb -A)" : "why they do not terminate (kubectl describe pod <pod> --namespace <namespace>)"}, or wait longer: ${longer}. Then ${again}`,
   },
   REPLACEMENT_NOT_READY: {

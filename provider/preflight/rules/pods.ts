@@ -17,10 +17,11 @@ import { counted, describeDuration, groupBy, listed, nameOf } from "../../model/
 import type { PlacedPodFacts } from "../../ports/inspection";
 import { assessNodes } from "../assess-nodes";
 import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
-import { schedulerFor } from "../placement";
+import { schedulerFor, strandedPodFinder } from "../placement";
 import { describeSurgeObstacles, helpedBySurge, plannedSurge, surgeAdvice } from "../surge";
 import { needsEviction, type PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
+import { leavesByMigrating } from "../../disruption/migrations";
 
 /** Pods that the drain settings forbid to evict. Those that run to completion are waited for. */
 export function refusedPods(facts: Facts): readonly Finding[] {
@@ -232,6 +233,26 @@ export function unmovableApplications(facts: Facts): readonly Finding[] {
       return [{ code: "eviction-refused", severity, node, message, remedy }];
     }),
   );
+}
+
+/** Pods that leave only by migrating, and that no other node can run. A hook may stop them first. */
+export function migrationsWithoutTarget(facts: Facts): readonly Finding[] {
+  if (isSingleNode(facts)) return [];
+  const addOns = knownAddOns(facts.request);
+  const migrating = assessNodes(facts)
+    .map(({ evicted }) => evicted.filter((pod) => leavesByMigrating(addOns, facts.podOwners, pod)))
+    .filter((pods) => pods.length > 0);
+  if (migrating.length === 0) return [];
+  const findStranded = strandedPodFinder(facts);
+  return migrating
+    .flatMap((pods) => findStranded(pods))
+    .map((pod) => ({
+      code: "eviction-refused",
+      severity: hasPreparingHook(facts.request) ? "warning" : "blocker",
+      node: pod.node,
+      message: `${workloadName(pod)} leaves only by migrating, and no other node can run it, so the drain would time out.`,
+      remedy: `Provide another node that meets its selectors and has room for it. ${findAdvice(addOns, pod, "eviction") ?? "Or stop it before the upgrade."}`,
+    }));
 }
 
 /**

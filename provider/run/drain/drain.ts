@@ -1,5 +1,5 @@
 import { knownAddOns } from "../../add-ons/catalogue";
-import { findPodRule, willFinish } from "../../add-ons/match";
+import { findAdvice, findPodRule, willFinish } from "../../add-ons/match";
 import { type Assessment, obstaclesOfKind } from "../../disruption/assess-node";
 import {
   isDeniedByWebhook,
@@ -45,6 +45,7 @@ import type { PodFacts } from "../../workloads/pod";
 import { workloadName } from "../../workloads/workload";
 import { doubleTimeoutCommand } from "../../errors/commands";
 import { hasClients, type VolumeClients } from "../../disruption/volume-servers";
+import { hasMigrationTarget, leavesByMigrating } from "../../disruption/migrations";
 
 const intervalMs = 1_000;
 const maxBackoffMs = 15_000;
@@ -104,6 +105,8 @@ interface DrainState {
   /** By pod UID. */
   readonly terminatingSince: Map<string, number>;
   readonly removals: (Removal & { readonly at: number })[];
+  /** UIDs of the pods that their operator moves, and whose eviction was refused during the current timeout. */
+  readonly refusedMovers: Set<string>;
   /** Why the last poll could not decide which replica is next, and so evicted nothing. */
   turnFailure?: string | undefined;
 }
@@ -122,6 +125,7 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
     turns: createReplicaTurns(ports, drain),
     terminatingSince: new Map(),
     removals: [],
+    refusedMovers: new Set(),
   };
   const started = ports.clock.now();
   for (const attempt of isForced(drain) ? [drainInTime, forceInTime] : [drainInTime])
@@ -154,6 +158,7 @@ async function repeatWhileProgressing(
   for (let round = 1; ; round += 1) {
     const hadOthers = othersInFlight(drain) > 0;
     const removals = state.removals.length;
+    state.refusedMovers.clear();
     const outcome = await attempt(ports, drain, state);
     if (outcome !== "timed-out") return outcome === "drained";
     if (hadOthers && round <= others) continue;
@@ -172,10 +177,14 @@ async function repeatWhileProgressing(
 async function areProgressing(
   { kubernetes, clock }: Ports,
   drain: DrainTask,
-  { backoffs, terminatingSince }: DrainState,
+  state: DrainState,
 ): Promise<boolean> {
+  const { backoffs, terminatingSince } = state;
   const pods = await podsToEvict(kubernetes, drain);
   if (pods.length === 0) return false;
+  // Between two migrations, none has a target.
+  const hasMigrated = [...state.refusedMovers].some((uid) => !pods.some((pod) => pod.uid === uid));
+  if (!hasMigrated && (await areMigrationsStalled(kubernetes, drain, pods))) return false;
   const blocking = isForced(drain)
     ? []
     : obstaclesOfKind(await assess(kubernetes, drain, pods), "pdb");
@@ -200,6 +209,25 @@ async function areProgressing(
   return pods.every((pod) => progressing.includes(pod) || servesOthers(pod) || awaitsClients(pod));
 }
 
+function movedByOperator(drain: DrainTask, pods: readonly PodFacts[]): readonly PodFacts[] {
+  const addOns = knownAddOns(settingsOf(drain));
+  return pods.filter((pod) => findPodRule(addOns, pod)?.leavesOnEviction);
+}
+
+/** One target is enough, because an operator migrates only a few pods of a node at a time. */
+async function areMigrationsStalled(
+  kubernetes: KubernetesApi,
+  drain: DrainTask,
+  pods: readonly PodFacts[],
+): Promise<boolean> {
+  const request = settingsOf(drain);
+  const owners = await readPodOwners(kubernetes, request, movedByOperator(drain, pods));
+  const migrating = pods.filter((pod) => leavesByMigrating(knownAddOns(request), owners, pod));
+  if (migrating.length === 0) return false;
+  const lists = await Promise.all(namespacesOf(migrating).map((each) => kubernetes.podsIn(each)));
+  return !migrating.some((pod) => hasMigrationTarget(pod, lists.flat()));
+}
+
 /** The pods whose eviction is refused while their operator moves them. One that a PDB blocks depends on that PDB. */
 async function movingPods(
   kubernetes: KubernetesApi,
@@ -207,7 +235,7 @@ async function movingPods(
   { pods, backoffs }: { readonly pods: readonly PodFacts[]; readonly backoffs: Backoffs },
 ): Promise<readonly PodFacts[]> {
   const request = settingsOf(drain);
-  const leaving = pods.filter((pod) => findPodRule(knownAddOns(request), pod)?.leavesOnEviction);
+  const leaving = movedByOperator(drain, pods);
   if (leaving.length === 0) return [];
   const owners = await readPodOwners(kubernetes, request, leaving);
   const pdbs = await kubernetes.pdbs(namespacesOf(leaving));
@@ -276,6 +304,7 @@ async function drainInTime(ports: Ports, drain: DrainTask, state: DrainState): P
       const due = await duePods(ports, drain, { pods, state, started });
       for (const pod of due) await evictOnce(ports, pod, { ...drain, backoffs, pods });
       const blocked = pods.filter(({ uid }) => backoffs.has(uid));
+      for (const { uid } of movedByOperator(drain, blocked)) state.refusedMovers.add(uid);
       if (blocked.length === 0) blockedStatus = undefined;
       else if (due.length > 0 || blockedStatus === undefined)
         blockedStatus = await evaluateBlocked(blocked);
@@ -455,12 +484,15 @@ async function timeoutError(
   const longer = doubleTimeoutCommand("drain.timeoutSeconds", settings.timeoutMs);
   const admitted = pods.filter(({ uid }) => !isDeniedByWebhook(backoffs.get(uid)?.reason));
   const [blocking] = obstaclesOfKind(await assess(kubernetes, drain, admitted), "pdb");
-  if (blocking !== undefined)
+  const [advice = ""] = movedByOperator(drain, pods)
+    .filter((pod) => !pod.terminating && pod.controller?.kind !== "Pod")
+    .flatMap((pod) => findAdvice(knownAddOns(settingsOf(drain)), pod, "eviction") ?? []);
+  if (blocking !== undefined && advice === "")
     return blockedError(blocking, { node, afterMs, longer }, settingsOf(drain));
   const names = pods.map((pod) => describePod(pod, drain, backoffs)).join(", ");
   const cause = pods.some(({ uid }) => backoffs.has(uid)) ? "refused" : "";
   return new UpgradeError("DRAIN_TIMED_OUT", {
-    values: { node, after: describeDuration(afterMs), pods: names, cause, longer },
+    values: { node, after: describeDuration(afterMs), pods: names, cause, longer, advice },
   });
 }
 

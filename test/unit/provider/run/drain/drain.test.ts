@@ -403,6 +403,34 @@ describe("drain with an eviction that is refused while an operator moves the pod
       assert.equal(`${result} ${Math.floor(clock.now() / 60_000)}`, expected);
       assert.deepEqual(deleted, []);
     });
+
+  const target = { ...vm, name: "target", uid: "target", node: "another" };
+  const guard = [buildPdbFacts({ controller })];
+  for (const [title, others, pdbs, expected] of [
+    ["a scheduled target", [target], [], "drained 18"],
+    ["no target", [], [], "DRAIN_TIMED_OUT 5"],
+    ["no target, behind a PDB", [], guard, "DRAIN_TIMED_OUT 5"],
+    ["an unschedulable target", [{ ...target, node: "" }], [], "DRAIN_TIMED_OUT 5"],
+    ["a failed target", [{ ...target, phase: "Failed" }], [], "DRAIN_TIMED_OUT 5"],
+  ] as const)
+    it(`ends a migration with ${title} as ${expected}`, async () => {
+      const { ports, settle, clock } = fixtureOf({
+        pdbs,
+        pods: ({ sim }) => (sim.clock.now() < 18 * 60_000 ? [vm] : []),
+        evict: () => ({ kind: "refused", reason: pdbs.length > 0 ? "its budget" : denied }),
+      });
+      const migratable = { metadata: { name: "vm" }, spec: { evictionStrategy: "LiveMigrate" } };
+      const kubernetes = {
+        ...ports.kubernetes,
+        objects: () => Promise.resolve([migratable]),
+        podsIn: () => Promise.resolve([vm, ...others]),
+      };
+      const result = await settle(drain({ ...ports, kubernetes }, newTask({}))).then(
+        () => "drained",
+        (error: unknown) => (error as UpgradeError).code,
+      );
+      assert.equal(`${result} ${Math.floor(clock.now() / 60_000)}`, expected);
+    });
 });
 
 describe("drain with force-drain", () => {
