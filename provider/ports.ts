@@ -371,6 +371,8 @@ export interface KubernetesApi extends PodProxy, DryRuns {
   objectCounts(): Promise<readonly ObjectCount[]>;
   /** The raw objects, with dates and quantities unparsed; undefined if the API does not serve the kind. */
   objects(selection: ObjectSelection): Promise<readonly Fields[] | undefined>;
+  /** Updates an object as it was read, under our own field manager. PortError `conflict` if it has changed since. */
+  replaceObject(object: Fields): Promise<void>;
   /** Sets unschedulable, annotations and labels in one patch. */
   patchNode(
     node: string,

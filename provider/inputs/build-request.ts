@@ -136,6 +136,8 @@ function allowances(allowed: readonly Allowance[]): AllowFields {
   if (lost.length > 0) entries = { ...entries, loseWorkloads: [...new Set(lost)] };
   const accepted = allowed.flatMap((one) => (one.kind === "accept-loss" ? [one.entry] : []));
   if (accepted.length > 0) entries = { ...entries, acceptedLosses: [...new Set(accepted)] };
+  const reset = allowed.flatMap((one) => (one.kind === "reset-manifest" ? [one.entry] : []));
+  if (reset.length > 0) entries = { ...entries, resetManifests: [...new Set(reset)] };
   if (ids.length > 0) entries = { ...entries, retryConfiguration: [...new Set(ids)] };
   return versions.length === 0 ? entries : { ...entries, downgradeFrom: [...new Set(versions)] };
 }

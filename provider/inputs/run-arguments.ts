@@ -9,6 +9,7 @@ import {
   downgradePrefix,
   configurationPrefix,
   lossPrefix,
+  resetPrefix,
 } from "../model/allow";
 import { parseVersion, type Version } from "../model/version";
 import { lossSignals } from "../model/unresolved";
@@ -97,6 +98,7 @@ export type Allowance =
   | { readonly kind: "hazard"; readonly hazard: Hazard }
   | { readonly kind: "downgrade-from"; readonly version: Version }
   | { readonly kind: "accept-loss"; readonly entry: string }
+  | { readonly kind: "reset-manifest"; readonly entry: string }
   | { readonly kind: "lose-workload"; readonly workload: string }
   | { readonly kind: "retry-configuration"; readonly id: string }
   | { readonly kind: "retry-fallback"; readonly node: string };
@@ -124,6 +126,12 @@ export function readAllowance(value: string): Allowance | string {
     if (!/^[a-z0-9-]+\/[a-z0-9.-]+$/.test(workload))
       return "needs a namespace and a name, as in lose-workload:apps/db";
     return { kind: "lose-workload", workload };
+  }
+  if (value.startsWith(resetPrefix)) {
+    const object = value.slice(resetPrefix.length).trim();
+    if (!/^[A-Z]\w*(?:\/[^\s/]+){1,2}$/.test(object))
+      return "needs a kind, any namespace and a name, as in reset-manifest:ConfigMap/kube-system/coredns";
+    return { kind: "reset-manifest", entry: `${resetPrefix}${object}` };
   }
   if (value.startsWith(retryPrefix)) {
     const node = value.slice(retryPrefix.length).trim();

@@ -97,6 +97,10 @@ function guardKubernetes(
       if (state === "absent") tainted.delete(node);
       recordAnnotations(node, { hasTaints: tainted.size > 0 });
     },
+    replaceObject: (object) =>
+      guarded(`a change of a ${String(object["kind"])}`, freshMs, () =>
+        kubernetes.replaceObject(object),
+      ),
     evict: (pod) =>
       guarded(`the eviction of ${pod.namespace}/${pod.name}`, freshMs, () => kubernetes.evict(pod)),
     setPodDetached: (pod, isDetached) =>

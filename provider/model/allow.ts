@@ -32,6 +32,18 @@ export function acceptLossEntry(signal: LossSignal, version: Version): string {
   return `${acceptLossPrefix}${signal}@${version}`;
 }
 
+export const resetPrefix = "reset-manifest:";
+
+/** The entry of `allow` that gives up the edits of a bootstrap manifest's object. */
+export function resetEntry({
+  kind,
+  namespace,
+  name,
+}: Readonly<Record<"kind" | "namespace" | "name", string>>): string {
+  const parts = [kind, namespace, name].filter((part) => part !== "");
+  return `${resetPrefix}${parts.join("/")}`;
+}
+
 /** The parts of a request that come from the argument `allow`. */
 export type AllowFields = Pick<
   Request,
@@ -41,6 +53,7 @@ export type AllowFields = Pick<
   | "retryConfiguration"
   | "loseWorkloads"
   | "acceptedLosses"
+  | "resetManifests"
 >;
 
 /** The argument `allow`, as a user writes it. */
@@ -54,6 +67,7 @@ export function allowEntries(request: AllowFields): readonly string[] {
     ...retryConfiguration.map(configurationEntry),
     ...(request.loseWorkloads ?? []).map(lossEntry),
     ...(request.acceptedLosses ?? []),
+    ...(request.resetManifests ?? []),
   ];
 }
 

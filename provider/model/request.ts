@@ -189,6 +189,8 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly loseWorkloads?: readonly string[];
   /** The entries `accept-loss:<signal>@<version>` of `allow`. */
   readonly acceptedLosses?: readonly string[];
+  /** The `reset-manifest` entries of `allow`, with their prefix. */
+  readonly resetManifests?: readonly string[];
   readonly onUnreachable: "warn" | "fail";
   /** Keys of the stack's safety settings that the program does not read. */
   readonly unreadSettings?: readonly string[];

@@ -50,6 +50,8 @@ export function unusedAllowFindings(input: PlannedRequest): readonly Finding[] {
       risks.set(lossEntry(workload), `leave ${workload} down`);
     for (const entry of request.acceptedLosses ?? [])
       risks.set(entry, "spread a change that degrades nodes");
+    for (const entry of request.resetManifests ?? [])
+      risks.set(entry, "erase new edits of that object");
   }
   if (risks.size === 0) return [];
   const unused = [...risks.keys()];

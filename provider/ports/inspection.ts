@@ -22,6 +22,8 @@ export interface ObjectReference {
 export interface ManifestFacts extends ObjectReference {
   /** The whole object as Talos would write it. */
   readonly object: Readonly<Record<string, unknown>>;
+  /** A Secret's `object` has no data. This has the digest of each value instead. */
+  readonly secretDigests?: Readonly<Record<string, unknown>>;
 }
 
 /** What the talosconfig's client certificate permits, and for how long. */

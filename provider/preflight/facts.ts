@@ -68,6 +68,8 @@ export interface StaleObject {
   readonly name: string;
   readonly group: string;
   readonly kind: string;
+  /** Another field manager that has written to it. */
+  readonly adoptedBy?: string;
 }
 
 /** Machine configurations that the target's talosctl does not accept. */

@@ -30,6 +30,8 @@ const kubeProxy = "DaemonSet kube-system/kube-proxy";
 
 /** How to stop Talos from shipping one of its own add-ons. */
 interface BuiltIn {
+  /** Of its objects. */
+  readonly names: readonly string[];
   readonly patch: object;
   /** Where this document of Talos 1.14 exists, it conflicts with the patch (pkg/machinery/config/types/k8s). */
   readonly document: string;
@@ -40,6 +42,7 @@ const builtIn: ReadonlyMap<string, BuiltIn> = new Map([
   [
     "Deployment kube-system/coredns",
     {
+      names: ["coredns", "system:coredns", "kube-dns"],
       patch: { cluster: { coreDNS: { disabled: true } } },
       document: "KubeCoreDNSConfig",
       edit: "set enabled: false in",
@@ -48,6 +51,7 @@ const builtIn: ReadonlyMap<string, BuiltIn> = new Map([
   [
     "DaemonSet kube-system/kube-flannel",
     {
+      names: ["flannel", "kube-flannel", "kube-flannel-cfg"],
       patch: { cluster: { network: { cni: { name: "none" } } } },
       document: "KubeFlannelCNIConfig",
       edit: "remove",
@@ -114,7 +118,21 @@ function describeChanges(changes: readonly ManifestChange[]): string {
     .join("; ");
 }
 
-function remedies(facts: Facts, changes: readonly ManifestChange[]): readonly Message[] {
+/** How to keep an object as it is, with the settings that Talos has for it. */
+export function keepObjectAdvice(facts: Facts, object: ObjectReference): Message {
+  return joinMessages(remedies(facts, [{ object }]), " ");
+}
+
+/** The built-in add-on that ships an object of any kind. */
+function addOnOf({ namespace, name }: ObjectReference): BuiltIn | undefined {
+  if (namespace !== "kube-system" && namespace !== "") return undefined;
+  return [...builtIn.values()].find(({ names }) => names.includes(name));
+}
+
+function remedies(
+  facts: Facts,
+  changes: readonly Pick<ManifestChange, "object">[],
+): readonly Message[] {
   const nodes = facts.snapshot.nodes.filter(({ role }) => role === "controlplane");
   const target = `machineconfig -n ${nodes.map(({ address }) => address).join(",")}`;
   const documents = new Set(nodes.flatMap(({ configuration }) => configuration?.documentKinds));
@@ -125,7 +143,9 @@ function remedies(facts: Facts, changes: readonly ManifestChange[]): readonly Me
     "cluster.inlineManifests, cluster.extraManifests or cluster.network.cni",
   ].join(", ");
   const advice = changes.map(({ object }) => {
-    const addOn = builtIn.get(describeObject(object));
+    if (describeObject(object) === kubeProxy)
+      return `Set kube-proxy's image and arguments in the machine configuration, or disable it there and manage it yourself (talosctl edit ${target}).`;
+    const addOn = addOnOf(object);
     if (addOn === undefined) {
       return `Update the manifest to the live version, or remove it, in ${sources} of every control-plane node (talosctl edit ${target}).`;
     }

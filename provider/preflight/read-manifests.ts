@@ -8,10 +8,11 @@ import {
   type Facts,
 } from "./facts";
 import { nameOf } from "../model/text";
-import type { Fields } from "../model/fields";
-import { differencesOf } from "./rules/changed-objects";
+import { type Fields, fieldsOf, listOf, textIn } from "../model/fields";
+import { differencesOf } from "./manifest-differences";
 import { allManifests, describeObject } from "./manifest-downgrades";
 import { unlessPortError } from "../ports";
+import { foreignManagers } from "../model/managed-fields";
 
 /** v1.13.0 pkg/machinery/constants/constants.go, KubernetesBootstrapManifestsInventoryName. */
 const inventory: ObjectReference = {
@@ -45,10 +46,12 @@ export async function readManifests(
         return { manifest, live, ...(refusal === undefined ? {} : { refusal }) };
       }),
     ),
-    readStale(wanted, input, attempt),
+    readStale(wanted, kubernetes, attempt),
   ]);
   return { manifests, staleObjects };
 }
+
+type ObjectReads = Pick<KubernetesInspection, "object" | "customResources">;
 
 /** Skips Secrets, because the API server quotes the values that it rejects. */
 async function refusalOf(
@@ -59,12 +62,12 @@ async function refusalOf(
   return unlessPortError(kubernetes.refusal(manifest));
 }
 
-async function readStale(
+/** The objects that pruning would delete. Undefined if Talos keeps no inventory. */
+export async function readStale(
   wanted: readonly ObjectReference[],
-  { ports }: PreflightInput,
+  kubernetes: ObjectReads,
   attempt: Attempts,
 ): Promise<readonly StaleObject[] | undefined> {
-  const { kubernetes } = ports;
   const map = await attempt({
     what: "Talos' inventory",
     read: () => kubernetes.object(inventory),
@@ -73,15 +76,28 @@ async function readStale(
   const stale = Object.keys(map.data ?? {})
     .flatMap((key) => parseInventoryKey(key) ?? [])
     .filter((object) => !wanted.some((manifest) => isSame(object, manifest)));
-  const exists = await Promise.all(
-    stale.map(async (object) => {
-      const reference = referenceOf(object);
-      if (reference === undefined) return true;
-      const what = `${object.kind} ${nameOf(object)}`;
-      return (await attempt({ what, read: () => kubernetes.object(reference) })) !== undefined;
+  const found = stale.map((object) =>
+    attempt({
+      what: `${object.kind} ${nameOf(object)}`,
+      read: () => readAdoption(object, kubernetes),
     }),
   );
-  return stale.filter((_, index) => exists[index]);
+  return (await Promise.all(found)).filter((object) => object !== undefined);
+}
+
+/** Undefined if the object is known to be gone. */
+async function readAdoption(
+  object: StaleObject,
+  kubernetes: ObjectReads,
+): Promise<StaleObject | undefined> {
+  const apiVersion = await findApiVersion(object, kubernetes);
+  if (apiVersion === undefined) return object;
+  const { kind, namespace, name } = object;
+  const live = await kubernetes.object({ apiVersion, kind, namespace, name });
+  if (live === undefined) return undefined;
+  // A restart takes over nothing.
+  const manager = foreignManagers(live).find((each) => each.name !== "kubectl-rollout");
+  return manager === undefined ? object : { ...object, adoptedBy: manager.name };
 }
 
 /**
@@ -101,11 +117,27 @@ function groupOf(apiVersion: string): string {
   return apiVersion.includes("/") ? (apiVersion.split("/")[0] ?? "") : "";
 }
 
-/** The inventory has no API versions. Built-in groups have a v1; the version of other groups is unknown. */
-function referenceOf({ group, kind, namespace, name }: StaleObject): ObjectReference | undefined {
-  const isBuiltIn = !group.includes(".") || group.endsWith(".k8s.io");
-  if (!isBuiltIn) return undefined;
-  return { apiVersion: group === "" ? "v1" : `${group}/v1`, kind, namespace, name };
+/** The inventory has no API versions. A custom resource has them in its definition, and built-in groups have a v1. */
+async function findApiVersion(
+  { group, kind }: StaleObject,
+  kubernetes: ObjectReads,
+): Promise<string | undefined> {
+  if (group === "") return "v1";
+  if (!group.includes(".")) return `${group}/v1`;
+  const names = await kubernetes.customResources();
+  for (const name of names.filter((each) => each.slice(each.indexOf(".") + 1) === group)) {
+    const definition = await kubernetes.object({
+      apiVersion: "apiextensions.k8s.io/v1",
+      kind: "CustomResourceDefinition",
+      namespace: "",
+      name,
+    });
+    const spec = fieldsOf(definition?.["spec"]);
+    if (fieldsOf(spec["names"])["kind"] !== kind) continue;
+    const version = listOf(spec["versions"]).find(({ served }) => served === true);
+    return `${group}/${textIn(version?.["name"]) ?? "v1"}`;
+  }
+  return group.endsWith(".k8s.io") ? `${group}/v1` : undefined;
 }
 
 /**

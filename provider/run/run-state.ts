@@ -23,6 +23,8 @@ import type { RunEvent } from "../state/next-record";
 import { getOrCreate } from "../model/memoize";
 import type { SentFailures } from "./notify/sent-failures";
 import { NodeStatuses } from "./node-status";
+import type { KubernetesInspection, TalosInspection } from "../ports/inspection";
+import type { Leases } from "../ports/leases";
 
 /** What a run leaves for the next one, in case it fails or is killed. */
 export interface RunRecord {
@@ -60,6 +62,12 @@ export interface UpgradeRun {
   readonly stack?: CurrentStack | undefined;
   /** Without it, webhooks hear of every repeated failure. */
   readonly sentFailures?: SentFailures;
+  /** For the edits of Talos' manifests. A rehearsal's copy has none. */
+  readonly manifestAccess?: {
+    readonly talos: Pick<TalosInspection, "manifests">;
+    readonly kubernetes: Pick<KubernetesInspection, "object" | "customResources">;
+    readonly leases: Leases;
+  };
   /** What earlier runs have measured. */
   readonly durations?: StepDurations;
   /** The IP addresses of the Kubernetes endpoint. Never rejects. */

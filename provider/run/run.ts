@@ -38,6 +38,7 @@ import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
 import { endEarlierObservation, untaintRolledBackNodes } from "./observation/observe-changes";
 import { describeCondition } from "../report/cluster-condition";
+import { restoreEdits } from "./kubernetes/keep-edits";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -56,6 +57,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   try {
     warnOfLeftManifests(run);
     await finishRollbacks(run);
+    await restoreEdits(run);
     // These steps release contained nodes, also outside the maintenance windows.
     const mayRelease = run.progress.nodes.outOfService.size > 0;
     const where = mayRelease ? "before it took any node down" : "before it changed anything";

@@ -34,6 +34,10 @@ export function withCallLogging<Ports extends ActingPorts>(
         record(`${state === "present" ? "taints" : "untaints"} ${node}`);
         return kubernetes.setNodeTaint(node, taint, state);
       },
+      replaceObject: (object) => {
+        record(`updates a ${String(object["kind"])}`);
+        return kubernetes.replaceObject(object);
+      },
       evict: (pod) => {
         record(`evicts ${pod.namespace}/${pod.name}`);
         return kubernetes.evict(pod);

@@ -35,6 +35,7 @@ import { pinned } from "../cluster/factory/registry";
 import { hasCommittedOtherEntry, kernelLogOf, serviceLogOf } from "../cluster/node/logs";
 import { listedServicesOf } from "../cluster/node/inventory";
 import { inventoryOf } from "./inventory";
+import { digestSecret } from "../../provider/model/managed-fields";
 
 /** One round trip on a local network, in milliseconds. */
 const latencyMs = 2;
@@ -316,9 +317,10 @@ export function talosInspectionPort(
 }
 
 /** A JSON copy of the object, without the contents of a Secret. */
-function manifestFacts({ stringData: _secrets, ...object }: KubernetesObject): ManifestFacts {
+function manifestFacts({ stringData, ...object }: KubernetesObject): ManifestFacts {
   const { apiVersion, kind, metadata } = object;
   return {
+    ...(kind === "Secret" && { secretDigests: digestSecret({ ...object, stringData }) }),
     apiVersion,
     kind,
     namespace: metadata.namespace ?? "",

@@ -177,6 +177,7 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
   retryConfiguration: () => ({}),
   loseWorkloads: () => ({}),
   acceptedLosses: () => ({}),
+  resetManifests: () => ({}),
   nodes: "selection",
   nodeSelector: "selection",
   overrides: "selection",

@@ -9,8 +9,15 @@ import type {
 import { PortError, type KubernetesApi } from "../../ports";
 import { readFailure, unlessAbsent } from "./api-failure";
 import { type KubernetesClient, listAll, nameSelector } from "./kubernetes-client";
-import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
+import {
+  type KubernetesApiOptions,
+  type LazyClient,
+  lazyClient,
+  type ReadCluster,
+  writeOnce,
+} from "./lazy-client";
 import { nodeCapacityFacts, pdbFacts, persistentVolumeFacts, placedPodFacts } from "./facts";
+import { metadataOf } from "../../model/kubernetes-objects";
 
 /** Where kubelets renew their leases (Kubernetes: api/core/v1, NamespaceNodeLease). */
 const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
@@ -89,6 +96,24 @@ export function objectFinder(read: ReadCluster): KubernetesInspection["object"] 
     return unlessAbsent(
       read(`read ${kind} ${namespace}/${name}`, async ({ get }) => objectIn(await get(path))),
     );
+  };
+}
+
+export function objectReplacer({ client, read }: LazyClient): KubernetesApi["replaceObject"] {
+  const resourceOf = resourceFinder(read);
+  return async (body) => {
+    const reference: ObjectReference = {
+      apiVersion: String(body["apiVersion"]),
+      kind: String(body["kind"]),
+      namespace: metadataOf(body, "namespace"),
+      name: metadataOf(body, "name"),
+    };
+    const call = `update ${reference.kind} ${reference.name}`;
+    const resource = await resourceOf(reference);
+    if (resource === undefined)
+      throw new PortError({ kind: "not-found", message: `${call}: the kind is not served` });
+    const path = `${pathOf(reference, resource)}?fieldManager=pulumi-talos-upgrade`;
+    await writeOnce(client, call, { method: "PUT", path, body });
   };
 }
 

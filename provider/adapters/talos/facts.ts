@@ -25,6 +25,7 @@ import type { AccessFacts, ManifestFacts } from "../../ports/inspection";
 import { type Role, machineStages } from "../../model/node";
 import type { EtcdAlarms, EtcdMembers, EtcdStatus, ServiceList, Version } from "./messages";
 import { memoize } from "../../model/memoize";
+import { digestSecret } from "../../model/managed-fields";
 
 // `toLegacyObject` breaks node:tls for the whole process unless that is loaded before (Node 20.20).
 
@@ -150,6 +151,7 @@ function factsOf(object: Fields): ManifestFacts {
     namespace: textIn(metadata.namespace) ?? "",
     name: textIn(metadata.name) ?? "",
     object: kind === "Secret" ? withoutSecrets : object,
+    ...(kind === "Secret" && { secretDigests: digestSecret(object) }),
   };
 }
 

@@ -140,6 +140,12 @@ export const runErrors = {
     next: ({ remedy = msg`Uncordon or add a node, or relax the PDB.` }) =>
       msg`${remedy} Then ${again}`,
   },
+  MANIFEST_EDITS_AT_RISK: {
+    title: "Edits of an object that Talos manages cannot be kept.",
+    why: ({ reason = "" }) => reason,
+    next: ({ accept = msg`name the object in allow with reset-manifest` }) =>
+      msg`If they were rejected, fix the cause. Otherwise put them into the machine configuration, or stop Talos from shipping the object. To lose them instead: ${accept}. Then ${again}`,
+  },
   POD_CANNOT_RESTART: {
     title: "A pod would not start again after its node's upgrade.",
     why: ({ node = "", reason = "" }) => `${node} was not drained: ${reason}.`,

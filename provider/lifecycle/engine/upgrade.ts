@@ -340,6 +340,7 @@ async function runUnderLease(
         stack: dependencies.stack,
         talosAuthority: cluster.talosAuthority,
         sentFailures: sentOnLease(cluster.leases, request),
+        manifestAccess: { ...cluster.inspection, leases: cluster.leases },
         durations,
         endpointAddresses: cluster.endpointAddresses,
         toolVersion,

@@ -1,11 +1,22 @@
 import { type Fields, fieldsOf, isFields, listOf } from "../../model/fields";
 import type { Finding } from "../../model/plan";
 import { counted, listed, nameOf } from "../../model/text";
-import { parseImageReference } from "../../model/images";
 import type { Facts, ManifestPair } from "../facts";
 import { versionChanges } from "../version-changes";
-import { isDowngrade, type ManifestChange, manifestDowngrades } from "../manifest-downgrades";
-import { parseQuantity } from "../../model/kubernetes-objects";
+import {
+  describeObject,
+  keepObjectAdvice,
+  isDowngrade,
+  type ManifestChange,
+  manifestDowngrades,
+} from "../manifest-downgrades";
+import { differencesOf, type FieldPath } from "../manifest-differences";
+import { allowCommand } from "../../errors/commands";
+import { msg } from "../../errors/message";
+import { allowEntries, resetEntry } from "../../model/allow";
+import { fieldNames, isTalosManager } from "../../model/managed-fields";
+import { decideEdits, describeEdits, type EditedObject, describeUnsafe } from "../manifest-edits";
+import { appliesServerSide } from "./objects";
 
 /**
  * Talos-managed objects that were modified, which `upgrade-k8s` force-applies (go-kubernetes v0.2.41
@@ -14,12 +25,40 @@ import { parseQuantity } from "../../model/kubernetes-objects";
  */
 export function changedObjects(facts: Facts): readonly Finding[] {
   const { manifests = [] } = facts;
+  const edited = decideEdits(manifests, facts.request, { isServerSide: appliesServerSide(facts) });
   const overwritten = manifests.flatMap((pair) => {
     if (pair.refusal !== undefined) return [refusedFinding(pair, pair.refusal)];
-    const paths = changedPaths(pair);
-    return paths.length === 0 ? [] : [findingOf(pair, paths)];
+    const object = edited.find(({ manifest }) => manifest === pair.manifest);
+    if (object?.kind === "unsafe") return [unsafeFinding(facts, object)];
+    const kept = object?.edits.map(({ path }) => `${fieldNames(path).join(".")}.`) ?? [];
+    const paths = changedPaths(pair).filter(
+      (path) => !kept.some((prefix) => `${path.join(".")}.`.startsWith(prefix)),
+    );
+    return [
+      ...(object === undefined ? [] : [keptFinding(facts, object)]),
+      ...(paths.length === 0 ? [] : [findingOf(facts, pair, paths)]),
+    ];
   });
   return [...manifestDowngrades(facts, manifests.flatMap(changedVersions)), ...overwritten];
+}
+
+function keptFinding({ request }: Facts, { manifest, edits }: EditedObject): Finding {
+  return {
+    code: "manifest-edit-kept",
+    severity: "note",
+    message: `upgrade-k8s resets the edits of ${describeObject(manifest)}, and the run restores them: ${describeEdits(edits)}.`,
+    remedy: msg`To take Talos' values instead: ${allowCommand(allowEntries(request), resetEntry(manifest))}`,
+  };
+}
+
+function unsafeFinding(facts: Facts, object: EditedObject & { readonly kind: "unsafe" }): Finding {
+  const accept = allowCommand(allowEntries(facts.request), resetEntry(object.manifest));
+  return {
+    code: "manifest-overwritten",
+    severity: "blocker",
+    message: describeUnsafe(object),
+    remedy: msg`${keepObjectAdvice(facts, object.manifest)} To lose the edits: ${accept}`,
+  };
 }
 
 function changedVersions({ manifest, live }: ManifestPair): readonly ManifestChange[] {
@@ -36,7 +75,7 @@ function changedPaths({ manifest, live }: ManifestPair): readonly FieldPath[] {
   return differencesOf(manifest.object, live).filter((path) => !wasWrittenByTalos(live, path));
 }
 
-function findingOf({ manifest }: ManifestPair, paths: readonly FieldPath[]): Finding {
+function findingOf(facts: Facts, { manifest }: ManifestPair, paths: readonly FieldPath[]): Finding {
   const object = `${manifest.kind} ${nameOf(manifest)}`;
   const fields = listed(
     paths
@@ -47,7 +86,7 @@ function findingOf({ manifest }: ManifestPair, paths: readonly FieldPath[]): Fin
     code: "manifest-overwritten",
     severity: "warning",
     message: `${object} differs from what Talos sets. upgrade-k8s resets ${counted(paths.length, "field")}: ${fields}.`,
-    remedy: "Move the change into the machine configuration, or repeat it after the upgrade.",
+    remedy: keepObjectAdvice(facts, manifest),
   };
 }
 
@@ -81,13 +120,6 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
 }
 
 /**
- * Talos' field managers. Server-side apply uses `talos` (v1.13.0 pkg/machinery/constants/constants.go,
- * KubernetesFieldManagerName). Before that, client-go used the name of the binary (client-go rest/config.go,
- * DefaultKubernetesUserAgent).
- */
-const talosManagers = ["talos", "talosctl", "machined", "init"];
-
-/**
  * Whether Talos was the last to write a field, according to `metadata.managedFields`. False if the object has no
  * managed fields. An absent field has no owner and is assumed to be added by a newer Talos.
  */
@@ -95,7 +127,7 @@ export function wasWrittenByTalos(live: Fields, path: FieldPath): boolean {
   const entries = listOf(fieldsOf(live.metadata).managedFields);
   if (entries.length === 0) return false;
   const owners = entries.filter(({ fieldsV1 }) => owns(fieldsV1, path));
-  return owners.every(({ manager }) => talosManagers.some((name) => name === manager));
+  return owners.every(({ manager }) => isTalosManager(String(manager)));
 }
 
 /** A field set that ends before the path does owns everything below it. */
@@ -205,114 +237,4 @@ function nodesWithPrefix({ capacities }: Facts, prefix: string): string[] {
   return (capacities ?? [])
     .filter(({ labels, annotations }) => hasPrefix(labels) || hasPrefix(annotations))
     .map(({ node }) => node);
-}
-
-/** Field names from the root down. A list entry is identified by its name, if it has one. */
-type FieldPath = readonly string[];
-
-/** Fields that the API server maintains. */
-const skippedFields = ["apiVersion", "kind", "status"];
-const comparedMetadata = ["labels", "annotations"];
-
-/**
- * The fields that a manifest sets and that differ in the live object. Ignores fields that only the live object has,
- * empty values (the API server drops them), Secret data, and the kube-proxy version, which is part of the upgrade
- * itself.
- */
-export function differencesOf(manifest: Fields, live: Fields): readonly FieldPath[] {
-  const isSecret = manifest.kind === "Secret";
-  return Object.keys(manifest)
-    .filter((key) => !skippedFields.includes(key))
-    .filter((key) => !(isSecret && /^(?:data|stringData)$/.test(key)))
-    .flatMap((key) => {
-      if (key !== "metadata") return differences(manifest[key], live[key], [key]);
-      const metadata = fieldsOf(manifest.metadata);
-      const liveMetadata = fieldsOf(live.metadata);
-      return comparedMetadata.flatMap((name) =>
-        differences(metadata[name], liveMetadata[name], [key, name]),
-      );
-    });
-}
-
-function differences(wanted: unknown, live: unknown, path: FieldPath): readonly FieldPath[] {
-  if (isEmpty(wanted)) return isEmpty(live) || !isScalar(wanted) ? [] : [path];
-  if (Array.isArray(wanted)) return listDifferences(wanted, Array.isArray(live) ? live : [], path);
-  if (isFields(wanted)) {
-    const liveFields = fieldsOf(live);
-    return Object.keys(wanted).flatMap((key) =>
-      differences(wanted[key], liveFields[key], [...path, key]),
-    );
-  }
-  return isSame(wanted, live, path) ? [] : [path];
-}
-
-function listDifferences(
-  wanted: readonly unknown[],
-  live: readonly unknown[],
-  path: FieldPath,
-): readonly FieldPath[] {
-  const names = wanted.map(nameIn);
-  if (names.every((name) => name !== undefined)) {
-    return wanted.flatMap((entry, index) => {
-      const name = names[index] ?? "";
-      return differences(
-        entry,
-        live.find((other) => nameIn(other) === name),
-        [...path, name],
-      );
-    });
-  }
-  if (wanted.length !== live.length) return [path];
-  const differs = wanted.some(
-    (entry, index) => differences(entry, live[index], [...path, String(index)]).length > 0,
-  );
-  return differs ? [path] : [];
-}
-
-function isSame(wanted: unknown, live: unknown, path: FieldPath): boolean {
-  if (wanted === live) return true;
-  if (!isScalar(wanted) || !isScalar(live)) return false;
-  if (String(wanted) === String(live)) return true;
-  if (path.includes("requests") || path.includes("limits")) return isSameQuantity(wanted, live);
-  return path.at(-1) === "image" && isSameKubeProxy(String(wanted), String(live));
-}
-
-function isSameKubeProxy(wanted: string, live: string): boolean {
-  const [left, right] = [parseImageReference(wanted), parseImageReference(live)];
-  return (
-    left?.repository.endsWith("kube-proxy") === true &&
-    left.registry === right?.registry &&
-    left.repository === right?.repository
-  );
-}
-
-function isEmpty(value: unknown): boolean {
-  if (value === undefined || value === null || value === "" || value === 0 || value === false) {
-    return true;
-  }
-  return typeof value === "object" && Object.keys(value).length === 0;
-}
-
-function isScalar(value: unknown): value is string | number | boolean {
-  return typeof value === "string" || typeof value === "number" || typeof value === "boolean";
-}
-
-function nameIn(value: unknown): string | undefined {
-  const name = fieldsOf(value).name;
-  return typeof name === "string" ? name : undefined;
-}
-
-/** Whether two quantities are equal, such as `1000m` and `1`. The API server stores them in canonical form. */
-export function isSameQuantity(
-  left: string | number | boolean,
-  right: string | number | boolean,
-): boolean {
-  const amount = amountOf(String(left));
-  return amount !== undefined && amount === amountOf(String(right));
-}
-
-/** In thousandths, so that fractions compare exactly. */
-function amountOf(text: string): number | undefined {
-  const amount = parseQuantity(text);
-  return amount && Math.round(amount * 1_000);
 }

@@ -3,7 +3,7 @@ import { talosVersionsOf } from "../../model/snapshot";
 import { highestVersion, isAtLeastMinor, type Version } from "../../model/version";
 import type { DeprecatedCalls } from "../../ports/inspection";
 import { minorNumber } from "../../releases/matrix";
-import { type Facts, kubernetesMoves, reachesKubernetesMinor } from "../facts";
+import { type Facts, type StaleObject, kubernetesMoves, reachesKubernetesMinor } from "../facts";
 import { listed, nameOf } from "../../model/text";
 import { desiredVersions } from "../../model/desired-system";
 
@@ -56,7 +56,10 @@ function removedFinding({ apiVersion, resource, removedIn }: DeprecatedCalls): F
  */
 export function staleObjects(facts: Facts): readonly Finding[] {
   const isPruned = prunes(facts);
-  return (facts.staleObjects ?? []).map((object) => ({
+  const stale = facts.staleObjects ?? [];
+  const adopted = stale.filter(({ adoptedBy }) => adoptedBy !== undefined);
+  if (adopted.length > 0) return [adoptedFinding(adopted, isPruned)];
+  return stale.map((object) => ({
     code: "manifest-pruned",
     severity: isPruned ? "warning" : "note",
     message: `Talos no longer ships ${object.kind} ${nameOf(object)}; upgrade-k8s ${isPruned ? "will delete it" : "will leave it"}.`,
@@ -66,14 +69,42 @@ export function staleObjects(facts: Facts): readonly Finding[] {
   }));
 }
 
+/** talosctl prunes all stale objects or none. */
+function adoptedFinding(adopted: readonly StaleObject[], isAllowed: boolean): Finding {
+  const names = adopted.map(
+    (object) => `${object.kind} ${nameOf(object)} (${object.adoptedBy ?? ""})`,
+  );
+  return {
+    code: "manifest-pruned",
+    severity: isAllowed ? "warning" : "note",
+    message: `Nothing is pruned, because other managers have adopted objects that Talos no longer ships: ${listed(names)}.`,
+    remedy:
+      "Delete those that nothing needs, and remove the others from Talos' inventory: kubectl edit configmap talos-bootstrap-manifests-inventory -n kube-system",
+  };
+}
+
 /** The talosctl that is used is at least as new as every node and the target. */
-export function prunes({ plan, request, snapshot }: Facts): boolean {
-  const client = highestVersion([
+function clientVersion({
+  request,
+  snapshot,
+}: Pick<Facts, "request" | "snapshot">): Version | undefined {
+  return highestVersion([
     ...talosVersionsOf(snapshot),
     ...desiredVersions(snapshot.nodes, request),
   ]);
+}
+
+/** Whether every hop uses talosctl 1.13 or later. Nodes before Talos 1.12 may get an older client than the others. */
+export function appliesServerSide(facts: Pick<Facts, "request" | "snapshot">): boolean {
+  const client = clientVersion(facts);
   if (client === undefined || !isAtLeastMinor(client, 13)) return false;
-  return kubernetesMoves(plan).some(({ prune }) => prune);
+  return talosVersionsOf(facts.snapshot).every((version) => isAtLeastMinor(version, 12));
+}
+
+export function prunes(facts: Facts): boolean {
+  const client = clientVersion(facts);
+  if (client === undefined || !isAtLeastMinor(client, 13)) return false;
+  return kubernetesMoves(facts.plan).some(({ prune }) => prune);
 }
 
 /**

@@ -2,16 +2,13 @@ import { createHash } from "node:crypto";
 import { redact } from "../../errors/redact";
 import { fieldsOf, parseJson } from "../../model/fields";
 import type { Request } from "../../model/request";
-import { type Clock, isPortError, timeOfDay } from "../../ports";
-import { freeLease, type Leases, withAnnotations } from "../../ports/leases";
+import { type Clock, timeOfDay } from "../../ports";
+import { leaseAnnotation, type LeaseAnnotation } from "../../lease/lease-annotation";
+import type { Leases } from "../../ports/leases";
 import { deliver, type Notification, type Webhook, type WebhookPorts } from "./webhooks";
 
 /** Where a stack remembers which failures its webhooks have received. The text holds only digests and times. */
-export interface SentFailures {
-  read(): Promise<string | undefined>;
-  /** An empty text clears it. */
-  write(text: string): Promise<void>;
-}
+export type SentFailures = LeaseAnnotation;
 
 interface Failure {
   readonly notification: Notification;
@@ -63,29 +60,9 @@ function digest(text: string): string {
 
 /** Followed by a digest of the resource's URN, because stacks may share a Lease. */
 const notifiedAnnotation = "talos-upgrade.pulumi.com/notified";
-const attempts = 3;
 
 /** The Lease is the only place that a refused job with a fresh disk can write to. Its holder is not affected. */
 export function sentOnLease(leases: Leases, request: Pick<Request, "lease" | "urn">): SentFailures {
-  const key = { namespace: request.lease.namespace, name: request.lease.name };
   const annotation = `${notifiedAnnotation}-${digest(request.urn ?? "")}`;
-  const writeOnce = async (text: string): Promise<void> => {
-    const lease = await leases.read(key);
-    if ((lease?.annotations[annotation] ?? "") === text) return;
-    const annotations = { [annotation]: text };
-    if (lease === undefined) await leases.create({ ...key, ...freeLease, annotations });
-    else await leases.replace(withAnnotations(lease, annotations));
-  };
-  return {
-    read: async () => (await leases.read(key))?.annotations[annotation],
-    write: async (text) => {
-      for (let attempt = 1; ; attempt += 1) {
-        try {
-          return await writeOnce(text);
-        } catch (error) {
-          if (!isPortError(error, "conflict") || attempt === attempts) throw error;
-        }
-      }
-    },
-  };
+  return leaseAnnotation(leases, request.lease, annotation);
 }

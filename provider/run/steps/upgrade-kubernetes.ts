@@ -29,6 +29,7 @@ import {
   startCommand,
   type StartedCommand,
 } from "../talosctl-command";
+import { keepingEdits } from "../kubernetes/keep-edits";
 
 // talosctl upgrades the kubelets one at a time and waits for each (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
 const minTimeoutMs = 3_600_000;
@@ -75,9 +76,11 @@ async function runUpgradeK8s(run: RunState, deadlineMs: number): Promise<void> {
   const components = run.snapshot.nodes.flatMap((node) => node.components);
   const isFullUpgrade = components.every(({ version }) => version !== change.to);
   run.progress.kubernetesVersion = undefined;
-  recordChange(run, change);
-  const mayComplete = await retryWhileProgressing(run, change, deadlineMs);
-  if (mayComplete) await completeManifests(run, change, deadlineMs);
+  await keepingEdits(run, change, async (prune) => {
+    recordChange(run, change);
+    const mayComplete = await retryWhileProgressing(run, { ...change, prune }, deadlineMs);
+    if (mayComplete) await completeManifests(run, { ...change, prune }, deadlineMs);
+  });
   if (isFullUpgrade)
     run.progress.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
 }

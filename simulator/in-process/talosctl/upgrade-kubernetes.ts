@@ -28,6 +28,7 @@ import {
   poll,
   type RunningCommand,
 } from "./command";
+import { applyManifest, pruneManifests } from "./apply-manifests";
 
 interface KubernetesTask extends UpgradeKubernetesCommand {
   readonly clientVersion: string;
@@ -40,7 +41,7 @@ type ImageOf = (part: Part) => string;
 /** `talosctl upgrade-k8s`, in its order (pkg/cluster/kubernetes/talos_managed.go, v1.11 to v1.14). */
 export async function upgradeKubernetes(
   command: RunningCommand,
-  { node, to, from, endpoint, images, clientVersion }: KubernetesTask,
+  { node, to, from, endpoint, images, clientVersion, prune }: KubernetesTask,
 ): Promise<void> {
   const { sim, stdout } = command;
   nodeAt(sim, node);
@@ -67,7 +68,7 @@ export async function upgradeKubernetes(
   for (const target of controlPlane) setImage(sim, target, "proxy", imageOf("kube-proxy"));
   stdout(`updating kubelet to version "${to}"`);
   for (const target of inOrder) await updateKubelet(command, { node: target, to, imageOf });
-  await syncManifests(command, nodeAt(sim, node));
+  await syncManifests(command, nodeAt(sim, node), { prune });
 }
 
 /** It uses the kubeconfig from Talos, unless `--endpoint` is given (v1.13.0 pkg/cluster/kubernetes.go). */
@@ -234,22 +235,18 @@ function kubeletProblem(
 const readingTime = 1_000;
 
 /** Applies the target node's manifests, and waits for the DaemonSets. */
-async function syncManifests(command: RunningCommand, node: SimulatedNode): Promise<void> {
+async function syncManifests(
+  command: RunningCommand,
+  node: SimulatedNode,
+  { prune }: Pick<KubernetesTask, "prune">,
+): Promise<void> {
   const { sim, stdout } = command;
   stdout("updating manifests");
   // It reads the inventory and every object before it writes the first (go-kubernetes v0.2.36 kubernetes/ssa/apply.go).
   await command.wait(readingTime);
   const manifests = bootstrapManifests(sim, node);
-  for (const wanted of manifests) {
-    const { namespace, name } = wanted.metadata;
-    const live = sim.kubernetes.get(wanted.kind, namespace, name);
-    if (live === undefined) sim.kubernetes.create(wanted);
-    else if (wanted.spec !== undefined)
-      sim.kubernetes.update({
-        ...live,
-        spec: { ...(live.spec as object), ...(wanted.spec as object) },
-      });
-  }
+  for (const wanted of manifests) applyManifest(sim, wanted);
+  if (prune) pruneManifests(sim, manifests);
   stdout("waiting for all manifests to be applied");
   await poll(command, {
     intervalMs: 2_000,

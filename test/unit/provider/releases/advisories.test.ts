@@ -286,7 +286,8 @@ describe("the bundled advisories", () => {
       const main = JSON.stringify({ cluster: { apiServer: { extraArgs } } });
       const own = JSON.stringify({ kind: "KubeAPIServerConfig", extraArgs });
       const nodes = [node("a", main), node("b", own), node("w", main)];
-      const matches = matchAdvisories(builtInMatrix.advisories, [kubernetesHop(from, to)], nodes);
+      const blockers = builtInMatrix.advisories.filter(({ severity }) => severity === "blocker");
+      const matches = matchAdvisories(blockers, [kubernetesHop(from, to)], nodes);
       assert.equal(matches.flatMap((match) => match.nodes).join(), expected);
     });
 

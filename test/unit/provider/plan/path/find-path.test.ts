@@ -300,7 +300,7 @@ describe("paths of mixed clusters", function () {
             assert.deepEqual([...new Set(node.kubernetes)], [request.kubernetes]);
         }
       }),
-      { numRuns: 50 },
+      { numRuns: 100 },
     );
     assert.ok(travelled > 10, `${String(travelled)} ways`);
   });

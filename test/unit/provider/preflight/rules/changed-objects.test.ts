@@ -4,8 +4,6 @@ import { render } from "../../../../../provider/errors/render";
 import type { Facts } from "../../../../../provider/preflight/facts";
 import {
   changedObjects,
-  differencesOf,
-  isSameQuantity,
   otherManagers,
   wasWrittenByTalos,
 } from "../../../../../provider/preflight/rules/changed-objects";
@@ -13,6 +11,10 @@ import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildCapacity, buildPlacedPod, coreDns } from "../../../../support/preflight-cluster";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
+import {
+  differencesOf,
+  isSameQuantity,
+} from "../../../../../provider/preflight/manifest-differences";
 
 describe("changed objects", () => {
   function found(live: Readonly<Record<string, unknown>> | undefined) {
@@ -30,9 +32,7 @@ describe("changed objects", () => {
 
   describe("rule changed-objects", () => {
     it("lists the fields that another manager wrote, without values", () => {
-      assertLike(found(scaledBy("kubectl")), [
-        "Deployment kube-system/coredns … 1 field: spec.replicas.",
-      ]);
+      assertLike(found(scaledBy("kubectl")), ["… Deployment kube-system/coredns… spec.replicas…"]);
     });
 
     it("does not claim that an immutable field is reset", () => {

@@ -12,6 +12,7 @@ import {
   insufficientCapacity,
   refusedPods,
   runningWork,
+  migrationsWithoutTarget,
   unmovableApplications,
 } from "../../../../../provider/preflight/rules/pods";
 import { assertLike } from "../../../../support/assert-like";
@@ -288,6 +289,21 @@ describe("a virtual machine", () => {
       if (eviction !== "moves") assert.match(render(findings[0]?.remedy ?? ""), /virtctl stop vm /);
       assert.ok(
         findings.every(({ message }) => message.includes("VirtualMachineInstance default/vm")),
+      );
+    });
+
+  for (const [eviction, nodes, expected] of [
+    ["moves", ["demo-worker-1"], ["blocker"]],
+    ["moves", ["demo-worker-1", "demo-worker-2"], []],
+    ["stops", ["demo-worker-1"], []],
+  ] as const)
+    it(`whose eviction ${eviction}, and that fits on ${nodes.join(" and ")}: [${expected.join()}]`, () => {
+      const podOwners = new Map([[pod.uid, { top: "", isIdle: false, eviction }]]);
+      const capacities = nodes.map((node) => buildCapacity(node));
+      const findings = migrationsWithoutTarget(buildFacts({ pods: [pod], podOwners, capacities }));
+      assert.deepEqual(
+        findings.map(({ severity }) => severity),
+        expected,
       );
     });
 });

@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { fieldsOf } from "../../../provider/model/fields";
+import { inventoryName } from "../../../simulator/cluster/kubernetes/bootstrap-manifests";
+import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
+import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import { existingStack, member, type Stack } from "./existing-stack";
+
+const request = { kubernetesVersion: "1.35.4" };
+const namespace = "kube-system";
+const [shipped, edited] = [btoa("the stock zone"), btoa("the zone of the user")];
+
+function objectWith(kind: string, zone: string, manager?: string): KubernetesObject {
+  const managedFields = [{ manager, fieldsV1: { "f:data": { "f:zone": {} } } }];
+  const metadata = { namespace, name: "dns", ...(manager && { managedFields }) };
+  return { apiVersion: "v1", kind, metadata, data: { zone } };
+}
+
+async function editedStack(kind = "ConfigMap"): Promise<Stack> {
+  const stack = await existingStack({ controlPlanes: 1 });
+  const inline = [{ name: "dns", contents: JSON.stringify(objectWith(kind, shipped)) }];
+  setConfigurationValue(stack.node(member), ["cluster", "inlineManifests"], inline);
+  stack.sim.kubernetes.create(objectWith(kind, edited, "kubectl-edit"));
+  return stack;
+}
+
+function zoneOf({ sim }: Stack, kind = "ConfigMap"): unknown {
+  return fieldsOf(sim.kubernetes.get(kind, namespace, "dns")?.data)["zone"];
+}
+
+async function killedAfterReset(): Promise<Stack> {
+  const stack = await editedStack();
+  stack.sim.listeners.add(function killOnce(): void {
+    if (zoneOf(stack) !== shipped) return;
+    stack.sim.listeners.delete(killOnce);
+    stack.kill();
+  });
+  assert.equal((await stack.up(request)).code, "killed");
+  await stack.wait(3_600_000);
+  assert.equal(zoneOf(stack), shipped);
+  return stack;
+}
+
+const annotation = "talos-upgrade.pulumi.com/manifest-edits";
+
+function leaseWithEdits({ sim }: Stack): KubernetesObject | undefined {
+  return sim.kubernetes.list("Lease").find(({ metadata }) => metadata.annotations?.[annotation]);
+}
+
+describe("an edited object of Talos' manifests", () => {
+  it("has its edit after a Kubernetes upgrade, which prints no value and keeps no copy", async () => {
+    const stack = await editedStack();
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(zoneOf(stack), edited);
+    assert.equal(leaseWithEdits(stack), undefined);
+    assert.ok(!stack.lines.join().includes(edited));
+  });
+
+  it("gets its edit back from the run after a kill", async () => {
+    const stack = await killedAfterReset();
+    assert.ok(!JSON.stringify(leaseWithEdits(stack)).includes(edited));
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(zoneOf(stack), edited);
+  });
+
+  it("keeps what an operator has written since the kill", async () => {
+    const stack = await killedAfterReset();
+    stack.sim.kubernetes.update(objectWith("ConfigMap", "newer", "kubectl-edit"));
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(zoneOf(stack), "newer");
+  });
+
+  it("takes no edit that someone else has put on the Lease", async () => {
+    const stack = await killedAfterReset();
+    const lease = leaseWithEdits(stack) ?? assert.fail();
+    const edits = [{ path: ["f:data", "f:zone"], value: "other" }];
+    const text = JSON.stringify([
+      { apiVersion: "v1", kind: "ConfigMap", namespace, name: "dns", edits },
+    ]);
+    const annotations = { ...lease.metadata.annotations, [annotation]: text };
+    stack.sim.kubernetes.update({ ...lease, metadata: { ...lease.metadata, annotations } });
+    assert.equal((await stack.up(request)).code, "done");
+    assert.equal(zoneOf(stack), shipped);
+  });
+
+  it("refuses the upgrade if it is a Secret, until it is named", async () => {
+    const stack = await editedStack("Secret");
+    const entry = "reset-manifest:Secret/kube-system/dns";
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "manifest-overwritten");
+    assert.ok(text.includes(entry) && !text.includes(edited), text);
+    assert.deepEqual(stack.logged("apply-configuration"), []);
+    assert.equal((await stack.up({ ...request, allow: [entry] })).code, "done");
+    assert.equal(zoneOf(stack, "Secret"), shipped);
+  });
+});
+
+describe("an object that Talos no longer ships, with prune-manifests", () => {
+  for (const [manager, isKept] of [
+    ["talos", false],
+    ["helm-controller", true],
+  ] as const)
+    it(`is ${isKept ? "kept" : "deleted"} if ${manager} manages it`, async () => {
+      const stack = await existingStack({ controlPlanes: 1 });
+      const { kubernetes } = stack.sim;
+      const inventory = kubernetes.get("ConfigMap", namespace, inventoryName) ?? assert.fail();
+      kubernetes.update({ ...inventory, data: { "kube-system_dns__ConfigMap": "" } });
+      kubernetes.create(objectWith("ConfigMap", shipped, manager));
+      assert.equal((await stack.up({ ...request, allow: ["prune-manifests"] })).code, "done");
+      assert.equal(zoneOf(stack) !== undefined, isKept);
+    });
+});
