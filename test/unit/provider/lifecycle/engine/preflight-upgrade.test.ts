@@ -71,7 +71,16 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
     },
   };
   const findings = await preflightUpgrade(
-    { cluster: open, snapshot, plan, request, matrix: fixedMatrix },
+    {
+      cluster: open,
+      snapshot,
+      plan,
+      request,
+      matrix: {
+        ...fixedMatrix,
+        advisories: fixedMatrix.advisories.filter(({ severity }) => severity !== "note"),
+      },
+    },
     dependencies,
   );
   return findings.map(({ severity, code }) => `${severity} ${code}`);
