@@ -111,7 +111,8 @@ export async function prepareForLease(
   const { request } = read;
   const open = async (): Promise<CommandResult> => {
     const { dependencies } = await import("../provider/lifecycle.js");
-    const cluster = await dependencies.openCluster(request);
+    const { openStackCluster } = await import("./plan/stored-cluster.js");
+    const cluster = await openStackCluster(request, read.stack, dependencies);
     try {
       const { leases } = cluster;
       return await action({

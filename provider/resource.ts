@@ -14,6 +14,7 @@ import { programError } from "./errors/program-error";
 import { argumentsWith } from "./inputs/argument-traits";
 import { splitNames } from "./model/text";
 import { unreadSafetySettings, warnOfIgnoredSettings } from "./settings";
+import { argumentOrigins } from "./settings/argument-origins";
 import { configurationOwner } from "./settings/configuration-owner";
 import { namespaceOf } from "./settings/settings-namespace";
 import { secretInputs } from "./settings/secret-arguments";
@@ -660,6 +661,7 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
           ...(generated === undefined ? { clientConfiguration, endpoints } : {}),
           talosconfig: request.talosconfig ?? generated,
         }),
+        __origins: argumentOrigins({ ...request, talosconfig: request.talosconfig ?? generated }),
         __credentialSources: credentialSources(args),
         // Progress is logged to the resource's row by URN, which Pulumi does not pass to dynamic providers.
         __urn: pulumi.createUrn(

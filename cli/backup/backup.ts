@@ -13,6 +13,8 @@ import type {
 } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { leaseFlags, withoutArguments } from "../lease";
+import { UpgradeError } from "../../provider/errors/upgrade-error";
+import type { CommandRequest } from "../plan/plan-request";
 import type { ClusterToBackUp, BackupAccess } from "./open-cluster";
 import { backupSubjectOf } from "../../provider/backup/subject";
 import { verificationLevels } from "../../provider/model/backup-settings";
@@ -89,7 +91,7 @@ async function prepare(given: ParsedArguments, terminal: Terminal): Promise<Prep
   const { clusterName } = read;
   const take =
     config === undefined
-      ? () => takeOnDemand(request, terminal)
+      ? () => takeOnDemand({ request, stack: read.stack }, terminal)
       : () => takeOnSchedule({ ...request, clusterName }, terminal);
   return { kind: "ready", run: () => execute(given, take) };
 }
@@ -118,6 +120,7 @@ type Read =
   | {
       readonly kind: "request";
       readonly request: Request;
+      readonly stack?: CommandRequest["stack"];
       readonly clusterName?: string | undefined;
     }
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
@@ -151,13 +154,19 @@ async function readConfig({ texts }: ParsedArguments, { directory }: Terminal): 
 }
 
 async function takeOnDemand(
-  request: Request,
+  { request, stack: effective }: CommandRequest,
   { progress, target: { stack } }: Terminal,
 ): Promise<TakenBackup> {
+  if (effective?.isEncryptionUnknown === true && request.backupStorage.encryption === undefined) {
+    const problem = "its program may encrypt backups, but the arguments that it sets are not known";
+    const values = { path: effective.name, problem, cause: "encryption" };
+    throw new UpgradeError("STACK_FILE_UNUSABLE", { values });
+  }
   const { dependencies } = await import("../../provider/lifecycle.js");
+  const { openStackCluster } = await import("../plan/stored-cluster.js");
   const { takeOne } = await import("./take-now.js");
   const open = async (target: Request): Promise<ClusterToBackUp> => {
-    const cluster = await dependencies.openCluster(target);
+    const cluster = await openStackCluster(target, effective, dependencies);
     return { ...cluster, subject: async () => backupSubjectOf(await cluster.observe()) };
   };
   return takeOne(request, { ...dependencies, open, progress, stack });

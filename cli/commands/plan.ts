@@ -84,9 +84,9 @@ async function runPlan(
   const target = terminal.target.stack;
   const { dependenciesFor } = await import("../plan/stack-dependencies.js");
   const { readView } = await import("../plan/read-view.js");
-  const { readStoredUid } = await import("../plan/stored-cluster.js");
+  const { storedUidOf } = await import("../plan/stored-cluster.js");
   const dependencies = dependenciesFor(source);
-  const storedUid = await readStoredUid(source, { texts }, request, dependencies);
+  const storedUid = storedUidOf(source, { texts });
   // Only a stack has backup settings.
   const { preview, view } = await readView(
     request,

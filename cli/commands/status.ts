@@ -121,11 +121,9 @@ async function runStatus(
   const { readStatus, withPreflight, describeStatus, statusAsJson, verdictOf } =
     await import("../status.js");
   const { readView } = await import("../plan/read-view.js");
-  const { readStoredUid, refuseOtherCluster } = await import("../plan/stored-cluster.js");
-  const [live, storedUid] = await Promise.all([
-    readStatus(request, hasVersions, dependencies),
-    readStoredUid(stack, given, request, dependencies),
-  ]);
+  const { storedUidOf, refuseOtherCluster } = await import("../plan/stored-cluster.js");
+  const live = await readStatus(request, hasVersions, dependencies);
+  const storedUid = storedUidOf(stack, given);
   const identity = { storedUid, liveUid: live.snapshot.clusterUid, allow: request.allow };
   // This machine need not be the one that takes the backup.
   const status = await withPreflight(

@@ -6,24 +6,23 @@ import { render } from "../../provider/errors/render";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { dependencies } from "../../provider/lifecycle";
 import { readTalosconfig } from "../../provider/lifecycle/connect/read-access";
-import type { Request } from "../../provider/model/request";
 import { lowestVersions } from "../../provider/observe/summary";
 import type { CommandResult, ParsedArguments, PreparedCommand } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { withoutArguments } from "../lease";
 import { findStack, type StackSource } from "../plan/find-stack";
-import { readRequestFrom } from "../plan/plan-request";
+import { type CommandRequest, readRequestFrom } from "../plan/plan-request";
 import { changeStackConfig } from "../plan/run-pulumi";
 import { accessSettings, findProject, type Project, readStackSettings } from "../plan/stack-file";
+import { openStackCluster } from "../plan/stored-cluster";
 import { contextNames, onlyContext } from "./only-context";
 
-interface Init {
+interface Init extends CommandRequest {
   /** The stack's settings before the command. */
   readonly settings: ReadonlyMap<string, unknown>;
   /** The prefix of their keys, such as `upgrade:`. Empty in the project's namespace. */
   readonly prefix: string;
   readonly programDirectory: string;
-  readonly request: Request;
   readonly given: ParsedArguments;
   readonly terminal: Terminal;
 }
@@ -46,13 +45,29 @@ export async function prepareInit(
   const settings = plainSettings(stack, project);
   const namespace = project.program?.namespace;
   const prefix = namespace === undefined ? "" : `${namespace}:`;
-  // A new stack names no cluster yet, so the default talosconfig applies to it even with --stack.
-  const source = { ...stack, isSelected: true };
-  const read = await readRequestFrom(source, given, { ...search, ...withoutArguments() });
+  const options = { ...search, ...withoutArguments(), isSetUp: true };
+  const read = await readRequestFrom(stack, given, options);
   if (read.kind === "invalid") return read;
-  const { request } = read;
-  const init = { settings, prefix, programDirectory: project.directory, request, given, terminal };
+  const flag = ["talosconfig", "context", "secret"].find(
+    (name) => given.texts.has(name) || given.switches.has(name),
+  );
+  if (flag !== undefined && hasAccessInProgram(read)) {
+    const reason = `has no effect, because the program of ${stack.name} sets the credentials: change them there`;
+    return { kind: "invalid", validationErrors: [{ property: `--${flag}`, reason }] };
+  }
+  const init = { ...read, settings, prefix, programDirectory: project.directory, given, terminal };
   return { kind: "ready", run: () => initStack(init) };
+}
+
+function hasAccessInProgram({ stack }: CommandRequest): boolean {
+  return accessSettings.some((name) => stack?.setByProgram.includes(name));
+}
+
+/** A new stack accepts any cluster, even one that is unreachable. */
+async function assertStackCluster({ request, stack }: CommandRequest): Promise<void> {
+  if (stack === undefined || stack.clusterUids.length === 0) return;
+  const cluster = await openStackCluster(request, stack, dependencies);
+  cluster.close();
 }
 
 function plainSettings({ text }: StackSource, project: Project): ReadonlyMap<string, unknown> {
@@ -66,8 +81,13 @@ async function initStack(init: Init): Promise<CommandResult> {
   const { context } = access;
   const pinned = init.settings.get("context");
   const isOtherCluster = typeof pinned === "string" && pinned !== "" && pinned !== context;
-  const lines = await storeAccess(init, { text, context });
-  const names = wantedVersions(init.settings);
+  await assertStackCluster(init);
+  const lines = hasAccessInProgram(init)
+    ? ["The program sets the credentials."]
+    : await storeAccess(init, { text, context });
+  const names = wantedVersions(init.settings).filter(
+    (name) => !init.stack?.setByProgram.includes(name),
+  );
   // Versions that the stack requests stay, unless they were meant for another cluster.
   const unset = names.filter((name) => isOtherCluster || !init.settings.has(name));
   if (isOtherCluster) for (const name of names) await configure(init, ["rm", name]);

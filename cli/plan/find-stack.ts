@@ -2,14 +2,20 @@ import { basename, dirname, join, relative } from "node:path";
 import { messageOf } from "../../provider/errors/message-of";
 import { rememberSecrets } from "../../provider/errors/redact";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
+import type { StoredCluster } from "../../provider/gate/stack-state";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Files } from "../../provider/ports";
 import { rememberPulumiSecrets } from "../../provider/settings/pulumi-secrets";
 import type { NamedSecret } from "../../provider/settings/secret-arguments";
-import { readStackFiles, writtenSettings } from "../../provider/settings/stack-files";
+import {
+  readStackFiles,
+  type StackFiles,
+  writtenSettings,
+} from "../../provider/settings/stack-files";
 import type { ParsedArguments } from "../command-line/command";
 import type { CommandProgress } from "../command-line/progress";
 import type { CommandTarget } from "../command-line/terminal";
+import { readClusters } from "./read-clusters";
 import { readStackConfig, selectedStackName } from "./run-pulumi";
 import { type Arguments, findProject, nearestProjectFile } from "./stack-file";
 
@@ -26,7 +32,7 @@ export interface StackSearch {
   readonly target?: CommandTarget;
   /** Used for arguments that neither a flag nor the stack sets. */
   readonly defaults?: Arguments;
-  /** The selected stack takes precedence over TALOSCONFIG, `--context` and `--kubeconfig`. */
+  /** The selected stack takes precedence over `--context` and `--kubeconfig`. */
   readonly isStackWanted?: boolean;
 }
 
@@ -39,8 +45,9 @@ export interface StackSource {
   readonly text: string;
   /** True if no flag named it. */
   readonly isSelected: boolean;
-  /** See `StackFiles`. */
-  readonly misplaced?: readonly string[];
+  readonly written?: StackFiles;
+  /** The clusters in its state, with encrypted secrets. Undefined for `--stack-file`, which runs no pulumi. */
+  readonly clusters?: readonly StoredCluster[];
 }
 
 /**
@@ -59,35 +66,43 @@ export async function findStack(
   if (file !== undefined) return readStackFile(file, search);
   const path = join(directory, "Pulumi.yaml");
   if (stack !== undefined) {
-    const { text, secrets } = await readStackConfig(stack, search);
-    const misplaced = await enterStack({ stack, secrets }, search);
-    return { name: stack, path, text, isSelected: false, misplaced };
+    const { text, secrets, clusters } = await readConfigAndState(stack, search);
+    const written = await enterStack({ stack, secrets }, search);
+    return { name: stack, path, text, isSelected: false, written, clusters };
   }
   if (namesOwnCluster(given, search)) return undefined;
   const project = await nearestProjectFile(directory, files).catch(() => undefined);
   if (project === undefined) return undefined;
   try {
-    const [{ text, secrets }, name] = await Promise.all([
-      readStackConfig(undefined, search),
+    const [{ text, secrets, clusters }, name] = await Promise.all([
+      readConfigAndState(undefined, search),
       selectedStackName(search),
     ]);
-    const misplaced = await enterStack({ stack: name ?? "", secrets }, search);
+    const written = await enterStack({ stack: name ?? "", secrets }, search);
     progress?.line(`Using the selected stack${name === undefined ? "" : ` ${name}`}.`);
-    return { name: name ?? "the stack", path, text, isSelected: true, misplaced };
+    return { name: name ?? "the stack", path, text, isSelected: true, written, clusters };
   } catch (error) {
     if (await isWithoutStack(error, dirname(project.path), files)) return undefined;
     throw error;
   }
 }
 
+/** If both fail, throws the error of the settings, which shows whether there is a stack at all. */
+async function readConfigAndState(stack: string | undefined, search: StackSearch) {
+  const config = readStackConfig(stack, search);
+  const clusters = readClusters({ stack }, search);
+  await Promise.allSettled([config, clusters]);
+  return { ...(await config), clusters: await clusters };
+}
+
 /**
  * Registers the stack's secrets for redaction, and its name and settings for the commands in advice. Returns its
- * misplaced settings.
+ * files.
  */
 async function enterStack(
   { stack, file, secrets = [] }: { stack: string; file?: string; secrets?: readonly NamedSecret[] },
   { directory, files, target }: StackSearch,
-): Promise<readonly string[]> {
+): Promise<StackFiles> {
   const project = await nearestProjectFile(directory, files).catch(() => undefined);
   const written = await readStackFiles(
     { directory: project && dirname(project.path), stack },
@@ -98,19 +113,19 @@ async function enterStack(
     const found = project && (await findProject(project.path, files).catch(() => undefined));
     target.stack = { name: stack, file, ...writtenSettings(written, found?.program?.namespace) };
   }
-  return written.misplaced;
+  return written;
 }
 
 /** A command line that is complete without a stack must not move to another cluster when someone selects one. */
 function namesOwnCluster({ texts }: ParsedArguments, search: StackSearch): boolean {
-  const { defaults, isStackWanted, variables = {} } = search;
+  const { defaults, isStackWanted } = search;
   // The command contacts no cluster.
   if (defaults?.["talosconfig"] !== undefined) return false;
   if (texts.has("talosconfig")) return true;
   const hasVersions = ["talos", "kubernetes", "upgrade-type"].filter((flag) => texts.has(flag));
   if (isStackWanted === true) return hasVersions.length > 1 && texts.has("talos");
   if (defaults === undefined) return hasVersions.length > 1;
-  return texts.has("context") || texts.has("kubeconfig") || Boolean(variables["TALOSCONFIG"]);
+  return texts.has("context") || texts.has("kubeconfig");
 }
 
 /** Whether pulumi's failure means that there is no stack, as opposed to one that cannot be read. */
@@ -138,8 +153,8 @@ async function readStackFile(
   if (text === undefined) throw unusable(name, "there is no such file");
   rememberSecrets(text);
   const stack = /^Pulumi\.(.+)\.ya?ml$/.exec(basename(path))?.[1] ?? "";
-  const misplaced = await enterStack({ stack, file }, { directory: dirname(path), files, target });
-  return { name, path, text, isSelected: false, misplaced };
+  const written = await enterStack({ stack, file }, { directory: dirname(path), files, target });
+  return { name, path, text, isSelected: false, written };
 }
 
 function unusable(path: string, problem: string, cause?: unknown): UpgradeError {

@@ -18,7 +18,7 @@ export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
     kind: "text",
     value: "file",
     description:
-      "path of the talosconfig; default: TALOSCONFIG or ~/.talos/config, as for talosctl",
+      "path of the talosconfig; default: the stack's, or without a stack that of talosctl",
     argument: "talosconfigPath",
     isPath: true,
     replaces: ["talosconfig", "clusterStack", "clusterStackOutputs"],

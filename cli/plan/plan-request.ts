@@ -1,58 +1,38 @@
 import { join } from "node:path";
-import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { applyProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";
-import { passAllSettingsAdvice } from "../../provider/settings/program-sources";
-import {
-  describeMisplaced,
-  describeUnreadSettings,
-  findUnreadSafetySettings,
-} from "../../provider/settings/unread-settings";
 import type { ParsedArguments } from "../command-line/command";
-import { resolveClusterStack } from "./cluster-stack";
-import { findStack, type StackSearch, type StackSource } from "./find-stack";
-import { flagArguments, flagOf, replacedArguments } from "./flag-arguments";
 import {
-  accessSettings,
-  type Arguments,
-  findProject,
-  nearestProjectFile,
-  readStackSettings,
-  stackArguments,
-  type StackArguments,
-  useOf,
-} from "./stack-file";
-import { readStoredReboot } from "./stored-reboot";
+  type EffectiveArguments,
+  readEffectiveArguments,
+  type ReadOptions,
+} from "./effective-arguments";
+import { findStack, type StackSource } from "./find-stack";
+import { flagArguments, flagOf } from "./flag-arguments";
+import { accessSettings, type Arguments, nearestProjectFile } from "./stack-file";
+import { storedRebootOf } from "./stored-reboot";
+
+/** What a command works on. */
+export interface CommandRequest {
+  readonly request: Request;
+  /** Undefined without a stack. */
+  readonly stack?: EffectiveArguments | undefined;
+}
+
+interface ValidRequest extends CommandRequest {
+  readonly kind: "request";
+  /** The raw arguments of the request. */
+  readonly given: Arguments;
+}
 
 export type ReadRequest =
-  | {
-      readonly kind: "request";
-      readonly request: Request;
-      /** The raw arguments of the request. */
-      readonly given: Arguments;
-    }
+  | ValidRequest
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-interface ReadOptions extends StackSearch {
-  /** The stack settings to read; all by default. */
-  readonly settings?: readonly string[];
-}
-
-/** A parsed stack configuration file. */
-interface Stack extends StackArguments {
-  /** The file name to use in messages. */
-  readonly name: string;
-  readonly programDirectory: string;
-  /** The namespace from which the arguments were read. */
-  readonly namespace: string;
-  /** The settings of all namespaces, as `<namespace>:<name>`. */
-  readonly keys: readonly string[];
-}
-
 /**
- * Builds the request from the flags and the stack's settings; flags take precedence. Returns all validation errors,
+ * Builds the request from the flags and the stack's arguments; flags take precedence. Returns all validation errors,
  * each under the name of its flag or setting. Throws STACK_FILE_UNUSABLE.
  */
 export async function readRequest(
@@ -68,10 +48,12 @@ export async function readRequestFrom(
   given: ParsedArguments,
   options: ReadOptions,
 ): Promise<ReadRequest> {
-  const stack = source && (await readStack(source, given, options));
+  const stack = source && (await readEffectiveArguments({ source, given, options }));
   const flags = flagArguments(given, options.directory);
-  const isDefaultAllowed =
-    stack === undefined || (source?.isSelected === true && !namesCluster(stack));
+  // The shell's talosconfig may belong to any cluster, so it never stands in for that of a stack.
+  const isOpen =
+    options.isSetUp === true || (source?.isSelected === true && stack?.isUnrelated === true);
+  const isDefaultAllowed = stack === undefined || (isOpen && !namesCluster(stack));
   const hasAccess = (options.defaults?.["talosconfig"] ?? flags["talosconfigPath"]) !== undefined;
   const fallback = isDefaultAllowed && !hasAccess ? await defaultTalosconfig(options) : {};
   const raw = await applyProfile(
@@ -97,14 +79,12 @@ export async function readRequestFrom(
     return { kind: "invalid", validationErrors };
   await noteDefaultTalosconfig(fallback, options);
   const { rebootRequest: value } = parsed.request;
-  if (value === undefined) return { ...parsed, given: raw };
-  const name = given.texts.has("stack-file") ? undefined : source?.name;
-  const storedReboot = await readStoredReboot({ stack: name, value }, options);
-  return { ...parsed, request: { ...parsed.request, storedReboot }, given: raw };
+  if (value === undefined) return { ...parsed, given: raw, stack };
+  const storedReboot = storedRebootOf(source?.clusters, value, options);
+  return { ...parsed, request: { ...parsed.request, storedReboot }, given: raw, stack };
 }
 
-/** False for a program that gets its talosconfig from somewhere other than the stack's settings. */
-function namesCluster({ given, validationErrors }: Stack): boolean {
+function namesCluster({ given, validationErrors }: EffectiveArguments): boolean {
   const names = [...Object.keys(given), ...validationErrors.map(({ property }) => property)];
   return names.some((name) => accessSettings.includes(name));
 }
@@ -139,61 +119,6 @@ async function defaultTalosconfig({ variables = {}, files }: ReadOptions): Promi
   return {};
 }
 
-async function readStack(
-  { name, path, text, misplaced = [] }: StackSource,
-  given: ParsedArguments,
-  options: ReadOptions,
-): Promise<Stack> {
-  const { files, settings: wanted, progress } = options;
-  const project = await findProject(path, files);
-  const { program } = project;
-  const read = readStackSettings(text, project.name, program?.namespace);
-  if (read.kind === "unusable") {
-    const values = { path: name, problem: read.problem, cause: "content" };
-    throw new UpgradeError("STACK_FILE_UNUSABLE", { values });
-  }
-  const replaced = replacedArguments(given);
-  const followsReference =
-    !given.texts.has("stack-file") &&
-    !replaced.has("clusterStack") &&
-    (wanted?.includes("clusterStack") ?? true) &&
-    useOf("clusterStack", program) === "argument";
-  const selected = [...read.settings].filter(([setting]) => wanted?.includes(setting) ?? true);
-  const settings = selected.filter(([setting]) => useOf(setting, program) === "argument");
-  const ignored = selected.flatMap(([setting]) =>
-    useOf(setting, program) === "none" ? setting : [],
-  );
-  if (ignored.length > 0)
-    progress?.line(
-      `Ignoring settings that the program of ${name} does not read: ${ignored.join(", ")}. ${passAllSettingsAdvice}`,
-    );
-  const outputNames = [...read.settings].filter(([setting]) => setting === "clusterStackOutputs");
-  const resolved = followsReference
-    ? await resolveClusterStack(new Map([...outputNames, ...settings]), options)
-    : new Map(settings);
-  const stack = stackArguments(resolved, project.directory, (argument) => replaced.has(argument));
-  // A command that reads only some settings plans nothing.
-  const unread = findUnreadSafetySettings(wanted === undefined ? read.all : new Map(), {
-    project: project.name,
-    readSources: () => program,
-    clusters: [stack.given],
-  });
-  if (unread.length > 0) progress?.line(describeUnreadSettings(unread));
-  for (const problem of misplaced) progress?.line(describeMisplaced(problem));
-  return {
-    name,
-    programDirectory: project.directory,
-    namespace: read.namespace,
-    keys: [...read.all.keys()],
-    ...stack,
-    given: {
-      ...stack.given,
-      ...(unread.length > 0 && { __unreadSettings: unread }),
-      ...(misplaced.length > 0 && { __misplacedSettings: misplaced }),
-    },
-  };
-}
-
 /** An unreadable argument is also missing, but must be reported only once. */
 function isAlreadyReported(property: string, unreadable: readonly ValidationError[]): boolean {
   return unreadable.some((reported) => {
@@ -207,7 +132,7 @@ function isAlreadyReported(property: string, unreadable: readonly ValidationErro
 /** Attributes the error to the flag or setting that the user wrote. */
 function withSource(
   invalid: ValidationError,
-  { raw, flags, stack }: { raw: object; flags: object; stack: Stack | undefined },
+  { raw, flags, stack }: { raw: object; flags: object; stack: EffectiveArguments | undefined },
 ): ValidationError {
   const argument = /^[^.[]*/.exec(invalid.property)?.[0] ?? "";
   // A key with a dot, such as `after.stacks`, is one name.
@@ -216,7 +141,10 @@ function withSource(
   return { ...invalid, property: flagOf(argument) ?? invalid.property };
 }
 
-function inFile({ property, reason }: ValidationError, stack: Stack | undefined): ValidationError {
+function inFile(
+  { property, reason }: ValidationError,
+  stack: EffectiveArguments | undefined,
+): ValidationError {
   if (stack === undefined) return { property, reason };
   return { property: `${stack.name}: ${property}`, reason, isStackSetting: true };
 }
@@ -225,7 +153,7 @@ function inFile({ property, reason }: ValidationError, stack: Stack | undefined)
 function missing(
   argument: string,
   { reason }: ValidationError,
-  stack: Stack | undefined,
+  stack: EffectiveArguments | undefined,
 ): ValidationError {
   const needed = neededFlags[argument];
   if (needed === undefined) return inFile({ property: argument, reason }, stack);
@@ -241,7 +169,7 @@ function missing(
 
 function withOtherPrefix(
   argument: string,
-  { namespace, keys }: Stack,
+  { namespace, keys }: EffectiveArguments,
 ): ValidationError | undefined {
   const names = argument === "talosconfig" ? accessSettings : [argument];
   const property = keys.find(

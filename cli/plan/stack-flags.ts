@@ -4,7 +4,7 @@ import type { Flag } from "../command-line/command";
 export const stackFlags: Readonly<Record<string, Flag>> = {
   stack: {
     kind: "text",
-    description: "stack to read settings and secrets from; default: the selected stack",
+    description: "stack whose cluster and arguments to use; default: the selected stack",
   },
   "stack-file": {
     kind: "text",

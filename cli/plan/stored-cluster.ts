@@ -1,29 +1,59 @@
 import { withAllowCommand } from "../../provider/errors/commands";
-import { readStackState } from "../../provider/gate/stack-state";
-import type { Dependencies } from "../../provider/lifecycle/dependencies";
+import type { StoredCluster } from "../../provider/gate/stack-state";
+import type { Dependencies, OpenCluster } from "../../provider/lifecycle/dependencies";
 import { textIn } from "../../provider/model/fields";
 import type { Planned } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
-import { type ClusterIdentity, isKnownCluster } from "../../provider/observe/identity";
+import {
+  assertKnownCluster,
+  type ClusterIdentity,
+  isKnownCluster,
+} from "../../provider/observe/identity";
 import { refuse } from "../../provider/plan/refusal";
 import type { ParsedArguments } from "../command-line/command";
 import type { StackSource } from "./find-stack";
 
 /**
- * The UID of the cluster in the stack's state. Undefined unless the state is readable and has one cluster, and if
+ * The UID of the cluster in the stack's state. Undefined unless the state has one cluster, and if
  * flags may have selected another one on purpose.
  */
-export async function readStoredUid(
+export function storedUidOf(
   source: StackSource | undefined,
   { texts }: Pick<ParsedArguments, "texts">,
-  { programDirectory }: Pick<Request, "programDirectory">,
-  { exportStack }: Pick<Dependencies, "exportStack">,
-): Promise<string | undefined> {
-  if (source === undefined || exportStack === undefined) return undefined;
-  if (["stack-file", "talosconfig", "context"].some((flag) => texts.has(flag))) return undefined;
-  const state = readStackState(await exportStack(source.name, programDirectory));
-  if (state.kind !== "clusters" || state.clusters.length !== 1) return undefined;
-  return textIn(state.clusters[0]?.outputs["clusterUid"]);
+): string | undefined {
+  if (texts.has("talosconfig") || texts.has("context")) return undefined;
+  if (source?.clusters?.length !== 1) return undefined;
+  return textIn(source.clusters[0]?.outputs["clusterUid"]);
+}
+
+/** The UIDs that a stack accepts; empty for any. `allow` is not validated, because an error in it must not prevent a pause. */
+export function expectedUids(
+  clusters: readonly StoredCluster[],
+  allow: readonly unknown[],
+): readonly string[] {
+  if (JSON.stringify(allow).includes("cluster-changed")) return [];
+  const uids = clusters.map(({ inputs, outputs }) => outputs["clusterUid"] ?? inputs["clusterUid"]);
+  return uids.flatMap((uid) => textIn(uid) || []);
+}
+
+/** Connects for a command that writes. Throws CLUSTER_CHANGED unless the cluster is the stack's. */
+export async function openStackCluster(
+  request: Request,
+  stack: { readonly clusterUids: readonly string[] } | undefined,
+  { openCluster }: Pick<Dependencies, "openCluster">,
+): Promise<OpenCluster> {
+  const cluster = await openCluster(request);
+  const expected = stack?.clusterUids ?? [];
+  if (expected.length === 0) return cluster;
+  try {
+    const liveUid = await cluster.kubernetes.clusterUid();
+    const storedUid = expected.includes(liveUid) ? liveUid : expected[0];
+    assertKnownCluster({ storedUid, liveUid, allow: request.allow });
+    return cluster;
+  } catch (error) {
+    cluster.close();
+    throw error;
+  }
 }
 
 /** Adds the refusal with which `pulumi up` would fail on a rebuilt cluster. */

@@ -9,7 +9,7 @@ import type { Terminal } from "../command-line/terminal";
 import { defaultSize, readPair, readSize } from "../path/path-summary";
 import { findStack } from "../plan/find-stack";
 import { flagOf } from "../plan/flag-arguments";
-import { readRequestFrom } from "../plan/plan-request";
+import { type CommandRequest, readRequestFrom } from "../plan/plan-request";
 import type { Hypothetical } from "./subjects";
 import { type Level, levels } from "./targets";
 import { type StackTarget, withConfigSection } from "./write-stack-file";
@@ -19,6 +19,7 @@ export type Query =
   | {
       readonly kind: "live";
       readonly request: Request;
+      readonly stack?: CommandRequest["stack"];
       readonly write: { readonly level: Level; readonly target: StackTarget } | undefined;
     };
 
@@ -64,8 +65,10 @@ async function readLive(given: ParsedArguments, terminal: Terminal): Promise<Que
   const { rebootRequest: _request, rebootIfStaged: _staged, ...request } = read.request;
   const isFile = given.texts.has("stack-file");
   const { directory } = terminal;
-  const target = source && { source, isFile, profile: request.profile, directory };
-  return { kind: "live", request, write: level && target && { level, target } };
+  const { stack } = read;
+  const setByProgram = stack?.setByProgram ?? [];
+  const target = source && { source, isFile, profile: request.profile, directory, setByProgram };
+  return { kind: "live", request, stack, write: level && target && { level, target } };
 }
 
 function unknownLevel(text: string): string {

@@ -6,6 +6,7 @@ import { systemFiles } from "../../provider/adapters/system/files";
 import type { CommandResult } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";
+import { openStackCluster } from "../plan/stored-cluster";
 import { describeSurvey } from "./describe-survey";
 import type { Query } from "./read-flags";
 import { surveyCluster, surveyHypothetical } from "./subjects";
@@ -33,9 +34,15 @@ async function surveyFor(query: Query, { isOffline }: RunOptions): Promise<Surve
   const load = async (): Promise<Dependencies> =>
     (await import("../../provider/lifecycle.js")).dependencies;
   const images = isOffline ? undefined : (await load()).images;
-  return query.kind === "live"
-    ? surveyCluster(query.request, { ...(await load()), images })
-    : surveyHypothetical(query.cluster, { files: systemFiles, images });
+  if (query.kind !== "live")
+    return surveyHypothetical(query.cluster, { files: systemFiles, images });
+  const dependencies = await load();
+  const stack = query.write === undefined ? undefined : query.stack;
+  return surveyCluster(query.request, {
+    ...dependencies,
+    images,
+    openCluster: (request) => openStackCluster(request, stack, dependencies),
+  });
 }
 
 function optionToWrite({ rows, isComplete }: Survey, level: Level): Option {

@@ -28,6 +28,8 @@ export interface StackTarget {
   readonly isFile: boolean;
   /** The stack's `profile`, which supplies the versions that the stack leaves out. */
   readonly profile: string | undefined;
+  /** The arguments for which the program does not use the settings, according to the state. */
+  readonly setByProgram?: readonly string[];
   /** The working directory. */
   readonly directory: string;
 }
@@ -47,7 +49,7 @@ export async function writeStackVersions(
   target: StackTarget,
   versions: StackVersions,
 ): Promise<Written> {
-  const { source, isFile, directory } = target;
+  const { source, isFile, directory, setByProgram = [] } = target;
   const project = await findProject(source.path, systemFiles);
   const projectFile = await nearestProjectFile(dirname(source.path), systemFiles);
   const projectFields = fieldsIn(projectFile?.text ?? "");
@@ -66,7 +68,8 @@ export async function writeStackVersions(
     const edited = withStackVersions(text, project.name, versions, program?.namespace);
     if (edited.kind === "refused") throw refuse(edited.problem);
     for (const name of versionSettings.filter((each) => versions[each] !== undefined)) {
-      if (useOf(name, program) !== "argument" || program?.replaces(name) === true)
+      const isReplaced = setByProgram.includes(name) || program?.replaces(name) === true;
+      if (useOf(name, program) !== "argument" || isReplaced)
         throw refuse(`the program does not take ${name} from the stack's settings`);
       const origin = otherOrigin(name, { ...target, text, project, projectFields });
       if (origin !== undefined) throw refuse(`${name} ${origin}`);

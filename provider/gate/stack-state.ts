@@ -11,6 +11,8 @@ export interface StoredCluster {
   /** Secret values are encrypted, here and in the outputs. */
   readonly inputs: Fields;
   readonly outputs: Fields;
+  /** The inputs of an update that is running, or was killed. */
+  readonly pendingInputs?: Fields;
   /** The lowest running versions; empty while the resource is being created. */
   readonly running: TargetVersions;
   readonly history: VersionHistory | undefined;
@@ -39,9 +41,9 @@ export function readStackState(exported: StackExport): StackState {
     .filter(({ type, resource }) => (type === "creating") !== urns.has(resource["urn"]))
     .map(({ resource }) => resource)
     .filter(isCluster);
-  const updating = new Set(pending.map(({ urn }) => urn));
+  const updating = new Map(pending.map(({ urn, inputs }) => [urn, fieldsOf(inputs)]));
   const byUrn = new Map([...pending, ...stored].map((resource) => [resource["urn"], resource]));
-  const clusters = [...byUrn.values()].map((each) => clusterOf(each, updating.has(each["urn"])));
+  const clusters = [...byUrn.values()].map((each) => clusterOf(each, updating.get(each["urn"])));
   if (clusters.some(({ outputs }) => Number(outputs["schemaVersion"]) > 1))
     return { kind: "unreadable", reason: "a newer pulumi-talos-upgrade wrote its state" };
   return { kind: "clusters", clusters };
@@ -52,7 +54,7 @@ function isCluster({ type, delete: isReplaced }: Fields): boolean {
   return isReplaced !== true && pattern.test(textIn(type) ?? "");
 }
 
-function clusterOf(resource: Fields, isUpdating: boolean): StoredCluster {
+function clusterOf(resource: Fields, pendingInputs: Fields | undefined): StoredCluster {
   const urn = textIn(resource["urn"]) ?? "";
   const outputs = fieldsOf(resource["outputs"]);
   const hasErrors = listOf(resource["initErrors"]).length > 0;
@@ -71,7 +73,8 @@ function clusterOf(resource: Fields, isUpdating: boolean): StoredCluster {
       node: textIn(node) ?? "a node",
       image: textIn(image) ?? "",
     })),
-    isUpdating,
+    ...(pendingInputs && { pendingInputs }),
+    isUpdating: pendingInputs !== undefined,
     hasErrors,
   };
 }

@@ -15,6 +15,8 @@ export interface ProgramSources {
   readonly namespace?: string | undefined;
   /** Whether it contains the name in quotes, as code that reads a setting does. */
   readonly names: (setting: string) => boolean;
+  /** Whether it may set `backup.encryption`. */
+  readonly mayEncrypt: boolean;
   /** Whether it may read the setting in its namespace. */
   readonly reads: (setting: NamespacedSetting) => boolean;
   /** Whether it lists the setting in the `own` option of `stackSettings`. */
@@ -32,6 +34,8 @@ interface NamespacedSetting {
   readonly hasVersions: boolean;
 }
 
+const encryptionField = /\bencryption["']?\s*[:=,}]/i;
+
 /** Reads the program in a directory. Undefined if it does not import this package directly. */
 export function readProgramSources(directory: string): ProgramSources | undefined {
   const text = sourcesOf(directory).join("\n");
@@ -44,6 +48,7 @@ export function readProgramSources(directory: string): ProgramSources | undefine
     namespace: onlyOne(stackSettingsCalls(text).map(literalNamespace)),
     takesAll: /\b(?:stackSettings|allConfig)\b/.test(text),
     names: (setting) => isQuotedIn(text, setting),
+    mayEncrypt: encryptionField.test(text),
     reads: (setting) => isTakenByStackSettings(text, setting) || isReadByName(text, setting),
     owns: (setting) => isQuotedIn((text.match(/\bown:\s*\[[^\]]*/g) ?? []).join(), setting),
     replaces: (setting) =>
@@ -59,6 +64,7 @@ function pluginSources({ text, namespaces }: PluginProgram): ProgramSources {
     takesAll: namespaces.length > 0,
     namespace: onlyOne(namespaces),
     names,
+    mayEncrypt: encryptionField.test(text),
     reads: ({ namespace, name, isProject, hasVersions }) => {
       const isLikely = isProject || hasVersions;
       if (namespaces.some((each) => (each === undefined ? isLikely : each === namespace)))

@@ -17,7 +17,10 @@ const publicFields: ReadonlySet<string> = new Set([
  * Makes `redact` remove the values that Pulumi holds as secrets. Pulumi marks a whole object as secret if one field is,
  * so the values that the stack's files have in clear text are left out.
  */
-export function rememberPulumiSecrets(secrets: readonly NamedSecret[], files: StackFiles): void {
+export function rememberPulumiSecrets(
+  secrets: readonly NamedSecret[],
+  files: Pick<StackFiles, "own" | "inherited">,
+): void {
   const written = Object.values({ ...files.inherited, ...files.own }).map(parseStructure);
   const clearText = new Set(stringsIn("", written).map(({ text }) => text));
   for (const { name, value } of secrets) {

@@ -244,7 +244,7 @@ config:
       "cluster:talosconfig": { value: talosconfig, secret: true },
       "cluster:drain": { value: '{"timeoutSeconds":60}', objectValue: { timeoutSeconds: 60 } },
     };
-    const program = `#!/bin/sh\n[ "$*" = "config --json --show-secrets --non-interactive --stack dev" ] || { echo "error: no stack" >&2; exit 1; }\n`;
+    const program = `#!/bin/sh\n[ "$2" = export ] && echo {} && exit\n[ "$*" = "config --json --show-secrets --non-interactive --stack dev" ] || { echo "error: no stack" >&2; exit 1; }\n`;
     writeFileSync(
       join(directory, "pulumi"),
       `${program}/bin/cat <<'END'\n${JSON.stringify(config)}\nEND\n`,

@@ -18,6 +18,7 @@ function usesIn(program: { takesAll: boolean; own?: string } | undefined): Recor
     names,
     owns: (setting: string) => setting === program.own,
     replaces: () => false,
+    mayEncrypt: false,
     reads: () => false,
   };
   const settings = ["drain", "timeouts", "talosconfigPath", "domain", "region", "worker", "drains"];

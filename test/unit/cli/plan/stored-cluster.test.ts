@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { readStoredUid, refuseOtherCluster } from "../../../../cli/plan/stored-cluster";
+import { refuseOtherCluster, storedUidOf } from "../../../../cli/plan/stored-cluster";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import type { ExportStack } from "../../../../provider/ports/stacks";
+import { readStackState } from "../../../../provider/gate/stack-state";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
@@ -16,7 +16,7 @@ describe("a command's plan for a stack", () => {
     ["several clusters", ["old", "live"], "stack", [], false],
     ["a cluster that a flag selects", ["old"], "talosconfig", [], false],
   ] as const)
-    it(`${isRefused ? "refuses" : "accepts"} ${title}`, async () => {
+    it(`${isRefused ? "refuses" : "accepts"} ${title}`, () => {
       const type = "pulumi-nodejs:dynamic/talos:Talos";
       const resources = uids.map((clusterUid) => ({
         type,
@@ -24,10 +24,11 @@ describe("a command's plan for a stack", () => {
         outputs: { clusterUid },
       }));
       const text = JSON.stringify({ deployment: { resources } });
-      const exportStack: ExportStack = () => Promise.resolve({ kind: "state", text });
+      const state = readStackState({ kind: "state", text });
+      assert.ok(state.kind === "clusters");
       const request = buildRequest();
       const texts = new Map([[flag, "prod"]]);
-      const storedUid = await readStoredUid(source, { texts }, request, { exportStack });
+      const storedUid = storedUidOf({ ...source, clusters: state.clusters }, { texts });
       const planned = refuseOtherCluster(makePlan(buildSnapshot(), request), {
         storedUid,
         liveUid: "live",
