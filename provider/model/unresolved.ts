@@ -10,6 +10,12 @@ export type CheckRef = string | number;
 export interface BegunHop {
   readonly kind: Hop["kind"];
   readonly to: Version;
+  /** The version that its first change started from. Absent in the records of earlier releases, like `stack`. */
+  readonly from?: Version | undefined;
+  /** The stack that ran it, as `project/stack`. */
+  readonly stack?: string | undefined;
+  /** The failed hop that it undoes, or whose rollback it precedes. */
+  readonly reverts?: WayBack | undefined;
   /** False for a rollback, and for a change of the image alone. */
   readonly isUpgrade: boolean;
   /** The newest version of each component that was requested when its last hop began. */
@@ -31,6 +37,17 @@ export interface BegunHop {
   readonly nodes: readonly ChangedNode[];
   /** The soak period that the next node must wait for. `since` is absent until it has started. */
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
+}
+
+/** The downgrade that undoes a failed hop, and so needs no entry in `allow`. */
+export interface WayBack {
+  readonly kind: "talos" | "kubernetes";
+  /** The version that the hop installed. */
+  readonly failed: Version;
+  /** The version that it started from. For Talos, that of each node counts. */
+  readonly from?: Version | undefined;
+  /** The nodes whose Talos it changed. */
+  readonly nodes: readonly Pick<ChangedNode, "node" | "from" | "systemUuid" | "nodeId">[];
 }
 
 /** What a node ran before a hop, which a rollback returns it to. */

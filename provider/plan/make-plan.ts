@@ -46,10 +46,10 @@ import { describePlan } from "./lines/describe";
 import { conflictRefusals, misspeltPinRefusals } from "./overrides";
 import { pathRequest } from "./requested";
 import { desiredSystem, selects } from "../model/desired-system";
-import { findPath } from "./path/find-path";
+import { findPathOrWayBack, takesOnlyWayBack } from "./way-back";
 import { planHops, planUngated } from "./plan-hops";
 import { rebootEtcdRefusals, revertedRefusals, stagedRefusals } from "./reboot-refusals";
-import type { ChangedNode } from "../model/unresolved";
+import type { ChangedNode, WayBack } from "../model/unresolved";
 import type { PendingInstallation, Rejection } from "../model/fallback";
 import { installationRefusals } from "./pending-installations";
 import { acceptingNames, allowEntries } from "../model/allow";
@@ -75,6 +75,7 @@ export interface PlanContext {
   readonly suspects?: readonly string[];
   /** The nodes that an unfinished run changed in its last hop. */
   readonly changed?: readonly ChangedNode[] | undefined;
+  readonly wayBack?: WayBack | undefined;
   readonly rollouts?: readonly ConfigurationRollout[] | undefined;
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksPending?: boolean;
@@ -94,7 +95,8 @@ export function makePlan(
   const snapshot = withFallbacks(observed, fallbacks);
   const held = heldChanges(fallbacks, context.rejected ?? []);
   const planInput = { snapshot, request };
-  const path = findPath(pathRequest(snapshot, request), matrix);
+  const pathFacts = { snapshot, matrix, wayBack: context.wayBack };
+  const path = findPathOrWayBack(pathRequest(snapshot, request), pathFacts);
   const { hops: unmarked, refusals: imageRefusals } = planHops(path.hops, {
     ...planInput,
     matrix,
@@ -124,7 +126,7 @@ export function makePlan(
   ];
   const refusals = [
     ...mergeByNode(permanent, ({ message }) => message),
-    ...allowRefusals(hops, { snapshot, request, held }),
+    ...allowRefusals(hops, { ...pathFacts, request, held }),
   ].map((each) => ({ ...each, message: withAddresses(each.message, snapshot.nodes) }));
   let plan: Plan = {
     changes,
@@ -150,16 +152,20 @@ interface PlanParts {
 
 interface AllowParts extends Omit<PlanParts, "context"> {
   readonly held: readonly Rejection[];
+  readonly wayBack: WayBack | undefined;
 }
 
 /** The refusals that `allow` can override. Each includes the complete value to set. */
 function allowRefusals(
   hops: readonly Hop[],
-  { snapshot, request, held }: AllowParts,
+  { snapshot, request, held, wayBack }: AllowParts,
 ): readonly Refusal[] {
   const { retryFallback } = request;
   const allow = [...request.allow];
-  if (areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
+  const isWayBack =
+    wayBack !== undefined &&
+    takesOnlyWayBack(hops, pathRequest(snapshot, request), { snapshot, wayBack });
+  if (isWayBack || areDowngradesNamed(hops, snapshot, request)) allow.push("downgrade");
   const blocking = blockingFallbacks(hops, held, request);
   const retried = [...retryFallback, ...blocking.map((each) => acceptingNames(each)[0])];
   const wanted = sortHazards([...request.allow, ...missingHazards(hops, allow)]);

@@ -14,6 +14,7 @@ import {
   mayTolerate,
   type RepairFacts,
 } from "../state/repair";
+import { wayBackFields } from "../state/way-back";
 import type { HealthCheck } from "../model/request";
 import { nameOfCheck, runHealthChecks } from "../health-checks/run-health-checks";
 import type { UpgradeError } from "../errors/upgrade-error";
@@ -49,6 +50,11 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   progress.confirmed = undefined;
   updateHop(run, {
     ...hop,
+    ...wayBackFields(progress.hop, {
+      from: (same ?? change).from,
+      hops: planned.plan.hops,
+      request: run.request,
+    }),
     isUpgrade: same?.isUpgrade === true || isOlder(change.from, change.to),
     goal: { ...progress.hop?.goal, ...(goal && { [kind]: goal }) },
     isRepair: repair !== undefined,

@@ -29,6 +29,8 @@ import { textValue } from "../errors/upgrade-error";
 import type { Placeholder } from "../errors/message-parts";
 import { allowEntries, downgradeEntry } from "../model/allow";
 import type { Node } from "../model/node";
+import type { Version } from "../model/version";
+import { kubernetesPatchAdvice, previousTalosVersion, wayBackCommands } from "./way-back-advice";
 
 /** The errors that a node's new system can cause. */
 const nodeErrors: readonly string[] = [
@@ -197,9 +199,45 @@ function systemAdvice(
   run: ObservedRun,
   code: string,
 ): Message | undefined {
-  if (run.hop?.kind === "reboot") return undefined;
+  if (run.hop?.kind === "kubernetes") return kubernetesPatchAdvice(run, code);
+  if (run.hop?.kind !== "talos") return undefined;
   const rollbacks = withoutConflicts(failed.flatMap((name) => rollbackOf(name, run) ?? []));
   if (rollbacks.length === 0) return undefined;
+  const names = rollbacks.map(({ node }) => node.node);
+  const changed = run.hop.nodes.map(({ node }) => node);
+  const isBack =
+    code === "NODE_FELL_BACK" ||
+    rollbacks.every((each) => hasFallenBack(each, run) || runsPreviousVersion(each.node, run));
+  const first = isBack ? "" : unreadyAdvice(names, run);
+  const previous = reversibleVersion(run);
+  // A health check does not show which of the changed nodes is the cause.
+  const concernsAll =
+    code === "HEALTH_CHECK_CLOSED" || changed.every((name) => names.includes(name));
+  if (previous !== undefined && concernsAll) {
+    const aim = isBack ? "To abandon the upgrade" : `To roll ${listed(changed)} back`;
+    const commands = chain([...wayBackCommands(previous, run, code), pulumiUp]);
+    return msg`${first}${aim}, request the previous version. Run: ${commands}`;
+  }
+  const nodes = names.join(", ");
+  const aim = isBack ? `To keep ${nodes} on its previous system` : `To roll ${nodes} back`;
+  const whole = previous && `To undo the whole hop, set talosVersion to ${previous}. `;
+  return msg`${first}${whole ?? ""}${aim}, add an override. ${overrideAdvice(rollbacks, run)}`;
+}
+
+function reversibleVersion(run: Run): Version | undefined {
+  const { hop } = run;
+  const isFinal = hop?.nodes.some((node) => crossesEtcd(node, hop, run));
+  return isFinal === true ? undefined : previousTalosVersion(run);
+}
+
+/** talosctl reboots the node without a drain, so it is not offered for one that is known to be healthy. */
+function unreadyAdvice(names: readonly string[], { live }: ObservedRun): Message {
+  if (names.every((name) => live.some((node) => node.name === name && isHealthy(node)))) return "";
+  const only = names.length === 1 ? names[0] : undefined;
+  return msg`pulumi up changes only a healthy cluster. Only if ${only ?? "a node"} runs the new system and is not Ready, first run talosctl rollback ${nodeFlag(only ?? "<node>")}. `;
+}
+
+function overrideAdvice(rollbacks: readonly Rollback[], run: ObservedRun): Message {
   const names = rollbacks.map(({ node }) => node.node);
   const held = holdCommands(names, run);
   const hazards = rollbacks.flatMap((rollback) => hazardsOf(rollback, run));
@@ -208,24 +246,8 @@ function systemAdvice(
     ...held,
     ...(hazards.length === 0 ? [] : [allowCommand(allowEntries(run.request), ...hazards)]),
   ]);
-  const nodes = names.join(", ");
-  const [subject, target] = names.length === 1 ? [nodes, nodes] : ["a node", "<node>"];
-  // talosctl reboots the node without a drain, so it is not offered for one that is known to be healthy.
-  const isEachReady = names.every((name) =>
-    run.live.some((node) => node.name === name && isHealthy(node)),
-  );
-  const unready = msg`pulumi up changes only a healthy cluster. Only if ${subject} runs the new system and is not Ready, first run talosctl rollback ${nodeFlag(target)}. `;
-  return joinMessages(
-    [
-      code === "NODE_FELL_BACK" ||
-      rollbacks.every((each) => hasFallenBack(each, run) || runsPreviousVersion(each.node, run))
-        ? `To keep ${nodes} on its previous system, add an override.`
-        : msg`${isEachReady ? "" : unready}To roll ${nodes} back, add an override.`,
-      ...(held.length === 0 ? [] : ["These commands also hold back the rest of the upgrade."]),
-      msg`Run: ${chain([...commands, pulumiUp])}`,
-    ],
-    " ",
-  );
+  const note = held.length === 0 ? "" : "These commands also hold back the rest of the upgrade. ";
+  return msg`${note}Run: ${chain([...commands, pulumiUp])}`;
 }
 
 /** The same advice for a run that is refused before it starts. The node of a failed upgrade may be the reason. */

@@ -69,10 +69,22 @@ const changedNode = z.object({
   ),
 });
 
+const wayBack = z.object({
+  kind: z.enum(components),
+  failed: version,
+  from: orAbsent(version),
+  nodes: validItems(
+    z.object({ node: word, from: version, systemUuid: orAbsent(word), nodeId: orAbsent(word) }),
+  ).transform((nodes) => nodes.slice(-maxNodes)),
+});
+
 /** `failure` is null if there was none, and absent in the records of earlier releases. */
 export const hopSchema = z.object({
   kind: z.enum([...components, "reboot"]),
   to: version,
+  from: orAbsent(version),
+  stack: orAbsent(z.string().max(512)),
+  reverts: orAbsent(wayBack),
   isUpgrade: flag,
   goal: targetSchema.catch({}),
   isRepair: flag,

@@ -10,6 +10,7 @@ import type { UpgradeState } from "../../state/read-state";
 import { readDurations } from "../connect/durations-file";
 import { readProfileVersions } from "../connect/profile-file";
 import { suspectNodes } from "../../state/repair";
+import { findWayBack } from "../../state/way-back";
 import { withRecoveryFirst } from "../../plan/recovery";
 import { withCurrentDowngrades } from "../../plan/unused-allow";
 
@@ -41,6 +42,7 @@ export async function planUpgrade(
     rollouts: state.rollouts,
     suspects: suspectNodes(state.unresolved.hop),
     changed: state.unresolved.hop?.nodes,
+    wayBack: findWayBack(state.lastHop, request),
     areHooksPending: state.unresolved.areHooksPending,
   });
   const isSettled = !state.unresolved.isUnverified && !state.fallbacks.some(isLostInUpgrade);

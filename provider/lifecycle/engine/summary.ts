@@ -31,7 +31,7 @@ export function describeSuccess({
   if (rolledBack.length > 0) {
     return [
       `Done in ${took}: ${running}.`,
-      "To continue the upgrade later, see docs/operations.md in the package.",
+      "To continue later, request a fixed release, and remove any setting that holds nodes back.",
       `Rolled back: ${listed(rolledBack, 10)}.`,
     ].join("\n");
   }

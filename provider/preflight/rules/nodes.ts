@@ -86,7 +86,7 @@ function seconds(ms: number): string {
 }
 
 /** Nodes that run a newer Talos than requested: they were upgraded manually, or the requested version was lowered. */
-export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
+export function nodesAhead({ request, snapshot, plan }: Facts): readonly Finding[] {
   const { allow, downgradeFrom = [] } = request;
   return snapshot.nodes.flatMap((node): Finding[] => {
     const { name, talosVersion } = node;
@@ -94,6 +94,7 @@ export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
     if (!target || !selects(request, node, request) || !isOlder(target, talosVersion)) return [];
     const isDowngrade =
       allow.includes("downgrade") ||
+      plan.hazards.includes("downgrade") ||
       downgradeFrom.some((version) => coversDowngrade(version, { running: talosVersion, target }));
     const command = configSetCommand("talosVersion", talosVersion);
     const remedy =

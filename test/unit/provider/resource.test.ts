@@ -178,7 +178,13 @@ describe("TalosClusterVersion", () => {
 
   it("omits unset arguments and defines every output", async () => {
     const { cluster, inputs } = await make({ context: "demo" });
-    assert.deepEqual(Object.keys(inputs).sort(), ["__provider", "__run", "__urn", "context"]);
+    assert.deepEqual(Object.keys(inputs).sort(), [
+      "__origins",
+      "__provider",
+      "__run",
+      "__urn",
+      "context",
+    ]);
     for (const output of ["nodes", "plan", "lastUpgrade", "talosctl", "clusterUid"] as const) {
       assert.ok(pulumi.Output.isInstance(cluster[output]), output);
     }
