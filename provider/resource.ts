@@ -409,7 +409,7 @@ export interface TalosClusterVersionArgs {
   /**
    * Target Talos version for every node without an override, with or without `v`, such as `1.14.8`. Required for upgrade types `os` and
    * `both`, ignored for `k8s`. It may be several minor versions ahead: the upgrade proceeds hop by hop. A version
-   * older than a running one requires `downgrade-from:<running version>` in `allow`. Pre-releases and
+   * older than a running one requires `downgrade-from:<running version>` in `allow`, unless it undoes a failed hop. Pre-releases and
    * build suffixes are rejected.
    */
   talosVersion?: pulumi.Input<string>;

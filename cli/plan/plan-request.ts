@@ -104,7 +104,8 @@ async function noteDefaultTalosconfig(
 
 /** The default talosconfig of talosctl (Talos, pkg/machinery/client/config/path.go). */
 async function defaultTalosconfig({ variables = {}, files }: ReadOptions): Promise<Arguments> {
-  const { TALOSCONFIG: named, HOME, USERPROFILE } = variables;
+  const { HOME, USERPROFILE } = variables;
+  const named = variables["TALOSCONFIG"];
   // If this file is missing, talosctl falls back to the next one, which may be another cluster's. We do not.
   if (named) return { talosconfigPath: named };
   const home = HOME || USERPROFILE;

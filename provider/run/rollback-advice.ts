@@ -214,7 +214,9 @@ function systemAdvice(
   const concernsAll =
     code === "HEALTH_CHECK_CLOSED" || changed.every((name) => names.includes(name));
   if (previous !== undefined && concernsAll) {
-    const aim = isBack ? "To abandon the upgrade" : `To roll ${listed(changed)} back`;
+    const upgraded = run.hop.nodes.filter((node) => !runsPreviousVersion(node, run));
+    const affected = listed(upgraded.map(({ node }) => node));
+    const aim = isBack ? "To abandon the upgrade" : `To roll ${affected} back`;
     const commands = chain([...wayBackCommands(previous, run, code), pulumiUp]);
     return msg`${first}${aim}, request the previous version. Run: ${commands}`;
   }

@@ -7,7 +7,7 @@ import { armFault } from "../../simulator/cluster/faults";
 import { requestReconcile } from "../../simulator/cluster/internals";
 import { inProcessPorts } from "../../simulator/in-process";
 import { buildResource, buildState } from "../support/stack-builder";
-import { overrideCommandsIn, withConfigCommands } from "./runner/config-commands";
+import { rollbackCommandsIn, withConfigCommands } from "./runner/config-commands";
 import { openNetwork } from "./runner/failing-ports";
 import { refresh, preview as previewOf } from "./runner/pulumi";
 import { simulatedStack } from "./simulated-stack";
@@ -163,11 +163,11 @@ describe("hourly retries", () => {
       for (let retry = 0; retry < 3; retry += 1) {
         const { code, text } = await stack.job(request);
         assert.deepEqual(
-          [code, overrideCommandsIn(text)],
-          ["SOAK_FAILED", overrideCommandsIn(first)],
+          [code, rollbackCommandsIn(text)],
+          ["SOAK_FAILED", rollbackCommandsIn(first)],
         );
       }
-      assert.ok(overrideCommandsIn(first));
+      assert.ok(rollbackCommandsIn(first));
       assert.deepEqual([stack.runs(bad), stack.backups()], [2, 2]);
     });
 
@@ -179,8 +179,8 @@ describe("hourly retries", () => {
       stack.isWell = () => false;
       const { code, text } = await stack.job({ ...request, healthChecks });
       assert.deepEqual(
-        [code, overrideCommandsIn(text)],
-        ["HEALTH_CHECK_CLOSED", overrideCommandsIn(first)],
+        [code, rollbackCommandsIn(text)],
+        ["HEALTH_CHECK_CLOSED", rollbackCommandsIn(first)],
       );
     });
 
@@ -292,7 +292,7 @@ describe("hourly retries", () => {
     const first = await stack.job({ talosVersion: bad });
     const second = await stack.job({ talosVersion: bad });
     assert.deepEqual([first.code, second.code], ["NODE_FELL_BACK", "NODE_FELL_BACK_BEFORE"]);
-    assert.equal(overrideCommandsIn(second.text), overrideCommandsIn(first.text) ?? assert.fail());
+    assert.equal(rollbackCommandsIn(second.text), rollbackCommandsIn(first.text) ?? assert.fail());
     assert.doesNotMatch(first.text, /downgrade/);
   });
 
@@ -482,7 +482,7 @@ describe("repairs", () => {
       const lines = collectLines();
       await stack.preview(request);
       const preview = lines.find((line) => line.includes("last-run-failed")) ?? "";
-      assert.ok(preview.includes(overrideCommandsIn(error) ?? assert.fail(error)), preview);
+      assert.ok(preview.includes(rollbackCommandsIn(error) ?? assert.fail(error)), preview);
       assert.equal(await stack.jobs(1, withConfigCommands({ ...base, ...request }, error)), "done");
       assert.equal(stack.runs(old), 4);
     });

@@ -60,7 +60,7 @@ describe("rollbackOnFailure", () => {
     assert.equal(code, "ROLLED_BACK", text);
     assert.deepEqual(stack.boots(), [1, 1, 2, 2, 0]);
     assert.deepEqual(cordonedNodes(stack), []);
-    assert.match(text, new RegExp(`nodes\\[0\\]' ${member}[^]*downgrade-from:1.13.4`));
+    assert.match(text, /config set talosVersion 1\.13\.0/);
   });
 
   it("contains a node that stays broken, and releases it once it is healthy", async () => {

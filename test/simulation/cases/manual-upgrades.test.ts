@@ -21,13 +21,13 @@ function openStack() {
 }
 
 describe("nodes that were upgraded with other settings", () => {
-  it("are not downgraded by what the commands of an earlier rollback have left", async () => {
+  it("are not downgraded by the entry that an earlier rollback has left in allow", async () => {
     const { up, running, unused } = openStack();
     const expr = '!status.nodeInfo.osImage.contains("1.13.4")';
     const healthChecks = [{ apiVersion: "v1", kind: "Node", expr, timeout: "15s" }];
     const request = { ...versions, talosVersion: "1.13.4", healthChecks };
-    const rollback = withConfigCommands(request, (await up(request)).text);
-    assert.deepEqual(rollback["allow"], ["downgrade-from:1.13.4"]);
+    assert.equal((await up(request)).code, "HEALTH_CHECK_CLOSED");
+    const rollback = { ...request, ...versions, allow: ["downgrade-from:1.13.4"] };
     assert.equal((await up(rollback)).code, "done");
     assert.deepEqual([new Set(running()), unused()], [new Set(["1.13.0"]), []]);
 

@@ -38,3 +38,8 @@ export function overrideCommandsIn(text: string): string | undefined {
   const chains = text.replace(/ &&\n */g, " && ").match(/pulumi config .*/g);
   return chains?.find((chain) => chain.includes("overrides["))?.replace(/ && pulumi up.*/, "");
 }
+
+/** The same for any rollback of Talos, with or without an override. */
+export function rollbackCommandsIn(text: string): string | undefined {
+  return overrideCommandsIn(text) ?? /pulumi config set talosVersion \S+/.exec(text)?.[0];
+}
