@@ -3,7 +3,7 @@ import type { CreateClusterOptions } from "../../../simulator/cluster/create-clu
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
 import { armFault } from "../../../simulator/cluster/faults";
 import { operations } from "../../../simulator/cluster/operations";
-import { existingStack, member, worker } from "../cases/existing-stack";
+import { existingStack, worker } from "../cases/existing-stack";
 import { assertRestored, badVersion, type Breakage, breakages, cordonedNodes } from "./breakages";
 
 const settings = {
