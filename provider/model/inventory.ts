@@ -28,6 +28,20 @@ export interface PhysicalLink {
   readonly hasCarrier: boolean;
   /** `other`: it has a route or a VLAN, or is a port of a bridge. */
   readonly use: "bond" | "other" | "none";
+  /** Absent in the records of earlier releases. */
+  readonly uses?: LinkUses | undefined;
+}
+
+/** What a link is used for, such as `VLAN 9` or `VIP 10.0.0.9`. A source that could not be read is absent. */
+export interface LinkUses {
+  /** What the kernel reports. */
+  readonly active: readonly string[];
+  /** The same, if it may come from a pod or a router advertisement. Absent if there is none. */
+  readonly transient?: readonly string[] | undefined;
+  /** What the machine configuration sets for one of the link's names. */
+  readonly named?: readonly string[] | undefined;
+  /** The static addresses and VIPs that Talos has assigned to it, also through a selector. */
+  readonly assigned?: readonly string[] | undefined;
 }
 
 export interface DefaultRoute {
@@ -39,7 +53,7 @@ export interface DefaultRoute {
 export interface ExtensionService {
   /** Such as `ext-tailscale`. */
   readonly id: string;
-  /** `finished`: it exited without an error, or was stopped. `restarted`: it runs, but exited a moment ago. */
+  /** `finished`: it exited without an error, or was stopped. `restarted`: it has yet to outlast a crash. `down` includes a crash loop. */
   readonly state: "running" | "finished" | "restarted" | "down";
 }
 

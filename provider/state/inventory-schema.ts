@@ -4,12 +4,20 @@ import { orAbsent } from "./lenient-schemas";
 
 const name = z.string().max(253);
 
+const names = z.array(name);
+const uses = z.object({
+  active: names,
+  transient: orAbsent(names),
+  named: orAbsent(names),
+  assigned: orAbsent(names),
+});
 const link = z.object({
   name,
   mac: name,
   busPath: name,
   hasCarrier: z.boolean(),
   use: z.enum(["bond", "other", "none"]),
+  uses: orAbsent(uses),
 });
 const defaultRoute = z.object({ family: z.enum(["IPv4", "IPv6"]), isLearned: z.boolean() });
 const service = z.object({ id: name, state: z.enum(["running", "finished", "restarted", "down"]) });

@@ -1,11 +1,13 @@
 import type { Inventory, PhysicalLink } from "../model/inventory";
-import { printable } from "../model/text";
+import { listed, printable } from "../model/text";
 
 /** One way in which a node's inventory is worse than before. */
 export interface Loss {
   readonly kind: keyof typeof descriptions;
   /** As it was called before the change. */
   readonly name: string;
+  /** What a link has lost. */
+  readonly detail?: string;
 }
 
 export interface InventoryComparison {
@@ -21,16 +23,18 @@ const descriptions = {
   link: (name: string) => `link ${name} is missing`,
   carrier: (name: string) => `link ${name} has no carrier`,
   "bond-member": (name: string) => `link ${name} is no longer a member of a bond`,
+  "link-use": (name: string, detail: string) => `link ${name} has lost its ${detail}`,
   "default-route": (name: string) => `an ${name} default route is missing`,
   resolvers: (name: string) => `the DNS servers no longer include ${name}`,
-  "extension-service": (name: string) => `service ${name} is not running`,
+  "extension-service": (name: string) => `service ${name} does not stay running`,
+  "service-restart": (name: string) => `service ${name} has crashed and restarted`,
   driver: (name: string) => `PCI device ${name} has no driver`,
   "search-domain": (name: string) => `DNS search domain ${name} is new`,
 } as const;
 
 /** Such as `link eth1 has no carrier`. */
-export function describeLoss({ kind, name }: Loss): string {
-  return descriptions[kind](printable(name));
+export function describeLoss({ kind, name, detail = "" }: Loss): string {
+  return descriptions[kind](printable(name), printable(detail));
 }
 
 interface RatedLoss extends Loss {
@@ -74,8 +78,33 @@ function linkLosses({ links: earlier }: Inventory, after: Inventory): RatedLoss[
       if (now === undefined) return [{ kind: "link", name, isHarmful: isMissed(link, after) }];
       if (!now.hasCarrier) return [{ kind: "carrier", name, isHarmful: use !== "none" }];
       const hasLeftBond = use === "bond" && now.use !== "bond";
-      return hasLeftBond ? [{ kind: "bond-member", name, isHarmful: true }] : [];
+      return hasLeftBond ? [{ kind: "bond-member", name, isHarmful: true }] : lostUses(link, now);
     });
+}
+
+/** A link keeps its carrier if its configuration no longer applies (v1.13.9 controllers/network/link_config.go). */
+function lostUses({ name, uses: before }: PhysicalLink, now: PhysicalLink): RatedLoss[] {
+  const after = now.uses;
+  if (before === undefined || after === undefined) return [];
+  const reported = [...after.active, ...(after.transient ?? [])];
+  const harmful = [
+    ...missingFrom(after.named, before.named),
+    ...missingFrom(after.assigned, before.assigned),
+    ...missingFrom(reported, before.active),
+  ];
+  const isHarmful = harmful.length > 0;
+  const lost = isHarmful ? harmful : missingFrom(reported, before.transient);
+  if (lost.length === 0) return [];
+  const renamed = now.name === name ? "" : `, and is now called ${now.name}`;
+  return [{ kind: "link-use", name, detail: `${listed([...new Set(lost)])}${renamed}`, isHarmful }];
+}
+
+/** A list that could not be read lacks nothing. */
+function missingFrom(
+  current: readonly string[] | undefined,
+  earlier: readonly string[] = [],
+): readonly string[] {
+  return current === undefined ? [] : earlier.filter((use) => !current.includes(use));
 }
 
 /**
@@ -161,6 +190,7 @@ function serviceLosses({ services: earlier }: Inventory, after: Inventory): Rate
     .filter(({ state }) => state === "running")
     .flatMap(({ id: name }): RatedLoss[] => {
       const now = services.find(({ id }) => id === name);
+      if (now?.state === "restarted") return [{ kind: "service-restart", name, isHarmful: true }];
       if (now !== undefined) return now.state === "down" ? [{ kind, name, isHarmful: true }] : [];
       const isInstalled = extensions.some((extension) => `ext-${extension}` === name);
       return [{ kind, name, isHarmful: isInstalled && !hasNewService }];

@@ -179,6 +179,9 @@ export const resourceKinds = {
   discoveredVolumes: { type: "DiscoveredVolumes.block.talos.dev", namespace: "runtime" },
   manifests: { type: "Manifests.kubernetes.talos.dev", namespace: "controlplane" },
   links: { type: "LinkStatuses.net.talos.dev", namespace: "network" },
+  linkSpecs: { type: "LinkSpecs.net.talos.dev", namespace: "network" },
+  addressSpecs: { type: "AddressSpecs.net.talos.dev", namespace: "network" },
+  operatorSpecs: { type: "OperatorSpecs.net.talos.dev", namespace: "network" },
   /**
    * Routes of the main table that lack a gateway or a destination. A CNI adds one with both for every other node. An ID is
    * `[table/][link/]family/gateway/destination/priority` (v1.8.0 to v1.14 resources/network/network.go, RouteID).

@@ -1,7 +1,6 @@
 import { fieldsOf } from "../../model/fields";
 import {
   type DefaultRoute,
-  type ExtensionService,
   hostSettingsDigest,
   type Inventory,
   type PciDevice,
@@ -10,23 +9,19 @@ import {
 import { isExtensionService } from "../../ports/pending-services";
 import { extensionFacts, flagAt, listAt, type SpecValue, textAt } from "./facts";
 import type { ServiceList } from "./messages";
+import { linkUsesIn, type NetworkSpecs, type Resource } from "./link-uses";
+import { serviceState } from "./service-state";
 
 // Field names: Talos v1.8.0 to v1.14.0-rc.1, pkg/machinery/resources/network and hardware/pcidevice.go.
 
-interface Resource {
-  readonly id: string;
-  readonly spec: SpecValue;
-}
-
 /** A node's responses. One that failed is undefined. */
-export interface InventoryResponses {
+export interface InventoryResponses extends NetworkSpecs {
   readonly links?: readonly Resource[] | undefined;
   readonly routes?: readonly Resource[] | undefined;
   readonly resolvers?: SpecValue | undefined;
   readonly devices?: readonly Resource[] | undefined;
   readonly extensions?: readonly Resource[] | undefined;
   readonly services?: ServiceList | undefined;
-  readonly configuration?: string | undefined;
 }
 
 /** `now` is in milliseconds since the epoch. */
@@ -36,7 +31,7 @@ export function inventoryFacts(responses: InventoryResponses, now: number): Inve
   const links = responses.links?.length === 0 ? undefined : responses.links;
   const routes = responses.routes?.map(({ spec }) => spec).filter(isOrdinaryRoute);
   return {
-    links: links && routes && physicalLinks(links, routes),
+    links: links && routes && physicalLinks(links, routes, responses),
     defaultRoutes: routes?.filter((route) => textAt(route, "dst") === "").map(defaultRoute),
     ...(resolvers !== undefined && resolverFacts(resolvers)),
     services: services?.services
@@ -63,7 +58,12 @@ function defaultRoute(route: SpecValue): DefaultRoute {
 }
 
 /** Physical as in Talos' LinkStatusSpec.Physical. The links of a CNI all have a kind. */
-function physicalLinks(links: readonly Resource[], routes: readonly SpecValue[]): PhysicalLink[] {
+function physicalLinks(
+  links: readonly Resource[],
+  routes: readonly SpecValue[],
+  specs: NetworkSpecs,
+): PhysicalLink[] {
+  const usesOf = linkUsesIn({ ...specs, links, routes });
   const routed = routes
     .flatMap((route) => [route, ...listAt(route, "nextHops")])
     .map((hop) => textAt(hop, "outLinkName"));
@@ -85,6 +85,7 @@ function physicalLinks(links: readonly Resource[], routes: readonly SpecValue[])
       // `linkState` is also false if ethtool fails, and some drivers leave the operational state unknown.
       hasCarrier: flagAt(spec, "linkState") || textAt(spec, "operationalState") === "up",
       use: useOf({ id, spec }),
+      uses: usesOf({ id, spec }),
     }));
 }
 
@@ -96,23 +97,6 @@ function resolverFacts(spec: SpecValue): Pick<Inventory, "resolvers" | "searchDo
     resolvers: [...new Set([...texts("dnsServers"), ...nameServers])],
     searchDomains: "searchDomains" in fieldsOf(spec) ? texts("searchDomains") : undefined,
   };
-}
-
-/** For this long after a restart, a running service may be in a crash loop. */
-const settleMs = 60_000;
-
-/** Between two runs a service is `Waiting` (v1.14 internal/app/machined/pkg/system/runner/restart/restart.go). */
-function serviceState(
-  { state, events }: ServiceList["services"][number],
-  now: number,
-): ExtensionService["state"] {
-  if (state === "Finished" || state === "Skipped") return "finished";
-  const history = events?.events ?? [];
-  if (state !== "Running")
-    return /^Runner .* exited without error/.test(history.at(-1)?.msg ?? "") ? "finished" : "down";
-  const exit = history.findLast(({ msg }) => msg.includes("going to restart"));
-  const isRecent = exit?.ts !== undefined && now - Number(exit.ts.seconds) * 1_000 < settleMs;
-  return isRecent ? "restarted" : "running";
 }
 
 /** Storage, network, display and accelerators. A server has hundreds of bridges and system devices. */

@@ -47,7 +47,7 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
     ...clusterReads(resources),
     ...nodeReads(resources),
     inventory: async (node) =>
-      inventoryFacts(await requestInventory(client, resources, node), timeOfDay(options.clock)),
+      inventoryFacts(await requestInventory(client, node), timeOfDay(options.clock)),
     otherEndpoints: otherEndpointsFinder(access.endpoints, resources),
     close,
   };
@@ -197,23 +197,45 @@ function nodeReads(resources: Resources) {
   } satisfies Partial<TalosApi>;
 }
 
-async function requestInventory(
-  client: Client,
-  resources: Resources,
-  node: string,
-): Promise<InventoryResponses> {
+/** The responses are secret: they include the machine configuration. */
+export async function requestInventory(client: Client, node: string): Promise<InventoryResponses> {
+  const resources = resourcesOf(client);
   const list = (kind: ResourceKind) => unlessPortError(resources.list({ node }, kind));
-  const [links, routes, devices, extensions, resolvers, services, configuration] =
-    await Promise.all([
-      list(resourceKinds.links),
-      list(resourceKinds.ownRoutes),
-      list(resourceKinds.pciDevices),
-      list(resourceKinds.extensions),
-      unlessPortError(resources.spec({ node }, resourceKinds.resolvers, "resolvers")),
-      unlessPortError(client().then((talos) => talos.services({ node }))),
-      unlessPortError(nodeReads(resources).machineConfiguration(node)),
-    ]);
-  return { links, routes, devices, extensions, resolvers, services, configuration };
+  const [
+    links,
+    routes,
+    devices,
+    extensions,
+    resolvers,
+    services,
+    configuration,
+    linkSpecs,
+    addressSpecs,
+    operatorSpecs,
+  ] = await Promise.all([
+    list(resourceKinds.links),
+    list(resourceKinds.ownRoutes),
+    list(resourceKinds.pciDevices),
+    list(resourceKinds.extensions),
+    unlessPortError(resources.spec({ node }, resourceKinds.resolvers, "resolvers")),
+    unlessPortError(client().then((talos) => talos.services({ node }))),
+    unlessPortError(nodeReads(resources).machineConfiguration(node)),
+    list(resourceKinds.linkSpecs),
+    list(resourceKinds.addressSpecs),
+    list(resourceKinds.operatorSpecs),
+  ]);
+  return {
+    links,
+    routes,
+    devices,
+    extensions,
+    resolvers,
+    services,
+    configuration,
+    linkSpecs,
+    addressSpecs,
+    operatorSpecs,
+  };
 }
 
 async function nodenameOf({ spec }: Resources, target: Target): Promise<string> {

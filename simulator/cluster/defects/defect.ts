@@ -37,7 +37,11 @@ export type Defect =
       readonly node?: string;
       readonly afterSeconds?: number;
       readonly forSeconds?: number;
+      /** How long a crashing service runs each time. Default: 1. */
+      readonly runSeconds?: number;
     }
+  /** The storage links of two nodes are connected without a switch, so each has a carrier only while the other node is up. */
+  | { readonly kind: "direct-cable"; readonly nodes: readonly [string, string] }
   /** The node has a GPU that this Talos version does not detect. */
   | { readonly kind: "gpu-not-found"; readonly node: string; readonly talosVersion: string }
   /** Nodes that run this Talos version, or only the named one, drop pod traffic to and from other nodes. Their pods stay ready. */
@@ -120,6 +124,7 @@ export const harmfulLosses = [
   "default-route",
   "resolvers",
   "extension-service",
+  "link-use",
 ] as const;
 
 /** `passed-through` is a network card that a pod has taken, and `driver` that of an unused GPU. */

@@ -53,6 +53,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "daemon-set-backoff": passive,
   "pods-crash": passive,
   "inventory-lost": passive,
+  "direct-cable": passive,
   "gpu-not-found": injectGpu,
   "etcd-alarm": injectAlarm,
   "etcd-learner": injectLearner,

@@ -42,8 +42,13 @@ export function hostOf(sim: SimulatedCluster, node: SimulatedNode): Host {
   });
   const links = [port(0, "other")];
   const devices = [{ busPath: "0000:00:00.0", driver: "virtio-pci" }];
-  if (defectsOn(sim, node).length > 0) {
-    const storage = port(4, "other", !lost.has("carrier"));
+  const cable = defectsOfKind(sim, "direct-cable").find(({ nodes }) => nodes.includes(node.name));
+  if (defectsOn(sim, node).length > 0 || cable !== undefined) {
+    const isPeerDown = cable?.nodes.some((name) => sim.nodes.get(name)?.isUp === false) === true;
+    // Talos brings up a link whose configuration names another, but gives it no address.
+    const storage = lost.has("link-use")
+      ? { ...port(4, "none"), name: "eth5" }
+      : port(4, "other", !lost.has("carrier") && !isPeerDown);
     links.push(port(1, "bond"), port(2, lost.has("bond-member") ? "none" : "bond"));
     links.push(port(3, "none", !lost.has("unused-port")));
     if (!lost.has("link") && !lost.has("passed-through")) links.push(storage);
@@ -59,12 +64,60 @@ export function hostOf(sim: SimulatedCluster, node: SimulatedNode): Host {
   };
 }
 
+interface ServiceEvent {
+  /** Simulated time. */
+  readonly at: number;
+  readonly state: SimulatedService["state"];
+  readonly msg: string;
+}
+
+export interface ListedService extends SimulatedService {
+  readonly events: readonly ServiceEvent[];
+}
+
 /** The node's services, with the one that a defect crashes. It starts first, so it does not hold up the boot. */
-export function listedServicesOf(sim: SimulatedCluster, node: SimulatedNode): SimulatedService[] {
-  const services = [...node.services.values()];
-  if (!defectsOn(sim, node).some(({ item }) => item === "extension-service")) return services;
-  const iscsid = runningService("ext-iscsid", node.lastUpAt);
-  if (!lostItemsOf(sim, node).has("extension-service")) return [...services, iscsid];
-  const lastMessage = "Error running Containerd(ext-iscsid), going to restart forever: exit code 1";
-  return [...services, { ...iscsid, state: "Waiting", healthy: false, lastMessage }];
+export function listedServicesOf(sim: SimulatedCluster, node: SimulatedNode): ListedService[] {
+  const services = [...node.services.values()].map(withLastEvent);
+  const defects = defectsOn(sim, node).filter(({ item }) => item === "extension-service");
+  if (defects.length === 0) return services;
+  const iscsid = withLastEvent(runningService("ext-iscsid", node.lastUpAt));
+  const active = defects.find(({ talosVersion }) => talosVersion === node.running.talosVersion);
+  const crashes = active === undefined ? [] : crashEvents(active, node.lastUpAt, sim.clock.now());
+  const last = crashes.at(-1);
+  if (last === undefined) return [...services, iscsid];
+  const { state, msg: lastMessage, at: lastChange } = last;
+  const events = [...iscsid.events, ...crashes];
+  return [
+    ...services,
+    { id: iscsid.id, state, healthy: state === "Running", lastMessage, lastChange, events },
+  ];
+}
+
+function withLastEvent(service: SimulatedService): ListedService {
+  const { lastChange: at, state, lastMessage: msg } = service;
+  return { ...service, events: [{ at, state, msg }] };
+}
+
+/** v1.13.9 internal/app/machined/pkg/system/runner/restart/restart.go. */
+const restartDelayMs = 5_000;
+/** Talos keeps a limited number of events. */
+const keptCrashes = 31;
+
+function crashEvents(
+  { afterSeconds = 0, forSeconds = Infinity, runSeconds = 1 }: DefectOf<"inventory-lost">,
+  bootedAt: number,
+  now: number,
+): readonly ServiceEvent[] {
+  const firstAt = bootedAt + (afterSeconds + runSeconds) * 1_000;
+  const until = Math.min(now, bootedAt + (afterSeconds + forSeconds) * 1_000);
+  const periodMs = runSeconds * 1_000 + restartDelayMs;
+  const count = Math.floor((until - firstAt) / periodMs) + 1;
+  const msg = "Error running Containerd(ext-iscsid), going to restart forever: exit code 1";
+  const events: ServiceEvent[] = [];
+  for (let index = Math.max(0, count - keptCrashes); index < count; index += 1) {
+    const at = firstAt + index * periodMs;
+    events.push({ at, state: "Waiting", msg });
+    events.push({ at: at + restartDelayMs, state: "Running", msg: "Started task ext-iscsid" });
+  }
+  return events.filter(({ at }) => at <= now);
 }

@@ -116,7 +116,13 @@ export function serviceList({ sim, node, calendar }: NodeCall): ServiceListRespo
       return {
         id: service.id,
         state: service.state,
-        events: { events: [{ msg: service.lastMessage, state: service.state, ts: changed }] },
+        events: {
+          events: service.events.map(({ msg, state, at }) => ({
+            msg,
+            state,
+            ts: timestampFromDate(calendar(at)),
+          })),
+        },
         health: {
           unknown: service.state !== "Running",
           healthy: service.healthy,

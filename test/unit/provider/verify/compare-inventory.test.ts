@@ -54,7 +54,7 @@ const table: readonly (readonly [string, Inventory, Inventory, string])[] = [
   ["a missing USB adapter", link({ busPath: "2-1:1.0" }), { links: [] }, "fails link"],
   ["a missing bond member", link({ use: "bond" }), device("igb"), "fails link"],
   ["a link that has left its bond", link({ use: "bond" }), link(), "fails bond-member"],
-  ["a link that has left a CNI's bridge", link(), link({ use: "none" }), ""],
+  ["a link whose uses an earlier release did not record", link(), link({ use: "none" }), ""],
   ["a family without default route", routes("IPv4", "IPv6"), routes("IPv4"), "fails default-route"],
   ["one of two default routes", routes("IPv4", "IPv4"), routes("IPv4"), "warns default-route"],
   [
@@ -69,7 +69,7 @@ const table: readonly (readonly [string, Inventory, Inventory, string])[] = [
   ["no resolver at all", dns("1.1.1.1"), dns(), "fails resolvers"],
   ["a service that is down", running, service("down"), "fails extension-service"],
   ["a one-shot service", running, service("finished"), ""],
-  ["a service that has restarted", running, service("restarted"), ""],
+  ["a service that has restarted", running, service("restarted"), "fails service-restart"],
   ["a service that was crashing before", service("restarted"), service("down"), ""],
   [
     "a service that is not loaded",

@@ -95,6 +95,31 @@ describe("inventoryFacts", () => {
     });
   }
 
+  for (const [runs, upSeconds, expected] of [
+    [[1], 10, "restarted"],
+    [[1, 1, 1], 30, "running"],
+    [[1, 1, 1], 1, "down"],
+    [[60], 61, "restarted"],
+    [[60], 120, "running"],
+    [[60, 60, 60], 59, "down"],
+    [[300, 300], 299, "restarted"],
+    [[300, 300, 300], 299, "down"],
+    [[1, 1, 300], 60, "restarted"],
+    [[900, 900, 900], 120, "running"],
+  ] as const)
+    it(`takes a service as ${expected} that is up for ${upSeconds} s after runs of ${runs.join(", ")} s`, () => {
+      const events = [];
+      let seconds = 0;
+      for (const run of runs) {
+        events.push({ msg: "Started task", ts: { seconds: BigInt(seconds) } });
+        events.push({ msg: crash, ts: { seconds: BigInt(seconds + run) } });
+        seconds += run + 5;
+      }
+      const services = [{ id: "ext-a", state: "Running", events: { events }, health: undefined }];
+      const facts = inventoryFacts({ services: { services } }, (seconds + upSeconds) * 1_000);
+      assert.equal(facts.services?.[0]?.state, expected);
+    });
+
   it("omits what Talos has not reported", () => {
     const devices = resources({ "0000:01:00.0": "class_id: 0x02" });
     const facts = inventoryFacts({ links: [], routes: [], devices }, 0);

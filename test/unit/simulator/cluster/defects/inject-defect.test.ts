@@ -45,6 +45,7 @@ async function driftOf(view: View, name: string, field: string): Promise<readonl
 const seenElsewhere = [
   "clock-skew",
   "daemon-set-backoff",
+  "direct-cable",
   "inventory-lost",
   "missing-extension",
   "pod-network-down",

@@ -32,7 +32,9 @@ describe("the inventory of a simulated node", () => {
       ...(await authority.issueServer(names, currentValidity)),
       authority: authority.certificate,
     };
-    const server = await openTalosApi(testSetting(cluster.sim), identity);
+    const calendar = (at: number): Date =>
+      new Date(systemClock.now() + at - cluster.sim.clock.now());
+    const server = await openTalosApi({ ...testSetting(cluster.sim), calendar }, identity);
     const [text = ""] = server.endpoints.values();
     const endpoint = { text, host: "127.0.0.1", port: Number(text.split(":")[1]) };
     const client = talosApi(await accessTo(authority, [endpoint]), { clock: systemClock });
@@ -58,6 +60,7 @@ describe("the inventory of a simulated node", () => {
       injectDefect(cluster.sim, { ...defect, item });
       const before = await cluster.read();
       await upgradeWorker(cluster);
+      await cluster.settle(cluster.ports.clock.sleep(30_000));
       const after = await cluster.read();
       assert.notDeepEqual(after, before);
       const { failures, unchecked } = compareInventory(before, after);
