@@ -1,7 +1,7 @@
 import { basename, dirname } from "node:path";
 import { textValue, reasonOf, UpgradeError } from "../../provider/errors/upgrade-error";
 import { afterIn, readEarlierStacks } from "../../provider/gate/earlier-stacks";
-import { memoize } from "../../provider/model/memoize";
+import { getOrCreate } from "../../provider/model/memoize";
 import { evaluateGate, type GateQuery } from "../../provider/gate/evaluate-gate";
 import {
   readStacks,
@@ -59,41 +59,72 @@ export async function readAllStacks(sources: StackSources): Promise<readonly Sta
   const project = await readProject(sources);
   const listed = await listStacks(project, sources);
   const names = listed.toSorted(new Intl.Collator("en", { numeric: true }).compare);
-  const read = async (stack: string) =>
-    readStackState(await sources.exportStack(stack, sources.directory));
-  const own = await readStacks(names, read);
+  const backend = cachedBackend(sources);
+  const states = await readStacks(names, backend.state);
   const files = await readStacks(names, (stack) => readStackFile(stack, project, sources.files));
-  const entries = names.flatMap((stack) => entriesOf(stack, own.get(stack), files.get(stack)));
+  const entries = names.flatMap((stack) => entriesOf(stack, states.get(stack), files.get(stack)));
   const aliases = aliasesOf(names);
-  const qualified = (stack: string): string => aliases.get(stack) ?? stack;
   const now = sources.now();
-  const stateOnce = memoize(maxStacks, async (stack) => own.get(stack) ?? read(stack));
-  const updatesOnce = memoize(maxStacks, (stack) =>
-    memoize(maxStacks, async (since) =>
-      sources.readUpdates?.(stack, sources.directory, Number(since)),
-    ),
-  );
   const rows: StackRow[] = [];
-  for (const { row, waiting } of entries) {
-    const stack = aliases.has(shortName(row.stack)) ? shortName(row.stack) : row.stack;
-    if (waiting === undefined || !hasVersions(waiting.target)) {
-      rows.push({ ...row, stack, gate: waiting === undefined ? null : openGate() });
-      continue;
-    }
-    // A short name is a stack of the same organization and project.
-    const sibling = (name: string): string =>
-      name.includes("/") ? qualified(name) : row.stack.replace(/[^/]*$/, name);
-    const earlier = await readEarlierStacks(waiting, {
-      state: (name) => stateOnce(sibling(name)),
-      updates: (name, since) => updatesOnce(sibling(name))(String(since)),
-    });
-    rows.push({ ...row, stack, gate: evaluateGate({ ...waiting, ...earlier, now }) });
+  for (const entry of entries) {
+    const gate = await readGate(entry, { backend, aliases, now });
+    rows.push({ ...entry.row, stack: displayName(entry.row.stack, aliases), gate });
   }
   return rows;
 }
 
-/** More than any project has. */
-const maxStacks = 10_000;
+/** Reads stacks by their full names. */
+interface Backend {
+  readonly state: (stack: string) => Promise<StackState>;
+  readonly updates: (
+    stack: string,
+    since: number,
+  ) => Promise<Awaited<ReturnType<ReadUpdates>> | undefined>;
+}
+
+/** Many stacks wait for the same canary, and each read starts a pulumi process. */
+function cachedBackend({ directory, exportStack, readUpdates }: StackSources): Backend {
+  const states = new Map<string, ReturnType<Backend["state"]>>();
+  const updates = new Map<string, ReturnType<Backend["updates"]>>();
+  return {
+    state: (stack) =>
+      getOrCreate(states, stack, async () => readStackState(await exportStack(stack, directory))),
+    updates: (stack, since) =>
+      getOrCreate(updates, `${stack} ${since}`, async () => readUpdates?.(stack, directory, since)),
+  };
+}
+
+/** Full names of stacks, by their shorter forms. */
+type Aliases = ReadonlyMap<string, string>;
+
+interface GateSources {
+  readonly backend: Backend;
+  readonly aliases: Aliases;
+  readonly now: number;
+}
+
+async function readGate(
+  { row, waiting }: Entry,
+  { backend, aliases, now }: GateSources,
+): Promise<Gate | null> {
+  if (waiting === undefined) return null;
+  if (!hasVersions(waiting.target)) return openGate();
+  const earlier = await readEarlierStacks(waiting, {
+    state: (name) => backend.state(fullName(name, row.stack, aliases)),
+    updates: (name, since) => backend.updates(fullName(name, row.stack, aliases), since),
+  });
+  return evaluateGate({ ...waiting, ...earlier, now });
+}
+
+/** A short name is a stack of the same organization and project as the one that names it. */
+function fullName(name: string, namedBy: string, aliases: Aliases): string {
+  if (name.includes("/")) return aliases.get(name) ?? name;
+  return namedBy.replace(/[^/]*$/, name);
+}
+
+function displayName(stack: string, aliases: Aliases): string {
+  return aliases.has(shortName(stack)) ? shortName(stack) : stack;
+}
 
 /**
  * One damaged state fails `pulumi stack ls` on a file or bucket backend (pulumi v3.259.0 pkg/backend/diy/backend.go,
@@ -119,7 +150,7 @@ function shortName(stack: string): string {
 }
 
 /** Maps `stack` and `organization/stack` to the full name, unless two organizations have such a stack. */
-function aliasesOf(names: readonly string[]): ReadonlyMap<string, string> {
+function aliasesOf(names: readonly string[]): Aliases {
   const pairs = names.flatMap((name) =>
     [...new Set([shortName(name), name.replace(/\/.*\//, "/")])].map((alias) => ({ alias, name })),
   );

@@ -11,7 +11,7 @@ export function rebootAnnotation(urn: string | undefined): string {
   return `${annotationPrefix}${digest(urn ?? "")}`;
 }
 
-/** Undefined if it is malformed. */
+/** Returns undefined for a malformed request. */
 export function parseRebootRequest(value: unknown): RebootRequest | undefined {
   const { id, boots, earlier } = fieldsOf(value);
   if (typeof id !== "string" || !Array.isArray(boots)) return undefined;
@@ -23,14 +23,16 @@ export function parseRebootRequest(value: unknown): RebootRequest | undefined {
 export function readRebootAnnotations(
   annotations: Readonly<Record<string, string>>,
 ): Pick<Node, "rebootRequests"> {
-  const entries = Object.entries(annotations).flatMap(([key, text]) => {
-    const request = key.startsWith(annotationPrefix) && parseRebootRequest(parseJson(text));
-    return request ? [[key, request] as const] : [];
-  });
-  return entries.length === 0 ? {} : { rebootRequests: Object.fromEntries(entries) };
+  const rebootRequests: Record<string, RebootRequest> = {};
+  for (const [key, text] of Object.entries(annotations)) {
+    if (!key.startsWith(annotationPrefix)) continue;
+    const request = parseRebootRequest(parseJson(text));
+    if (request !== undefined) rebootRequests[key] = request;
+  }
+  return Object.keys(rebootRequests).length === 0 ? {} : { rebootRequests };
 }
 
-/** The request that the value stands for if it is new while these nodes run. */
+/** A new value of `rebootRequest` requests the end of the current boot of each node. */
 export function newRebootRequest(
   value: string,
   nodes: readonly Pick<Node, "bootId">[],
@@ -48,17 +50,29 @@ export function currentRebootRequest(
 ): RebootRequest | undefined {
   if (rebootRequest === undefined) return undefined;
   const id = digest(rebootRequest);
-  const copies = nodes.flatMap(({ rebootRequests = {} }) => Object.entries(rebootRequests));
-  // The CLI has no URN, and takes every copy for its own.
-  const own = copies
-    .filter(([key]) => urn === undefined || key === rebootAnnotation(urn))
-    .map(([, copy]) => copy)
-    .concat(storedReboot ?? []);
+  const own = [...copiesOnNodes(nodes, urn), ...(storedReboot ? [storedReboot] : [])];
   const earlier = listEarlierValues(own, id);
-  if (own.some((each) => each.earlier?.includes(id))) return { id, boots: [], earlier };
-  const known = [...own, ...copies.map(([, copy]) => copy)].find((each) => each.id === id);
+  const isRevertedValue = own.some((each) => each.earlier?.includes(id));
+  if (isRevertedValue) return fulfilledRequest(id, earlier);
+  const known = [...own, ...copiesOnNodes(nodes)].find((each) => each.id === id);
   const { boots } = known ?? newRebootRequest(rebootRequest, nodes);
   return earlier.length === 0 ? { id, boots } : { id, boots, earlier };
+}
+
+/** The copies of one resource's request, or of all resources. The CLI has no URN, and so takes every copy for its own. */
+function copiesOnNodes(
+  nodes: readonly Pick<Node, "rebootRequests">[],
+  urn?: string,
+): readonly RebootRequest[] {
+  return nodes.flatMap(({ rebootRequests = {} }) => {
+    if (urn === undefined) return Object.values(rebootRequests);
+    return rebootRequests[rebootAnnotation(urn)] ?? [];
+  });
+}
+
+/** A request that ends no boot. Going back to an earlier value, as a Git revert does, must not reboot the cluster. */
+function fulfilledRequest(id: string, earlier: readonly string[]): RebootRequest {
+  return { id, boots: [], earlier };
 }
 
 function listEarlierValues(requests: readonly RebootRequest[], currentId: string): string[] {

@@ -31,21 +31,17 @@ export function decodeCredentials(encoded: EncodedCredentials, now: number | und
   const certificate = readCertificate(encoded.crt);
   const key = readKey(encoded.key);
   const problems = [
-    ...(ca === undefined
-      ? ["ca is not a base64-encoded PEM certificate"]
-      : validity("ca", ca, now)),
-    ...(certificate === undefined
-      ? ["crt is not a base64-encoded PEM certificate"]
-      : validity("crt", certificate, now)),
-    ...(key === undefined ? ["key is not a base64-encoded PEM private key"] : []),
-  ];
-  if (certificate !== undefined && key !== undefined && !certificate.checkPrivateKey(key)) {
-    problems.push("key does not match the certificate in crt");
-  }
-  if (ca === undefined || certificate === undefined || key === undefined || problems.length > 0) {
-    const early = [ca, certificate].filter((each) => each !== undefined && isEarly(each, now));
-    if (early.length === problems.length) return { kind: "problems", problems, isOnlyEarly: true };
-    return { kind: "problems", problems };
+    certificateProblem("ca", ca, now),
+    certificateProblem("crt", certificate, now),
+    keyProblem(key, certificate),
+  ].filter((problem) => problem !== undefined);
+  if (key === undefined || problems.length > 0) {
+    const isOnlyEarly = problems.every(({ kind }) => kind === "not-yet-valid");
+    return {
+      kind: "problems",
+      problems: problems.map(describeProblem),
+      ...(isOnlyEarly && { isOnlyEarly }),
+    };
   }
   const credentials = {
     ca: decode(encoded.ca),
@@ -73,21 +69,53 @@ function readKey(base64: string): KeyObject | undefined {
   return unlessThrown(() => createPrivateKey(pem));
 }
 
-function isEarly({ validFrom }: X509Certificate, now: number | undefined): boolean {
-  return now !== undefined && Date.parse(validFrom) > now;
+type CertificateField = "ca" | "crt";
+
+type Problem =
+  | { readonly kind: "invalid-key" | "other-key" }
+  | { readonly kind: "invalid-certificate"; readonly field: CertificateField }
+  | { readonly kind: "expired"; readonly field: CertificateField; readonly validTo: string }
+  | {
+      readonly kind: "not-yet-valid";
+      readonly field: CertificateField;
+      readonly validFrom: string;
+      readonly now: number;
+    };
+
+function certificateProblem(
+  field: CertificateField,
+  certificate: X509Certificate | undefined,
+  now: number | undefined,
+): Problem | undefined {
+  if (certificate === undefined) return { kind: "invalid-certificate", field };
+  if (now === undefined) return undefined;
+  const { validFrom, validTo } = certificate;
+  if (Date.parse(validTo) < now) return { kind: "expired", field, validTo };
+  if (Date.parse(validFrom) > now) return { kind: "not-yet-valid", field, validFrom, now };
+  return undefined;
 }
 
-function validity(name: string, certificate: X509Certificate, now: number | undefined): string[] {
-  if (now === undefined) return [];
-  if (Date.parse(certificate.validTo) < now) {
-    return [`the certificate in ${name} expired on ${utcTime(certificate.validTo)}`];
+function keyProblem(
+  key: KeyObject | undefined,
+  certificate: X509Certificate | undefined,
+): Problem | undefined {
+  if (key === undefined) return { kind: "invalid-key" };
+  return certificate?.checkPrivateKey(key) === false ? { kind: "other-key" } : undefined;
+}
+
+function describeProblem(problem: Problem): string {
+  switch (problem.kind) {
+    case "invalid-key":
+      return "key is not a base64-encoded PEM private key";
+    case "other-key":
+      return "key does not match the certificate in crt";
+    case "invalid-certificate":
+      return `${problem.field} is not a base64-encoded PEM certificate`;
+    case "expired":
+      return `the certificate in ${problem.field} expired on ${utcTime(problem.validTo)}`;
+    case "not-yet-valid":
+      return `the certificate in ${problem.field} is not valid before ${utcTime(problem.validFrom)}: check the clock of this machine, which shows ${utcTime(problem.now)}`;
   }
-  if (isEarly(certificate, now)) {
-    return [
-      `the certificate in ${name} is not valid before ${utcTime(certificate.validFrom)}: check the clock of this machine, which shows ${utcTime(now)}`,
-    ];
-  }
-  return [];
 }
 
 function utcTime(date: string | number): string {

@@ -49,9 +49,20 @@ export async function retainBackups(
   const removedBases = new Set<string>();
   for (const setting of storesToPrune(options)) {
     try {
-      await withStore(ports.backupStores, setting, (store) =>
-        retainIn(ports, store, options, removedBases),
-      );
+      await withStore(ports.backupStores, setting, async (store) => {
+        const { removed, left } = await removeExpired(ports, store, options);
+        for (const { base } of removed) removedBases.add(base);
+        const gone = [...removedBases].filter(
+          (base) => !left.some((backup) => backup.base === base),
+        );
+        const files = await store.list();
+        await removeLogs(
+          ports,
+          store,
+          files.filter((file) => isLogOf(gone, file)),
+        );
+        reportOrphans(ports, store, files, options.clusterName);
+      });
     } catch (error) {
       const reason = reasonOf(error);
       ports.reporter.warn(`Cannot remove older backups from ${nameOf(setting)}: ${reason}`);
@@ -67,20 +78,19 @@ function storesToPrune(options: RetentionOptions): readonly StoreSetting[] {
   return isStore ? stores : [...stores, { kind: "folder", directory }];
 }
 
-async function retainIn(
+async function removeExpired(
   { clock, reporter }: RetentionPorts,
   store: BackupStore,
   options: RetentionOptions,
-  removedBases: Set<string>,
-): Promise<void> {
-  const { clusterUid: uid, talosAuthority, clusterName } = options;
+): Promise<Readonly<Record<"removed" | "left", readonly StoredBackup[]>>> {
+  const { clusterUid: uid, talosAuthority } = options;
   const cluster = { uid, talosAuthority };
   const backups = await readBackups(store, cluster, warnOfUnread(reporter, store));
   const removed: StoredBackup[] = [];
   for (const backup of await expiredAmong(backups, options, timeOfDay(clock))) {
     const held = await removeBackup(store, backup);
     if (held === undefined) removed.push(backup);
-    else reporter.info(`${store.place} did not delete ${held}`);
+    else reporter.info(`${store.place} did not delete ${held.name}: ${held.reason}`);
   }
   const left = backups.filter((backup) => !removed.includes(backup));
   if (removed.length > 0)
@@ -92,15 +102,32 @@ async function retainIn(
       `${counted(left.length, "backup")} of this cluster in ${store.place}: ${sizeText(left)}.`,
       "progress",
     );
-  for (const { base } of removed) removedBases.add(base);
-  const files = await store.list();
-  for (const { name } of files) {
-    const base = baseOfEvidence(name) ?? "";
-    if (!removedBases.has(base) || left.some((backup) => backup.base === base)) continue;
+  return { removed, left };
+}
+
+function isLogOf(bases: readonly string[], { name }: FileFacts): boolean {
+  const base = baseOfEvidence(name);
+  return base !== undefined && bases.includes(base);
+}
+
+async function removeLogs(
+  { reporter }: RetentionPorts,
+  store: BackupStore,
+  logs: readonly FileFacts[],
+): Promise<void> {
+  for (const { name } of logs) {
     const removal = await store.remove(name);
     if (removal.kind === "held")
       reporter.info(`${store.place} did not delete ${name}: ${removal.reason}`);
   }
+}
+
+function reportOrphans(
+  { clock, reporter }: RetentionPorts,
+  store: BackupStore,
+  files: readonly FileFacts[],
+  clusterName: string,
+): void {
   const orphans = orphansAmong(files, { clusterName, now: timeOfDay(clock) });
   const names = orphans.map(({ name }) => name);
   if (names.length > 0)
@@ -178,10 +205,10 @@ function newestOfEachPair(sorted: readonly StoredBackup[]): readonly StoredBacku
 async function removeBackup(
   store: BackupStore,
   { base, manifest }: StoredBackup,
-): Promise<string | undefined> {
+): Promise<{ readonly name: string; readonly reason: string } | undefined> {
   for (const name of [...filesOf(manifest), `${base}${manifestSuffix}`]) {
     const removal = await store.remove(name);
-    if (removal.kind === "held") return `${name}: ${removal.reason}`;
+    if (removal.kind === "held") return { name, reason: removal.reason };
   }
   return undefined;
 }

@@ -1,5 +1,4 @@
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
-import { getOrCreate } from "../../model/memoize";
 import { type SurgeObstacle, templateHashLabel } from "../../model/surge";
 import { groupBy } from "../../model/text";
 import { type KubernetesApi, unlessPortError } from "../../ports";
@@ -9,6 +8,7 @@ import { workloadName, workloadOf } from "../../workloads/workload";
 import { findSingletonReason } from "./singletons";
 import { isSelected, type LabelSelector, metadataOf } from "../../model/kubernetes-objects";
 import { createDryRunQueue } from "../dry-run-queue";
+import { createLister, createPatchCheck, type List } from "./surge-reads";
 
 /** What a Deployment and the objects around it say about an additional pod, wherever that would run. */
 export interface DeploymentFacts {
@@ -25,26 +25,19 @@ export type Deployments = ReadonlyMap<string, DeploymentFacts>;
 
 type Reads = Pick<KubernetesApi, "objects" | "mayPatchPods" | "dryRunDetachment">;
 
-type List = (kind: string, namespace: string) => Promise<readonly Fields[]>;
-
-/** With more, one request for all namespaces is cheaper. */
-const maxNamespaces = 3;
-
 /** Reads the Deployments of these pods. Throws PortError, but not for a missing permission. */
 export async function readDeployments(
   kubernetes: Reads,
   pods: readonly PodFacts[],
 ): Promise<Deployments> {
   const namespaces = new Set(pods.map(({ namespace }) => namespace));
-  const list = createLister(kubernetes, namespaces.size > maxNamespaces);
-  const permissions = new Map<string, Promise<boolean>>();
-  const mayPatch = (namespace: string): Promise<boolean> =>
-    getOrCreate(permissions, namespace, () => kubernetes.mayPatchPods(namespace));
+  const list = createLister(kubernetes, namespaces);
+  const mayPatch = createPatchCheck(kubernetes);
   const deployments = new Map<string, DeploymentFacts>();
   for (const [workload, [pod]] of groupBy(pods, workloadName)) {
     const facts = await unlessPortError(readDeployment(list, pod), "not-permitted");
     if (facts === undefined) continue;
-    const isPermitted = (await mayPatch("")) || (await mayPatch(pod.namespace));
+    const isPermitted = await mayPatch(pod.namespace);
     if (isPermitted) deployments.set(workload, facts);
     else deployments.set(workload, { ...facts, obstacle: facts.obstacle ?? "permission" });
   }
@@ -69,20 +62,6 @@ async function withDenials(
   return result;
 }
 
-function createLister(kubernetes: Reads, isClusterWide: boolean): List {
-  const lists = new Map<string, Promise<ReadonlyMap<string, readonly Fields[]>>>();
-  return async (kind, namespace) => {
-    // Pods are needed only where there is a quota.
-    const scope = isClusterWide && kind !== "Pod" ? undefined : namespace;
-    const byNamespace = await getOrCreate(lists, `${kind} ${scope ?? ""}`, async () => {
-      const apiVersion = ["Deployment", "DaemonSet"].includes(kind) ? "apps/v1" : "v1";
-      const objects = await kubernetes.objects({ apiVersion, kind, namespace: scope });
-      return groupBy(objects ?? [], (object) => metadataOf(object, "namespace"));
-    });
-    return byNamespace.get(namespace) ?? [];
-  };
-}
-
 async function readDeployment(list: List, pod: PodFacts): Promise<DeploymentFacts> {
   const obstacle = await findObstacle(list, pod);
   if (obstacle !== undefined) return { obstacle, charges: [] };
@@ -93,9 +72,7 @@ async function readDeployment(list: List, pod: PodFacts): Promise<DeploymentFact
 async function readSingletonReason(list: List, pod: PodFacts): Promise<SurgeObstacle | undefined> {
   const deployment = findNamed(await list("Deployment", pod.namespace), workloadOf(pod).name) ?? {};
   const claims = pod.mountedClaims ? await list("PersistentVolumeClaim", pod.namespace) : [];
-  const readOnly = claims.filter(
-    ({ spec }) => String(fieldsOf(spec)["accessModes"]) === "ReadOnlyMany",
-  );
+  const readOnly = claims.filter(isReadOnly);
   return findSingletonReason(
     deployment,
     readOnly.map((claim) => metadataOf(claim, "name")),
@@ -170,15 +147,24 @@ async function hasExclusiveVolume(list: List, namespace: string, spec: Fields): 
     const name = textIn(fieldsOf(volume["persistentVolumeClaim"])["claimName"]);
     if (name === undefined) continue;
     const claim = findNamed(await list("PersistentVolumeClaim", namespace), name);
-    const { accessModes } = fieldsOf(claim?.["spec"]);
-    if (!Array.isArray(accessModes) || !isShared(accessModes)) return true;
+    if (claim === undefined || !isShared(claim)) return true;
   }
   return false;
 }
 
+function isShared(claim: Fields): boolean {
+  return accessModesOf(claim).includes("ReadWriteMany") || isReadOnly(claim);
+}
+
 /** A disk that offers ReadOnlyMany next to ReadWriteOnce is usually mounted for writing. */
-function isShared(accessModes: readonly unknown[]): boolean {
-  return accessModes.includes("ReadWriteMany") || accessModes.join() === "ReadOnlyMany";
+function isReadOnly(claim: Fields): boolean {
+  const modes = accessModesOf(claim);
+  return modes.length > 0 && modes.every((mode) => mode === "ReadOnlyMany");
+}
+
+function accessModesOf({ spec }: Fields): readonly unknown[] {
+  const { accessModes } = fieldsOf(spec);
+  return Array.isArray(accessModes) ? accessModes : [];
 }
 
 function findNamed(objects: readonly Fields[], name: string): Fields | undefined {

@@ -8,13 +8,12 @@ import {
   type PathRequest,
   type TalosPoint,
 } from "./search-space";
-import { isOlder, type Version, highestVersion } from "../../model/version";
+import { highestVersion } from "../../model/version";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
-import { acceptsKubernetes, intermediateVersion } from "../../releases/matrix";
-import type { Refusal, VersionPair } from "../../model/plan";
+import type { Refusal } from "../../model/plan";
 import { hasPath } from "./search";
 import { allowLine, refuse } from "../refusal";
-import { adviceFor, nearestPair, formatPair } from "./nearest-pair";
+import { adviceFor, formatPair } from "./nearest-pair";
 import {
   allowDowngradeLine,
   describeNodes,
@@ -22,6 +21,7 @@ import {
   keepTalosAdvice,
   nodesAhead,
 } from "./downgrade-advice";
+import { type Alternative, alternativeForKubernetes, alternativeForTalos } from "./alternatives";
 
 /** A request with its search space and start state. */
 export interface RequestContext {
@@ -121,102 +121,58 @@ function incompatibleVersions(context: RequestContext): Refusal[] {
 function refuseTalos(
   to: TalosPoint,
   kubernetes: KubernetesPoint,
-  { request, matrix }: RequestContext,
+  context: RequestContext,
 ): Refusal {
+  const { request, matrix } = context;
   const { text, nearest } = adviceFor(request, matrix, "Set a talosVersion that supports it");
-  const other = { kubernetes: closestKubernetes(to.entry, kubernetes, matrix) };
-  const advice =
-    request.kubernetes === undefined
-      ? msg`${text}${upgradeBothAdvice(other, request, matrix)}`
-      : msg`${text}${newerTalosAdvice(to, kubernetes, { request, matrix, nearest })}`;
+  const advice = withAlternative(
+    text,
+    alternativeForTalos({ talos: to, kubernetes }, context, nearest),
+  );
   const values = { to: to.version, kubernetes: kubernetes.version, ...rangeOf(to.entry), advice };
   return refuse({ code: "TALOS_REFUSES_KUBERNETES", values, nearest });
-}
-
-/** The nearest pair keeps Talos and lowers Kubernetes. This names the other way, if it has a path. */
-function newerTalosAdvice(
-  requested: TalosPoint,
-  kubernetes: KubernetesPoint,
-  {
-    request,
-    matrix,
-    nearest,
-  }: Pick<RequestContext, "request" | "matrix"> & Pick<Refusal, "nearest">,
-): Message {
-  if (kubernetes.minor <= requested.entry.kubernetes.to) return "";
-  const needed = matrix.talos.find((entry) => acceptsKubernetes(entry, kubernetes.version));
-  if (needed === undefined || nearest?.kubernetes === kubernetes.version) return "";
-  const needs = `. Kubernetes ${kubernetes.entry.minor} needs Talos ${needed.minor}`;
-  const talos = intermediateVersion(needed);
-  if (talos === undefined) return `${needs}, which has no stable release`;
-  if (!hasPath({ ...request, talos }, matrix)) return needs;
-  return msg`${needs} (${configSetCommand("talosVersion", talos)})`;
 }
 
 function refuseKubernetes(
   talos: TalosPoint,
   to: KubernetesPoint,
-  { request, matrix }: RequestContext,
+  context: RequestContext,
 ): Refusal {
+  const { request, matrix } = context;
   const { text, nearest } = adviceFor(request, matrix, "Set a kubernetesVersion in that range");
-  const other = { talos: firstAcceptingTalos(to, talos, matrix) };
-  const [stays, advice] =
+  const advice = withAlternative(
+    text,
+    alternativeForKubernetes({ talos, kubernetes: to }, context),
+  );
+  const stays =
     request.talos === undefined
-      ? [
-          'upgradeType "k8s" does not change Talos',
-          msg`${text}${upgradeBothAdvice(other, request, matrix)}`,
-        ]
-      : [
-          "Nodes that are locked, or that nodes or nodeSelector excludes, keep their Talos version",
-          text,
-        ];
+      ? 'upgradeType "k8s" does not change Talos'
+      : "Nodes that are locked, or that nodes or nodeSelector excludes, keep their Talos version";
   const values = { talos: talos.version, to: to.version, ...rangeOf(talos.entry), stays, advice };
   return refuse({ code: "KUBERNETES_UNSUPPORTED", values, nearest });
 }
 
-/**
- * Suggests upgrading the other component too, if that makes the request reachable. Only `upgradeType` excludes one.
- */
-function upgradeBothAdvice(
-  other: Partial<VersionPair>,
-  request: PathRequest,
-  matrix: SupportMatrix,
-): Message {
-  const both = { ...request, ...other };
-  const nearest = nearestPair(both, matrix);
-  const isReachable = nearest?.talos === both.talos && nearest?.kubernetes === both.kubernetes;
-  if (nearest === undefined || !isReachable) return "";
-  const { talos, kubernetes } = other;
-  const commands = [
-    configSetCommand("upgradeType", "both"),
-    talos === undefined
-      ? configSetCommand("kubernetesVersion", nearest.kubernetes)
-      : configSetCommand("talosVersion", nearest.talos),
-  ];
-  return msg`, or set upgradeType: "both" and ${formatPair(nearest, { talos, kubernetes })} (${chain(commands)})`;
-}
-
-/** The newest patch of the supported Kubernetes minor that is closest to the given one. */
-function closestKubernetes(
-  { kubernetes: { from, to } }: TalosMinor,
-  { minor }: KubernetesPoint,
-  matrix: SupportMatrix,
-): Version | undefined {
-  const nearest = `1.${String(Math.min(to, Math.max(from, minor)))}`;
-  const entry = matrix.kubernetes.find((each) => each.minor === nearest);
-  return entry && intermediateVersion(entry);
-}
-
-/** The newest patch of the first Talos minor, from the running one up, that accepts the Kubernetes version. */
-function firstAcceptingTalos(
-  { version }: KubernetesPoint,
-  { version: running }: TalosPoint,
-  matrix: SupportMatrix,
-): Version | undefined {
-  return matrix.talos
-    .filter((entry) => acceptsKubernetes(entry, version))
-    .map(intermediateVersion)
-    .find((latest) => latest !== undefined && !isOlder(latest, running));
+function withAlternative(advice: Message, alternative: Alternative | undefined): Message {
+  if (alternative === undefined) return advice;
+  if (alternative.kind === "upgrade-both") {
+    const { added, pair } = alternative;
+    const setting = formatPair(pair, {
+      talos: undefined,
+      kubernetes: undefined,
+      [added]: pair[added],
+    });
+    const commands = [
+      configSetCommand("upgradeType", "both"),
+      configSetCommand(`${added}Version`, pair[added]),
+    ];
+    return msg`${advice}, or set upgradeType: "both" and ${setting} (${chain(commands)})`;
+  }
+  const { kubernetesMinor, talosMinor, stable } = alternative;
+  const needs = msg`${advice}. Kubernetes ${kubernetesMinor} needs Talos ${talosMinor}`;
+  if (stable === undefined) return msg`${needs}, which has no stable release`;
+  return stable.hasPath
+    ? msg`${needs} (${configSetCommand("talosVersion", stable.version)})`
+    : needs;
 }
 
 export function rangeOf({ kubernetes: { from, to } }: TalosMinor) {

@@ -1,7 +1,7 @@
 import { reasonOf } from "../../errors/upgrade-error";
 import { type Fields, fieldsOf, textIn } from "../../model/fields";
 import type { Node } from "../../model/node";
-import { type ContainerFacts, type Ports, timeOfDay } from "../../ports";
+import { type ContainerFacts, type Ports, type ServiceFacts, timeOfDay } from "../../ports";
 import { isUp } from "../../ports/pending-services";
 import { withinDeadline } from "../../ports/waiting";
 import type { PodFacts } from "../../workloads/pod";
@@ -11,9 +11,9 @@ import { stallReason } from "../../workloads/failing-pods";
 type SourcePorts = Pick<Ports, "talos" | "kubernetes" | "clock">;
 type Target = Pick<Node, "name" | "address">;
 
-/** For each of the two rounds of requests: the lists, and then the logs. */
+/** The timeout of each of the two rounds of requests: the lists, and then the logs. */
 const readMs = 12_000;
-/** Of each of services, containers and pods. */
+/** The most services, containers or pods whose logs or events are read. */
 const maxSources = 16;
 const maxSectionBytes = 128 * 1024;
 
@@ -41,12 +41,18 @@ async function readSection(
   title: string,
   read: () => Promise<string>,
 ): Promise<string> {
-  let text: string;
   try {
-    text = await withinDeadline(clock, readMs, read());
+    return formatSection(title, await withinDeadline(clock, readMs, read()));
   } catch (error) {
-    text = `Cannot be read: ${reasonOf(error)}`;
+    return formatFailure(title, error);
   }
+}
+
+function formatFailure(title: string, error: unknown): string {
+  return formatSection(title, `Cannot be read: ${reasonOf(error)}`);
+}
+
+function formatSection(title: string, text: string): string {
   const bytes = Buffer.from(text.trimEnd());
   const note = bytes.length > maxSectionBytes ? " (the end only)" : "";
   const section = `==> ${title}${note} <==\n${bytes.subarray(-maxSectionBytes).toString()}\n`;
@@ -55,34 +61,41 @@ async function readSection(
 }
 
 async function readServices(ports: SourcePorts, { address }: Target): Promise<string[]> {
-  let ids: string[] = [];
-  const list = await readSection(ports, "services", async () => {
-    const services = await ports.talos.services(address);
-    const chosen = services.filter((each) => !isUp(each) || essentialServices.includes(each.id));
-    // Talos' controllers log why they reject a configuration.
-    ids = [...chosen.map(({ id }) => id), "controller-runtime"];
-    return services.map(({ id, state, lastEvent }) => `${id} ${state} ${lastEvent}`).join("\n");
-  });
+  let services: readonly ServiceFacts[];
+  try {
+    services = await withinDeadline(ports.clock, readMs, ports.talos.services(address));
+  } catch (error) {
+    return [formatFailure("services", error)];
+  }
+  const lines = services.map(({ id, state, lastEvent }) => `${id} ${state} ${lastEvent}`);
+  const list = formatSection("services", lines.join("\n"));
+  const chosen = services.filter((each) => !isUp(each) || essentialServices.includes(each.id));
+  // Talos' controllers log why they reject a configuration.
+  const ids = [...chosen.map(({ id }) => id), "controller-runtime"];
   const logs = ids
     .slice(0, maxSources)
     .map((id) => readSection(ports, `service ${id}`, () => ports.talos.serviceLog(address, id)));
   return [list, ...(await Promise.all(logs))];
 }
 
-/** Through Talos, which needs neither the kubelet nor permission to read the logs of pods. */
+/** Reads the logs through Talos, which needs neither the kubelet nor permission to read the logs of pods. */
 async function readContainers(
   ports: SourcePorts,
   { address }: Target,
   unready: Promise<readonly PodFacts[]>,
 ): Promise<string[]> {
-  let containers: readonly ContainerFacts[] = [];
-  const list = await readSection(ports, "containers", async () => {
-    containers = (await ports.talos.containers(address)).filter(({ state }) => state !== "other");
-    return containers.map(({ id, state, image }) => `${id} ${state} ${image}`).join("\n");
-  });
+  let all: readonly ContainerFacts[];
+  try {
+    all = await withinDeadline(ports.clock, readMs, ports.talos.containers(address));
+  } catch (error) {
+    return [formatFailure("containers", error)];
+  }
+  const containers = all.filter(({ state }) => state !== "other");
+  const lines = containers.map(({ id, state, image }) => `${id} ${state} ${image}`);
+  const list = formatSection("containers", lines.join("\n"));
   const prefixes = (await unready).map(({ namespace, name }) => `${namespace}/${name}:`);
   const ofUnready = containers.filter(({ id }) => prefixes.some((each) => id.startsWith(each)));
-  // Last, because they include the init containers of healthy pods.
+  // Exited containers come last, because they include the init containers of healthy pods.
   const exited = containers.filter(({ state }) => state === "exited");
   const logs = [...new Set([...ofUnready, ...exited])]
     .slice(0, maxSources)

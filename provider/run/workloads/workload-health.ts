@@ -26,16 +26,21 @@ import {
   controllerOf,
   describeWorkload,
   isKind,
-  parseWorkloadKey,
   workloadKey,
   workloadOf,
   type WorkloadRef,
 } from "../../workloads/workload";
 import { type PodKeys, type WorkloadCache, unlessUnreadable } from "../../workloads/workload-cache";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
-
-/** In a baseline, stands for the `safe` expression of the resource's add-on. */
-const safeSignal = "safe";
+import type { Fields } from "../../model/fields";
+import {
+  expectsHealthy,
+  type HealthExpectation,
+  kindKey,
+  parseStoredHealth,
+  safeBaseline,
+  toStoredHealth,
+} from "./health-expectations";
 
 function isCompared(addOns: readonly AddOn[], owner: WorkloadRef): boolean {
   const group = apiGroup(owner);
@@ -59,11 +64,6 @@ export async function owningResources(
   return [...new Map(resources.map((owner) => [workloadKey(owner), owner])).values()];
 }
 
-/** A baseline in which these resources are safe. */
-export function safeBaseline(resources: readonly AddOnResource[]): ResourceHealth {
-  return Object.fromEntries(resources.map((resource) => [workloadKey(resource), [safeSignal]]));
-}
-
 /**
  * The health of the custom resources that own these pods or that an add-on links to them, other than unhealthy, exempt
  * and unreadable ones.
@@ -72,65 +72,72 @@ export async function readResourceHealth(
   reads: CachedReads,
   pods: readonly PodFacts[],
 ): Promise<ResourceHealth> {
-  const { workloads, kubernetes, addOns } = reads;
-  const entries = (await owningResources(reads, pods)).map(async (owner) => {
-    const key = workloadKey(owner);
-    const object = await workloads.objectOf(owner);
-    if (object === undefined || isHealthIgnored(object)) return [];
-    const rule = findResourceRule(addOns, owner)?.rule;
-    if (rule?.safe !== undefined && !unsafeReason({ rule, object }))
-      return [[key, [safeSignal]] as const];
-    // The conventions still apply to a release of the operator that the expression does not fit.
-    const signals = healthBaseline(object);
-    return signals === undefined ? [] : [[key, signals] as const];
-  });
-  const owned = Object.fromEntries((await Promise.all(entries)).flat()) as ResourceHealth;
-  const { resources } = await readAddOnResources(kubernetes, addOns, pods);
+  const owners = await owningResources(reads, pods);
+  const ofOwners = await Promise.all(owners.map((owner) => expectationOfOwner(reads, owner)));
+  const { resources } = await readAddOnResources(reads.kubernetes, reads.addOns, pods);
   const checked = resources.filter(({ rule }) => rule.safe !== undefined);
-  const kinds = [...groupBy(checked, kindKey)].flatMap(
-    ([key, group]): [string, readonly string[]][] => {
-      // Such an add-on links every resource of the kind to the node, and may have one per volume.
-      const linksAll = group.every(({ addOn }) => !addOn.pods || addOn.nameLabel === undefined);
-      if (linksAll && group.length > maxListed)
-        return [[key, [safeSignal, ...group.filter(unsafeReason).map(nameOf)]]];
-      return Object.entries(safeBaseline(group.filter((each) => !unsafeReason(each))));
-    },
-  );
-  return { ...owned, ...Object.fromEntries(kinds) };
+  const ofLinked = [...groupBy(checked, kindKey).values()].flatMap(expectationsOfKind);
+  return toStoredHealth([...ofOwners.filter((each) => each !== undefined), ...ofLinked]);
+}
+
+async function expectationOfOwner(
+  { workloads, addOns }: CachedReads,
+  resource: WorkloadRef,
+): Promise<HealthExpectation | undefined> {
+  const object = await workloads.objectOf(resource);
+  if (object === undefined || isHealthIgnored(object)) return undefined;
+  const rule = findResourceRule(addOns, resource)?.rule;
+  if (rule?.safe !== undefined && !unsafeReason({ rule, object }))
+    return { kind: "safe", resource };
+  // The conventions still apply to a release of the operator that the expression does not fit.
+  const signals = healthBaseline(object);
+  return signals && { kind: "signals", resource, signals };
 }
 
 /** A baseline has one entry for a kind with more resources than this. */
 const maxListed = 100;
 
-function kindKey(owner: WorkloadRef): string {
-  return workloadKey({ ...owner, namespace: "*", name: "*" });
-}
-
-export function expectsHealthy(baseline: ResourceHealth, owner: WorkloadRef): boolean {
-  return (
-    workloadKey(owner) in baseline || baseline[kindKey(owner)]?.includes(nameOf(owner)) === false
-  );
-}
-
-/** The resources that an entry of a baseline stands for and that still exist. */
-async function readEntry(
-  { kubernetes, workloads }: CachedReads,
-  key: string,
-  signals: readonly string[],
-) {
-  const owner = parseWorkloadKey(key);
-  if (key !== kindKey(owner)) {
-    const object = await workloads.objectOf(owner);
-    return object === undefined ? [] : [{ owner, object }];
+function expectationsOfKind(
+  resources: readonly [AddOnResource, ...AddOnResource[]],
+): readonly HealthExpectation[] {
+  // Such an add-on links every resource of the kind to the node, and may have one per volume.
+  const linksAll = resources.every(({ addOn }) => !addOn.pods || addOn.nameLabel === undefined);
+  if (linksAll && resources.length > maxListed) {
+    const except = resources.filter(unsafeReason).map(nameOf);
+    return [{ kind: "all-safe", resource: resources[0], except }];
   }
-  const { apiVersion = "", kind } = owner;
-  const all = kubernetes.objects({ apiVersion, kind, namespace: undefined });
-  return ((await all.catch(unlessForbidden)) ?? [])
+  return resources
+    .filter((resource) => !unsafeReason(resource))
+    .map((resource) => ({ kind: "safe", resource }));
+}
+
+interface ExpectedResource {
+  readonly owner: WorkloadRef;
+  readonly object: Fields;
+  readonly expectation: HealthExpectation;
+}
+
+/** The resources that an expectation covers and that still exist. */
+async function readExpected(
+  { kubernetes, workloads }: CachedReads,
+  expectation: HealthExpectation,
+): Promise<readonly ExpectedResource[]> {
+  const { resource } = expectation;
+  if (expectation.kind !== "all-safe") {
+    const object = await workloads.objectOf(resource);
+    return object === undefined ? [] : [{ owner: resource, object, expectation }];
+  }
+  const { apiVersion = "", kind } = resource;
+  const objects = await kubernetes
+    .objects({ apiVersion, kind, namespace: undefined })
+    .catch(unlessForbidden);
+  return (objects ?? [])
     .map((object) => {
-      const [namespace, name] = [metadataOf(object, "namespace"), metadataOf(object, "name")];
-      return { owner: { ...owner, namespace, name }, object };
+      const namespace = metadataOf(object, "namespace");
+      const name = metadataOf(object, "name");
+      return { owner: { ...resource, namespace, name }, object, expectation };
     })
-    .filter((each) => !signals.includes(nameOf(each.owner)));
+    .filter(({ owner }) => !expectation.except.includes(nameOf(owner)));
 }
 
 const reportedKinds = perRun(() => new Set<string>());
@@ -155,31 +162,34 @@ export async function findUnhealthyResources(
   baseline: ResourceHealth,
   unrepaired: readonly string[],
 ): Promise<readonly UnhealthyResource[]> {
+  const expected = await Promise.all(
+    parseStoredHealth(baseline).map((each) => readExpected(reads, each)),
+  );
+  const results = await Promise.all(
+    expected.flat().map((each) => checkResource(reads, each, unrepaired)),
+  );
+  return results.filter((result) => result !== undefined);
+}
+
+async function checkResource(
+  reads: CachedReads,
+  { owner, object, expectation }: ExpectedResource,
+  unrepaired: readonly string[],
+): Promise<UnhealthyResource | undefined> {
+  if (isHealthIgnored(object)) return undefined;
+  const signals = expectation.kind === "signals" ? expectation.signals : [];
+  const known = expectation.kind === "signals" ? undefined : findResourceRule(reads.addOns, owner);
+  const reasons = known ? [unsafeReason({ ...known, object })] : healthRegressions(signals, object);
+  const regressions = reasons.filter((reason) => reason !== undefined);
+  if (regressions.length === 0) return undefined;
+
+  const pods = await podsBelow(reads.workloads, owner, known);
+  // A resource without pods was stopped, hibernated or scaled to zero. An add-on's expression decides that for itself.
+  if (pods.length === 0 && known === undefined) return undefined;
   const isExcused = (pod: PodFacts): boolean =>
     !isServing(pod) && (isBroken(reads, pod) || unrepaired.includes(pod.node));
-  const entries = Object.entries(baseline).map(async ([key, signals]) =>
-    (await readEntry(reads, key, signals)).map((each) => ({ ...each, signals })),
-  );
-  const found = await Promise.all(
-    (await Promise.all(entries)).flat().map(async ({ owner, object, signals }) => {
-      if (isHealthIgnored(object)) return [];
-      const known = signals.includes(safeSignal)
-        ? findResourceRule(reads.addOns, owner)
-        : undefined;
-      const regressions = known
-        ? [unsafeReason({ ...known, object }) ?? []].flat()
-        : healthRegressions(
-            signals.filter((name) => name !== safeSignal),
-            object,
-          );
-      if (regressions.length === 0) return [];
-      const pods = await podsBelow(reads.workloads, owner, known);
-      // Without pods it was stopped, hibernated or scaled to zero. An add-on's expression decides that for itself.
-      if ((pods.length === 0 && known === undefined) || pods.some(isExcused)) return [];
-      return [{ owner, text: `${describeWorkload(owner)}: ${listed(regressions)}` }];
-    }),
-  );
-  return found.flat();
+  if (pods.some(isExcused)) return undefined;
+  return { owner, text: `${describeWorkload(owner)}: ${listed(regressions)}` };
 }
 
 async function podsBelow(

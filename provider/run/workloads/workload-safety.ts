@@ -15,12 +15,11 @@ import type { Condition, Verdict } from "../../verify/await-conditions";
 import { perRun, type RunState } from "../run-state";
 import { emptyBaseline, inheritedBaseline, storeAwaited } from "./stored-baselines";
 import { isUnverified } from "./workload-baseline";
+import { expectsHealthy, safeBaseline } from "./health-expectations";
 import {
-  expectsHealthy,
   findUnhealthyResources,
   owningResources,
   readResourceHealth,
-  safeBaseline,
   warnUnreadable,
 } from "./workload-health";
 import { replicaShortfall } from "./workload-recovery";

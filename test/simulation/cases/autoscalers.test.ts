@@ -6,6 +6,7 @@ import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { sample } from "../../support/sample";
 import { simulate } from "../simulate";
 import { caseCluster } from "./case-cluster";
+import { runInVirtualTime } from "../../../simulator/in-process";
 
 const optOuts = [
   "cluster-autoscaler.kubernetes.io/scale-down-disabled",
@@ -24,6 +25,24 @@ function after(sim: SimulatedCluster, action: string, act: (node: string) => voi
     const { node = "" } = change.entry;
     if (node.includes("worker")) sim.clock.after(2_000, () => void act(node));
   });
+}
+
+/** Starts a run, and kills it at this log entry. Fails if the run ends without it. */
+async function runUntilKilled(
+  { sim, clock, start }: Pick<ReturnType<typeof simulate>, "sim" | "clock" | "start">,
+  action: string,
+  node: string,
+): Promise<void> {
+  const run = start();
+  const killed = new Promise<"killed">((resolve) => {
+    sim.listeners.add((change) => {
+      if (change.kind !== "log" || change.entry.action !== action || change.entry.node !== node)
+        return;
+      run.ports.kill();
+      resolve("killed");
+    });
+  });
+  assert.equal(await runInVirtualTime({ clock }, Promise.race([killed, run.start()])), "killed");
 }
 
 describe("an autoscaler", () => {
@@ -55,13 +74,7 @@ describe("an autoscaler", () => {
         store.write({ ...found, metadata: { ...found.metadata, annotations } });
       }
       const before = annotationsOf(sim);
-      const killed = start();
-      void killed.start();
-      while (!sim.log.some((entry) => entry.action === action && entry.node === node)) {
-        await new Promise(setImmediate);
-        clock.advanceToNext();
-      }
-      killed.ports.kill();
+      await runUntilKilled({ sim, clock, start }, action, node);
       clock.advance(600_000);
       const held = sim.kubernetes.get("Node", undefined, node)?.metadata.annotations;
       assert.deepEqual(
@@ -77,13 +90,7 @@ describe("an autoscaler", () => {
       sim: { workers: 2 },
       request: { upgradeType: "os", kubernetesVersion: undefined },
     });
-    const killed = start();
-    void killed.start();
-    while (!sim.log.some(({ action, node }) => action === "uncordon" && node === "demo-worker-1")) {
-      await new Promise(setImmediate);
-      clock.advanceToNext();
-    }
-    killed.ports.kill();
+    await runUntilKilled({ sim, clock, start }, "uncordon", "demo-worker-1");
     armFault(sim, { kind: "operator-removes-worker", node: "demo-worker-2" });
     clock.advance(600_000);
     const left = () => annotationsOf(sim).flatMap((all) => optOuts.filter((key) => key in all));
