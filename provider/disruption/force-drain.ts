@@ -22,6 +22,16 @@ export function refusingPdbs(
   return covering.filter((pdb) => pdb.disruptionsAllowed < 1 && canBeBlockedBy(pod, pdb));
 }
 
+/** Whether a PDB has refused the eviction of a pod that is not ready, and so serves nobody. */
+export function protectsOnlyFailure(
+  pod: PodFacts,
+  refusal: string,
+  pdbs: readonly PdbFacts[],
+): boolean {
+  if (pod.ready || pod.controller === undefined) return false;
+  return refusingPdbs(pod, refusal, pdbs).length > 0;
+}
+
 /** A pod that a forced drain has evicted or deleted. */
 export interface Removal {
   readonly pod: PodFacts;

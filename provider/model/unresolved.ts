@@ -2,6 +2,7 @@ import type { Pause, TargetVersions } from "./gate";
 import type { Version } from "./version";
 import type { Hop } from "./plan";
 import type { Inventory } from "./inventory";
+import type { Regression } from "./regression";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
@@ -35,6 +36,12 @@ export interface BegunHop {
   readonly failure?: { readonly checks?: readonly CheckRef[] | undefined } | undefined;
   /** The nodes whose upgrade was started, oldest first. */
   readonly nodes: readonly ChangedNode[];
+  /** What has failed with this change, or with one that it replaces, and has not been cleared. */
+  readonly regressions?: readonly Regression[] | undefined;
+  /** The `templateKey` of all pods that did not work without the change. Absent if they are unknown, or too many. */
+  readonly failingTemplates?: readonly string[] | undefined;
+  /** A rollback has not helped, so the change was not held back. */
+  readonly wasCleared?: true | undefined;
   /** The soak period that the next node must wait for. `since` is absent until it has started. */
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
 }
@@ -77,12 +84,8 @@ export interface ChangedNode {
   readonly rollback?: RollbackRecord | undefined;
   /** Present once it has passed its verification. Absent in the records of earlier releases. */
   readonly verified?: Verified | undefined;
-  /** A pod that fails on it and works without the change, by its `templateKey`. */
-  readonly fault?: { readonly template: string; readonly isNodeBound: boolean } | undefined;
   /** Absent for a reboot that changes nothing, in the records of earlier releases, and if the record is full. */
   readonly before?: NodeBaseline | undefined;
-  /** What it lacked of `before` when it was last compared. */
-  readonly loss?: { readonly signal: LossSignal; readonly isGuilty: boolean } | undefined;
   /** The Kubernetes versions with which its rollback was found to be possible. */
   readonly reversibleWith?: string | undefined;
 }

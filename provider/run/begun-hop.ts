@@ -19,12 +19,13 @@ import type { HealthCheck } from "../model/request";
 import { nameOfCheck, runHealthChecks } from "../health-checks/run-health-checks";
 import type { UpgradeError } from "../errors/upgrade-error";
 import { isStop } from "./stopping";
-import { failedNodes } from "./rollback-advice";
+import { failedNodes } from "./failure/regressions";
 import { configurationLocation } from "../backup/previous-configurations";
 import { describeFields, type Node } from "../model/node";
 import { shortDigest, stagedDigests } from "../model/configuration-rollout";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
 import { plannedParts } from "../model/changes/parts";
+import { type Regression, withoutEvidence } from "../model/regression";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
 
@@ -64,7 +65,24 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     // Any other hop has got past the failure.
     failure: repair && progress.hop?.failure && { checks: tolerated },
     nodes: [...(others ?? []), ...("node" in change ? [changedNode(run, change)] : [])],
+    regressions: remainingRegressions(
+      progress.hop,
+      (node) => others?.some((each) => each.node === node) === true,
+    ),
+    failingTemplates: progress.failingTemplates,
+    wasCleared: same?.wasCleared,
     soak: "node" in change && run.request.soakMs > 0 ? { node: change.node } : undefined,
+  });
+}
+
+/** A new change of a node ends that node's own regressions. Those of pods remain as something to watch for. */
+function remainingRegressions(
+  hop: BegunHop | undefined,
+  keepsChange: (node: string) => boolean,
+): readonly Regression[] | undefined {
+  return hop?.regressions?.flatMap((regression) => {
+    if (regression.nodes.every(keepsChange)) return regression;
+    return regression.signal === "pods" ? withoutEvidence(regression) : [];
   });
 }
 
@@ -137,8 +155,12 @@ export function recordRollback(
   rollback: RollbackRecord | undefined,
 ): void {
   updateChangedNode(run, name, { hasFailed: true, rollback });
-  // From now on the rejected change holds the hop back, and that has its own way to be accepted.
-  if (rollback === undefined) updateChangedNode(run, name, { fault: undefined });
+}
+
+/** Records that the node's rollback says nothing against the change, so that no hold follows from it. */
+export function recordClearedChange(run: RunState, name: string): void {
+  updateChangedNode(run, name, { hasFailed: undefined, isSuspect: undefined, verified: undefined });
+  if (run.progress.hop !== undefined) updateHop(run, { ...run.progress.hop, wasCleared: true });
 }
 
 export function updateChangedNode(run: RunState, name: string, facts: Partial<ChangedNode>): void {
@@ -195,7 +217,7 @@ export async function recordFailure(run: RunState, error: UpgradeError): Promise
   // Without a backup or an earlier run, there is no record.
   if (isStop(error) || (run.progress.backup ?? run.unresolved.startedAt) === undefined) return;
   const failing = await failingChecks(run, run.request.healthChecks);
-  const nodes = failedNodes(error);
+  const nodes = failedNodes(run);
   // A node that a killed run left unverified fails on that run's version, whatever is requested now.
   const isUnverified = run.before.nodes.some(
     ({ name, attempt }) => attempt && nodes.includes(name),

@@ -1,5 +1,4 @@
 import { isAbsolute } from "node:path";
-import type { ErrorCode } from "../errors/catalogue";
 import {
   allowCommand,
   chain,
@@ -14,7 +13,6 @@ import {
 } from "../errors/commands";
 import { joinMessages, type Message, msg, uniqueMessages } from "../errors/message";
 import { shellQuote } from "../errors/shell-quote";
-import type { ErrorValues } from "../errors/error-entry";
 import { desiredSystem } from "../model/desired-system";
 import { extensionsWithout } from "../model/images";
 import type { Plan } from "../model/plan";
@@ -25,47 +23,18 @@ import { etcdMinorWith } from "../releases/etcd-versions";
 import { builtInMatrix } from "../releases/matrix";
 import { isEncrypted } from "../backup/file-names";
 import { listed } from "../model/text";
-import { textValue } from "../errors/upgrade-error";
 import type { Placeholder } from "../errors/message-parts";
 import { allowEntries, downgradeEntry } from "../model/allow";
 import type { Node } from "../model/node";
 import type { Version } from "../model/version";
 import { kubernetesPatchAdvice, previousTalosVersion, wayBackCommands } from "./way-back-advice";
 
-/** The errors that a node's new system can cause. */
-const nodeErrors: readonly string[] = [
-  "NODE_FELL_BACK",
-  "NODE_CAME_BACK_DIFFERENT",
-  "NODE_NOT_BACK",
-  "NODE_HAS_LESS",
-  "SOAK_FAILED",
-  "CHANGED_NODE_DEGRADED",
-  "CHANGE_BREAKS_NODE",
-  "CHANGE_BREAKS_PODS",
-  "CHANGED_NODE_UNHEALTHY",
-  "CHANGED_NODE_REBOOTED",
-  "CHECKS_FAILED",
-  "WORKERS_FAILED",
-  "ROLLBACK_UNFINISHED",
-] satisfies ErrorCode[];
-
-/** The errors with which a retry ends before it reaches the check that failed. */
-const earlyErrors: readonly string[] = [
-  "HEALTH_CHECK_FAILED",
-  "HEALTH_CHECK_CLOSED",
-  "NODE_UNREADABLE",
-  "PLAN_REFUSED",
-] satisfies ErrorCode[];
+import { kindOfCode } from "./failure/error-kinds";
 
 interface Failure {
   readonly code: string;
-  readonly values?: ErrorValues;
-}
-
-/** The nodes whose new system may have caused the error. */
-export function failedNodes({ code, values = {} }: Failure): readonly string[] {
-  if (!nodeErrors.includes(code)) return [];
-  return (textValue(values, "node") ?? textValue(values, "nodes") ?? "").match(/[^\s,]+/g) ?? [];
+  /** The nodes that the judge suspects. Without any, the advice is for those that earlier runs have failed on. */
+  readonly nodes?: readonly string[];
 }
 
 interface Run {
@@ -88,8 +57,10 @@ interface Rollback {
 export function rollbackAdvice(run: Run, error: Failure): Message | undefined {
   const { code } = error;
   if (code === "ROLLED_BACK" || code === "ROLLBACK_DID_NOT_HELP") return adviceAfterRollback(run);
-  if (!nodeErrors.includes(code) && !earlyErrors.includes(code)) return undefined;
-  const named = failedNodes(error);
+  const { nodes: named = [] } = error;
+  const kind = kindOfCode(code);
+  const mayBeOfChange = kind !== undefined && kind !== "out-of-reach" && kind !== "stuck";
+  if (named.length === 0 && !mayBeOfChange && code !== "WORKERS_FAILED") return undefined;
   const failed = named.length > 0 ? named : unhealthyNodes(run, code);
   // Right after a node has failed, the last observation may be from before its reboot.
   const isCurrent = named.length === 0 || code === "NODE_FELL_BACK";

@@ -40,8 +40,15 @@ export type RunResult =
   | ({ readonly kind: "done" } & RunFacts)
   | ({ readonly kind: "failed"; readonly error: UpgradeError } & RunFacts);
 
-/** Describes how the cluster has changed: one sentence per change, without a full stop. Equal changes are grouped. */
-export function describeChanges(before: ClusterSnapshot, now: ClusterSnapshot): readonly string[] {
+/**
+ * Describes how the cluster has changed: one sentence per change, without a full stop. Equal changes are grouped. `booted`
+ * has the Talos version that the run last saw on each node that it rebooted, in case the node cannot be read now.
+ */
+export function describeChanges(
+  before: ClusterSnapshot,
+  now: ClusterSnapshot,
+  booted: ReadonlyMap<string, { readonly to: string }> = new Map(),
+): readonly string[] {
   const names = new Set([...now.nodes, ...now.unreadable].map(({ name }) => name));
   const gone = before.nodes.filter(({ name }) => !names.has(name));
   const pairs = now.nodes.map((node) => ({
@@ -52,8 +59,14 @@ export function describeChanges(before: ClusterSnapshot, now: ClusterSnapshot): 
     (pair): pair is Pair => pair.earlier !== undefined && isSameMachine(pair.earlier, pair.node),
   );
   const removed = gone.filter((node) => !now.nodes.some((other) => isRenamed(node, other)));
+  const unread = before.nodes
+    .filter(({ name }) => now.unreadable.some((node) => node.name === name))
+    .map((earlier) => {
+      const talosVersion = booted.get(earlier.name)?.to ?? earlier.talosVersion;
+      return { earlier, node: { ...earlier, talosVersion } };
+    });
   return [
-    ...describeMoves(stayed.flatMap(movesOf), now.nodes.length),
+    ...describeMoves([...stayed, ...unread].flatMap(movesOf), names.size),
     ...stayed.flatMap(({ earlier, node }) => cordonChanges(earlier, node)),
     ...pairs.flatMap(({ earlier, node }) => arrival(earlier, node, gone)),
     ...removed.map(({ name }) => `${name} has left the cluster`),

@@ -137,6 +137,8 @@ interface Progress {
   readonly workloadBaselines: Map<string, WorkloadBaseline>;
   /** What each node had before its drain, until the hop records it. */
   readonly nodeBaselines: Map<string, NodeBaseline>;
+  /** The `templateKey` of the pods that did not work without the change, until the hop records them. */
+  failingTemplates?: readonly string[];
   readonly nodes: NodeStatuses;
   /** The latest result that passed twice in a row; undefined after a failed poll or a change. */
   confirmed?: Confirmation | undefined;

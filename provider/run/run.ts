@@ -36,9 +36,10 @@ import { isContained } from "../model/containment";
 import { containmentAdvice } from "./node/containment";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
 import { finishNotifications, notifyFailure } from "./notify/run-messages";
-import { endEarlierObservation, untaintRolledBackNodes } from "./observation/observe-changes";
+import { endEarlierObservation } from "./observation/observe-changes";
 import { describeCondition } from "../report/cluster-condition";
 import { restoreEdits } from "./kubernetes/keep-edits";
+import { failedNodes } from "./failure/regressions";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -189,7 +190,6 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
   await abandonTaints(run);
-  await cleanUp(run, "A rolled-back node keeps its taint", untaintRolledBackNodes(run));
   await cleanUp(run, "The afterRun hooks did not finish", finishHooks(run, error));
   const isObserved = await observeAfterFailure(run);
   const facts = factsOf(run, started);
@@ -220,7 +220,10 @@ function adviceAfter(run: RunState, cause: UpgradeError): Message {
   const advice = [
     refusedRollbacks(run),
     containmentAdvice(run),
-    rollbackAdvice({ ...run, plan: run.planned.plan, hop: run.progress.hop }, cause),
+    rollbackAdvice(
+      { ...run, plan: run.planned.plan, hop: run.progress.hop },
+      { code: cause.code, nodes: failedNodes(run) },
+    ),
   ];
   return joinMessages(
     advice.filter((each) => each !== undefined),
@@ -273,7 +276,7 @@ function factsOf(run: RunState, started: number): RunFacts {
     before,
     snapshot,
     pending: run.planned.plan.lines,
-    changed: [...describeChanges(before, snapshot), ...progress.notes],
+    changed: [...describeChanges(before, snapshot, progress.upgraded), ...progress.notes],
     backup: progress.backup,
     talosctl: progress.talosctl,
     started,

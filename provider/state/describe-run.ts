@@ -3,6 +3,8 @@ import { holderIdentity, holderOf } from "../model/holder";
 import { waitingTaint } from "../model/node";
 import { lineOf, listed } from "../model/text";
 import type { LeaseRecord } from "./run-record";
+import { isFailing, type Regression } from "../model/regression";
+import type { BegunHop } from "../model/unresolved";
 
 const maxListedNodes = 10;
 
@@ -25,7 +27,9 @@ export function describeUnfinishedRun(record: LeaseRecord): string {
     failure === undefined
       ? " It was interrupted, or could not record a failure."
       : ` It ${describeFailure(failure, record.failedChecks)}.`;
-  return `${began}${failed}${at}${left}${tainted}${saved}`;
+  return [`${began}${failed}${at}${left}${tainted}${saved}`, ...regressionLines(record.hop)].join(
+    " ",
+  );
 }
 
 /** `failed with HEALTH_CHECK_CLOSED (failing health checks: no critical alert)`, sanitized. */
@@ -35,15 +39,27 @@ export function describeFailure(code: string, checks: readonly string[] = []): s
   return `failed with ${lineOf(code)}${names}`;
 }
 
+/** Such as `on worker-1: pod default/web-1 is in a crash loop`, sanitized. */
+export function describeRegression({ nodes, symptom }: Regression): string {
+  return `on ${listed(nodes.map(lineOf))}: ${lineOf(symptom)}`;
+}
+
+/** A sentence for each regression that was failing when a run last observed it. */
+export function regressionLines(hop: BegunHop | undefined): readonly string[] {
+  const failing = hop?.regressions?.filter(isFailing) ?? [];
+  return failing.map((each) => `Unresolved regression ${describeRegression(each)}.`);
+}
+
 /** The holder's current step and backup, one line each. Empty if the record is another run's. */
 export function describeProgress(
-  { run, step, backup }: LeaseRecord,
+  { run, step, backup, hop }: LeaseRecord,
   { holder }: { readonly holder: string },
 ): readonly string[] {
   if (holderIdentity(run) !== holder) return [];
   return [
     ...(step === undefined ? [] : [`At step ${stepText(step)}.`]),
     ...(backup === undefined ? [] : [backupText(backup, run)]),
+    ...regressionLines(hop),
   ];
 }
 

@@ -7,7 +7,7 @@ import { type AnnotatedNode, isOpen } from "./fallbacks";
 import { knownBackups, type UpgradeState } from "./read-state";
 import { type LeaseRecord, recordText } from "./run-record";
 import { keepAbandoned, nextRollouts, type RolloutEvent, rolloutsAfterFailure } from "./rollouts";
-import { stillRejected, withRejection } from "./rejections";
+import { stillRejected, withoutRejection, withRejection } from "./rejections";
 import { isAccepted } from "../model/allow";
 
 /** Changes to a Node's annotations. An undefined value removes one. `hasTaints` concerns the whole cluster. */
@@ -24,6 +24,7 @@ export type RunEvent =
   | { readonly kind: "hooks-changed"; readonly areOpen: boolean }
   | { readonly kind: "waited-for-work"; readonly waits: readonly WorkWait[] }
   | { readonly kind: "rejected"; readonly rejection: Rejection }
+  | { readonly kind: "rejection-withdrawn"; readonly node: string; readonly image: string }
   | RolloutEvent
   | Failed
   | Succeeded;
@@ -143,6 +144,8 @@ function nextRecord(
       return { ...record, workWaits: event.waits };
     case "rejected":
       return { ...record, rejected: withRejection(record.rejected ?? [], event.rejection) };
+    case "rejection-withdrawn":
+      return { ...record, rejected: withoutRejection(record.rejected ?? [], event) };
     case "activating":
     case "activation-verified":
       return { ...record, rollouts: nextRollouts(record.rollouts ?? [], event, record.run.runId) };

@@ -4,12 +4,14 @@ import { type BegunHop, lossSignals } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
 import { orAbsent, validItems } from "./lenient-schemas";
+import { convertVerdicts, fitRegressions, regressionsSchema } from "./recorded-regressions";
 
 const maxNodes = 64;
 /** A quarter of the run record. */
 const maxLength = 16_384;
 /** The newest nodes may not have been compared with their baselines yet. */
 const keptBaselines = 4;
+const maxTemplatesLength = 2_048;
 
 export const version = z.string().transform(parseVersion).pipe(z.string());
 export const targetSchema = z.object({ talos: orAbsent(version), kubernetes: orAbsent(version) });
@@ -93,14 +95,20 @@ export const hopSchema = z.object({
   tolerated: checks,
   failure: orAbsent(z.object({ checks: checks.optional() }).nullable()),
   nodes: validItems(changedNode).transform((nodes) => nodes.slice(-maxNodes)),
+  regressions: regressionsSchema.optional(),
+  failingTemplates: orAbsent(z.array(template)),
+  wasCleared: orAbsent(z.literal(true)),
   soak: orAbsent(z.object({ node: word, since: orAbsent(z.int()) })),
 });
 
 /** Earlier releases recorded only that the run failed, which then counts for its hop. */
 export function readHop(
-  { failure, ...hop }: z.infer<typeof hopSchema>,
+  { failure, ...stored }: z.infer<typeof hopSchema>,
   hasRunFailed: boolean,
 ): BegunHop {
+  const converted = stored.nodes.flatMap(convertVerdicts);
+  const nodes = stored.nodes.map(({ fault: _fault, loss: _loss, ...node }) => node);
+  const hop = { ...stored, nodes, ...(converted.length > 0 && { regressions: converted }) };
   const known = failure === undefined && hasRunFailed ? {} : failure;
   return known ? { ...hop, failure: known } : hop;
 }
@@ -110,15 +118,20 @@ export function fitHop(
   hop: BegunHop,
 ): Omit<BegunHop, "failure"> & { failure: NonNullable<BegunHop["failure"]> | null } {
   const fitted = { ...hop, failure: hop.failure ?? null, nodes: hop.nodes.slice(-maxNodes) };
+  if (hop.regressions !== undefined) fitted.regressions = fitRegressions(hop.regressions);
+  // An incomplete list would mean that the other templates have worked.
+  if (JSON.stringify(hop.failingTemplates ?? []).length > maxTemplatesLength)
+    delete fitted.failingTemplates;
+  const failing = new Set(fitted.regressions?.flatMap(({ nodes }) => nodes));
   let excess = JSON.stringify(fitted).length - maxLength;
   for (const [index, { before, ...node }] of fitted.nodes.slice(0, -keptBaselines).entries()) {
-    if (excess <= 0 || before === undefined || node.loss !== undefined) continue;
+    if (excess <= 0 || before === undefined || failing.has(node.node)) continue;
     fitted.nodes[index] = node;
     excess -= JSON.stringify(before).length;
   }
   while (fitted.nodes.length > 0 && JSON.stringify(fitted).length > maxLength) {
-    // A node with a loss holds the hop back, so it goes last.
-    const oldest = fitted.nodes.findIndex(({ loss }) => loss === undefined);
+    // A node with a regression holds the hop back, so it goes last.
+    const oldest = fitted.nodes.findIndex(({ node }) => !failing.has(node));
     fitted.nodes.splice(Math.max(0, oldest), 1);
   }
   return fitted;

@@ -68,8 +68,17 @@ export function withRejection(
   rejections: readonly Rejection[],
   rejection: Rejection,
 ): readonly Rejection[] {
-  const others = rejections.filter((each) => !isSameRejection(each, rejection));
+  const others = withoutRejection(rejections, rejection);
   return [...others, { ...rejection, image: storableImage(rejection.image) }];
+}
+
+type RejectionKey = Pick<Rejection, "node" | "image">;
+
+export function withoutRejection(
+  rejections: readonly Rejection[],
+  key: RejectionKey,
+): readonly Rejection[] {
+  return rejections.filter((each) => !isSameRejection(each, key));
 }
 
 /** Drops the changes that their node has since been made to run, and those that the whole cluster has left behind. */
@@ -97,7 +106,7 @@ export function fitRejections(
   return fitted.length === 0 ? undefined : fitted;
 }
 
-function isSameRejection(left: Rejection, right: Rejection): boolean {
+function isSameRejection(left: RejectionKey, right: RejectionKey): boolean {
   return left.node === right.node && storableImage(left.image) === storableImage(right.image);
 }
 

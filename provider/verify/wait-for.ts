@@ -17,6 +17,8 @@ export interface Wait<T> {
   readonly what: string;
   /** Timeout, counted from the start or from the last progress. One final poll runs after it has passed. */
   readonly deadlineMs: number;
+  /** Called at the deadline. Returns how much longer to wait, or 0. */
+  readonly extension?: () => number;
   /** Maximum delay between polls. The first delays are shorter. */
   readonly intervalMs: number;
   /** Required passes in a row. Default: 1. */
@@ -136,6 +138,8 @@ async function pollUntilDone<T>(
     const lastReason = reason ?? "passed once; confirming";
     if (hasProgressed(result)) deadline = clock.now() + wait.deadlineMs;
     // Compare the poll's start: one that spanned the deadline, as when this machine was suspended, may be stale.
+    const extensionMs = polledAt >= deadline ? (wait.extension?.() ?? 0) : 0;
+    if (extensionMs > 0) deadline = clock.now() + extensionMs;
     if (polledAt >= deadline) {
       const { remedy = "" } = result.kind === "waiting" ? result : {};
       return { kind: "timed-out", lastReason, remedy };

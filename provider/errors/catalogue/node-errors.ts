@@ -216,10 +216,21 @@ export const rollErrors = {
   },
   CHANGE_BREAKS_PODS: {
     title: "A workload fails on the changed nodes, and works without the change.",
-    why: ({ workload = "", node = "", change = "", symptom = "", evidence = "" }) =>
-      `${workload} fails on ${node} with ${change}: ${symptom}. However, ${evidence}.`,
-    next: ({ namespace = "<namespace>", accept = msg`add the workload to allow` }) =>
-      msg`Fix the workload, or roll the change back. No run continues the change until then. To see why the pod failed:\n  kubectl get events --namespace ${namespace}\nTo continue although the workload will be down:\n  ${accept}`,
+    why: ({
+      workload = "",
+      node = "",
+      change = "",
+      symptom = "",
+      evidence = "",
+      others = optional(),
+    }) =>
+      `${workload} fails on ${node} with ${change}: ${symptom}. However, ${evidence}.${others && ` Also failing: ${others}.`}`,
+    next: ({
+      namespace = "<namespace>",
+      restart = optional(),
+      accept = msg`add the workload to allow`,
+    }) =>
+      msg`Fix the workload, or roll the change back. No run continues the change until then. To see why the pod failed:\n  kubectl get events --namespace ${namespace}\n${restart && `If you have fixed the node instead, let the next run try new pods:\n  kubectl rollout restart --namespace ${namespace} ${restart}\n`}To continue although the workload will be down:\n  ${accept}`,
   },
   CHANGE_BREAKS_NODE: {
     title: "The change breaks a node's network or one of its services.",
@@ -237,8 +248,14 @@ export const rollErrors = {
   },
   CHANGED_NODE_UNHEALTHY: {
     title: "A pod fails on a node that was changed earlier in this upgrade.",
-    why: ({ symptom = "", node = optional(), reason = optional() }) =>
-      `${node && `${node}: `}${symptom}. It is not known whether the change is the cause${reason && `, because ${reason}`}.`,
+    why: ({
+      symptom = "",
+      node = optional(),
+      workload = optional(),
+      reason = optional(),
+      others = optional(),
+    }) =>
+      `${node && `${node}: `}${workload && `${workload}: `}${symptom}. It is not known whether the change is the cause${reason && `, because ${reason}`}.${others && ` Also failing: ${others}.`}`,
     next: ({ namespace = optional("<namespace>") }) =>
       msg`Fix the pod, or select it in brokenPods if it is known to be unreliable, and run ${pulumiUp} again. To see why it fails:\n  kubectl get events --namespace ${namespace}`,
   },
@@ -247,7 +264,7 @@ export const rollErrors = {
     why: ({ node = "", change = "" }) =>
       `${node} passed its verification with ${change}, and has since booted again without a request from this tool.`,
     next: ({ node = "<node>" }) =>
-      msg`Check the console of ${node} for a kernel panic or a watchdog reset. The next ${pulumiUp} continues unless the node reboots once more.`,
+      msg`Check the console of ${node} for a kernel panic or a watchdog reset. The next ${pulumiUp} continues once the node stays up.`,
   },
   CLUSTER_KEEPS_CHANGING: {
     title: "New nodes that need the upgrade keep joining the cluster.",

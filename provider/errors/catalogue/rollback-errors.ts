@@ -1,5 +1,6 @@
 import { pulumiUp } from "../commands";
 import { msg } from "../message";
+import { optional } from "../error-entry";
 
 /** How a run with `rollbackOnFailure` ends. `failure` is the error that caused the rollback. */
 export const rollbackErrors = {
@@ -14,8 +15,10 @@ export const rollbackErrors = {
     title: "A change was rolled back, and the rollback did not help.",
     why: ({ undone = "", failure = msg``, reason = msg`` }) =>
       msg`${failure} The run then returned ${undone}, but: ${reason}`,
-    next: () =>
-      msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to accept the change by name.`,
+    next: ({ released = optional() }) =>
+      released
+        ? msg`The version is not held back. Fix what still fails. The next ${pulumiUp} then continues the upgrade.`
+        : msg`The change may not be the cause. Fix what still fails, then run ${pulumiUp}, which prints how to accept the change by name.`,
   },
   ROLLBACK_CANCELLED: {
     title: "An unfinished rollback was cancelled, because its reason is gone.",

@@ -26,7 +26,7 @@ import { outageFindings } from "../../plan/outage";
 import { overrideFindings } from "../../plan/overrides";
 import { planUpgrade } from "./plan-upgrade";
 import { findRepair, versionsToRetry } from "../../state/repair";
-import { describeFailure } from "../../state/describe-run";
+import { describeFailure, regressionLines } from "../../state/describe-run";
 import { rollbackAdvice } from "../../run/rollback-advice";
 import { stagingFindings } from "../../plan/reboots";
 import { installationFindings } from "../../plan/pending-installations";
@@ -151,7 +151,8 @@ function failureFindings(
   rollback: Message | undefined,
 ): readonly Finding[] {
   const { failure, failedChecks, hop } = unresolved;
-  if (failure === undefined) return [];
+  const regressions = regressionLines(hop);
+  if (failure === undefined && regressions.length === 0) return [];
   const facts = { hops, last: hop, unresolved };
   const repair = findRepair(facts);
   const retried = versionsToRetry(facts, failedChecks?.length ?? 0);
@@ -163,7 +164,9 @@ function failureFindings(
   const remedy = isHeldBack
     ? joinMessages(advice, " ")
     : `This ${repair.kind} does not wait for the pods that the failed upgrade broke. They must recover by its end.`;
-  const message = `The previous run ${describeFailure(failure, failedChecks)}.`;
+  const ending =
+    failure === undefined ? "has not finished" : describeFailure(failure, failedChecks);
+  const message = [`The previous run ${ending}.`, ...regressions].join(" ");
   const finding: Finding = { code: "last-run-failed", severity: "warning", message, remedy };
   if (!isHeldBack || rollback === undefined) return [finding];
   return [{ ...finding, remedy: msg`${remedy} ${rollback}`, remedyWithoutRollback: remedy }];

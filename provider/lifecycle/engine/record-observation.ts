@@ -1,5 +1,4 @@
-import type { ErrorCode } from "../../errors/catalogue";
-import { UpgradeError } from "../../errors/upgrade-error";
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { toWire } from "../../adapters/system/to-wire";
 import { type Gate, type LastRun, openOutage, type VersionHistory } from "../../model/gate";
 import type { Request } from "../../model/request";
@@ -22,6 +21,7 @@ import {
 } from "../../state/version-history";
 import { pendingLines } from "../../state/unresolved";
 import { mayHaveReboots } from "../../model/reboot-request";
+import { causesOf, hasKind, isOfHealth } from "../../run/failure/error-kinds";
 
 export interface IdleUpdate extends InitialPlan {
   readonly inputs: Properties;
@@ -107,23 +107,6 @@ export function recordRun(
   return withHealth(history, problem, observation.now);
 }
 
-/** The errors with which a run finds the cluster unhealthy, as opposed to being unable to change it. */
-const unhealthyCodes: readonly ErrorCode[] = [
-  "CHANGED_NODE_REBOOTED",
-  "CHANGED_NODE_UNHEALTHY",
-  "CHANGED_NODE_DEGRADED",
-  "CHANGE_BREAKS_NODE",
-  "CHANGE_BREAKS_PODS",
-  "CHECKS_FAILED",
-  "COMPONENT_NOT_READY",
-  "LAST_REPLICA_NOT_BACK",
-  "NODE_HAS_LESS",
-  "NODE_IN_MAINTENANCE",
-  "NODE_NOT_BACK",
-  "ROLLBACK_UNFINISHED",
-  "SOAK_FAILED",
-];
-
 /** Why the run has left the cluster unhealthy; undefined if it has seen no problem. It is stored in clear text. */
 function problemAfter(result: RunResult): string | undefined {
   // Even a run that succeeds may have skipped nodes that are down.
@@ -132,15 +115,12 @@ function problemAfter(result: RunResult): string | undefined {
   const { error } = result;
   // A stop can come while a healthy node restarts.
   if (isStop(error)) return describeDownNodes(result.before) && downNodes;
-  // The failures of parallel workers share one error.
-  const causes: readonly unknown[] =
-    error.cause instanceof AggregateError ? error.cause.errors : [];
-  const codes = [error, ...causes].flatMap((each) =>
-    each instanceof UpgradeError ? each.code : [],
+  const causes = causesOf(error);
+  if (causes.some(({ code }) => code.startsWith("HEALTH_CHECK"))) return "a health check fails";
+  const unhealthy = causes.find(
+    (cause) => isOfHealth(cause) || hasKind(cause, "regression", "bad-boot", "stuck"),
   );
-  if (codes.some((code) => code.startsWith("HEALTH_CHECK"))) return "a health check fails";
-  const unhealthy = codes.find((code) => unhealthyCodes.includes(code));
-  return downNodes ?? (unhealthy && `a run failed with ${unhealthy}`);
+  return downNodes ?? (unhealthy && `a run failed with ${unhealthy.code}`);
 }
 
 function classify(result: RunResult, hadBegun: boolean): Omit<LastRun, "time"> {

@@ -46,6 +46,7 @@ import { workloadName } from "../../workloads/workload";
 import { doubleTimeoutCommand } from "../../errors/commands";
 import { hasClients, type VolumeClients } from "../../disruption/volume-servers";
 import { hasMigrationTarget, leavesByMigrating } from "../../disruption/migrations";
+import { evictFailingPod } from "./evict-failing";
 
 const intervalMs = 1_000;
 const maxBackoffMs = 15_000;
@@ -72,6 +73,10 @@ export interface DrainTask {
   readonly interruption?: () => UpgradeError | undefined;
   /** Like `interruption`, for a reason that takes a read. */
   readonly findFailure?: () => Promise<UpgradeError | undefined>;
+  /** Selects the pods that may not go yet. The drain waits for them, until `findFailure` ends it. */
+  readonly mustStay?: (pod: PodFacts) => boolean;
+  /** Selects the pods that fail with the node's change, and that no PDB may keep there. */
+  readonly isFailing?: (pod: PodFacts) => boolean;
   /** Fail-closed webhooks, whose pods are evicted in a safe order. */
   readonly webhooks?: readonly FailClosedWebhook[];
   /** A pod that serves volumes is evicted only after its clients are gone, which cannot unmount without it. */
@@ -197,6 +202,7 @@ async function areProgressing(
   );
   const moving = await movingPods(kubernetes, drain, { pods, backoffs });
   const progressing = pods.filter((pod) => {
+    if (drain.mustStay?.(pod)) return true;
     if (!pod.terminating) return [moving, ...opening.map((each) => each.pods)].flat().includes(pod);
     const elapsedMs = clock.now() - (terminatingSince.get(pod.uid) ?? clock.now());
     return elapsedMs < (pod.deletionGraceSeconds ?? 0) * 1_000 + cleanUpMs;
@@ -320,7 +326,7 @@ async function drainInTime(ports: Ports, drain: DrainTask, state: DrainState): P
 /** The pods whose eviction is attempted now. `started` is the start of the current timeout. */
 async function duePods(
   { kubernetes, clock }: Ports,
-  { settings, evicted, webhooks = [], withoutTraffic, volumeClients }: DrainTask,
+  { settings, evicted, webhooks = [], withoutTraffic, volumeClients, mustStay }: DrainTask,
   { pods, state, started }: { pods: readonly PodFacts[]; state: DrainState; started: number },
 ): Promise<readonly PodFacts[]> {
   const staying = pods
@@ -339,6 +345,7 @@ async function duePods(
   return (await evictableNow(kubernetes, ordered, { webhooks, awaitsReplicas })).filter(
     (pod) =>
       inTurn.includes(pod) &&
+      mustStay?.(pod) !== true &&
       (released.includes(pod) || !awaitsReplicas) &&
       clock.now() >= (state.backoffs.get(pod.uid)?.until ?? 0),
   );
@@ -381,7 +388,10 @@ interface EvictionState extends DrainTask {
 async function evictOnce(ports: Ports, pod: PodFacts, state: EvictionState): Promise<void> {
   const backoff = state.backoffs.get(pod.uid);
   const now = ports.clock.now();
-  const result = await ports.kubernetes.evict(pod).catch((error: unknown): EvictionResult => {
+  const eviction = state.isFailing?.(pod)
+    ? evictFailingPod(ports, pod)
+    : ports.kubernetes.evict(pod);
+  const result = await eviction.catch((error: unknown): EvictionResult => {
     if (!(error instanceof PortError)) throw error;
     // An API error, such as from an unreachable webhook, counts as a refusal, so that one pod does not delay the others.
     return { kind: "refused", reason: error.message };

@@ -21,9 +21,11 @@ import { hasSingleNode } from "../drain/cordon";
 import { type TrafficWithdrawal, withdrawTraffic } from "../drain/withdraw-traffic";
 import { withReplacements } from "../drain/surge";
 import type { PodFacts } from "../../workloads/pod";
-import { findMovedPodFailure } from "../observation/moved-pods";
+import { findMovedPodFailure, isLastWorkingReplica } from "../observation/moved-pods";
 import { readVolumeClients } from "../../disruption/volume-servers";
 import type { SurgeTask } from "../drain/await-replacements";
+import { isRepairing } from "../begun-hop";
+import { recordedRegressions } from "../failure/regressions";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(
@@ -102,6 +104,13 @@ async function movePods(
   }
 }
 
+/** Whether the pod is among those that this node's rollback or repair is meant to bring back. */
+function failsWithChange(run: RunState, pod: PodFacts): boolean {
+  const regressions = [...recordedRegressions(run), ...(run.unresolved.hop?.regressions ?? [])];
+  const isAffected = regressions.some(({ nodes }) => nodes.includes(pod.node));
+  return !pod.ready && isAffected && (isReverting(run) || isRepairing(run));
+}
+
 async function drainNode(
   run: RunState,
   shared: SurgeTask & Pick<DrainTask, "deleted">,
@@ -128,6 +137,8 @@ async function drainNode(
     interruption: () => stopError(run, beforeDown(node)),
     idle: await readIdlePods(run, node),
     replaced,
+    mustStay: (pod: PodFacts) => isLastWorkingReplica(run, pod),
+    isFailing: (pod: PodFacts) => failsWithChange(run, pod),
   };
   const evictOnly = ({ uid }: PodFacts): Promise<void> => {
     const podsOnNode: KubernetesApi["podsOnNode"] = async (name) =>

@@ -3,8 +3,8 @@ import { willFinish } from "../../add-ons/match";
 import { asWaiting } from "../../verify/wait-for";
 import { isActive, needsEviction } from "../../workloads/pod";
 import { liveScheduler } from "../drain/assess";
-import { moveFailingPods } from "../observation/counter-test";
-import { verdictOf } from "../observation/verdict";
+import { moveFailingPods } from "../observation/move-pods";
+import { judgedNodes } from "../failure/regressions";
 import type { RunState } from "../run-state";
 import { checkDrainAllowed } from "./drain-node";
 
@@ -13,7 +13,7 @@ import { checkDrainAllowed } from "./drain-node";
  * them traffic. PDBs and the settings of the drain apply. A failure is only a warning.
  */
 export async function evacuateIsolatedNodes(run: RunState): Promise<void> {
-  const { isolated = [] } = verdictOf(run) ?? {};
+  const isolated = judgedNodes(run, "evacuated");
   const contained = isolated.filter((node) => run.progress.nodes.outOfService.has(node));
   for (const node of contained) {
     await evacuate(run, node).catch((error: unknown) => {

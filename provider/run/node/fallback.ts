@@ -1,4 +1,3 @@
-import type { ErrorCode } from "../../errors/catalogue";
 import { storableImage } from "../../errors/redact";
 import { reasonOf, UpgradeError, hasCode, textValue } from "../../errors/upgrade-error";
 import {
@@ -15,6 +14,7 @@ import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { baselinePatch, emptyBaseline, releaseBaseline } from "../workloads/stored-baselines";
 import type { NodeTurn } from "./node-turn";
+import { isOfBoot } from "../failure/error-kinds";
 
 /**
  * Annotates the Node with the image that it is about to boot. If this run is killed, a later one can determine the
@@ -88,7 +88,7 @@ export async function recordFailedAttempt(turn: NodeTurn, error: unknown): Promi
  * UpgradeError other than those of a boot. Any other error leaves the outcome unknown.
  */
 function hasNotRebooted(error: unknown): boolean {
-  return error instanceof UpgradeError && !codes.includes(error.code);
+  return error instanceof UpgradeError && !isOfBoot(error);
 }
 
 /**
@@ -147,17 +147,9 @@ export async function clearAfterUpgrade(run: RunState, node: string): Promise<vo
   );
 }
 
-const codes: readonly ErrorCode[] = [
-  "NODE_FELL_BACK",
-  "NODE_CAME_BACK_DIFFERENT",
-  "NODE_IN_MAINTENANCE",
-  "NODE_NOT_BACK",
-  "NODE_SHUTDOWN_HANGS",
-];
-
 /** The fallback that an error describes; undefined for any other error. */
 export function fallbackOf(error: unknown): Fallback | undefined {
-  if (!(error instanceof UpgradeError) || !codes.includes(error.code)) return undefined;
+  if (!(error instanceof UpgradeError) || !isOfBoot(error)) return undefined;
   const [node, image, bootId = ""] = ["node", "image", "bootId"].map((name) =>
     textValue(error.values, name),
   );

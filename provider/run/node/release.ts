@@ -9,8 +9,10 @@ import { successOutcome } from "./return-to-service";
 import { confirmRecovery, probeRecovery, recordBaseline } from "../workloads/workload-baseline";
 import { isStop } from "../stopping";
 import { saveEvidence } from "./evidence";
-import { hasCode, type UpgradeError } from "../../errors/upgrade-error";
-import { requireNoLoss } from "../observation/observe-losses";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { requireNoLoss, requirePodsHealthy } from "../observation/observe-changes";
+import { hasKind } from "../failure/error-kinds";
+import { recordedRegressions } from "../failure/regressions";
 
 /**
  * Returns the nodes that earlier runs have contained to service, once their own pods are ready. The run's health check
@@ -30,7 +32,7 @@ export async function releaseNodes(run: RunState, nodes: readonly Node[]): Promi
       else await releaseOnceHealthy(run, node);
     } catch (error) {
       // One broken node must not keep the others out of service.
-      if (!hasCode(error, "NODE_HAS_LESS", "CHANGE_BREAKS_NODE", "CHANGED_NODE_DEGRADED"))
+      if (!(error instanceof UpgradeError) || !hasKind(error, "workloads", "regression"))
         throw error;
       failure ??= error;
     }
@@ -45,10 +47,16 @@ function awaitsRepair(run: RunState, { name, fallback }: Node): boolean {
   return isChanged && fallback !== undefined;
 }
 
+function hasRegression(run: RunState, node: string): boolean {
+  return recordedRegressions(run).some(
+    ({ nodes, impact }) => impact !== "workload" && nodes.includes(node),
+  );
+}
+
 async function releaseUnlessBroken(run: RunState, node: Node): Promise<void> {
   const { name } = node;
-  const hasLoss = run.progress.hop?.nodes.some((each) => each.node === name && each.loss);
-  const recoveredAt = hasLoss || runsWrongSystem(node) ? undefined : await probeRecovery(run, name);
+  const isBroken = hasRegression(run, name) || runsWrongSystem(node);
+  const recoveredAt = isBroken ? undefined : await probeRecovery(run, name);
   const isHealthy = await confirmRecovery(run, name, recoveredAt);
   if (!isHealthy && !(await hasPendingPods(run, name))) {
     run.ports.reporter.info(`${name}: stays out of service until it is repaired`);
@@ -65,6 +73,9 @@ async function releaseOnceHealthy(run: RunState, node: Node): Promise<void> {
     throw error;
   });
   if (hasOwnPods) await requireNoLoss(run, node.name);
+  // A pod that crashes after a minute has passed the wait above.
+  if (hasOwnPods && hasRegression(run, node.name))
+    await requirePodsHealthy(run, { stage: "ending", includes: (pod) => pod.node === node.name });
   await uncordon(run, node.name);
   try {
     if (!hasOwnPods) await requireOwnPods(run, node.name);

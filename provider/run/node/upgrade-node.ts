@@ -33,22 +33,23 @@ import {
   type Verification,
   verify,
 } from "./return-to-service";
-import { isNodeBroken, settleService } from "./containment";
+import { settleService } from "./containment";
 import { saveEvidence } from "./evidence";
-import {
-  keepPreviousConfiguration,
-  noteFailed,
-  noteObserved,
-  notePassed,
-  prepareClearance,
-} from "./suspects";
 import type { WorkloadRef } from "../../workloads/workload";
-import { requireChangedNodesHealthy, startObservation } from "../observation/observe-changes";
-import { awaitMovedPods, judgeMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
+import {
+  requireChangedNodesHealthy,
+  requireNoLoss,
+  startObservation,
+} from "../observation/observe-changes";
+import { awaitMovedPods, testMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
 import { explainFailure, requireNotReverted } from "./reverted";
 import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
-import { requireNoLoss } from "../observation/observe-losses";
 import { hasPart } from "../../model/changes/parts";
+import { awaitTestablePods, watchPodsDuringTurn } from "../observation/watch-pods";
+import { isOfBoot } from "../failure/error-kinds";
+import { concludeRegression, judgedNodes } from "../failure/regressions";
+import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
+import { observeFailedTurn } from "./observe-failure";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -84,11 +85,13 @@ export async function upgradeAndAwaitReplicas(
     workloads,
     () => run.snapshot.nodes.length === 1 && run.progress.nodes.inFlight.has(node),
   );
+  const endPodWatch = watchPodsDuringTurn(run, node);
   try {
     await pullReplicaImages(run, node, workloads);
     await upgradeNode(run, change, deadlineMs);
   } finally {
     endWatch();
+    endPodWatch();
     reporter.emit({ kind: "phase-started", of: "node", name: node, does: undefined });
   }
   // Counts the switchovers that this node has caused.
@@ -143,6 +146,7 @@ export async function upgradeNode(
 async function check(turn: NodeTurn): Promise<void> {
   const { run, node, change, deadlineMs } = turn;
   await requireImage(run, change, deadlineMs);
+  await awaitTestablePods(run, node.name);
   await requireChangedNodesHealthy(run);
   const clearEarlierNodes = prepareClearance(run);
   const reads = await awaitNodeConditions(run, node, "before");
@@ -199,7 +203,7 @@ async function tryWayBack(turn: NodeTurn): Promise<void> {
   );
   try {
     await uncordon(turn, { staysProtected: false });
-    await judgeMovedPods(run, node.name);
+    await testMovedPods(run, node.name);
   } finally {
     // Until the verdict, the pod that a surge has detached keeps serving.
     await reattachPods(run.ports, node.name).catch((error: unknown) => void asWaiting(error));
@@ -223,7 +227,6 @@ async function reboot(turn: NodeTurn): Promise<void> {
 async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Promise<void> {
   const { run, change } = turn;
   await startObservation(run, change.node);
-  noteObserved(turn);
   if (!hasAllPods) {
     await requireEvictedWorkloads(run, change.node);
     await requireNotReverted(turn);
@@ -233,15 +236,24 @@ async function awaitWorkloads(turn: NodeTurn, { hasAllPods }: Verification): Pro
     run.record.note({ kind: "activation-verified", node: change.node });
   startPause(run);
   await clearAfterUpgrade(run, change.node);
-  notePassed(turn);
+  noteOutcome(turn, "passed");
 }
 
 /** Everything that happens after a phase has failed. A failure in here must not replace that error. */
 async function undo(turn: NodeTurn, error: unknown): Promise<void> {
   const { run, node } = turn;
   await recordFailedAttempt(turn, error);
-  if (!isStop(error) && (turn.hasBooted || turn.isAttemptOpen)) await saveEvidence(run, node.name);
-  const isBroken = await isNodeBroken(turn, error);
-  if (!(await noteFailed(turn, error, isBroken))) await settleService(turn, isBroken);
+  const regression = await observeFailedTurn(turn, error);
+  if (regression !== undefined) concludeRegression(run, regression);
+  const isChanged = turn.hasBooted || isOfBoot(error);
+  const isContained = judgedNodes(run, "contained").includes(node.name);
+  const isSuspected = isContained || judgedNodes(run, "suspected").includes(node.name);
+  // The logs also explain a failed installation.
+  if (!isStop(error) && (isChanged ? isSuspected : turn.isAttemptOpen))
+    await saveEvidence(run, node.name);
+  const awaitsRollback =
+    isChanged && run.request.rollbackOnFailure && judgedNodes(run, "reverted").includes(node.name);
+  if (isChanged) noteOutcome(turn, awaitsRollback ? "awaits-rollback" : "failed");
+  if (!awaitsRollback) await settleService(turn, isContained);
   await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
 }

@@ -5,6 +5,7 @@ import { meanDurations } from "../run-result";
 import { perRun, type RunState } from "../run-state";
 import { post } from "./run-messages";
 import { distinctWebhooks } from "./webhooks";
+import { hasAnnouncedRegression } from "./announce-regression";
 
 /** Bounds of the time after which a node is due. A measured duration includes the drain, which can take hours. */
 const minExpectedMs = 2 * 60_000;
@@ -39,9 +40,9 @@ export function withOverdueWatch(begun: RunState): RunState {
   return run;
 }
 
-/** False while alerts may be real: after a node was overdue, and in a retry that has not got past its failure. */
+/** False while alerts may be real: after a node was overdue, during a regression, and in a retry that has not got past its failure. */
 export function areAlertsExpected(run: RunState): boolean {
-  if (watches(run).overdue.size > 0) return false;
+  if (watches(run).overdue.size > 0 || hasAnnouncedRegression(run)) return false;
   const { nodes, begun } = run.progress;
   return run.unresolved.failure === undefined || nodes.inFlight.size > 0 || begun.length > 0;
 }

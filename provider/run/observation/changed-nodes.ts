@@ -6,6 +6,7 @@ import { isSameMachine, type Node } from "../../model/node";
 import { isOlder } from "../../model/version";
 import { type NodeChange, recordedParts } from "../../model/changes/parts";
 import { describeParts, isRunningOn } from "../../model/changes/part-traits";
+import { rebootedNames } from "../../model/plan";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -15,15 +16,21 @@ export interface ObservedNode extends ChangedNode {
 /** When the changed nodes are observed: while their hop still has pending nodes, or after its last one. */
 export type HopStage = "under-way" | "ending";
 
-/** The nodes that stay under observation until their hop ends. A repair does not wait for what is broken already. */
+/** The nodes that stay under observation until their hop ends, also in a repair: the next release may be bad too. */
 export function observedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
-  const isRepair = run.progress.hop?.isRepair || (stage === "under-way" && isRepairing(run));
-  return isRepair ? [] : verifiedNodes(run, stage);
+  return verifiedNodes(run, stage).filter((changed) => !isDowngraded(run, changed));
 }
 
-/** The nodes that are compared with their baselines, also in a repair: the release that replaces a bad one may be bad too. */
-export function comparedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
-  return verifiedNodes(run, stage).filter((changed) => !isDowngraded(run, changed));
+/**
+ * The subjects of earlier regressions, while a repair has yet to reach a node on which one of them fails. They may depend
+ * on each other, like the members of a quorum.
+ */
+export function awaitingRepair(run: RunState): ReadonlySet<string> {
+  const { regressions = [] } = run.unresolved.hop ?? {};
+  if (regressions.length === 0 || !isRepairing(run)) return new Set();
+  const pending = rebootedNames(run.planned.plan.changes);
+  const isAwaited = regressions.some(({ nodes }) => nodes.some((node) => pending.includes(node)));
+  return new Set(isAwaited ? regressions.map(({ subject }) => subject) : []);
 }
 
 /** A downgrade is the way back, which no comparison may hold up. */
@@ -39,6 +46,7 @@ function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] 
   return hop.nodes.filter((changed): changed is ObservedNode => {
     const { node, verified, rollback } = changed;
     if (verified === undefined || rollback !== undefined) return false;
+    if (progress.upgraded.get(node)?.isRolledBack) return false;
     const isPlainReboot = partsOf(run, changed).length === 0;
     if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
     // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
@@ -85,13 +93,16 @@ export function unobservedNodes(run: RunState): readonly string[] {
 
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
 export function unchangedNodes(run: RunState): readonly string[] {
-  const { hop } = run.progress;
+  const { hop, upgraded } = run.progress;
   const begun = new Set(hop?.nodes.map(({ node }) => node));
   const pending = pendingNames(run);
-  return run.snapshot.nodes
-    .filter(({ name }) => !begun.has(name))
-    .filter(({ name, talosVersion }) => pending.has(name) || isOtherVersion(talosVersion, run))
-    .map(({ name }) => name);
+  const isUnchanged = ({ name, talosVersion }: Node): boolean => {
+    if (upgraded.get(name)?.isRolledBack) return true;
+    // The version that a repair replaces has failed too.
+    if (begun.has(name) || (hop?.kind === "talos" && talosVersion === hop.replaces)) return false;
+    return pending.has(name) || isOtherVersion(talosVersion, run);
+  };
+  return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
 }
 
 function isOtherVersion(version: string, { progress: { hop } }: RunState): boolean {

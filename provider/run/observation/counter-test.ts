@@ -1,185 +1,197 @@
-import { waitingTaint } from "../../model/node";
-import { timeOfDay, unlessPortError } from "../../ports";
-import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
-import { liveScheduler } from "../drain/assess";
-import { removeTaints } from "../drain/taints";
+import type { Evidence } from "../../model/regression";
+import { nameOf } from "../../model/text";
+import { timeOfDay } from "../../ports";
+import { type PollResult, waitFor } from "../../verify/wait-for";
+import {
+  crashLoopRestarts,
+  describeUnreadyPod,
+  failureReason,
+  isPullFailing,
+  isStalled,
+} from "../../workloads/failing-pods";
+import { isActive, lastStartedAt, type PodFacts, restartCount } from "../../workloads/pod";
+import { templateKey, workloadName } from "../../workloads/workload";
+import { evictFailingPod } from "../drain/evict-failing";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { unchangedNodes } from "./changed-nodes";
-import { steadyMsFor } from "./pod-symptoms";
-import { listed, nameOf } from "../../model/text";
-import {
-  describeUnreadyPod,
-  failureReason,
-  isStalled,
-  isStarting,
-} from "../../workloads/failing-pods";
-import {
-  isActive,
-  isServing,
-  needsEviction,
-  type PodFacts,
-  restartCount,
-} from "../../workloads/pod";
-import { templateKey } from "../../workloads/workload";
-import { notStartedMs } from "./pod-faults";
+import { isPulling, maxBackoffMs } from "./lasting-faults";
+import { type Placement, setTaints, steerPodsAway, whyProtected } from "./move-pods";
+import { isOnItsWay, type PodFault, usualStartMs } from "./pod-faults";
+import { historyOf, unchangedMs, workingMs } from "./pod-history";
 
 const intervalMs = 2_000;
 
 /** The result of trying a failing pod without the change. */
-export type TestResult =
-  /** `witness` works on an unchanged node. `exposed` are the changed nodes that have such a pod, or could get one. */
-  | {
-      readonly kind: "guilty";
-      readonly witness: PodFacts;
-      readonly exposed: readonly string[];
-      readonly hasMoved: boolean;
-    }
-  /** The pod fails on an unchanged node too. */
-  | { readonly kind: "innocent" }
-  /** `reason` is a clause. */
-  | { readonly kind: "unknown"; readonly reason: string };
-
-/**
- * Finds out whether a pod that fails on a changed node works on an unchanged one. A pod that can move is evicted for that.
- * If the change is guilty, the exposed nodes keep a taint that steers new pods away from them.
- *
- * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
- */
-export async function runCounterTest(
-  run: RunState,
-  pod: PodFacts,
-  changed: readonly string[],
-): Promise<TestResult> {
-  const { kubernetes } = run.ports;
-  const facts = await withRetry(run.ports, {
-    node: pod.node,
-    what: "the nodes that could run its pods to be listed",
-    request: () => kubernetes.scheduling([pod.namespace]),
-  });
-  const unchanged = unchangedNodes(run);
-  const siblings = facts.pods.filter((each) => templateKey(each) === templateKey(pod));
-  const placed = siblings.find(({ uid }) => uid === pod.uid);
-  const scheduler = liveScheduler({ ...facts, addOns: run.request.addOns });
-  const canMove = placed?.controller !== undefined && needsEviction(placed);
-  const targets = canMove ? scheduler.schedulableNodes(placed) : [];
-  const hosts = siblings.map(({ node }) => node);
-  const exposed = changed.filter((node) => hosts.includes(node) || targets.includes(node));
-  if (!targets.some((node) => unchanged.includes(node)))
-    return compareSiblings(run, { siblings, exposed });
-
-  // Otherwise the scheduler would prefer the changed nodes, which are emptier and have no taint.
-  await removeTaints(run);
-  await setTaints(run, exposed, "present");
-  let result: TestResult | undefined;
-  try {
-    result = await moveToUnchangedNode(run, pod, { siblings, exposed });
-    return result;
-  } finally {
-    if (result?.kind !== "guilty") await setTaints(run, exposed, "absent").catch(() => undefined);
-  }
+export interface TestResult {
+  readonly outcome: Evidence["withoutChange"];
+  /** A clause: what was seen, or why nothing was. */
+  readonly detail: string;
 }
 
-interface Subject {
-  /** The pods of the failing pod's template, before the test. */
-  readonly siblings: readonly PodFacts[];
-  readonly exposed: readonly string[];
+export interface CounterTest extends Placement {
+  readonly fault: PodFault;
+  /** How long a pod must work to pass. */
+  readonly steadyMs: number;
 }
 
-/** A pod that is bound to its node cannot be tried elsewhere, but other nodes may run the same template. */
-function compareSiblings(run: RunState, { siblings, exposed }: Subject): TestResult {
+/** For a pod that cannot be tried elsewhere. Unchanged nodes may run the same template. */
+export function compareSiblings(run: RunState, test: CounterTest): TestResult {
+  const { fault, siblings, steadyMs, targets } = test;
   const unchanged = unchangedNodes(run);
   const now = timeOfDay(run.ports.clock);
   const controls = siblings.filter((pod) => isActive(pod) && unchanged.includes(pod.node));
-  if (controls.some((pod) => failureReason(pod, now) !== undefined)) return { kind: "innocent" };
-  const witness = controls.find(isServing);
-  if (witness !== undefined) return { kind: "guilty", witness, exposed, hasMoved: false };
-  return { kind: "unknown", reason: "no unchanged node can run such a pod" };
+  const failing = controls.find(
+    (pod) =>
+      failureReason(pod, now) !== undefined ||
+      (fault.symptom === "no-longer-ready" && historyOf(run, pod).wasReadyMs !== undefined),
+  );
+  if (failing !== undefined) return fails(failing);
+  // A pod that has been running since before the failure says nothing about a start, such as with a new ConfigMap.
+  const failedAt = now - unchangedMs(run, fault.pod);
+  const witness = controls.find(
+    (pod) => (lastStartedAt(pod) ?? 0) >= failedAt && workingMs(run, pod) >= steadyMs,
+  );
+  if (witness !== undefined) return works(run, witness);
+  const protection = whyProtected(run.request, fault.pod);
+  if (protection !== undefined && targets.length > 0)
+    return { outcome: "untested", detail: protection };
+  return { outcome: "needs-rollback", detail: "no unchanged node can start such a pod" };
 }
 
-async function moveToUnchangedNode(
-  run: RunState,
-  pod: PodFacts,
-  { siblings, exposed }: Subject,
-): Promise<TestResult> {
-  const { kubernetes, clock, reporter } = run.ports;
-  reporter.warn(
+export function canMove(run: RunState, { fault, targets }: CounterTest): boolean {
+  return targets.length > 0 && whyProtected(run.request, fault.pod) === undefined;
+}
+
+/**
+ * Evicts the pod, and watches its replacement on an unchanged node. If that works, the exposed nodes keep a taint.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
+ */
+export async function tryOnUnchangedNode(run: RunState, test: CounterTest): Promise<TestResult> {
+  const { fault, exposed, steadyMs } = test;
+  const { pod } = fault;
+  run.ports.reporter.warn(
     `${pod.node}: pod ${nameOf(pod)} fails here, and is evicted to try an unchanged node`,
   );
+  // A start that is slow everywhere, as with a large volume, must not pass here only because it gets more time.
+  const isSlow = isOnItsWay(fault) && !isStalled(pod);
+  const startLimitMs = isSlow ? unchangedMs(run, pod) / 2 : undefined;
+  await steerPodsAway(run, exposed);
+  let result: TestResult | undefined;
+  try {
+    const find = replacementFinder(run, test);
+    result = await watchTrial(run, { pod, find, steadyMs, startLimitMs });
+    return result;
+  } finally {
+    if (result?.outcome !== "works") await setTaints(run, exposed, "absent").catch(() => undefined);
+  }
+}
+
+/** The pod to watch, or the result of a poll that has none. */
+type Found = PodFacts | PollResult<TestResult>;
+
+function replacementFinder(
+  run: RunState,
+  { fault: { pod }, siblings }: CounterTest,
+): () => Promise<Found> {
   const known = new Set(siblings.map(({ uid }) => uid));
   const unchanged = unchangedNodes(run);
-  // A start that is slow everywhere, as with a large volume, must not pass here only because it gets more time.
-  const startLimitMs = isCreating(pod) ? notStartedMs(run, pod) / 2 : Infinity;
   let isEvicted = false;
-  let readySince: number | undefined;
-  const poll = async (): Promise<PollResult<TestResult>> => {
+  return async () => {
     if (!isEvicted) {
-      const eviction = await kubernetes.evict(pod);
+      const eviction = await evictFailingPod(run.ports, pod);
       if (eviction.kind === "refused") return { kind: "waiting", reason: eviction.reason };
       isEvicted = true;
     }
-    const replacement = (await kubernetes.podsIn(pod.namespace)).find(
+    const replacement = (await run.ports.kubernetes.podsIn(pod.namespace)).find(
       (each) => templateKey(each) === templateKey(pod) && isActive(each) && !known.has(each.uid),
     );
     if (!replacement?.node) return { kind: "waiting", reason: "no replacement is scheduled" };
-    if (!unchanged.includes(replacement.node)) {
-      const reason = `its replacement was scheduled on ${replacement.node}, which has the change too`;
-      return { kind: "passed", value: { kind: "unknown", reason } };
-    }
-    const isSlowToo = isCreating(replacement) && notStartedMs(run, replacement) > startLimitMs;
-    if (isSlowToo || restartCount(replacement) > 0)
-      return { kind: "passed", value: { kind: "innocent" } };
-    readySince = replacement.ready ? (readySince ?? clock.now()) : undefined;
-    if (readySince === undefined)
-      return { kind: "waiting", reason: describeUnreadyPod(replacement) };
-    if (clock.now() - readySince < steadyMsFor(pod))
-      return { kind: "waiting", reason: `pod ${replacement.name} must stay ready` };
-    return {
-      kind: "passed",
-      value: { kind: "guilty", witness: replacement, exposed, hasMoved: true },
-    };
+    if (unchanged.includes(replacement.node)) return replacement;
+    const detail = `its replacement was scheduled on ${replacement.node}, which has the change too`;
+    return { kind: "passed", value: { outcome: "untested", detail } };
+  };
+}
+
+/** Watches a pod where it is, until it has worked for `steadyMs` or has failed again. */
+export function watchInPlace(run: RunState, pod: PodFacts, steadyMs: number): Promise<TestResult> {
+  return watchTrial(run, { pod, find: podFinder(run, pod), steadyMs });
+}
+
+function podFinder(run: RunState, pod: PodFacts): () => Promise<Found> {
+  return async () => {
+    const pods = await run.ports.kubernetes.listPods({ node: pod.node });
+    const gone = { outcome: "untested", detail: `pod ${pod.name} is gone` } as const;
+    return pods.find(({ uid }) => uid === pod.uid) ?? { kind: "passed", value: gone };
+  };
+}
+
+interface Trial {
+  /** Names the trial. */
+  readonly pod: PodFacts;
+  readonly find: () => Promise<Found>;
+  readonly steadyMs: number;
+  /** How long the pod may be unready. */
+  readonly startLimitMs?: number | undefined;
+  /** The pod has crashed repeatedly before, so one more crash is enough. */
+  readonly endsAtCrash?: boolean;
+}
+
+/** One restart decides nothing, since many pods exit once while their sidecar starts. */
+async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
+  const { clock } = run.ports;
+  const { timeouts, drain } = run.request;
+  // With a short recoverySeconds, the pod must still have time for a backoff and a start.
+  const { find, steadyMs, startLimitMs = Math.max(timeouts.recoveryMs, maxBackoffMs) } = trial;
+  let first: PodFacts | undefined;
+  let last: PodFacts | undefined;
+  let since = clock.now();
+  const poll = async (): Promise<PollResult<TestResult>> => {
+    const pod = await find();
+    if ("kind" in pod) return pod;
+    first ??= pod;
+    const hasRestarted = last !== undefined && restartCount(pod) !== restartCount(last);
+    if (pod.ready !== last?.ready || (pod.ready && hasRestarted)) since = clock.now();
+    last = pod;
+    const restarts = restartCount(pod) - restartCount(first);
+    if (restarts >= crashLoopRestarts || (trial.endsAtCrash && restarts > 0 && isStalled(pod)))
+      return { kind: "passed", value: fails(pod) };
+    const elapsedMs = clock.now() - since;
+    if (pod.ready && elapsedMs >= steadyMs) return { kind: "passed", value: works(run, pod) };
+    if (pod.ready) return { kind: "waiting", reason: `pod ${pod.name} must stay ready` };
+    if (elapsedMs > startLimitMs && !isPullFailing(pod) && !(await isPulling(run, pod)))
+      return { kind: "passed", value: fails(pod) };
+    return { kind: "waiting", reason: describeUnreadyPod(pod) };
   };
   const result = await waitFor(run.ports, {
-    what: `a replacement of pod ${nameOf(pod)} to work on an unchanged node`,
-    // With a short recoverySeconds, the pod must still have time to terminate and to start.
-    deadlineMs:
-      Math.max(run.request.timeouts.recoveryMs, run.request.drain.timeoutMs) + steadyMsFor(pod),
+    what: `the test of ${workloadName(trial.pod)} to end`,
+    deadlineMs: drain.timeoutMs + startLimitMs + 2 * steadyMs,
     intervalMs,
-    interruption: () => stopError(run, "while a failing pod was tried on an unchanged node"),
+    interruption: () => stopError(run, "while a failing pod was tried without the change"),
     poll,
   });
   if (result.kind === "passed") return result.value;
-  return { kind: "unknown", reason: `the attempt to move it timed out: ${result.lastReason}` };
+  return { outcome: "untested", detail: `the test timed out: ${result.lastReason}` };
 }
 
-/** Whether none of the pod's containers has run yet, and its kubelet reports no error. */
-function isCreating(pod: PodFacts): boolean {
-  return !pod.ready && restartCount(pod) === 0 && !isStarting(pod) && !isStalled(pod);
+function works({ snapshot, progress }: RunState, { name, node }: PodFacts): TestResult {
+  const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
+  const version = progress.upgraded.get(node)?.to ?? observed ?? "";
+  const detail = `pod ${name} of the same template works on ${node}, which runs Talos ${version} without the change`;
+  return { outcome: "works", detail };
 }
 
-/** Evicts the pods, so that their replacements start on unchanged nodes. Whatever fails here only leaves a pod down. */
-export async function moveFailingPods(run: RunState, pods: readonly PodFacts[]): Promise<void> {
-  const { kubernetes } = run.ports;
-  const poll = async (): Promise<PollResult<undefined>> => {
-    const refused: string[] = [];
-    for (const pod of pods)
-      if ((await unlessPortError(kubernetes.evict(pod)))?.kind !== "gone")
-        refused.push(nameOf(pod));
-    if (refused.length === 0) return { kind: "passed", value: undefined };
-    return { kind: "waiting", reason: `${listed(refused)} remaining` };
+function fails({ name, node }: PodFacts): TestResult {
+  return {
+    outcome: "keeps-failing",
+    detail: `pod ${name} also fails on ${node} without the change`,
   };
-  const what = "the failing pods to leave the changed nodes";
-  await waitFor(run.ports, { what, deadlineMs: run.request.drain.timeoutMs, intervalMs, poll });
 }
 
-/** @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST. */
-export async function setTaints(
-  { ports }: RunState,
-  nodes: readonly string[],
-  state: "present" | "absent",
-): Promise<void> {
-  for (const node of nodes) {
-    const request = (): Promise<void> => ports.kubernetes.setNodeTaint(node, waitingTaint, state);
-    await withRetry(ports, { node, what: "its taints to be updated", request });
-  }
+/** Whether a pod that still has the change works now, or after its next start. */
+export async function worksAgain(run: RunState, pod: PodFacts, steadyMs: number): Promise<boolean> {
+  const startLimitMs = isStalled(pod) ? maxBackoffMs : usualStartMs;
+  const trial = { pod, find: podFinder(run, pod), steadyMs, startLimitMs, endsAtCrash: true };
+  return (await watchTrial(run, trial)).outcome === "works";
 }

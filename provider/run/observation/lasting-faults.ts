@@ -1,116 +1,132 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { getOrCreate } from "../../model/memoize";
-import { unlessPortError } from "../../ports";
-import { type PollResult, waitFor } from "../../verify/wait-for";
-import type { RunState } from "../run-state";
-import { stopError } from "../stopping";
-import { type HopStage, observedNodes } from "./changed-nodes";
-import { observePods, type PodFault } from "./pod-faults";
 import { listed } from "../../model/text";
-import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
+import { unlessPortError } from "../../ports";
+import { callFailedError, type PollResult, retryTimeoutMs, waitFor } from "../../verify/wait-for";
+import { isStalled } from "../../workloads/failing-pods";
 import { type PodFacts, restartCount } from "../../workloads/pod";
 import { templateKey } from "../../workloads/workload";
+import type { RunState } from "../run-state";
+import { stopError } from "../stopping";
+import {
+  deadlineMsOf,
+  describeFault,
+  hasCrashed,
+  type PodFault,
+  type PodObservation,
+  usualStartMs,
+} from "./pod-faults";
+import { historyOf, unchangedMs } from "./pod-history";
+import { pollPods } from "./pod-regressions";
+import type { Selection } from "./signal";
 
 const intervalMs = 2_000;
-/** The kubelet's longest backoff. A pod that was waiting for another has been started again by then. */
-const maxBackoffMs = 300_000;
+/** Just over the kubelet's longest backoff. A pod that was waiting for another has been started again by then. */
+export const maxBackoffMs = 330_000;
 
-/** Which faults to test. */
-export interface Selection {
-  readonly stage: HopStage;
-  /** Default: all pods. */
-  readonly includes?: (pod: PodFacts) => boolean;
-  /** The UIDs of pods that have had their time to start already. */
-  readonly overdue?: ReadonlySet<string>;
+export interface FaultWait extends Selection {
+  /** For templates that get more time: when their failures begin to count, by the run's clock. */
+  readonly notBefore: ReadonlyMap<string, number>;
+  /** Faults for which this is true count at once. */
+  readonly isUrgent: (fault: PodFault) => boolean;
+}
+
+export interface LastingFaults extends PodObservation {
+  /** Empty if all selected pods work. */
+  readonly lasting: readonly PodFault[];
 }
 
 /**
- * Waits until the pods on the changed nodes work, or returns those that keep failing. A pod that crashes until its database
- * is back gets one more start after all other pods are ready.
+ * Waits until the pods on the changed nodes work, or one of them has used up its own time.
+ *
+ * @throws UpgradeError CHANGED_NODE_UNHEALTHY if neither happens; CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
-export async function awaitLastingFaults(
-  run: RunState,
-  { stage, includes = () => true, overdue }: Selection,
-): Promise<readonly PodFault[]> {
+export async function awaitLastingFaults(run: RunState, wait: FaultWait): Promise<LastingFaults> {
+  const { stage, includes = () => true, isUrgent } = wait;
   const { clock } = run.ports;
   const { recoveryMs } = run.request.timeouts;
-  const started = clock.now();
+  const isLasting = createDeadlines(run, wait);
   let hasFaults = false;
-  const restartsBefore = new Map<string, number>();
-  const isLasting = ({ pod, symptom }: PodFault): boolean => {
-    const waitedMs = clock.now() - started;
-    if (symptom === "not-started") return overdue?.has(pod.uid) === true || waitedMs >= recoveryMs;
-    if (waitedMs >= recoveryMs + maxBackoffMs) return !pod.ready;
-    const hasCrashedAgain =
-      restartCount(pod) > (restartsBefore.get(pod.uid) ?? Infinity) && isStalled(pod);
-    return symptom === "crashing" && hasCrashedAgain;
-  };
-  const poll = async (): Promise<PollResult<readonly PodFault[]>> => {
-    const observation = await observePods(run, observedNodes(run, stage));
-    const faults = observation.faults.filter(
-      ({ pod, symptom }) => symptom !== "starting" && includes(pod),
-    );
+  const started = clock.now();
+  let readAt = started;
+  const poll = async (): Promise<PollResult<LastingFaults>> => {
+    const observation = await pollPods(run, stage);
+    readAt = clock.now();
+    const faults = observation.faults.filter(({ pod }) => includes(pod));
     hasFaults = faults.length > 0;
-    if (!hasFaults) return { kind: "passed", value: [] };
-    const isSettled =
-      clock.now() - started >= recoveryMs || !hasStartingPods(run, observation.pods, faults);
-    if (isSettled) {
-      for (const { pod } of faults) getOrCreate(restartsBefore, pod.uid, () => restartCount(pod));
-      const lasting = await withoutSlowPulls(run, faults.filter(isLasting));
-      if (lasting.length > 0) return { kind: "passed", value: lasting };
+    // In a large cluster, some pod is always starting.
+    const starting = readAt - started < recoveryMs ? startingPods(run, observation) : [];
+    const lasting: PodFault[] = [];
+    for (const fault of faults) {
+      const isDue = isUrgent(fault) || isLasting(fault, starting);
+      if (isDue && !(await isPulling(run, fault.pod))) lasting.push(fault);
     }
-    const reasons = faults.map(({ pod, symptom }) => `${pod.node}: ${describeFault(pod, symptom)}`);
+    if (!hasFaults || lasting.length > 0)
+      return { kind: "passed", value: { ...observation, lasting } };
+    const reasons = faults.map((fault) => `${fault.pod.node}: ${describeFault(fault)}`);
     return { kind: "waiting", reason: listed(reasons) };
+  };
+  const interruption = (): UpgradeError | undefined => {
+    if (clock.now() - readAt > Math.max(recoveryMs, retryTimeoutMs))
+      return callFailedError("the pods of the changed nodes cannot be listed");
+    // A run that must stop still completes a verification that finds nothing.
+    return hasFaults ? stopError(run, "while pods were failing on a changed node") : undefined;
   };
   const result = await waitFor(run.ports, {
     what: "the pods on the changed nodes to work",
-    deadlineMs: recoveryMs + 2 * maxBackoffMs,
+    deadlineMs: Math.max(recoveryMs, run.request.drain.waitMs) + recoveryMs + 2 * maxBackoffMs,
     intervalMs,
-    // A run that must stop still completes a verification that finds nothing.
-    interruption: () =>
-      hasFaults ? stopError(run, "while pods were failing on a changed node") : undefined,
+    interruption,
     poll,
   });
   if (result.kind === "passed") return result.value;
   throw new UpgradeError("CHANGED_NODE_UNHEALTHY", { values: { symptom: result.lastReason } });
 }
 
-/** Whether a pod of another workload is on its way to Ready, so that the failing ones may only be waiting for it. */
-function hasStartingPods(
-  run: RunState,
-  pods: readonly PodFacts[],
-  faults: readonly PodFault[],
-): boolean {
-  const failing = new Set(faults.map(({ pod }) => templateKey(pod)));
+type IsLasting = (fault: PodFault, starting: readonly PodFacts[]) => boolean;
+
+/** A pod that fails until its database is back gets one more chance after the pods of other workloads have started. */
+function createDeadlines(run: RunState, { notBefore }: FaultWait): IsLasting {
+  const { clock } = run.ports;
+  const lastChances = new Map<string, { readonly at: number; readonly restarts: number }>();
+  return (fault, starting) => {
+    const { pod, symptom } = fault;
+    const template = templateKey(pod);
+    const now = clock.now();
+    if (now < (notBefore.get(template) ?? now)) return false;
+    const isOverdue = unchangedMs(run, pod) >= deadlineMsOf(run, fault);
+    if (symptom === "not-started") return isOverdue;
+    if (starting.some((other) => templateKey(other) !== template)) {
+      lastChances.delete(pod.uid);
+      return false;
+    }
+    const restarts = restartCount(pod);
+    const chance = getOrCreate(lastChances, pod.uid, () => ({ at: now, restarts }));
+    if (!hasCrashed(fault)) return isOverdue && now - chance.at >= usualStartMs;
+    if (now - chance.at >= maxBackoffMs && restarts === chance.restarts) return !pod.ready;
+    return symptom === "crashing" && restarts > chance.restarts && isStalled(pod);
+  };
+}
+
+/** The pods that are on their way to Ready, and for which a failing pod may be waiting. */
+function startingPods(run: RunState, { pods, faults }: PodObservation): readonly PodFacts[] {
   const { unreadyPods } = run.progress.baseline ?? {};
-  return pods
-    .filter(
-      (pod) => !pod.ready && !failing.has(templateKey(pod)) && unreadyPods?.has(pod.uid) !== true,
-    )
-    .some((pod) => !isStalled(pod, run.request.brokenPods));
+  const { recoveryMs } = run.request.timeouts;
+  const crashed = new Set(faults.filter(hasCrashed).map(({ pod }) => templateKey(pod)));
+  return pods.filter((pod) => {
+    if (pod.ready || unreadyPods?.has(pod.uid) || crashed.has(templateKey(pod))) return false;
+    if (isStalled(pod, run.request.brokenPods)) return false;
+    return historyOf(run, pod).wasReadyMs === undefined && unchangedMs(run, pod) < recoveryMs;
+  });
 }
 
 /** A node that has the image would start the pod at once, which would look like evidence against the change. */
-async function withoutSlowPulls(
-  run: RunState,
-  faults: readonly PodFault[],
-): Promise<readonly PodFault[]> {
-  const kept: PodFault[] = [];
-  for (const fault of faults) {
-    const { namespace, name } = fault.pod;
-    const selection = { apiVersion: "v1", kind: "Event", namespace, involvedName: name };
-    const events =
-      fault.symptom === "not-started"
-        ? await unlessPortError(run.ports.kubernetes.objects(selection), "not-permitted")
-        : [];
-    const count = (reason: string): number =>
-      (events ?? []).filter((event) => event["reason"] === reason).length;
-    if (count("Pulling") <= count("Pulled")) kept.push(fault);
-  }
-  return kept;
-}
-
-export function describeFault(pod: PodFacts, symptom: PodFault["symptom"]): string {
-  if (symptom !== "crashing") return describeUnreadyPod(pod);
-  return `pod ${pod.name} is in a crash loop (${restartCount(pod)} restarts)`;
+export async function isPulling({ ports }: RunState, pod: PodFacts): Promise<boolean> {
+  if (pod.phase !== "Pending") return false;
+  const { namespace, name } = pod;
+  const selection = { apiVersion: "v1", kind: "Event", namespace, involvedName: name };
+  const events = await unlessPortError(ports.kubernetes.objects(selection), "not-permitted");
+  const count = (reason: string): number =>
+    (events ?? []).filter((event) => event["reason"] === reason).length;
+  return count("Pulling") > count("Pulled");
 }

@@ -1,194 +1,245 @@
-import { hasCode, UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { getOrCreate } from "../../model/memoize";
+import { groupBy, listed, nameOf } from "../../model/text";
 import { unlessPortError } from "../../ports";
-import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
-import { perRun, type RunState } from "../run-state";
+import { type PollResult, waitFor } from "../../verify/wait-for";
+import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
+import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
+import { isReverting, perRun, type RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { storeBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { listed, nameOf } from "../../model/text";
-import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
-import { needsEviction, type PodFacts } from "../../workloads/pod";
-import { templateKey, workloadKey, workloadOf } from "../../workloads/workload";
-import { observedNodes, unchangedNodes } from "./changed-nodes";
-import { judgePods } from "./observe-changes";
+import { observedNodes } from "./changed-nodes";
+import { maxBackoffMs } from "./lasting-faults";
+import { readPlacement } from "./move-pods";
+import { requirePodsHealthy } from "./observe-changes";
 import {
-  hasStayedReady,
+  deadlineMsOf,
+  describeFault,
+  hasCrashed,
   isExempt,
-  notStartedMs,
-  observePods,
+  isOnItsWay,
   type PodFault,
   type PodObservation,
-  wasHealthy,
 } from "./pod-faults";
-import type { Symptom } from "./pod-symptoms";
-import { getOrCreate } from "../../model/memoize";
+import { unchangedMs } from "./pod-history";
+import { byTemplate, pollPods } from "./pod-regressions";
+import { minSteadyMs } from "./pod-symptoms";
+import { isWatching } from "./watch-pods";
+import { wasHealthy } from "./working-templates";
 
-/** The templates that no drain waits for any more, because their failure has another cause than the change. */
-const cleared = perRun(() => new Set<string>());
+/** What the drain of one node has seen in one hop. */
+interface DrainMemory {
+  /** How often each template has returned the node to service. */
+  readonly interruptions: Map<string, number>;
+  /** The UIDs of its pods whose siblings all fail on changed nodes. */
+  lastWorking: ReadonlySet<string>;
+  listedAt: number;
+}
+
+const drains = perRun(() => new Map<string, DrainMemory>());
+
+function memoryOf(run: RunState, drained: string): DrainMemory {
+  return getOrCreate(drains(run), `${drained} ${run.hop?.to ?? ""}`, () => ({
+    interruptions: new Map(),
+    lastWorking: new Set(),
+    listedAt: run.ports.clock.now(),
+  }));
+}
+
+/** A pod that recovers each time the node returns to service fails because of the drain. */
+const maxInterruptions = 2;
 
 /** Without a watch, each observation lists all pods, so it is repeated only this often. */
 const listIntervalMs = 10_000;
-const lastList = perRun(() => new Map<string, number>());
 
-function isWatching({ watch }: RunState, node: string): boolean {
-  return watch?.nextChange(node) !== undefined;
+function hasOtherChangedNode(run: RunState, drained: string): boolean {
+  return observedNodes(run, "under-way").some(({ node }) => node !== drained);
 }
 
-function changedNames(run: RunState, drained: string): readonly string[] {
-  return observedNodes(run, "under-way").flatMap(({ node }) => (node === drained ? [] : node));
-}
-
-/** Whether the pod belongs to a workload that the node ran, and now runs or waits somewhere else. */
-function hasMoved(run: RunState, pod: PodFacts, drained: string): boolean {
+/** Whether the pod can move, and belongs to a workload that the node ran. */
+function isDisplaced(run: RunState, pod: PodFacts, drained: string): boolean {
   const { ready = {} } = run.progress.workloadBaselines.get(drained) ?? {};
-  if (pod.node === drained || !needsEviction(pod) || cleared(run).has(templateKey(pod)))
-    return false;
-  return workloadKey(workloadOf(pod)) in ready;
+  return needsEviction(pod) && workloadKey(workloadOf(pod)) in ready;
 }
 
+/** The pods of the node's workloads. The faults also include any crash that no other node's absence can explain. */
 async function observeMovedPods(run: RunState, drained: string): Promise<PodObservation> {
-  const { pods, faults } = await observePods(run, observedNodes(run, "under-way"));
-  return {
-    pods: pods.filter((pod) => hasMoved(run, pod, drained)),
-    faults: faults.filter(({ pod }) => hasMoved(run, pod, drained)),
+  const { pods, faults, hosts } = await pollPods(run, "under-way");
+  const { interruptions } = memoryOf(run, drained);
+  const isOnlyDrain = [...run.progress.nodes.inFlight].every((node) => node === drained);
+  const isRelevant = (fault: PodFault): boolean => {
+    const { pod } = fault;
+    if (pod.node === drained) return false;
+    if ((interruptions.get(templateKey(pod)) ?? 0) >= maxInterruptions) return false;
+    return isDisplaced(run, pod, drained) || (isOnlyDrain && !isOnItsWay(fault));
   };
+  const displaced = pods.filter((pod) => isDisplaced(run, pod, drained));
+  return { pods: displaced, faults: faults.filter(isRelevant), hosts };
 }
 
 /**
- * The error that interrupts the node's drain if one of its workloads crashes or does not start on a changed node. That
- * would hold up the drain until its timeout, or let it evict the last working replica. Undefined if the pods cannot be read.
+ * The error that interrupts the node's drain if one of its workloads keeps failing on a changed node. That would hold up
+ * the drain until its timeout. Undefined if the pods cannot be read.
  */
 export async function findMovedPodFailure(
   run: RunState,
   drained: string,
 ): Promise<UpgradeError | undefined> {
-  if (changedNames(run, drained).length === 0) return undefined;
+  if (!hasOtherChangedNode(run, drained)) return undefined;
+  const memory = memoryOf(run, drained);
   const now = run.ports.clock.now();
-  const ageMs = now - getOrCreate(lastList(run), drained, () => now);
-  if (!isWatching(run, drained) && ageMs < listIntervalMs) return undefined;
-  lastList(run).set(drained, now);
+  if (!isWatching(run, drained) && now - memory.listedAt < listIntervalMs) return undefined;
+  memory.listedAt = now;
   const observation = await unlessPortError(observeMovedPods(run, drained));
-  const { pod } = observation?.faults.find((fault) => isOverdue(run, fault)) ?? {};
+  if (observation === undefined) return undefined;
+  memory.lastWorking = findLastWorking(observation);
+  const overdue = observation.faults.filter(
+    (fault) => isDisplaced(run, fault.pod, drained) && isOverdue(run, fault),
+  );
+  const { pod } = overdue[0] ?? {};
   if (pod === undefined) return undefined;
+  countInterruption(run, drained, overdue);
   const values = { node: pod.node, symptom: `pod ${nameOf(pod)} does not work` };
   return new UpgradeError("CHANGED_NODE_UNHEALTHY", { values });
 }
 
-/** Less than the 10 minutes after which a surge gives up on a Deployment with the default progress deadline. */
-const maxStartMs = 9 * 60_000;
-/** For a pod whose kubelet reports an error. Its PDB lets the drain time out sooner. */
-const maxStalledMs = 60_000;
+function countInterruption(run: RunState, drained: string, faults: readonly PodFault[]): void {
+  const { interruptions } = memoryOf(run, drained);
+  for (const template of byTemplate(faults).keys())
+    interruptions.set(template, (interruptions.get(template) ?? 0) + 1);
+}
 
-function isOverdue(run: RunState, { pod, symptom }: PodFault): boolean {
-  if (symptom !== "not-started") return symptom === "crashing";
-  const limitMs = isStalled(pod) ? maxStalledMs : maxStartMs;
-  return notStartedMs(run, pod) >= Math.min(limitMs, run.request.timeouts.recoveryMs);
+function findLastWorking({ pods, faults }: PodObservation): ReadonlySet<string> {
+  const failing = new Set(faults.map(({ pod }) => pod.uid));
+  const working = pods.filter((pod) => isServing(pod) && !failing.has(pod.uid));
+  // A replacement may be waiting for a volume that its sibling still has.
+  const independent = faults.filter(
+    ({ pod, symptom }) => symptom !== "not-started" || pod.mountedClaims === undefined,
+  );
+  const templates = byTemplate(independent);
+  const last = [...groupBy(working, templateKey)].flatMap(([template, [pod, ...others]]) =>
+    templates.has(template) && others.length === 0 ? pod.uid : [],
+  );
+  return new Set(last);
+}
+
+/** Whether the drain must leave the pod until its replacements on the changed nodes work, or are tested. */
+export function isLastWorkingReplica(run: RunState, { node, uid }: PodFacts): boolean {
+  return !isReverting(run) && memoryOf(run, node).lastWorking.has(uid);
+}
+
+/** By default, a surge gives up on a Deployment at the pod's deadline, so the drain ends a little earlier. */
+const shareOfDeadline = 0.9;
+
+function isOverdue(run: RunState, fault: PodFault): boolean {
+  if (fault.symptom === "crashing") return true;
+  return unchangedMs(run, fault.pod) >= shareOfDeadline * deadlineMsOf(run, fault);
 }
 
 /**
  * Call after a drain, while the node can still take its pods back. Waits until each evicted workload that has pods on
- * changed nodes has stayed ready on one. Returns false if such a pod fails instead.
+ * changed nodes has stayed ready on one. Returns false if a pod keeps failing instead.
  *
- * @throws UpgradeError RUN_STOPPED, LEASE_LOST.
+ * @throws UpgradeError RUN_STOPPED, LEASE_LOST, CLUSTER_CALL_FAILED.
  */
 export async function awaitMovedPods(run: RunState, drained: string): Promise<boolean> {
-  const changed = changedNames(run, drained);
-  if (changed.length === 0) return true;
-  let symptoms: readonly Symptom[] = [];
+  if (!hasOtherChangedNode(run, drained)) return true;
+  const { clock } = run.ports;
+  const { recoveryMs } = run.request.timeouts;
+  const started = clock.now();
+  let awaited: readonly PodFault[] = [];
   const poll = async (): Promise<PollResult<boolean>> => {
-    const { pods, faults } = await observeMovedPods(run, drained);
-    symptoms = faults.map(({ symptom }) => symptom);
-    if (isPostponed(run, drained, { pods, faults })) return { kind: "passed", value: true };
-    if (symptoms.includes("crashing")) return { kind: "passed", value: false };
-    const proven = new Set(pods.filter((pod) => hasStayedReady(run, pod)).map(templateKey));
-    const ready = pods.filter(
-      (pod) =>
-        pod.ready && changed.includes(pod.node) && wasHealthy(run, pod) && !isExempt(run, pod),
-    );
-    const awaited = [...faults.map(({ pod }) => pod), ...ready].filter(
-      (pod) => !proven.has(templateKey(pod)),
-    );
-    if (awaited.length === 0) return { kind: "passed", value: true };
-    if (!isWatching(run, drained)) await run.ports.clock.sleep(listIntervalMs);
-    const reasons = awaited.map((pod) =>
-      pod.ready ? `pod ${pod.name} must stay ready` : describeUnreadyPod(pod),
-    );
-    return { kind: "waiting", reason: listed(reasons) };
+    const observation = await observeMovedPods(run, drained);
+    awaited = awaitedPods(run, observation);
+    if (awaited.length === 0 || (await needsDrainedNode(run, drained, observation)))
+      return { kind: "passed", value: true };
+    if (awaited.some((fault) => isOverdue(run, fault))) return { kind: "passed", value: false };
+    if (!isWatching(run, drained)) await clock.sleep(listIntervalMs);
+    return { kind: "waiting", reason: listed(awaited.map(describeFault)) };
   };
+  // Only a pod that recovers its data has more time than `recoveryMs`.
+  const isOnlySlow = (): boolean => awaited.every(({ symptom }) => symptom === "starting");
+  const hasAfterHook = run.request.hooks.afterNode.some(({ kind }) => kind === "command");
   const result = await waitFor(run.ports, {
     node: drained,
     what: "its evicted pods to start on the changed nodes",
-    deadlineMs: run.request.timeouts.recoveryMs,
+    deadlineMs: recoveryMs,
+    extension: () => {
+      const isWithinLimit = clock.now() - started < run.request.drain.waitMs + maxBackoffMs;
+      return awaited.length > 0 && isWithinLimit && !(isOnlySlow() && hasAfterHook)
+        ? recoveryMs
+        : 0;
+    },
     intervalMs: 1_000,
     interruption: () => stopError(run, `before ${drained} went down`),
     poll,
   });
-  if (result.kind === "passed") return result.value;
-  // A pod that runs without failing is only slow. The wait after the node's reboot gives it more time.
-  return symptoms.every((symptom) => symptom === "starting");
+  // A slow pod may need the node's afterNode command. The wait after the reboot gives it more time.
+  const haveStarted = result.kind === "passed" ? result.value : isOnlySlow();
+  if (!haveStarted) countInterruption(run, drained, awaited);
+  return haveStarted;
+}
+
+/** One pod that has stayed ready on a changed node is enough for the others of its template that are still starting. */
+function awaitedPods(run: RunState, { pods, faults, hosts }: PodObservation): readonly PodFault[] {
+  const ready = pods.filter(
+    (pod) => pod.ready && hosts.has(pod.node) && wasHealthy(run, pod) && !isExempt(run, pod),
+  );
+  const steady = ready.filter((pod) => unchangedMs(run, pod) >= minSteadyMs);
+  const verified = new Set(steady.map(templateKey));
+  const fresh = ready.map((pod): PodFault => ({ pod, symptom: "unsteady" }));
+  const starting = [...faults.filter(isOnItsWay), ...fresh];
+  return [
+    ...faults.filter((fault) => !isOnItsWay(fault)),
+    ...starting.filter(({ pod }) => !verified.has(templateKey(pod))),
+  ];
 }
 
 /**
  * A pod may need another that can only return with the drained node, such as a database on a local volume. Waiting would
- * prolong that outage, so it is left until after the reboot, as long as a later node can still be the way back.
+ * prolong that outage, so it is left until after the reboot, unless this is the last node on which it could work.
  */
-function isPostponed(run: RunState, drained: string, { pods, faults }: PodObservation): boolean {
+async function needsDrainedNode(
+  run: RunState,
+  drained: string,
+  { pods, faults, hosts }: PodObservation,
+): Promise<boolean> {
   if (pods.every(({ unscheduled }) => unscheduled === undefined)) return false;
-  const hasLaterNode = unchangedNodes(run).some((node) => node !== drained);
-  return (
-    hasLaterNode ||
-    !faults.some(({ symptom }) => symptom === "crashing" || symptom === "backing-off")
-  );
+  const moved = faults.filter((fault) => hasCrashed(fault) && isDisplaced(run, fault.pod, drained));
+  for (const [{ pod }] of byTemplate(moved).values()) {
+    const { targets } = await readPlacement(run, pod, hosts);
+    if (targets.length === 1 && targets[0] === drained) return false;
+  }
+  return true;
 }
 
 /**
- * Tests the evicted pods that fail on changed nodes. Call when the drained node is back in service. If it returns, the
- * change is not the cause, and the next drain does not wait for those pods.
+ * Tests the pods that have interrupted a drain. Call when the drained node is back in service. If it returns, they work,
+ * or the change is not the cause.
  *
  * @throws UpgradeError as `requireChangedNodesHealthy`.
  */
-export async function judgeMovedPods(run: RunState, drained: string): Promise<void> {
-  const request = (): Promise<PodObservation> => observeMovedPods(run, drained);
-  const { faults } = await withRetry(run.ports, {
-    node: drained,
-    what: "its pods to be listed",
-    request,
-  });
+export async function testMovedPods(run: RunState, drained: string): Promise<void> {
   // After a kill, the next run must wait for these pods, and not take them for broken before.
   await storeBaselines(run, [drained]);
-  await judgePods(run, {
-    stage: "under-way",
-    includes: (pod) => hasMoved(run, pod, drained),
-    overdue: new Set(faults.map(({ pod }) => pod.uid)),
-  });
-  for (const { pod } of faults) cleared(run).add(templateKey(pod));
+  const includes = (pod: PodFacts): boolean =>
+    run.progress.nodes.inFlight.size === 0 || isDisplaced(run, pod, drained);
+  await requirePodsHealthy(run, { stage: "under-way", includes });
+  memoryOf(run, drained).lastWorking = new Set();
 }
 
 /**
- * Waits until the workloads of a rebooted node have recovered. A pod that fails on another changed node is tested, and a
- * crash loop is tested at once.
+ * Waits until the workloads of a rebooted node have recovered. A pod that keeps failing on another changed node is tested.
  *
- * @throws UpgradeError CHANGE_BREAKS_PODS, and those of `requireRecovery`.
+ * @throws UpgradeError as `requireChangedNodesHealthy` and `requireRecovery`.
  */
 export async function requireEvictedWorkloads(run: RunState, node: string): Promise<void> {
   let failure: UpgradeError | undefined;
   const endsEarly = async (): Promise<boolean> =>
     (failure = await findMovedPodFailure(run, node)) !== undefined;
-  try {
-    await requireRecovery(run, [node], "NODE_HAS_LESS", { endsEarly });
-  } catch (error) {
-    const isOfPods = hasCode(error, "NODE_HAS_LESS", "LAST_REPLICA_NOT_BACK");
-    if (isOfPods && changedNames(run, node).length > 0) await requireInnocence(run, node);
-    throw error;
-  }
+  await requireRecovery(run, [node], "NODE_HAS_LESS", { endsEarly });
   if (failure === undefined) return;
-  await requireInnocence(run, node);
+  await testMovedPods(run, node);
   await requireRecovery(run, [node]);
-}
-
-/** Without a verdict, the error of the wait describes the missing pods better. */
-async function requireInnocence(run: RunState, node: string): Promise<void> {
-  await judgeMovedPods(run, node).catch((error: unknown) => {
-    if (!hasCode(error, "CHANGED_NODE_UNHEALTHY")) throw error;
-  });
 }

@@ -7,6 +7,7 @@ import { templateKey } from "../../workloads/workload";
 import { perRun, type RunState } from "../run-state";
 import { unchangedNodes } from "./changed-nodes";
 import { isExempt } from "./pod-faults";
+import { findRegression } from "../failure/regressions";
 
 // These bound the requests for one node, in a cluster of any size.
 const maxPods = 4;
@@ -85,7 +86,11 @@ async function probeOtherPods(
   node: string,
   servers: readonly string[],
 ): Promise<readonly Probe[]> {
-  if (!run.progress.hop?.nodes.some((each) => each.node === node && each.loss)) return [];
+  if (
+    findRegression(run, { signal: "pod-network", subject: node })?.evidence.withChange !==
+    "keeps-failing"
+  )
+    return [];
   const pods = choosePods(run, await listTargets(run, node), templateKey);
   const probes = await sendProbes(run, pathsBetween(servers, pods));
   return probes.filter(({ result }) => result === "reached");

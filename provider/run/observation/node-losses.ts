@@ -12,6 +12,8 @@ import { compareInventory, describeLoss, type Loss } from "../../verify/compare-
 import { type Direction, type Probe, summarizeProbes } from "../../verify/pod-network";
 import { perRun, type RunState } from "../run-state";
 import { isProxyForbidden, measureNetwork, probeNetwork } from "./network-paths";
+import type { Regression } from "../../model/regression";
+import { findRegression } from "../failure/regressions";
 
 /** Something that a node had before its change, and lacks now. */
 export interface NodeLoss {
@@ -35,13 +37,26 @@ const memory = perRun(() => ({
   reported: new Set<string>(),
 }));
 
+/** What the node lacked of its baseline when it was last compared. */
+export function recordedLoss(
+  run: RunState,
+  node: string,
+): (Regression & { readonly signal: LossSignal }) | undefined {
+  for (const signal of lossSignals) {
+    const regression = findRegression(run, { signal, subject: node });
+    if (regression !== undefined) return { ...regression, signal };
+  }
+  return undefined;
+}
+
 /** Reads what the node is compared with after its change. Call before its drain. What cannot be read is left out. */
 export async function recordNodeBaseline(run: RunState, node: Node): Promise<void> {
   const { ports, progress } = run;
   const earlier = progress.hop?.nodes.find((each) => each.node === node.name);
   // A change that repairs the node must bring back what it has lost. A node that a killed run has drained shows less.
-  const isKept = earlier?.loss !== undefined || earlier?.before?.bootId === node.bootId;
-  const before = (isKept ? earlier.before : undefined) ?? {
+  const isKept =
+    recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
+  const before = (isKept ? earlier?.before : undefined) ?? {
     at: Math.round(timeOfDay(ports.clock)),
     network: await unlessPortError(measureNetwork(run, node)),
     inventory: await ports.talos.inventory(node.address),

@@ -1,52 +1,129 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { timeOfDay } from "../../ports";
-import { withRetry } from "../../verify/wait-for";
 import { isSameMachine } from "../../model/node";
-import { findNode } from "../drain/cordon";
-import { updateChangedNode } from "../begun-hop";
-import type { RunState } from "../run-state";
-import { describeChange, type ObservedNode } from "./changed-nodes";
+import type { Evidence, Regression } from "../../model/regression";
 import { describeDuration } from "../../model/text";
+import { type KubernetesNodeFacts, type ReadSource, timeOfDay } from "../../ports";
+import { type PollResult, waitFor, withRetry } from "../../verify/wait-for";
+import { updateChangedNode } from "../begun-hop";
+import { findNode } from "../drain/cordon";
+import { findRegression, reportRegression } from "../failure/regressions";
+import type { RunState } from "../run-state";
+import { stopError } from "../stopping";
+import { describeChange, type ObservedNode, observedNodes, unchangedNodes } from "./changed-nodes";
+import type { Selection, Signal, SignalReport } from "./signal";
 
+/** A changed node must not reboot by itself. */
+export const bootSignal: Signal = { observe };
+
+const signal = "boots";
 /** The kernel panics in public reports came within 20 minutes of a boot. */
-const stableMs = 30 * 60_000;
+const maxStableMs = 30 * 60_000;
 
-/**
- * Stops the run if a changed node has booted again. One boot does not show why, since a power cut looks the same as a
- * kernel panic. So the new boot is recorded, and the next run continues if the node has stayed up.
- *
- * @throws UpgradeError CHANGED_NODE_REBOOTED, CLUSTER_CALL_FAILED.
- */
-export async function requireSameBoots(
-  run: RunState,
-  changed: readonly ObservedNode[],
-): Promise<void> {
-  const { kubernetes, clock, reporter } = run.ports;
-  const nodes = await withRetry(run.ports, {
+type Nodes = ReadonlyMap<string, KubernetesNodeFacts>;
+
+/** One boot does not show why, since a power cut looks the same as a kernel panic. A second one does. */
+async function observe(run: RunState, { stage }: Selection): Promise<readonly SignalReport[]> {
+  const changed = observedNodes(run, stage);
+  if (changed.length === 0) return [];
+  const needsWait = (observed: ObservedNode, nodes: Nodes): boolean =>
+    hasRebooted(observed, nodes) ||
+    findRegression(run, { signal, subject: observed.node }) !== undefined;
+  const watched = await readNodes(run, "watch");
+  if (!changed.some((observed) => needsWait(observed, watched))) return [];
+  // The watch may lag.
+  const before = await readNodes(run, "live");
+  for (const observed of changed.filter((each) => needsWait(each, before))) {
+    const regression = await awaitStableBoot(run, observed, before.get(observed.node));
+    reportRegression(run, regression);
+    if (regression.evidence.withChange === "works") continue;
+    const after = await readNodes(run, "live");
+    const evidence = { ...regression.evidence, ...compareNodes(run, changed, { before, after }) };
+    const values = { node: observed.node, change: describeChange(run, observed) };
+    const toError = (): UpgradeError => new UpgradeError("CHANGED_NODE_REBOOTED", { values });
+    const exposed = changed.filter((each) => hasRebooted(each, after)).map(({ node }) => node);
+    return [{ ...regression, evidence, exposed, toError }];
+  }
+  return [];
+}
+
+async function readNodes({ ports }: RunState, source: ReadSource): Promise<Nodes> {
+  const request = () => ports.kubernetes.nodes(undefined, source);
+  const nodes = await withRetry(ports, {
     node: "cluster",
     what: "its nodes to be listed",
-    request: () => kubernetes.nodes(undefined, "watch"),
+    request,
   });
-  const byName = new Map(nodes.map((facts) => [facts.name, facts]));
-  for (const observed of changed) {
-    const { node, verified } = observed;
-    if (byName.get(node)?.bootId === verified.bootId) continue;
-    // The watch may lag, and a new machine may have taken the name.
-    const request = () => findNode(kubernetes, node);
-    const live = await withRetry(run.ports, { node, what: "its Node to be read", request });
-    if (live === undefined || !isSameMachine(live, verified)) continue;
-    const { bootId, ready, times } = live;
-    if (bootId === "" || bootId === verified.bootId) continue;
-    // Someone may have installed again, which overwrites the previous system.
-    updateChangedNode(run, node, { verified: { ...verified, bootId }, reversibleWith: undefined });
-    const upMs = ready && times ? timeOfDay(clock) - times.readyChanged : 0;
-    const isOfEarlierRun = !run.progress.upgraded.has(node);
-    if (!isOfEarlierRun || upMs < stableMs)
-      throw new UpgradeError("CHANGED_NODE_REBOOTED", {
-        values: { node, change: describeChange(run, observed) },
-      });
+  return new Map(nodes.map((facts) => [facts.name, facts]));
+}
+
+/** A new machine may have taken the name. */
+function hasRebooted({ node, verified }: ObservedNode, nodes: Nodes): boolean {
+  const live = nodes.get(node);
+  if (live === undefined || !isSameMachine(live, verified)) return false;
+  return live.bootId !== "" && live.bootId !== verified.bootId;
+}
+
+/** Waits until the node has stayed up for longer than it did before, or reboots again. */
+async function awaitStableBoot(
+  run: RunState,
+  { node, verified, before }: ObservedNode,
+  current: KubernetesNodeFacts | undefined,
+): Promise<Regression> {
+  const { kubernetes, clock, reporter } = run.ports;
+  const steadyMs =
+    findRegression(run, { signal, subject: node })?.steadyMs ??
+    Math.round(Math.min(maxStableMs, 2 * Math.abs(timeOfDay(clock) - (before?.at ?? 0))));
+  const seen = (withChange: Evidence["withChange"]): Regression => ({
+    signal,
+    subject: node,
+    nodes: [node],
+    symptom: "the node has rebooted without a request",
+    impact: "node",
+    evidence: { withChange, withoutChange: "untested" },
+    steadyMs,
+  });
+  const { bootId = verified.bootId } = current ?? {};
+  // Someone may have installed again, which overwrites the previous system.
+  updateChangedNode(run, node, { verified: { ...verified, bootId }, reversibleWith: undefined });
+  reportRegression(run, seen("fails"));
+  const poll = async (): Promise<PollResult<Regression>> => {
+    const live = await findNode(kubernetes, node);
+    if (live === undefined || !isSameMachine(live, verified))
+      return { kind: "passed", value: seen("works") };
+    if (live.bootId !== bootId) return { kind: "passed", value: seen("keeps-failing") };
+    const upMs = live.ready && live.times ? timeOfDay(clock) - live.times.readyChanged : 0;
+    if (upMs < steadyMs) {
+      reportRegression(run, seen("fails"));
+      return { kind: "waiting", reason: "it has rebooted without a request" };
+    }
     reporter.warn(
       `${node}: has rebooted since its upgrade, and has been Ready for ${describeDuration(upMs)}`,
     );
-  }
+    return { kind: "passed", value: seen("works") };
+  };
+  const result = await waitFor(run.ports, {
+    node,
+    what: `it to stay up for ${describeDuration(steadyMs)}`,
+    deadlineMs: steadyMs + run.request.timeouts.verifyMs,
+    intervalMs: 10_000,
+    interruption: () => stopError(run, `after ${node} had rebooted by itself`),
+    poll,
+  });
+  return result.kind === "passed" ? result.value : seen("fails");
+}
+
+/** What the other nodes did during the wait. If unchanged ones reboot too, the upgrade must not go on either. */
+function compareNodes(
+  run: RunState,
+  changed: readonly ObservedNode[],
+  { before, after }: { readonly before: Nodes; readonly after: Nodes },
+): Omit<Evidence, "withChange"> {
+  const stable = changed.filter((each) => !hasRebooted(each, after) && after.get(each.node)?.ready);
+  const worksElsewhere = stable.length >= changed.length - stable.length;
+  const controls = unchangedNodes(run);
+  if (controls.length === 0) return { worksElsewhere, withoutChange: "needs-rollback" };
+  const haveStayedUp = controls.every(
+    (node) => after.get(node)?.bootId === before.get(node)?.bootId,
+  );
+  return { worksElsewhere, withoutChange: haveStayedUp ? "works" : "untested" };
 }

@@ -1,39 +1,33 @@
-import { UpgradeError } from "../../errors/upgrade-error";
-import { unlessPortError } from "../../ports";
+import type { UpgradeError } from "../../errors/upgrade-error";
+import type { Regression } from "../../model/regression";
 import { createQueue } from "../../ports/waiting";
 import { withRetry } from "../../verify/wait-for";
 import { continuedHop, isRepairing, updateChangedNode } from "../begun-hop";
 import { findNode } from "../drain/cordon";
-import { perRun, type RunState, isReverting } from "../run-state";
-import {
-  comparedNodes,
-  describeChange,
-  type HopStage,
-  observedNodes,
-  unobservedNodes,
-} from "./changed-nodes";
-import { moveFailingPods, runCounterTest, setTaints, type TestResult } from "./counter-test";
-import { requireSameBoots } from "./observe-boots";
-import { acceptPods, observePods, type PodFault, recordUnhealthy } from "./pod-faults";
-import { templateKey, workloadName } from "../../workloads/workload";
-import { valuesFor } from "./known-faults";
-import { awaitLastingFaults, describeFault, type Selection } from "./lasting-faults";
+import { isCleared, isConfirmed, judge } from "../failure/judge";
+import { concludeRegression, reportRegression } from "../failure/regressions";
+import { isReverting, perRun, type RunState } from "../run-state";
+import { observedNodes, unobservedNodes } from "./changed-nodes";
+import { steerPodsAway } from "./move-pods";
 import { reportUnchecked } from "./node-losses";
-import { requireNoLateLoss } from "./observe-losses";
-import { recordVerdict, verdictOf } from "./verdict";
-import { recordFailingReplacement } from "../workloads/crashing-pods";
+import { bootSignal } from "./observe-boots";
+import { lossSignal, observeLoss } from "./observe-losses";
+import { findKnownFaults, podSignal } from "./observe-pods";
+import { acceptPods } from "./pod-faults";
+import { toReports } from "./pod-regressions";
+import type { Selection, Signal, SignalReport } from "./signal";
 
-const memory = perRun(() => ({
+/** A signal whose failure would also fail another is listed before it. */
+const signals: readonly Signal[] = [bootSignal, lossSignal, podSignal];
+
+interface Memory {
   /** Parallel workers take turns, so that a pod is tested once. */
-  queue: createQueue(),
-}));
-
-/** After a verdict, only the nodes that still have the change need to keep pods away. */
-export function untaintRolledBackNodes(run: RunState): Promise<void> {
-  const { exposed = [] } = verdictOf(run) ?? {};
-  const rolledBack = exposed.filter((node) => run.progress.upgraded.get(node)?.isRolledBack);
-  return setTaints(run, rolledBack, "absent");
+  readonly queue: ReturnType<typeof createQueue>;
+  /** Once one of them has met a regression, the others stop with the same error. */
+  error?: UpgradeError;
 }
+
+const memory = perRun((): Memory => ({ queue: createQueue() }));
 
 /** Puts a node that has passed its verification under observation. Throws UpgradeError CLUSTER_CALL_FAILED. */
 export async function startObservation(run: RunState, node: string): Promise<void> {
@@ -49,107 +43,104 @@ export async function startObservation(run: RunState, node: string): Promise<voi
 }
 
 /**
- * Requires that the nodes which this hop has changed are still as healthy as at their verification.
+ * Requires that everything which worked before the change works on the nodes that this hop has changed.
  *
- * @throws UpgradeError CHANGE_BREAKS_PODS, CHANGED_NODE_UNHEALTHY, CHANGED_NODE_REBOOTED, CLUSTER_CALL_FAILED, and those
- * of `requireNoLoss`.
+ * @throws UpgradeError of a regression that is not cleared; CLUSTER_CALL_FAILED, RUN_STOPPED.
  */
 export function requireChangedNodesHealthy(
   run: RunState,
   selection: Selection = { stage: "under-way" },
 ): Promise<void> {
-  return memory(run).queue(async () => {
-    const verdict = verdictOf(run);
-    if (verdict !== undefined) throw verdict.error;
-    if (isReverting(run)) return;
-    for (const node of unobservedNodes(run)) await startObservation(run, node);
-    const changed = observedNodes(run, selection.stage);
-    if (changed.length > 0) await requireSameBoots(run, changed);
-    await requireNoLateLoss(run, selection.stage);
-    // A pod may need a node that is down. That node's own turn waits for its recovery.
-    if (run.progress.nodes.inFlight.size === 0) await judgeFaults(run, selection);
-  });
+  // A pod may need a node that is down. That node's own turn waits for its recovery.
+  const isDue = (signal: Signal): boolean =>
+    signal !== podSignal || run.progress.nodes.inFlight.size === 0;
+  return observeSignals(run, selection, isDue);
+}
+
+/** The same for the selected pods alone. */
+export function requirePodsHealthy(run: RunState, selection: Selection): Promise<void> {
+  return observeSignals(run, selection, (signal) => signal === podSignal);
 }
 
 /** An earlier run may have ended before its hop's last comparison passed. The next hop would overwrite the way back. */
 export async function endEarlierObservation(run: RunState): Promise<void> {
   const isOtherHop = continuedHop(run) === undefined && !isRepairing(run);
   if (!isOtherHop || !run.progress.hop?.nodes.length) return;
-  // Boots are not compared: an operator may have power-cycled the nodes before requesting a fixed release.
-  await requireNoLateLoss(run, "ending");
-  await judgePods(run, { stage: "ending" });
+  // An operator may have power-cycled the nodes before requesting a fixed release.
+  await observeSignals(run, { stage: "ending" }, (signal) => signal !== bootSignal);
 }
 
 /** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
 export async function endObservation(run: RunState): Promise<void> {
   await requireChangedNodesHealthy(run, { stage: "ending" });
-  reportUnchecked(run, comparedNodes(run, "ending"));
+  reportUnchecked(run, observedNodes(run, "ending"));
 }
 
 /**
- * Tests the selected pods that fail. If it returns, the change is not the cause.
+ * Requires that a node which has rebooted has its pod network and its inventory back. `address` is for a node that may
+ * have got a new one.
  *
- * @throws UpgradeError as `requireChangedNodesHealthy`.
+ * @throws UpgradeError CHANGE_BREAKS_NODE, CHANGED_NODE_DEGRADED, RUN_STOPPED.
  */
-export function judgePods(run: RunState, selection: Selection): Promise<void> {
-  return memory(run).queue(async () => {
-    const verdict = verdictOf(run);
-    if (verdict !== undefined) throw verdict.error;
-    await judgeFaults(run, selection);
-  });
+export async function requireNoLoss(run: RunState, node: string, address?: string): Promise<void> {
+  await requireCleared(run, await observeLoss(run, node, address));
 }
 
-/** Tests each lasting fault. */
-async function judgeFaults(run: RunState, selection: Selection): Promise<void> {
-  const { stage } = selection;
-  for (;;) {
-    const [first] = await awaitLastingFaults(run, selection);
-    if (first === undefined) return;
-    const changed = observedNodes(run, stage).map(({ node }) => node);
-    const result = await runCounterTest(run, first.pod, changed);
-    if (result.kind !== "innocent") throw await conclude(run, { stage, first, result });
-    recordUnhealthy(run, first.pod);
-    recordFailingReplacement(run, first.pod);
-    run.ports.reporter.warn(
-      `${workloadName(first.pod)} also fails on an unchanged node, so the change is not the cause`,
-    );
+/**
+ * Ends the retry of a failed run before its backup, if it would only move rescued pods back to where they fail.
+ *
+ * @throws UpgradeError CHANGE_BREAKS_PODS, CLUSTER_CALL_FAILED.
+ */
+export async function requireNoKnownFault(run: RunState): Promise<void> {
+  // A killed run has yet to apply its remedies.
+  if (run.unresolved.failure === undefined) return;
+  const [report] = toReports(run, await findKnownFaults(run));
+  if (report !== undefined) throw report.toError("confirmed");
+}
+
+/** Undefined if the regression's signal cannot observe it after a rollback. */
+export async function retestRegression(
+  run: RunState,
+  regression: Regression,
+): Promise<SignalReport | undefined> {
+  for (const { retest } of signals) {
+    const report = await retest?.(run, regression);
+    if (report !== undefined) return report;
   }
+  return undefined;
 }
 
-interface Case {
-  readonly stage: HopStage;
-  /** The fault that was tested. */
-  readonly first: PodFault;
-  readonly result: Exclude<TestResult, { kind: "innocent" }>;
+export function hasMetRegression(run: RunState): boolean {
+  return memory(run).error !== undefined;
 }
 
-/** Returns the error that ends the run. If the change is guilty, first moves the workload's other failing pods away. */
-async function conclude(run: RunState, { stage, first, result }: Case): Promise<UpgradeError> {
-  const { pod } = first;
-  const changed = observedNodes(run, stage);
-  const host = changed.find(({ node }) => node === pod.node);
-  const values = {
-    ...valuesFor(run, pod),
-    change: host ? describeChange(run, host) : "the change",
-    symptom: describeFault(pod, first.symptom),
-  };
-  if (result.kind === "unknown")
-    return new UpgradeError("CHANGED_NODE_UNHEALTHY", {
-      values: { ...values, reason: result.reason },
-    });
-  const { witness, exposed, hasMoved } = result;
-  const before = run.snapshot.nodes.find(({ name }) => name === witness.node)?.talosVersion ?? "";
-  const evidence = `pod ${witness.name} of the same template works on ${witness.node}, which runs Talos ${before} without the change`;
-  const error = new UpgradeError("CHANGE_BREAKS_PODS", { values: { ...values, evidence } });
-  const observation = await unlessPortError(observePods(run, changed));
-  const failing = (observation?.faults ?? [])
-    .map((fault) => fault.pod)
-    .filter((each) => templateKey(each) === templateKey(pod));
-  recordVerdict(run, { error, exposed, broken: hasMoved ? [] : [pod.node] });
-  updateChangedNode(run, pod.node, {
-    fault: { template: templateKey(pod), isNodeBound: !hasMoved },
+function observeSignals(
+  run: RunState,
+  selection: Selection,
+  isDue: (signal: Signal) => boolean,
+): Promise<void> {
+  return memory(run).queue(async () => {
+    const { error } = memory(run);
+    if (error !== undefined) throw error;
+    if (isReverting(run)) return;
+    for (const node of unobservedNodes(run)) await startObservation(run, node);
+    for (const signal of signals)
+      if (isDue(signal)) await requireCleared(run, await signal.observe(run, selection));
   });
-  if (hasMoved) await moveFailingPods(run, failing);
-  else await setTaints(run, exposed, "present");
-  return error;
+}
+
+async function requireCleared(run: RunState, reports: readonly SignalReport[]): Promise<void> {
+  for (const report of reports) reportRegression(run, report);
+  const remaining = reports.filter((report) => !isCleared(report));
+  const confirmed = remaining.find(isConfirmed);
+  const error = confirmed?.toError("confirmed") ?? remaining[0]?.toError("open");
+  if (error === undefined) return;
+  for (const report of remaining) concludeRegression(run, report);
+  memory(run).error ??= error;
+  if (confirmed !== undefined) {
+    // The other remedies wait until no node is in flight.
+    const avoided = new Set(remaining.flatMap((report) => judge(report).avoided));
+    await steerPodsAway(run, [...avoided]);
+  }
+  throw error;
 }

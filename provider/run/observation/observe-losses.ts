@@ -1,33 +1,37 @@
 import { allowCommand } from "../../errors/commands";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { acceptLossEntry, allowEntries } from "../../model/allow";
-import type { ChangedNode, NodeBaseline } from "../../model/unresolved";
+import { type ChangedNode, lossSignals, type NodeBaseline } from "../../model/unresolved";
 import { requestLimiter } from "../../ports/requests";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
 import { stopError } from "../stopping";
-import { type Blame, blameLoss } from "./blame-loss";
 import {
   describeChange,
-  type HopStage,
   isDowngraded,
   isReplaced,
-  comparedNodes,
+  observedNodes,
   runsChange,
 } from "./changed-nodes";
-import { setTaints } from "./counter-test";
 import {
   type Comparison,
   compareNode,
   isLossAllowed,
   isNetworkUnproven,
   type NodeLoss,
+  recordedLoss,
 } from "./node-losses";
-import { recordVerdict } from "./verdict";
 import { timeOfDay, unlessPortError } from "../../ports";
 import { listKnownTargets } from "./network-paths";
-import { removeTaints } from "../drain/taints";
+import type { Evidence, Regression } from "../../model/regression";
+import { isCleared, isConfirmed } from "../failure/judge";
+import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
+import { readLossControl } from "./loss-controls";
+import type { Selection, Signal, SignalReport } from "./signal";
+
+/** A changed node must keep its pod network and its inventory. */
+export const lossSignal: Signal = { observe };
 
 const intervalMs = 3_000;
 /** For the routes and tunnels of a node that has booted, counted from when its network agent is ready. */
@@ -58,29 +62,33 @@ interface Subject extends ChangedNode {
 interface Case {
   readonly subject: Subject;
   readonly loss: NodeLoss;
-  readonly blame: Blame;
+  readonly regression: Regression;
+  /** A clause, if it works without the change. */
+  readonly detail: string;
 }
 
-/**
- * Requires that a node which has rebooted has its pod network and its inventory back. `address` is for a node that may
- * have got a new one.
- *
- * @throws UpgradeError CHANGE_BREAKS_NODE, CHANGED_NODE_DEGRADED, RUN_STOPPED.
- */
-export async function requireNoLoss(run: RunState, node: string, address?: string): Promise<void> {
+/** Compares one node with its baseline. `address` is for a node that may have got a new one. */
+export function observeLoss(
+  run: RunState,
+  node: string,
+  address?: string,
+): Promise<readonly SignalReport[]> {
   const changed = run.progress.hop?.nodes.filter((each) => each.node === node) ?? [];
-  for (const subject of subjectsOf(run, changed))
-    await requireIntact(run, [{ ...subject, address: address ?? subject.address }]);
+  const subjects = subjectsOf(run, changed).map((each) => ({
+    ...each,
+    address: address ?? each.address,
+  }));
+  return examineAll(run, subjects);
 }
 
 /**
  * The same for the nodes under observation. While the hop is under way they take turns. A node that has not shown its
  * network yet is compared as soon as it has a pod.
  */
-export async function requireNoLateLoss(run: RunState, stage: HopStage): Promise<void> {
+async function observe(run: RunState, { stage }: Selection): Promise<readonly SignalReport[]> {
   const { comparedAt } = memory(run);
   const lastTime = ({ node }: Subject): number => comparedAt.get(node) ?? 0;
-  const all = subjectsOf(run, comparedNodes(run, stage)).toSorted(
+  const all = subjectsOf(run, observedNodes(run, stage)).toSorted(
     (a, b) => lastTime(a) - lastTime(b),
   );
   const due: Subject[] = [];
@@ -88,7 +96,7 @@ export async function requireNoLateLoss(run: RunState, stage: HopStage): Promise
     const isItsTurn = stage === "ending" || index < nodesPerRound || !comparedAt.has(subject.node);
     if (isItsTurn || (await canShowNetwork(run, subject))) due.push(subject);
   }
-  await requireIntact(run, due);
+  return examineAll(run, due);
 }
 
 async function canShowNetwork(run: RunState, subject: Subject): Promise<boolean> {
@@ -109,36 +117,44 @@ function subjectsOf(run: RunState, changed: readonly ChangedNode[]): readonly Su
   });
 }
 
-/** A broken node also fails the paths of the nodes at the other end, so a guilty one is reported first. */
-async function requireIntact(run: RunState, subjects: readonly Subject[]): Promise<void> {
+/** A broken node also fails the paths of the nodes at the other end, so those are left out. */
+async function examineAll(
+  run: RunState,
+  subjects: readonly Subject[],
+): Promise<readonly SignalReport[]> {
   const cases = (await Promise.all(subjects.map((subject) => examine(run, subject)))).flat();
-  const guilty = cases.filter(({ blame }) => blame.kind === "guilty");
-  const reported = guilty[0] ?? cases[0];
-  if (reported === undefined) return;
-  for (const { subject, loss, blame } of guilty.length > 0 ? guilty : cases) {
-    const isGuilty = blame.kind === "guilty";
-    updateChangedNode(run, subject.node, { loss: { signal: loss.signal, isGuilty } });
-  }
-  const error = lossError(run, reported);
-  if (guilty.length > 0) await declareGuilty(run, guilty, error);
-  throw error;
+  const confirmed = cases.filter(({ regression }) => isConfirmed(regression));
+  const reported = confirmed.length > 0 ? confirmed : cases;
+  for (const each of cases) if (!reported.includes(each)) reportWorking(run, each.regression);
+  const exposed = confirmed.length > 0 ? await findExposed(run, confirmed) : [];
+  return reported.map((each) => ({
+    ...each.regression,
+    exposed,
+    toError: (state) => lossError(run, each, state),
+  }));
+}
+
+function toRegression({ node }: Subject, loss: NodeLoss, evidence: Evidence): Regression {
+  const { signal, symptom, network } = loss;
+  const impact = network === undefined ? "node" : "pod-network";
+  return { signal, subject: node, nodes: [node], symptom, impact, evidence };
 }
 
 async function examine(run: RunState, subject: Subject): Promise<readonly Case[]> {
   const { node, before } = subject;
+  const known = recordedLoss(run, node);
   const comparison = await awaitComparison(run, subject);
-  // A guilty node must show that it has recovered. It would otherwise pass once its unreachable pods have moved away.
-  const needsEvidence = subject.loss?.isGuilty === true;
+  // The node would otherwise pass once its unreachable pods have moved away.
+  const needsEvidence = known !== undefined && isConfirmed(known);
   const loss =
     comparison.loss ?? (needsEvidence ? unrefutedLoss(run, subject, comparison) : undefined);
-  if (loss === undefined) {
-    if (subject.loss !== undefined) updateChangedNode(run, node, { loss: undefined });
-    return [];
-  }
-  const blame: Blame = runsChange(run, subject)
-    ? await blameLoss(run, subject, loss)
-    : { kind: "unknown" };
-  if (blame.kind !== "innocent") return [{ subject, loss, blame }];
+  for (const signal of lossSignals)
+    if (signal !== loss?.signal) reportWorking(run, { signal, subject: node });
+  if (loss === undefined) return [];
+  const { detail = "", ...control } = await readLossControl(run, subject, loss);
+  const regression = toRegression(subject, loss, { withChange: "keeps-failing", ...control });
+  if (!isCleared(regression)) return [{ subject, loss, regression, detail }];
+  reportRegression(run, regression);
   run.ports.reporter.warn(
     `${node}: its pod network is no longer checked, because a NetworkPolicy has changed and ${loss.symptom}`,
   );
@@ -153,7 +169,7 @@ function unrefutedLoss(
   subject: Subject,
   comparison: Comparison,
 ): NodeLoss | undefined {
-  const { loss } = subject;
+  const loss = recordedLoss(run, subject.node);
   if (loss === undefined || isLossAllowed(run, loss.signal) || !runsChange(run, subject))
     return undefined;
   if (isIntact(comparison, loss)) return undefined;
@@ -179,6 +195,8 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
     const limitMs = graceMs(run, subject, loss) + (last.loss === undefined ? unreadableMs : 0);
     if (isIntact(last, loss) || clock.now() - since >= limitMs)
       return { kind: "passed", value: undefined };
+    const seen = toRegression(subject, loss, { withChange: "fails", withoutChange: "untested" });
+    reportRegression(run, findRegression(run, seen) ?? seen, since);
     return { kind: "waiting", reason: loss.symptom };
   };
   await waitFor(run.ports, {
@@ -208,7 +226,11 @@ function compare(run: RunState, { node, address, before }: Subject): Promise<Com
   return limit(() => compareNode(run, { name: node, address }, before));
 }
 
-function lossError(run: RunState, { subject, loss, blame }: Case): UpgradeError {
+function lossError(
+  run: RunState,
+  { subject, loss, detail }: Case,
+  state: "open" | "confirmed",
+): UpgradeError {
   const entry = acceptLossEntry(loss.signal, run.progress.hop?.to ?? "");
   const values = {
     node: subject.node,
@@ -218,9 +240,9 @@ function lossError(run: RunState, { subject, loss, blame }: Case): UpgradeError 
     ...(loss.signal === "pod-network" && loss.network === undefined && { needsPod: "yes" }),
     accept: allowCommand(allowEntries(run.request), entry),
   };
-  if (blame.kind !== "guilty") return new UpgradeError("CHANGED_NODE_DEGRADED", { values });
+  if (state === "open") return new UpgradeError("CHANGED_NODE_DEGRADED", { values });
   return new UpgradeError("CHANGE_BREAKS_NODE", {
-    values: { ...values, evidence: blame.evidence },
+    values: { ...values, evidence: detail },
   });
 }
 
@@ -228,21 +250,17 @@ function lossError(run: RunState, { subject, loss, blame }: Case): UpgradeError 
  * Another changed node is exposed if it has the same loss. A broken pod network may also be hidden on a node that has had
  * no pod to show it or less time, or is still rebooting.
  */
-async function declareGuilty(
-  run: RunState,
-  guilty: readonly Case[],
-  error: UpgradeError,
-): Promise<void> {
-  const broken = guilty.map(({ subject }) => subject.node);
-  const signals = new Set(guilty.map(({ loss }) => loss.signal));
-  const firstAt = Math.min(...guilty.map(({ subject }) => subject.before.at));
+async function findExposed(run: RunState, confirmed: readonly Case[]): Promise<readonly string[]> {
+  const broken = confirmed.map(({ subject }) => subject.node);
+  const signals = new Set(confirmed.map(({ loss }) => loss.signal));
+  const firstAt = Math.min(...confirmed.map(({ subject }) => subject.before.at));
   const isRecent = timeOfDay(run.ports.clock) - firstAt < recentMs;
   const { hop, nodes } = run.progress;
   const rebooting = (hop?.nodes ?? [])
     .map(({ node }) => node)
     .filter((node) => nodes.inFlight.has(node));
   const exposed = [...new Set([...broken, ...(signals.has("pod-network") ? rebooting : [])])];
-  const others = subjectsOf(run, comparedNodes(run, "ending")).filter(
+  const others = subjectsOf(run, observedNodes(run, "ending")).filter(
     ({ node }) => !broken.includes(node),
   );
   for (const other of others) {
@@ -255,16 +273,5 @@ async function declareGuilty(
     if (mayHideIt || (loss !== undefined && signals.has(loss.signal) && isOwnLoss))
       exposed.push(other.node);
   }
-  const isolated = guilty
-    .filter(({ loss }) => loss.network !== undefined)
-    .map(({ subject }) => subject.node);
-  recordVerdict(run, { error, exposed, broken, isolated });
-  // The taints of this run, or of a killed one, would keep pods away from the unchanged nodes.
-  const tainted = run.before.nodes.filter((node) => node.hasWaitingTaint).map(({ name }) => name);
-  await removeTaints(run, tainted);
-  await setTaints(
-    run,
-    exposed.filter((node) => !broken.includes(node)),
-    "present",
-  );
+  return exposed.filter((node) => !broken.includes(node));
 }

@@ -1,47 +1,49 @@
-import { isLossAccepted } from "../../disruption/startup/exemptions";
-import { timeOfDay } from "../../ports";
-import { perRun, type RunState } from "../run-state";
-import { type ObservedNode, unchangedNodes } from "./changed-nodes";
-import { minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
 import { knownAddOns } from "../../add-ons/catalogue";
 import { willFinish } from "../../add-ons/match";
+import { isLossAccepted } from "../../disruption/startup/exemptions";
 import { isSelected } from "../../model/kubernetes-objects";
 import { getOrCreate } from "../../model/memoize";
-import { failureReason, isCrashLooping } from "../../workloads/failing-pods";
+import { groupBy, nameOf } from "../../model/text";
+import { timeOfDay } from "../../ports";
+import { describeUnreadyPod, isStalled } from "../../workloads/failing-pods";
+import { isActive, type PodFacts, restartCount } from "../../workloads/pod";
 import {
-  isActive,
-  isServing,
-  lastStartedAt,
-  needsEviction,
-  type PodFacts,
-  restartCount,
-} from "../../workloads/pod";
-import { isNodeBound, templateKey, workloadOf } from "../../workloads/workload";
+  isNodeBound,
+  isStateful,
+  templateKey,
+  workloadKey,
+  workloadOf,
+} from "../../workloads/workload";
+import { findRegression } from "../failure/regressions";
+import { perRun, type RunState } from "../run-state";
+import { expectedStartMs, needsOperator } from "../workloads/start-times";
+import { awaitingRepair, type ObservedNode } from "./changed-nodes";
+import { historyOf, restartHistory, trackPods, workingMs } from "./pod-history";
+import { lastRunMsOf, minSteadyMs, type Symptom, symptomOf } from "./pod-symptoms";
+import {
+  lacksReadyPods,
+  recordUnhealthy,
+  trackTemplates,
+  unhealthyTemplates,
+  wasHealthy,
+} from "./working-templates";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
   readonly pod: PodFacts;
-  readonly symptom: Exclude<Symptom, "none">;
+  /** `no-longer-ready`: it was ready, and still runs. `unsteady`: it is ready, but has failed after this long before. */
+  readonly symptom: Exclude<Symptom, "none"> | "no-longer-ready" | "unsteady";
 }
 
-/** The sets hold values of `templateKey`. */
-const memory = perRun(() => ({
-  /** A pod was seen working. Any other template is new, and its failure is the user's rollout. */
-  working: new Set<string>(),
-  /** A pod has failed without the change, so a failure with it proves nothing. */
-  unhealthy: new Set<string>(),
-  /** The restart counts of pods when their node was verified, by UID. */
-  restarts: new Map<string, number>(),
-  /** Since when each pod on a changed node has been seen without a running container, by UID. */
-  notStartedSince: new Map<string, number>(),
-  /** Since when each ready pod on a changed node has been seen with this restart count, by UID. */
-  readySince: new Map<string, { readonly at: number; readonly restarts: number }>(),
-}));
+/** The faults of one template. */
+export type TemplateFaults = readonly [PodFault, ...PodFault[]];
 
 /** All pods, and the faults among them. */
 export interface PodObservation {
   readonly pods: readonly PodFacts[];
   readonly faults: readonly PodFault[];
+  /** The names of the changed nodes. */
+  readonly hosts: ReadonlySet<string>;
 }
 
 /**
@@ -52,102 +54,125 @@ export async function observePods(
   run: RunState,
   changed: readonly ObservedNode[],
 ): Promise<PodObservation> {
-  const { request, ports, progress } = run;
-  const { working, unhealthy, restarts } = memory(run);
-  const addOns = knownAddOns(request);
-  const now = timeOfDay(ports.clock);
   const hosts = new Set(changed.map(({ node }) => node));
-  const isObserved = (pod: PodFacts): boolean => isActive(pod) && !willFinish(addOns, pod);
-  const isSuspect = (pod: PodFacts): boolean => {
-    if (!hosts.has(pod.node) || !isObserved(pod) || isExempt(run, pod)) return false;
-    const symptom = symptomOf(pod, restarts.get(pod.uid) ?? 0, now);
-    if (symptom === "none" || symptom === "starting" || !wasHealthy(run, pod)) return false;
-    return symptom !== "not-started" || isSlowToStart(run, pod);
-  };
-  const pods = (await listConfirmed(run, isSuspect)).filter(isObserved);
-  for (const { verified } of changed) for (const key of verified.unhealthy) unhealthy.add(key);
-  // An interrupted run may have moved every replica to a changed node. Only the counter-test shows whether they worked.
-  const isResuming = progress.begun.length === 0 && unchangedNodes(run).length > 0;
-  const mayHaveMoved = (pod: PodFacts): boolean =>
-    isResuming && hosts.has(pod.node) && pod.controller !== undefined && needsEviction(pod);
-  for (const pod of pods) {
-    if (worksSteadily(pod, now) || mayHaveMoved(pod)) working.add(templateKey(pod));
-    // Later, a pod may also fail because a node that it needs is down.
-    else if (progress.begun.length === 0 && isFailingWithoutChange(pod, hosts, now))
-      unhealthy.add(templateKey(pod));
-  }
+  for (const template of changed.flatMap(({ verified }) => verified.unhealthy))
+    recordUnhealthy(run, template);
+  const pods = await listConfirmed(run, hosts);
+  trackPods(run, pods);
+  await trackTemplates(run, pods, hosts);
+  const postponed = awaitingRepair(run);
   const faults: PodFault[] = [];
-  for (const pod of pods.filter(({ node }) => hosts.has(node))) {
-    trackReadiness(run, pod);
-    const symptom = symptomOf(pod, restarts.get(pod.uid) ?? 0, now);
-    if (symptom === "none" || isExempt(run, pod)) continue;
-    if (wasHealthy(run, pod)) faults.push({ pod, symptom });
+  for (const [template, siblings] of groupBy(pods, templateKey)) {
+    if (wasHealthy(run, siblings[0]) && !postponed.has(template))
+      faults.push(...findFaults(run, siblings, hosts));
   }
-  return { pods, faults };
+  return { pods, faults, hosts };
 }
 
-/** Every new pod is without a running container for a while. No verdict is reached within this time. */
-const usualStartMs = 30_000;
-
-function isSlowToStart(run: RunState, pod: PodFacts): boolean {
-  return notStartedMs(run, pod) >= Math.min(usualStartMs, run.request.timeouts.recoveryMs);
+function findFaults(
+  run: RunState,
+  siblings: readonly [PodFacts, ...PodFacts[]],
+  hosts: ReadonlySet<string>,
+): readonly PodFault[] {
+  const exposed = siblings.filter((pod) => hosts.has(pod.node) && !isExempt(run, pod));
+  const longestWorkingMs = Math.max(...exposed.map((pod) => workingMs(run, pod)));
+  const isShort = lacksReadyPods(run, siblings);
+  return exposed.flatMap((pod): PodFault | [] => {
+    const { verifiedRestarts, wasReadyMs } = historyOf(run, pod);
+    const symptom = symptomOf(pod, verifiedRestarts, timeOfDay(run.ports.clock));
+    if (symptom === "none") {
+      const isUnsteady = pod.ready && longestWorkingMs < requiredWorkingMs(run, pod);
+      return isUnsteady ? { pod, symptom: "unsteady" } : [];
+    }
+    if (symptom !== "starting") return { pod, symptom };
+    // On a node that is down, the containers keep their last status. The checks of nodes report that.
+    if (!isShort || pod.containers.every(({ ready }) => ready)) return [];
+    if (wasReadyMs !== undefined) return { pod, symptom: "no-longer-ready" };
+    return needsOperator(run, pod) ? [] : { pod, symptom };
+  });
 }
 
-/** The time since the pod was first seen without a running container. */
-export function notStartedMs(run: RunState, { uid }: PodFacts): number {
-  const now = run.ports.clock.now();
-  return now - getOrCreate(memory(run).notStartedSince, uid, () => now);
+/** A container that exits after a longer run is not waited for until it is in a crash loop. */
+const maxShortRunMs = 300_000;
+
+/** A first crash is a reason to wait until the container has outlived it. */
+function requiredWorkingMs(run: RunState, pod: PodFacts): number {
+  const { steadyMs = 0 } = findRegression(run, { signal: "pods", subject: templateKey(pod) }) ?? {};
+  // The control plane's components exit whenever they lose their leader election, and have their own check.
+  const hasExited = !pod.isMirror && restartCount(pod) > historyOf(run, pod).expectedRestarts;
+  const lastRunMs = lastRunMsOf(pod);
+  if (!hasExited || lastRunMs > maxShortRunMs) return steadyMs;
+  return Math.max(steadyMs, 1.2 * lastRunMs + minSteadyMs);
 }
+
+/** For a pod whose kubelet reports an error. */
+const maxStalledMs = 60_000;
+const maxUnreadyMs = 120_000;
+
+/** How long a pod may have this symptom before it is tested. Crashes are counted instead. */
+export function deadlineMsOf(run: RunState, { pod, symptom }: PodFault): number {
+  const { recoveryMs } = run.request.timeouts;
+  switch (symptom) {
+    case "not-started":
+      return isStalled(pod) ? Math.min(maxStalledMs, recoveryMs) : recoveryMs;
+    case "starting":
+      return Math.max(recoveryMs, expectedStartMs(run, pod));
+    case "no-longer-ready":
+      return isStateful(workloadOf(pod)) ? recoveryMs : Math.min(maxUnreadyMs, recoveryMs);
+    case "crashing":
+    case "backing-off":
+    case "unsteady":
+      return Infinity;
+  }
+}
+
+export function hasCrashed({ symptom }: PodFault): boolean {
+  return symptom === "crashing" || symptom === "backing-off";
+}
+
+/** Whether the pod has not failed yet, and may only be slow. */
+export function isOnItsWay({ symptom }: PodFault): boolean {
+  return symptom === "not-started" || symptom === "starting";
+}
+
+export function describeFault({ pod, symptom }: PodFault): string {
+  if (symptom === "unsteady") return `pod ${nameOf(pod)} must stay ready`;
+  if (symptom === "no-longer-ready") return `pod ${nameOf(pod)} is no longer ready`;
+  if (symptom !== "crashing") return describeUnreadyPod({ ...pod, name: nameOf(pod) });
+  return `pod ${nameOf(pod)} is in a crash loop (${restartCount(pod)} restarts)`;
+}
+
+/** Every new pod is unready for a while. Nothing is decided within this time. */
+export const usualStartMs = 30_000;
+
+/** When the watch first showed each pod with a symptom, by UID. */
+const suspectSince = perRun(() => new Map<string, number>());
 
 /** A stale watch shows a pod as failing long after it has started, so the nodes of suspect pods are read live. */
 async function listConfirmed(
-  { ports: { kubernetes } }: RunState,
-  isSuspect: (pod: PodFacts) => boolean,
+  run: RunState,
+  hosts: ReadonlySet<string>,
 ): Promise<readonly PodFacts[]> {
-  const watched = await kubernetes.listPods({}, "watch");
+  const { kubernetes, clock } = run.ports;
+  const addOns = knownAddOns(run.request);
+  const isObserved = (pod: PodFacts): boolean => isActive(pod) && !willFinish(addOns, pod);
+  const isSuspect = (pod: PodFacts): boolean => {
+    if (!hosts.has(pod.node)) return false;
+    const symptom = symptomOf(pod, historyOf(run, pod).verifiedRestarts, timeOfDay(clock));
+    if (symptom === "none" || isExempt(run, pod) || !wasHealthy(run, pod)) return false;
+    if (hasCrashed({ pod, symptom })) return true;
+    const ageMs = clock.now() - getOrCreate(suspectSince(run), pod.uid, () => clock.now());
+    return ageMs >= Math.min(usualStartMs, run.request.timeouts.recoveryMs);
+  };
+  const watched = (await kubernetes.listPods({}, "watch")).filter(isObserved);
   const nodes = new Set(watched.filter(isSuspect).map(({ node }) => node));
   const live = await Promise.all([...nodes].map((node) => kubernetes.listPods({ node })));
-  return [...watched.filter(({ node }) => !nodes.has(node)), ...live.flat()];
-}
-
-/** A pod without a probe is also Ready in the moments between its crashes. */
-function worksSteadily(pod: PodFacts, now: number): boolean {
-  const runningMs = now - (lastStartedAt(pod) ?? -Infinity);
-  return isServing(pod) && !isCrashLooping(pod, now) && runningMs >= minSteadyMs;
-}
-
-/** Whether the pod's template was seen working, and has not failed without the change. */
-export function wasHealthy(run: RunState, pod: PodFacts): boolean {
-  const { working, unhealthy } = memory(run);
-  return working.has(templateKey(pod)) && !unhealthy.has(templateKey(pod));
-}
-
-function trackReadiness(run: RunState, pod: PodFacts): void {
-  const { readySince } = memory(run);
-  const restarts = restartCount(pod);
-  if (!pod.ready) readySince.delete(pod.uid);
-  else if (readySince.get(pod.uid)?.restarts !== restarts)
-    readySince.set(pod.uid, { at: run.ports.clock.now(), restarts });
-}
-
-/** Whether the pod is on a changed node, and has stayed ready there. This uses the run's clock, as the node's may differ. */
-export function hasStayedReady(run: RunState, { uid }: PodFacts): boolean {
-  const { at = Infinity } = memory(run).readySince.get(uid) ?? {};
-  return run.ports.clock.now() - at >= minSteadyMs;
-}
-
-function isFailingWithoutChange(pod: PodFacts, hosts: ReadonlySet<string>, now: number): boolean {
-  return pod.node !== "" && !hosts.has(pod.node) && failureReason(pod, now) !== undefined;
+  return [...watched.filter(({ node }) => !nodes.has(node)), ...live.flat().filter(isObserved)];
 }
 
 /** Whether `brokenPods` or an entry of `allow` says that the pod may fail. */
 export function isExempt({ request }: RunState, pod: PodFacts): boolean {
   return isSelected(request.brokenPods, pod.labels) || isLossAccepted(request, workloadOf(pod));
-}
-
-/** Records that the pod's template also fails without the change. */
-export function recordUnhealthy(run: RunState, pod: PodFacts): void {
-  memory(run).unhealthy.add(templateKey(pod));
 }
 
 /** The run record has room for this many templates per node. */
@@ -162,12 +187,14 @@ export async function acceptPods(
   node: string,
   recorded: readonly string[],
 ): Promise<readonly string[]> {
-  const { unhealthy, restarts } = memory(run);
+  const { ready: expected = {} } = run.progress.workloadBaselines.get(node) ?? {};
   for (const pod of await run.ports.kubernetes.listPods({ node }, "watch")) {
-    restarts.set(pod.uid, restartCount(pod));
-    // The verification has not expected this pod, so it was unready before the change too.
-    if (isActive(pod) && !pod.ready && isNodeBound(workloadOf(pod)))
-      unhealthy.add(templateKey(pod));
+    restartHistory(run, pod);
+    const workload = workloadOf(pod);
+    const wasUnready = isNodeBound(workload) && !(workloadKey(workload) in expected);
+    if (isActive(pod) && !pod.ready && wasUnready) recordUnhealthy(run, templateKey(pod));
   }
-  return [...unhealthy].filter((key) => !recorded.includes(key)).slice(0, maxRecorded);
+  return unhealthyTemplates(run)
+    .filter((template) => !recorded.includes(template))
+    .slice(0, maxRecorded);
 }

@@ -46,8 +46,12 @@ export function haveRunSteadily(pods: readonly PodFacts[]): boolean {
 }
 
 /** How long a pod must work to show that it does not crash as this one does. */
-export function steadyMsFor({ containers }: PodFacts): number {
+export function steadyMsFor(pod: PodFacts): number {
+  return Math.max(minSteadyMs, 2 * lastRunMsOf(pod));
+}
+
+/** The longest time that one of the pod's containers ran before its last exit. */
+export function lastRunMsOf({ containers }: PodFacts): number {
   const crashed = containers.filter((container) => container.restartCount > 0);
-  const longestRunMs = Math.max(0, ...crashed.map(({ lastRunMs = 0 }) => lastRunMs));
-  return Math.max(minSteadyMs, 2 * longestRunMs);
+  return Math.max(0, ...crashed.map(({ lastRunMs = 0 }) => lastRunMs));
 }

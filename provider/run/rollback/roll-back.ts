@@ -29,12 +29,19 @@ import {
   revertNode,
   stagePrevious,
 } from "./roll-back-node";
-import { findSuspects, type Suspect } from "../node/suspects";
 import { removeTaints } from "../drain/taints";
 import { hasOldSystem } from "../follow-node";
 import { releaseNodes } from "../node/release";
 import { evacuateIsolatedNodes } from "../node/evacuate";
-import { requireNoLoss } from "../observation/observe-losses";
+import { requireNoLoss } from "../observation/observe-changes";
+import { judge } from "../failure/judge";
+import { concludeRegression, recordedRegressions, reportRegression } from "../failure/regressions";
+import { withoutEvidence } from "../../model/regression";
+import { observeChangedNodes } from "../node/observe-failure";
+import { setTaints } from "../observation/move-pods";
+import { isChangeCleared, releaseHolds, retestSignals } from "./rollback-test";
+import { listSuspects, type Suspect } from "./suspects";
+import { outcomeOf } from "../node/changed-turns";
 
 const refusals = perRun((): string[] => []);
 
@@ -43,40 +50,46 @@ export function refusedRollbacks(run: RunState): string | undefined {
   return refusals(run).join("\n") || undefined;
 }
 
-/**
- * Saves the evidence of the nodes in flight, and undoes the run's change on them if it was asked to. Returns the error
- * with which the run ends.
- */
+/** Applies what the judge has decided for the changed nodes. Returns the error with which the run ends. */
 export async function rollBackAfter(failed: RunState, error: UpgradeError): Promise<UpgradeError> {
   const run = withoutDeadlines(failed);
-  const suspects = await findSuspects(run, error);
+  // `finishRollbacks` has done all of this.
+  if (run.planned.plan.changes.some(({ kind }) => kind === "roll-back")) return error;
+  await observeChangedNodes(run, error);
+  const rollbacks = await applyRemedies(run, error);
+  return rollbacks.length === 0 ? error : rollBack(run, rollbacks, summarize(error));
+}
+
+/** Saves the logs of the suspected nodes, and contains each or records its rollback. */
+async function applyRemedies(run: RunState, error: UpgradeError): Promise<readonly NodeRollback[]> {
+  // Nothing changes without a backup.
+  if (run.progress.backup === undefined) return [];
+  const suspects = listSuspects(run);
   const rollbacks: NodeRollback[] = [];
   for (const suspect of suspects) {
-    const { turn } = suspect;
-    await saveEvidence(run, turn.node.name);
-    if (!run.request.rollbackOnFailure) {
-      await leave(suspect);
-      continue;
-    }
-    const rollback = await begin(run, suspect, error);
-    if (typeof rollback !== "string") {
-      rollbacks.push(rollback);
-      continue;
-    }
-    refusals(run).push(`${turn.node.name} was not rolled back: ${rollback}.`);
-    await leave(suspect);
+    const { name } = suspect.turn.node;
+    await saveEvidence(run, name);
+    const isDue = suspect.isReverted && run.request.rollbackOnFailure;
+    const rollback = isDue ? await begin(run, suspect, error) : undefined;
+    if (typeof rollback === "string")
+      refusals(run).push(`${name} was not rolled back: ${rollback}.`);
+    if (typeof rollback === "object") rollbacks.push(rollback);
+    else await leave(suspect);
   }
   await evacuateIsolatedNodes(run);
-  if (rollbacks.length === 0) return error;
+  if (rollbacks.length === 0) return [];
   // A node that cannot be rolled back must not hold up the others.
   const excused = suspects.map(({ turn }) => turn.node).filter(({ role }) => role === "worker");
   for (const { name } of excused) run.progress.nodes.excuse(name);
-  return rollBack(run, rollbacks, summarize(error));
+  return rollbacks;
 }
 
 /** A node that breaks after its verification, such as during a soak, is contained too. */
 async function leave({ turn, isBroken, hasPassed }: Suspect): Promise<void> {
-  if (hasPassed) updateChangedNode(turn.run, turn.node.name, { isSuspect: true });
+  const { run, node } = turn;
+  if (hasPassed) updateChangedNode(run, node.name, { isSuspect: true });
+  const isSettled = outcomeOf(run, node.name) !== "awaits-rollback";
+  if (isSettled && (!isBroken || run.progress.nodes.outOfService.has(node.name))) return;
   if (isBroken && hasPassed) await markUnverified(turn);
   await settleService(turn, isBroken);
 }
@@ -117,6 +130,7 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   // Other workers of the killed run may be cordoned too.
   for (const { name, cordonState } of nodes)
     if (cordonState !== undefined) run.progress.nodes.contain(name);
+  for (const regression of recordedRegressions(run)) concludeRegression(run, regression);
   const codes = new Set(rollbacks.map(({ open }) => open.rollback.code));
   throw await rollBack(run, rollbacks, `An earlier run failed with ${listed([...codes])}.`);
 }
@@ -127,8 +141,7 @@ async function hasLostItsReason(run: RunState, open: OpenRollback, node: Node): 
   const hasBegun = isRequested || (open.staged !== undefined && node.staged !== undefined);
   if (hasBegun || nextRollbackStep(open, node) !== "reboot") return false;
   // What failed on it may have moved to other nodes, where it works, or may fail only now and then.
-  const isGuilty = run.progress.hop?.nodes.some(({ fault, loss }) => fault ?? loss?.isGuilty);
-  if (isGuilty || open.rollback.code === "CHANGED_NODE_UNHEALTHY") return false;
+  if (recordedRegressions(run).some((each) => judge(each).reverted.length > 0)) return false;
   if (hasPassed && node.cordonState !== undefined) return false;
   if (!node.machineReady || !node.kubernetesReady) return false;
   return (await problemOf(verifyWorkloads(run, [node.name], "before the rollback"))) === undefined;
@@ -207,43 +220,100 @@ function findObstacle(turn: NodeTurn): string | undefined {
   return undefined;
 }
 
-/** One node at a time. Workloads and health checks are required at the end, because any of the nodes may break them. */
+/** The rollbacks of a run, and what they have found. */
+interface Rollbacks {
+  readonly all: NodeRollback[];
+  /** Why a node is unhealthy on its previous system too. */
+  readonly unhealthy: Map<string, UpgradeError>;
+  failure: Message;
+}
+
 async function rollBack(
   run: RunState,
-  rollbacks: readonly NodeRollback[],
+  first: readonly NodeRollback[],
   failure: Message,
 ): Promise<UpgradeError> {
-  const { progress, ports } = run;
-  const names = rollbacks.map(({ open }) => open.node);
-  const unhealthy = new Map<string, UpgradeError>();
-  ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Roll back" });
-  for (const name of names) progress.nodes.excuse(name);
+  const rollbacks: Rollbacks = { all: [], unhealthy: new Map(), failure };
+  run.ports.reporter.emit({ kind: "phase-started", of: "cluster", name: "", does: "Roll back" });
+  let problem: UpgradeError | undefined;
   try {
-    if (!rollbacks.some(({ isOffline }) => isOffline)) await run.record.flush();
-    for (const rollback of rollbacks) await stagePrevious(rollback);
-    for (const rollback of rollbacks) {
-      const problem = await rollBackNode(rollback);
-      if (problem !== undefined) unhealthy.set(rollback.open.node, problem);
-    }
-    const problem =
-      unhealthy.size > 0
-        ? undefined
-        : await problemOf(verifyWorkloads(run, names, "after the rollback"));
-    if (problem !== undefined) for (const name of names) unhealthy.set(name, problem);
+    problem = await revertAndVerify(run, first, rollbacks);
   } catch (error) {
-    for (const { turn } of rollbacks) {
+    for (const { turn } of rollbacks.all) {
       await settleService(turn, turn.cordon !== undefined);
       await closeHooks(turn, "ROLLBACK_UNFINISHED");
     }
-    const values = { nodes: names.join(", "), failure, reason: summarize(toUpgradeError(error)) };
+    const nodes = namesOf(rollbacks.all).join(", ");
+    const values = { nodes, failure: rollbacks.failure, reason: summarize(toUpgradeError(error)) };
     return new UpgradeError("ROLLBACK_UNFINISHED", { values, cause: error });
   }
-  for (const { turn } of rollbacks) await end(turn, unhealthy.has(turn.node.name));
-  const undone = listed(rollbacks.map(({ open }) => `${open.node} to ${describeTarget(open)}`));
-  const [problem] = unhealthy.values();
-  if (problem === undefined)
+  return endRollbacks(run, rollbacks, problem);
+}
+
+function namesOf(rollbacks: readonly NodeRollback[]): readonly string[] {
+  return rollbacks.map(({ open }) => open.node);
+}
+
+/**
+ * If the first rollback confirms a regression, the other nodes follow. Workloads and health checks are required at the
+ * end, because any of the nodes may break them. Returns what still fails.
+ */
+async function revertAndVerify(
+  run: RunState,
+  first: readonly NodeRollback[],
+  rollbacks: Rollbacks,
+): Promise<UpgradeError | undefined> {
+  const { unhealthy } = rollbacks;
+  await revertInTurn(run, first, rollbacks);
+  const { confirmed, unconfirmed } = await retestSignals(run, namesOf(first));
+  if (confirmed !== undefined) {
+    rollbacks.failure = summarize(confirmed);
+    await revertInTurn(run, await applyRemedies(run, confirmed), rollbacks);
+  }
+  const [ofNode] = unhealthy.values();
+  if (ofNode !== undefined || unconfirmed !== undefined) return ofNode ?? unconfirmed;
+  const names = namesOf(rollbacks.all);
+  const problem = await problemOf(verifyWorkloads(run, names, "after the rollback"));
+  if (problem !== undefined) for (const name of names) unhealthy.set(name, problem);
+  return problem;
+}
+
+async function revertInTurn(
+  run: RunState,
+  next: readonly NodeRollback[],
+  { all, unhealthy }: Rollbacks,
+): Promise<void> {
+  all.push(...next);
+  for (const name of namesOf(next)) run.progress.nodes.excuse(name);
+  if (!next.some(({ isOffline }) => isOffline)) await run.record.flush();
+  for (const rollback of next) await stagePrevious(rollback);
+  for (const rollback of next) {
+    const problem = await rollBackNode(rollback);
+    if (problem !== undefined) unhealthy.set(rollback.open.node, problem);
+  }
+}
+
+async function endRollbacks(
+  run: RunState,
+  { all, unhealthy, failure }: Rollbacks,
+  problem: UpgradeError | undefined,
+): Promise<UpgradeError> {
+  const turns = all.map(({ turn }) => turn);
+  const isCleared = problem !== undefined && (await isChangeCleared(run, turns));
+  for (const turn of turns) await end(turn, unhealthy.has(turn.node.name));
+  const undone = listed(all.map(({ open }) => `${open.node} to ${describeTarget(open)}`));
+  if (problem === undefined) {
+    // From now on the rejected change holds the hop back, and that has its own way to be accepted.
+    for (const each of recordedRegressions(run)) reportRegression(run, withoutEvidence(each));
     return new UpgradeError("ROLLED_BACK", { values: { undone, failure } });
-  const values = { undone, failure, reason: summarize(problem) };
+  }
+  const isReleased = isCleared && (await problemOf(releaseHolds(turns))) === undefined;
+  const values = {
+    undone,
+    failure,
+    reason: summarize(problem),
+    ...(isReleased && { released: "yes" }),
+  };
   return new UpgradeError("ROLLBACK_DID_NOT_HELP", { values, cause: problem });
 }
 
@@ -259,6 +329,8 @@ async function rollBackNode(rollback: NodeRollback): Promise<UpgradeError | unde
     const problem = await problemOf(verify(turn).then((done) => returnToService(turn, done)));
     if (problem === undefined) progress.nodes.returnToService(node);
     else progress.nodes.excuse(node);
+    // Only the nodes that still have the change need to keep pods away. The next run removes a taint that stays.
+    await problemOf(setTaints(turn.run, [node], "absent"));
     return problem;
   } finally {
     progress.nodes.endTurn(node);

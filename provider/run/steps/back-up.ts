@@ -8,7 +8,9 @@ export const backUpEtcd: Step = {
   title: "Back up etcd",
   repeats: "once",
   changesCluster: false,
-  isDue: ({ planned }) => hasClusterChanges(planned.plan),
+  // The changed nodes of an unfinished hop are observed again, which may evict a pod or roll a node back.
+  isDue: ({ planned, progress }) =>
+    hasClusterChanges(planned.plan) || (progress.hop?.nodes.length ?? 0) > 0,
   precondition: requireReadableCluster,
   deadlineMs: ({ timeouts }) => timeouts.backupMs,
   action: backUpUnlessRetry,

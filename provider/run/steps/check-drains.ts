@@ -7,7 +7,7 @@ import { awaitRebuilds } from "../workloads/protect-storage";
 import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 import { requireNothing, type RunState, type Step } from "../run-state";
 import { recordCrashingPods } from "../workloads/crashing-pods";
-import { requireNoKnownFault } from "../observation/known-faults";
+import { requireNoKnownFault } from "../observation/observe-changes";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {

@@ -7,7 +7,7 @@ import { pendingNodes, pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { locatePrimaries } from "../workloads/primaries";
 import { upgradeNodeAlone } from "../node/upgrade-node";
-import { dueSoak, soak } from "../workers/soak";
+import { dueSoak, hasUnsoakedPods, soak } from "../workers/soak";
 import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
 import { recordSoak } from "../begun-hop";
@@ -39,9 +39,9 @@ async function upgradeNextControlPlaneNode(run: RunState, deadlineMs: number): P
   const change = await chooseNext(run, [first, ...others]);
   await upgradeNodeAlone(run, change, deadlineMs);
 
-  // A hop has one soak period, after its first node, and only if another node follows.
+  // A hop soaks after its first node, if another node follows.
   const isCanary = needsSoak && unfinishedSoak === undefined && others.length > 0;
-  if (isCanary) await soak(run, change.node);
+  if (isCanary || (await hasUnsoakedPods(run))) await soak(run, change.node);
   else recordSoak(run, undefined);
 }
 

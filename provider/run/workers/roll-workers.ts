@@ -12,7 +12,7 @@ import { releaseWorkers } from "../drain/autoscalers";
 import { isDeleted } from "../drain/cordon";
 import { isStop, throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
-import { dueSoak, soak } from "./soak";
+import { dueSoak, hasUnsoakedPods, lacksSoakWithPods, soak } from "./soak";
 import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
 import type { WorkloadRef } from "../../workloads/workload";
 
@@ -148,16 +148,17 @@ async function resumeSoak({ run, soaked }: Roll): Promise<void> {
   await soak(run, due.node, due.since);
 }
 
-/** Soaks after the first worker of each group and after each group, if more workers are pending. */
+/** Soaks after the first worker of each group and after each group, if more workers are pending. See also `hasUnsoakedPods`. */
 async function soakWhereDue(roll: Roll): Promise<void> {
   const { run, lanes, done, soaked } = roll;
   const [next] = pendingNodes(run, "upgrade-worker");
   const last = [...done.keys()].at(-1);
   if (run.request.soakMs === 0 || lanes.length > 0) return;
-  if (next === undefined || last === undefined) return;
+  if (last === undefined) return;
   const groupOf = groupOfNode(run);
   const group = groupOf(last);
-  if (soaked.has(group) && groupOf(next.node) === group) return;
+  const isDue = next !== undefined && (!soaked.has(group) || groupOf(next.node) !== group);
+  if (!isDue && !(await hasUnsoakedPods(run))) return;
   soaked.add(group);
   await soak(run, last);
 }
@@ -178,7 +179,8 @@ function chooseNext(
   // With a soak, the first worker of a group is upgraded alone.
   const isAlone =
     request.soakMs > 0 && first !== undefined && !soaked.has(groupOfNode(run)(first.node));
-  const limit = isAlone ? 1 : workerLimit(request.workersParallel, snapshot.nodes);
+  const limit =
+    isAlone || lacksSoakWithPods(run) ? 1 : workerLimit(request.workersParallel, snapshot.nodes);
   // Do not evaluate more candidates than may run in parallel.
   if (waiting.length >= limit) return undefined;
   return nextWorker({

@@ -8,14 +8,15 @@ import { removeTaints } from "../drain/taints";
 import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 import { pendingHop } from "../progress";
-import type { RunState } from "../run-state";
+import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { startWait } from "../../model/progress-event";
-import { type PodFacts, restartCount } from "../../workloads/pod";
+import { needsEviction, type PodFacts, restartCount } from "../../workloads/pod";
 import { scopeFor } from "../../workloads/workload-cache";
 import { newCachedReads } from "../workloads/cached-reads";
 import { requireChangedNodesHealthy } from "../observation/observe-changes";
 import { isCrashLooping } from "../../workloads/failing-pods";
+import { observedNodes } from "../observation/changed-nodes";
 
 /**
  * The soak period that an earlier run of this hop did not complete. One that was interrupted continues, so that it may
@@ -30,6 +31,36 @@ export function dueSoak(run: RunState): BegunHop["soak"] {
 function pendingNames({ planned }: RunState): ReadonlySet<string> {
   const changes = pendingHop(planned.plan)?.changes ?? [];
   return new Set(changes.flatMap((change) => ("node" in change ? change.node : [])));
+}
+
+/** The hops whose last soak period had no application's pod to watch, although the cluster has some. */
+const emptySoaks = perRun(() => new Set<RunState["hop"]>());
+
+/**
+ * The first node is empty after its drain, so its soak period says nothing about applications. One more is due once a
+ * later drain has moved some to a changed node.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function hasUnsoakedPods(run: RunState): Promise<boolean> {
+  return lacksSoakWithPods(run) && isAnyOnChangedNode(run, await listApplicationPods(run));
+}
+
+export function lacksSoakWithPods(run: RunState): boolean {
+  return emptySoaks(run).has(run.hop);
+}
+
+function isAnyOnChangedNode(run: RunState, pods: readonly PodFacts[]): boolean {
+  const changed = new Set(observedNodes(run, "ending").map(({ node }) => node));
+  return pods.some(({ node }) => changed.has(node));
+}
+
+async function listApplicationPods({ ports }: RunState): Promise<readonly PodFacts[]> {
+  const request = (): Promise<readonly PodFacts[]> => ports.kubernetes.listPods({}, "watch");
+  const pods = await withRetry(ports, { node: "cluster", what: "its pods to be listed", request });
+  return pods.filter(
+    (pod) => needsEviction(pod) && !pod.runsToCompletion && pod.namespace !== "kube-system",
+  );
 }
 
 const soakIntervalMs = 30_000;
@@ -49,6 +80,9 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   // Otherwise every pod that is created during the soak would go to the node that is not yet trusted.
   await removeTaints(run);
   const before = await recordStart(run, nodes);
+  const pods = await listApplicationPods(run);
+  if (pods.length === 0 || isAnyOnChangedNode(run, pods)) emptySoaks(run).delete(run.hop);
+  else emptySoaks(run).add(run.hop);
   const now = Math.round(timeOfDay(clock));
   const passedMs = Math.max(0, now - (since ?? now));
   recordSoak(run, { node: after, since: now - passedMs });

@@ -14,6 +14,7 @@ import { recoveryAdvice, unreadyAdvice } from "./workload-advice";
 import { findUnhealthyResources, readResourceHealth, warnUnreadable } from "./workload-health";
 import {
   daemonSetShortfall,
+  describeMissing,
   type Loss,
   podShortfall,
   recoveryWatch,
@@ -36,6 +37,8 @@ import {
 import { scopeFor } from "../../workloads/workload-cache";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 import { doubleTimeoutCommand } from "../../errors/commands";
+import { isOnSchedule, reportRecovery, reportUnrecovered } from "./recovery-regressions";
+import { recordStartTime } from "./start-times";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.
@@ -76,6 +79,7 @@ export async function recordBaseline(
           const pods = node.pods.filter(
             (pod) => isServing(pod) && !isBroken(reads, pod) && !isStillCrashing(run, pod),
           );
+          for (const pod of pods) recordStartTime(run, pod);
           const [ready, health] = await Promise.all([
             countReady(run, reads, { pods, withReplicas }),
             withReplicas ? readResourceHealth(reads, pods) : {},
@@ -189,8 +193,8 @@ interface Unrecovered {
 }
 
 /**
- * Waits for `timeouts.recoverySeconds`, and again for as long as everything that is missing runs without failing, up
- * to `drain.waitSeconds`. Undefined once the nodes have recovered.
+ * Waits for `timeouts.recoverySeconds`, and again for as long as everything that is missing is still starting, up to
+ * `drain.waitSeconds`. Undefined once the nodes have recovered.
  */
 async function awaitBaseline(
   run: RunState,
@@ -203,48 +207,57 @@ async function awaitBaseline(
   let isRecovering = false;
   let hasEnded = false as boolean;
   const watchRecovery = recoveryWatch();
-  const adviseAt = run.ports.clock.now() + Math.min(adviceDelayMs, recoveryMs / 2);
+  const { clock, reporter } = run.ports;
+  const since = clock.now();
+  const adviseAt = since + Math.min(adviceDelayMs, recoveryMs / 2);
   const advised = new Set<string>();
-  for (let waitedMs = 0; ;) {
-    const isExtension = waitedMs > 0;
-    const deadlineMs = Math.min(recoveryMs, limitMs - waitedMs);
-    const result = await waitFor(run.ports, {
-      what: "pods and resources to recover",
-      deadlineMs,
-      intervalMs,
-      consecutivePasses: 2,
-      passIntervalMs: steadyMs,
-      whileWaiting,
-      whileConfirming,
-      passedAt: () => (isExtension ? undefined : recoveredAt),
-      interruption: () =>
-        isExtension ? stopError(run, "while workloads were recovering") : undefined,
-      poll: async () => {
-        const found = await findLosses(run, nodes, scope);
-        hasEnded = found.length > 0 && (hasEnded || (await endsEarly?.()) === true);
-        if (hasEnded) return { kind: "passed", value: undefined };
-        if (found.length === 0)
-          return { kind: "passed", value: undefined, isSteady: await isSteady?.() };
-        [losses, isRecovering] = [found, watchRecovery(found)];
-        for (const advice of run.ports.clock.now() < adviseAt
-          ? []
-          : unreadyAdvice(run.request, found)) {
-          if (!advised.has(advice)) run.ports.reporter.warn(advice);
-          advised.add(advice);
-        }
-        return { kind: "waiting", reason: found.map(describeLoss).join("; ") };
-      },
-    });
-    if (result.kind === "passed" || hasEnded) return undefined;
-    waitedMs += deadlineMs;
-    const reason = result.lastReason;
-    if (waitedMs >= limitMs || !isRecovering) return { losses, reason, waitedMs, isRecovering };
-    if (!isExtension)
-      run.ports.reporter.info(
-        `Waiting up to ${describeDuration(limitMs)} for workloads that are still recovering: ${reason}`,
+  let waitedMs = recoveryMs;
+  const extension = (): number => {
+    const pods = losses.flatMap(({ workloads }) => workloads).flatMap((each) => each.unreadyPods);
+    isRecovering &&= waitedMs >= limitMs || pods.every((pod) => isOnSchedule(run, pod, waitedMs));
+    const moreMs = isRecovering && !hasEnded ? Math.min(recoveryMs, limitMs - waitedMs) : 0;
+    if (moreMs > 0 && waitedMs === recoveryMs)
+      reporter.info(
+        `Waiting up to ${describeDuration(limitMs)} for workloads that are still recovering: ${losses.map(describeLoss).join("; ")}`,
         "progress",
       );
+    waitedMs += moreMs;
+    return moreMs;
+  };
+  const result = await waitFor(run.ports, {
+    what: "pods and resources to recover",
+    deadlineMs: recoveryMs,
+    extension,
+    intervalMs,
+    consecutivePasses: 2,
+    passIntervalMs: steadyMs,
+    whileWaiting,
+    whileConfirming,
+    passedAt: () => recoveredAt,
+    interruption: () =>
+      waitedMs > recoveryMs ? stopError(run, "while workloads were recovering") : undefined,
+    poll: async () => {
+      const found = await findLosses(run, nodes, scope);
+      hasEnded = found.length > 0 && (hasEnded || (await endsEarly?.()) === true);
+      if (hasEnded) return { kind: "passed", value: undefined };
+      if (found.length === 0)
+        return { kind: "passed", value: undefined, isSteady: await isSteady?.() };
+      [losses, isRecovering] = [found, watchRecovery(found)];
+      reportRecovery(run, nodes, { losses, since });
+      for (const advice of clock.now() < adviseAt ? [] : unreadyAdvice(run.request, found)) {
+        if (!advised.has(advice)) reporter.warn(advice);
+        advised.add(advice);
+      }
+      return { kind: "waiting", reason: found.map(describeLoss).join("; ") };
+    },
+  });
+  if (hasEnded) return undefined;
+  if (result.kind === "passed") {
+    reportRecovery(run, nodes, { losses: [], since });
+    return undefined;
   }
+  reportUnrecovered(run, losses);
+  return { losses, reason: result.lastReason, waitedMs, isRecovering };
 }
 
 /** The current time if the node is back at its baseline; undefined if it is not, or cannot be read. */
@@ -305,8 +318,8 @@ export async function requireRecovery(
   });
 }
 
-function describeLoss({ node, workloads, unhealthy, resources }: Loss): string {
-  return `${node}: ${[...workloads, ...unhealthy, ...resources].map(({ text }) => text).join(", ")}`;
+function describeLoss(loss: Loss): string {
+  return `${loss.node}: ${describeMissing(loss)}`;
 }
 
 /** What the nodes are missing, compared with their baselines. Throws PortError. */

@@ -41,6 +41,10 @@ export interface Loss {
   readonly resources: readonly { readonly name: string; readonly text: string }[];
 }
 
+export function describeMissing({ workloads, unhealthy, resources }: Loss): string {
+  return [...workloads, ...unhealthy, ...resources].map(({ text }) => text).join(", ");
+}
+
 /**
  * Undefined if the workload has `expected` ready replicas anywhere in the cluster, or fewer because it was removed,
  * scaled down or is rolling out.

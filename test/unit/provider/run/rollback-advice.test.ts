@@ -24,7 +24,7 @@ function adviseOnConfiguration(previous: string | undefined, passphrasePath?: st
   };
   // Advice on a reboot does not read the plan.
   const run = { request, snapshot: buildSnapshot(), plan: {} as Plan, hop };
-  return render(rollbackAdvice(run, { code: "CHECKS_FAILED", values: { node } }) ?? "", {
+  return render(rollbackAdvice(run, { code: "CHECKS_FAILED", nodes: [node] }) ?? "", {
     name: "prod",
   });
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { parseRecord, recordText } from "../../../../provider/state/run-record";
 import type { BegunHop } from "../../../../provider/model/unresolved";
 import { buildRecord } from "./build-record";
+import { convertVerdicts } from "../../../../provider/state/recorded-regressions";
 
 const node = {
   node: "worker-1",
@@ -45,9 +46,12 @@ describe("the hop in a run record", () => {
   it("drops the baselines of old healthy nodes before it drops a node", () => {
     const network = { servers: ["cp-1"], peers: [], templates: ["x".repeat(1_000)] };
     const healthy = { ...node, before: { at: 1, bootId: "boot", network } };
-    const broken = { ...healthy, loss: { signal: "pod-network", isGuilty: true } } as const;
+    const broken = { ...healthy, node: "broken" };
+    const regressions = convertVerdicts({ ...broken, loss: { signal: "link", isGuilty: true } });
     const nodes = [broken, ...Array.from({ length: 40 }, () => healthy)];
-    const kept = parseRecord(recordText(buildRecord({ hop: { ...hop, nodes } })))?.hop?.nodes ?? [];
+    const kept =
+      parseRecord(recordText(buildRecord({ hop: { ...hop, nodes, regressions } })))?.hop?.nodes ??
+      [];
     assert.deepEqual([kept.length, kept[0], kept[1], kept.at(-1)], [41, broken, node, healthy]);
   });
 

@@ -7,33 +7,38 @@ import { earlierControls, probeControls } from "./network-paths";
 import { describeProbe, isNetworkUnproven, type NodeLoss } from "./node-losses";
 import { isSelected } from "../../model/kubernetes-objects";
 import type { PodFacts } from "../../workloads/pod";
-import { unchangedNodes } from "./changed-nodes";
+import { runsChange, unchangedNodes } from "./changed-nodes";
+import type { Evidence } from "../../model/regression";
+import { findRegression } from "../failure/regressions";
 
-export type Blame =
-  /** `evidence` is a clause. */
-  | { readonly kind: "guilty"; readonly evidence: string }
-  | { readonly kind: "innocent" | "unknown" };
+/** What is known of a lasting loss without the change. */
+export interface LossControl extends Omit<Evidence, "withChange"> {
+  /** A clause, if it works without the change. */
+  readonly detail?: string;
+}
 
-/** Finds out whether a node's change has caused a loss that has lasted. */
-export async function blameLoss(
+const untested: LossControl = { withoutChange: "untested" };
+
+export async function readLossControl(
   run: RunState,
   changed: ChangedNode,
   loss: NodeLoss,
-): Promise<Blame> {
-  if (changed.loss?.isGuilty && changed.loss.signal === loss.signal)
-    return { kind: "guilty", evidence: "an earlier run has traced it to the change" };
-  if (loss.network !== undefined) return blameNetwork(run, changed, loss.network);
-  // A link that worked after the boot and fails later looks the same as a pulled cable.
+): Promise<LossControl> {
+  if (!runsChange(run, changed)) return untested;
+  const known = findRegression(run, { signal: loss.signal, subject: changed.node });
+  if (known?.evidence.withoutChange === "works")
+    return { withoutChange: "works", detail: "an earlier run has traced it to the change" };
+  if (loss.network !== undefined) return probeOtherPaths(run, changed, loss.network);
+  // The node's previous boot is the control. A link that fails later looks the same as a pulled cable.
   const isSinceBoot = changed.verified === undefined && run.progress.upgraded.has(changed.node);
-  if (!isSinceBoot) return { kind: "unknown" };
-  return { kind: "guilty", evidence: "it began with the reboot" };
+  return isSinceBoot ? { withoutChange: "works", detail: "it began with the reboot" } : untested;
 }
 
-async function blameNetwork(
+async function probeOtherPaths(
   run: RunState,
   changed: ChangedNode,
   { direction, failed }: Pick<NetworkEvidence, "direction" | "failed">,
-): Promise<Blame> {
+): Promise<LossControl> {
   const { node, verified } = changed;
   const isFirstTest = run.progress.upgraded.has(node)
     ? isNetworkUnproven(run, changed)
@@ -41,15 +46,16 @@ async function blameNetwork(
   const unchanged = isFirstTest ? undefined : unchangedNodes(run);
   const policies = await Promise.all(failed.map(({ pod }) => readPolicies(run, pod)));
   let controls = await unlessPortError(probeControls(run, node, direction, failed));
-  if (controls === undefined) return { kind: "unknown" };
+  if (controls === undefined) return untested;
   if (controls.length === 0 && direction === "inbound" && policies.includes("unchanged"))
     controls = earlierControls(run, node, failed);
   const verdict = evaluateNetwork({ direction, failed, controls, policies, unchanged });
-  if (verdict.kind !== "guilty") return verdict;
-  const evidence = verdict.witness
+  if (verdict.kind === "innocent") return { ...untested, isWaived: true };
+  if (verdict.kind !== "guilty") return untested;
+  const detail = verdict.witness
     ? describeProbe(verdict.witness)
     : "it reaches the pods of no other node, and no NetworkPolicy has changed";
-  return { kind: "guilty", evidence };
+  return { withoutChange: "works", detail };
 }
 
 async function readPolicies(

@@ -1,0 +1,60 @@
+/** What has been seen of something that worked before a change. */
+export interface Evidence {
+  /** `fails`: it fails now, and may still recover. `keeps-failing`: it has failed repeatedly, or beyond its deadline. */
+  readonly withChange: (typeof resultsWithChange)[number];
+  /** The result of a comparable start without the change. `needs-rollback`: no unchanged node can provide one. */
+  readonly withoutChange: (typeof resultsWithoutChange)[number];
+  /** It works on at least as many changed nodes as it fails on. */
+  readonly worksElsewhere?: boolean | undefined;
+  /** The user has changed or removed it, or has accepted its loss. */
+  readonly isWaived?: boolean | undefined;
+}
+
+export const resultsWithChange = ["works", "unknown", "fails", "keeps-failing"] as const;
+export const resultsWithoutChange = [
+  "works",
+  "keeps-failing",
+  "untested",
+  "needs-rollback",
+] as const;
+
+/**
+ * What a regression affects:
+ *
+ * - `workload`: some pods. The node can run others.
+ * - `node`: the node, or a pod that is bound to it.
+ * - `pod-network`: the node, whose pods are ready but cannot be reached.
+ * - `cluster`: something that no single node accounts for, such as a health check.
+ */
+export const impacts = ["workload", "node", "pod-network", "cluster"] as const;
+
+/** Something that worked before a change, and has failed with it. */
+export interface Regression {
+  /** What has observed it, such as `pods` or `bond-member`. */
+  readonly signal: string;
+  /** What fails: the name of a node, or the `templateKey` of pods. */
+  readonly subject: string;
+  /** The changed nodes on which it has failed. */
+  readonly nodes: readonly string[];
+  /** A clause, such as `pod web-1 is in a crash loop`. */
+  readonly symptom: string;
+  readonly impact: (typeof impacts)[number];
+  readonly evidence: Evidence;
+  /** How long it must work to show that this failure is gone. */
+  readonly steadyMs?: number | undefined;
+}
+
+export type RegressionKey = Pick<Regression, "signal" | "subject">;
+
+export function isSameRegression(left: RegressionKey, right: RegressionKey): boolean {
+  return left.signal === right.signal && left.subject === right.subject;
+}
+
+export function isFailing({ evidence: { withChange } }: Regression): boolean {
+  return withChange === "fails" || withChange === "keeps-failing";
+}
+
+/** Drops the evidence, which was about another change or another pod, and keeps what to watch for. */
+export function withoutEvidence(regression: Regression): Regression {
+  return { ...regression, evidence: { withChange: "unknown", withoutChange: "untested" } };
+}

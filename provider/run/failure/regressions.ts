@@ -1,0 +1,96 @@
+import { isDeepStrictEqual } from "node:util";
+import { getOrCreate } from "../../model/memoize";
+import {
+  isFailing,
+  isSameRegression,
+  type Regression,
+  type RegressionKey,
+} from "../../model/regression";
+import { announceEnd, announceRegression } from "../notify/announce-regression";
+import { perRun, type RunState } from "../run-state";
+import { isCleared, judge, type Judgement, type ObservedRegression } from "./judge";
+
+/** Leaves time for a poll before and after it, within two minutes of the failure. */
+const announceAfterMs = 75_000;
+
+const memory = perRun(() => ({
+  openSince: new Map<string, number>(),
+  /** The regressions with which the run ends. */
+  final: new Map<string, ObservedRegression>(),
+}));
+
+function idOf({ signal, subject }: RegressionKey): string {
+  return `${signal} ${subject}`;
+}
+
+/** The regressions of this run and of earlier ones that are not cleared. */
+export function recordedRegressions({ progress }: RunState): readonly Regression[] {
+  return progress.hop?.regressions ?? [];
+}
+
+export function findRegression(run: RunState, key: RegressionKey): Regression | undefined {
+  return recordedRegressions(run).find((each) => isSameRegression(each, key));
+}
+
+/**
+ * Call with every observation of a regression. It is stored for later jobs until it is cleared, and announced if it lasts.
+ * `since` is when it began, by the run's clock.
+ */
+export function reportRegression(
+  run: RunState,
+  regression: Regression,
+  since: number = run.ports.clock.now(),
+): void {
+  const { openSince } = memory(run);
+  const id = idOf(regression);
+  store(run, regression);
+  if (isCleared(regression)) {
+    openSince.delete(id);
+    announceEnd(run, id);
+    return;
+  }
+  const openMs = run.ports.clock.now() - getOrCreate(openSince, id, () => since);
+  if (isFailing(regression) && openMs >= announceAfterMs) announceRegression(run, id, regression);
+}
+
+/** Reports that something works with the change. It need not have failed. */
+export function reportWorking(run: RunState, key: RegressionKey): void {
+  const known = findRegression(run, key);
+  if (known === undefined) return;
+  reportRegression(run, { ...known, evidence: { ...known.evidence, withChange: "works" } });
+}
+
+function store(run: RunState, regression: Regression): void {
+  const { progress } = run;
+  if (progress.hop === undefined) return;
+  const known = findRegression(run, regression);
+  const others = recordedRegressions(run).filter((each) => each !== known);
+  const kept = isCleared(regression) ? undefined : regression;
+  if (isDeepStrictEqual(known, kept)) return;
+  progress.hop = { ...progress.hop, regressions: kept ? [...others, kept] : others };
+  // Until this run has its backup, the Lease keeps the earlier run's record.
+  if (progress.backup !== undefined) run.record.note({ kind: "hop-changed", hop: progress.hop });
+}
+
+/** Call once the run has stopped waiting for a regression. The remedies of a failed run follow from these alone. */
+export function concludeRegression(run: RunState, regression: ObservedRegression): void {
+  memory(run).final.set(idOf(regression), regression);
+}
+
+export function concludedRegressions(run: RunState): readonly ObservedRegression[] {
+  return [...memory(run).final.values()];
+}
+
+/** The nodes on which any concluded regression has this effect. */
+export function judgedNodes(
+  run: RunState,
+  effect: Exclude<keyof Judgement, "state">,
+): readonly string[] {
+  return [...new Set(concludedRegressions(run).flatMap((each) => judge(each)[effect]))];
+}
+
+/** The suspected nodes on which something has failed. Any changed node may be the cause of a failure of the cluster. */
+export function failedNodes(run: RunState): readonly string[] {
+  const located = concludedRegressions(run).filter(({ impact }) => impact !== "cluster");
+  return [...new Set(located.flatMap((each) => judge(each).suspected))];
+}

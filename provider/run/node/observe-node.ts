@@ -1,0 +1,123 @@
+import { timeOfDay, unlessPortError } from "../../ports";
+import { failuresOf, runChecks } from "../../verify/check";
+import { asWaiting } from "../../verify/wait-for";
+import { expectationOf } from "../checks";
+import { findLosses, probeRecovery } from "../workloads/workload-baseline";
+import type { Shortfall } from "../workloads/workload-recovery";
+import type { NodeTurn } from "./node-turn";
+import { awaitNodeReady, checkReady } from "./verify-node";
+import { isPullFailing, isStarting } from "../../workloads/failing-pods";
+import {
+  controlPlaneComponents,
+  diagnostics,
+  kubeProxy,
+  machinesRunning,
+  nodesReady,
+  schematicsKept,
+  servicesHealthy,
+} from "../../verify/checks";
+import { UpgradeError } from "../../errors/upgrade-error";
+import type { PodFacts } from "../../workloads/pod";
+import { followNode } from "../follow-node";
+import { wasHealthy } from "../observation/working-templates";
+import type { RunState } from "../run-state";
+import { awaitOwnPods } from "../workloads/own-pods";
+import { expectedStartMs, needsOperator } from "../workloads/start-times";
+
+/** Whether something that fails was seen on the node itself. A request that fails counts for nothing. */
+export async function showsFault(turn: NodeTurn): Promise<boolean> {
+  for (const probe of [isUnready, hasFailingPods, failsOwnChecks]) {
+    const hasFault = await probe(turn).catch((error: unknown) => void asWaiting(error));
+    if (hasFault === true) return true;
+  }
+  return false;
+}
+
+async function isUnready({ run, change, bootId }: NodeTurn): Promise<boolean> {
+  return (await checkReady(run.ports, change, bootId)).kind !== "passed";
+}
+
+/** Pods that have moved here from other nodes are no evidence until they are tested: see `podSignal`. */
+async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<boolean> {
+  const [own] = await findLosses(run, [node], { isNodeOnly: true });
+  if (own !== undefined && (own.resources.length > 0 || own.workloads.some(isNodeFault)))
+    return true;
+  const [all] = await findLosses(run, [node], {});
+  return (all?.workloads ?? []).some(({ unreadyPods }) => {
+    const failing = unreadyPods.filter(
+      (pod) => pod.node !== "" && !mayBeSlow(run, pod) && !isPullFailing(pod),
+    );
+    // A workload that also fails on a node without the change has another cause.
+    if (!failing.every((pod) => run.progress.upgraded.has(pod.node))) return false;
+    return failing.some((pod) => pod.node === node && wasHealthy(run, pod));
+  });
+}
+
+/** The pod may have started a little after the wait for it. */
+const startSlack = 0.9;
+
+function mayBeSlow(run: RunState, pod: PodFacts): boolean {
+  if (!isStarting(pod)) return false;
+  const limitMs = Math.max(run.request.timeouts.recoveryMs, expectedStartMs(run, pod));
+  const unreadyMs = timeOfDay(run.ports.clock) - (pod.readyChangedAt ?? Infinity);
+  return needsOperator(run, pod) || unreadyMs < startSlack * limitMs;
+}
+
+/** A DaemonSet's pod or a static pod was ready here before the change. Only a registry can be blamed instead. */
+function isNodeFault({ unreadyPods }: Shortfall): boolean {
+  return unreadyPods.length === 0 || !unreadyPods.every(isPullFailing);
+}
+
+/** Whether the checks of nodes find more with this node than without it. */
+async function failsOwnChecks({ run, node }: NodeTurn): Promise<boolean> {
+  const snapshot = await run.observe();
+  if (!snapshot.nodes.some(({ name }) => name === node.name)) return false;
+  const all = expectationOf(run, snapshot);
+  const failuresWithout = async (skipped: readonly string[]): Promise<string | undefined> => {
+    const subject = { ...run.ports, snapshot, expected: { ...all, inFlight: new Set(skipped) } };
+    const results = await unlessPortError(runChecks(checksOfNodes, subject));
+    return results && failuresOf(results).join();
+  };
+  const others = [...all.inFlight].filter((name) => name !== node.name);
+  const [withNode, withoutNode] = [
+    await failuresWithout(others),
+    await failuresWithout([...others, node.name]),
+  ];
+  return withNode !== undefined && withoutNode !== undefined && withNode !== withoutNode;
+}
+
+/** One probe of the node's readiness and its own pods. */
+export async function isHealthyNow({ run, change, bootId }: NodeTurn): Promise<boolean> {
+  const readiness = await checkReady(run.ports, change, bootId).catch(() => undefined);
+  if (readiness?.kind !== "passed") return false;
+  return (await probeRecovery(run, change.node, { isNodeOnly: true })) !== undefined;
+}
+
+export async function recoversOnOldSystem({ run, change, bootId }: NodeTurn): Promise<boolean> {
+  try {
+    await awaitNodeReady(run, await followNode(run.ports, change), bootId);
+    return await awaitOwnPods(run, change.node);
+  } catch (error) {
+    if (!(error instanceof UpgradeError)) throw error;
+    return false;
+  }
+}
+
+const checksOfNodes = [
+  nodesReady,
+  machinesRunning,
+  servicesHealthy,
+  schematicsKept,
+  controlPlaneComponents,
+  kubeProxy,
+  diagnostics,
+];
+
+export async function isAnotherNodeFailing({ run, node }: NodeTurn): Promise<boolean> {
+  const snapshot = await run.observe().catch((error: unknown) => void asWaiting(error));
+  if (snapshot === undefined) return false;
+  const all = expectationOf(run, snapshot);
+  const expected = { ...all, inFlight: new Set([...all.inFlight, node.name]) };
+  const subject = { ...run.ports, snapshot, expected };
+  return failuresOf((await unlessPortError(runChecks(checksOfNodes, subject))) ?? []).length > 0;
+}

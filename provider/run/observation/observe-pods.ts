@@ -1,0 +1,243 @@
+import { type Evidence, type Regression, withoutEvidence } from "../../model/regression";
+import { withRetry } from "../../verify/wait-for";
+import { hasFinished, isActive, type PodFacts } from "../../workloads/pod";
+import { templateKey, workloadName } from "../../workloads/workload";
+import { continuedHop } from "../begun-hop";
+import { isCleared, isConfirmed } from "../failure/judge";
+import { reportRegression } from "../failure/regressions";
+import { perRun, type RunState } from "../run-state";
+import { recordFailingReplacement } from "../workloads/crashing-pods";
+import { awaitingRepair, runsChange } from "./changed-nodes";
+import {
+  canMove,
+  compareSiblings,
+  type CounterTest,
+  type TestResult,
+  tryOnUnchangedNode,
+  watchInPlace,
+  worksAgain,
+} from "./counter-test";
+import { awaitLastingFaults, type LastingFaults } from "./lasting-faults";
+import { moveFailingPods, readPlacement, setTaints, steerPodsAway } from "./move-pods";
+import { isExempt, isOnItsWay, type PodFault, type TemplateFaults } from "./pod-faults";
+import { unchangedMs, workingMs } from "./pod-history";
+import {
+  byTemplate,
+  isUsualStart,
+  type PodFinding,
+  podRegressions,
+  regressionOf,
+  toRegression,
+  toReports,
+} from "./pod-regressions";
+import { minSteadyMs } from "./pod-symptoms";
+import type { Selection, Signal, SignalReport } from "./signal";
+import { recordUnhealthy } from "./working-templates";
+
+/** Pods that worked before the change must work on the changed nodes. */
+export const podSignal: Signal = { observe, retest };
+
+/** The templates whose pod has once been moved away without a verdict. */
+const rescued = perRun(() => new Set<string>());
+
+const untested: Evidence = { withChange: "keeps-failing", withoutChange: "untested" };
+const earlierResult = "an earlier run saw the same template work on an unchanged node";
+
+async function observe(run: RunState, selection: Selection): Promise<readonly SignalReport[]> {
+  const notBefore = new Map<string, number>();
+  const known = await findKnownFaults(run);
+  if (known.length > 0) return toReports(run, await withOtherWorkloads(run, selection, known));
+  for (;;) {
+    const found = await awaitLastingFaults(run, { ...selection, notBefore, isUrgent: () => false });
+    const [fault] = found.lasting;
+    if (fault === undefined) return [];
+    const finding = await examine(run, { ...found, fault, notBefore });
+    if (finding !== undefined)
+      return toReports(run, await withOtherWorkloads(run, selection, [finding]));
+  }
+}
+
+interface Examination extends LastingFaults {
+  readonly fault: PodFault;
+  readonly notBefore: Map<string, number>;
+}
+
+/** Runs the counter-test of one template. Undefined if the observation goes on. */
+async function examine(run: RunState, found: Examination): Promise<PodFinding | undefined> {
+  const { fault, notBefore, hosts } = found;
+  const { pod } = fault;
+  const template = templateKey(pod);
+  const siblings = byTemplate(found.faults).get(template) ?? [];
+  const faults: TemplateFaults = [fault, ...siblings.filter((each) => each !== fault)];
+  const suspected = toRegression(run, faults, untested);
+  const steadyMs = suspected.steadyMs ?? minSteadyMs;
+  const test = { ...(await readPlacement(run, pod, hosts)), fault, steadyMs };
+  const { exposed } = test;
+  const known = regressionOf(run, pod);
+  if (known !== undefined && isConfirmed(known)) {
+    await rescue(run, [faults], hosts);
+    return { regression: known, pod, exposed, detail: earlierResult };
+  }
+
+  const worksElsewhere = countWorkingNodes(run, test, suspected) >= suspected.nodes.length;
+  const isMoved = canMove(run, test);
+  if (isMoved) {
+    // After a kill, the next run must know how long to watch this template.
+    reportRegression(run, suspected);
+  }
+  const { outcome, detail } = isMoved
+    ? await tryOnUnchangedNode(run, test)
+    : compareSiblings(run, test);
+  // A restart also cures one pod that hangs for a reason of its own.
+  const isFirstRescue = isMoved && !rescued(run).has(template);
+  const isSingle = isFirstRescue && fault.symptom === "no-longer-ready" && faults.length === 1;
+  const withChange = isSingle ? "fails" : "keeps-failing";
+  const evidence: Evidence = { withChange, withoutChange: outcome, worksElsewhere };
+  const regression = { ...suspected, evidence };
+  if (isCleared(regression)) {
+    reportRegression(run, regression);
+    recordUnhealthy(run, template);
+    recordFailingReplacement(run, pod);
+    run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
+    return undefined;
+  }
+  if (!isMoved && !notBefore.has(template)) {
+    notBefore.set(template, run.ports.clock.now() + remainingRecoveryMs(run, pod));
+    return undefined;
+  }
+  reportRegression(run, regression);
+  if (isMoved && outcome === "works") await moveFailingPods(run, podsOf(faults));
+  if (isFirstRescue && outcome === "works" && !isConfirmed(regression)) {
+    // Nothing is down any more. The pod's next start on a changed node shows whether the failure repeats.
+    rescued(run).add(template);
+    reportRegression(run, withoutEvidence(regression));
+    await setTaints(run, exposed, "absent");
+    return undefined;
+  }
+  const reason = worksElsewhere ? "the same template works on other changed nodes" : detail;
+  return { regression, pod, exposed, detail: reason };
+}
+
+/** A pod that cannot move gets all of `recoverySeconds`, because only a stop or a rollback can follow. */
+function remainingRecoveryMs(run: RunState, pod: PodFacts): number {
+  return run.request.timeouts.recoveryMs - unchangedMs(run, pod);
+}
+
+function countWorkingNodes(run: RunState, test: CounterTest, { nodes }: Regression): number {
+  const working = test.siblings
+    .filter(({ node }) => test.exposed.includes(node) && !nodes.includes(node))
+    .filter((pod) => isActive(pod) && workingMs(run, pod) >= test.steadyMs);
+  return new Set(working.map(({ node }) => node)).size;
+}
+
+function podsOf(faults: readonly PodFault[]): readonly PodFacts[] {
+  return faults.map(({ pod }) => pod);
+}
+
+/** The run will fail, so every other workload that fails is moved away and named, without a test of its own. */
+async function withOtherWorkloads(
+  run: RunState,
+  { stage }: Selection,
+  first: readonly PodFinding[],
+): Promise<readonly PodFinding[]> {
+  const findings = [...first];
+  const includes = (pod: PodFacts): boolean =>
+    findings.every(({ regression }) => regression.subject !== templateKey(pod));
+  // A pod that is only slow keeps its deadline, unless it would hold up a rollback.
+  const isUrgent = (fault: PodFault): boolean =>
+    run.request.rollbackOnFailure || !isOnItsWay(fault);
+  for (;;) {
+    const wait = { stage, includes, isUrgent, notBefore: new Map<string, number>() };
+    const { lasting, hosts } = await awaitLastingFaults(run, wait);
+    const groups = [...byTemplate(lasting.filter((fault) => !isUsualStart(run, fault))).values()];
+    if (groups.length === 0) return findings;
+    for (const faults of groups) {
+      const regression = toRegression(run, faults, untested);
+      findings.push({ regression, pod: faults[0].pod, exposed: [], detail: "it was not tested" });
+    }
+    await rescue(run, groups, hosts);
+  }
+}
+
+async function rescue(
+  run: RunState,
+  groups: readonly TemplateFaults[],
+  hosts: ReadonlySet<string>,
+): Promise<void> {
+  const pods: PodFacts[] = [];
+  const avoided = new Set<string>();
+  for (const faults of groups) {
+    const { targets, exposed } = await readPlacement(run, faults[0].pod, hosts);
+    if (targets.length === 0) continue;
+    pods.push(...podsOf(faults));
+    for (const node of exposed) avoided.add(node);
+  }
+  if (pods.length === 0) return;
+  await steerPodsAway(run, [...avoided]);
+  await moveFailingPods(run, pods);
+}
+
+/**
+ * The confirmed regressions whose pods have left the changed nodes, to which the next drain would move them again. Also
+ * reports the templates that the user has replaced, removed or exempted.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function findKnownFaults(run: RunState): Promise<readonly PodFinding[]> {
+  if (podRegressions(run).length === 0) return [];
+  const all = await listPods(run);
+  const hosts = nodesWithChange(run);
+  const isPending = continuedHop(run) !== undefined && awaitingRepair(run).size === 0;
+  const findings: PodFinding[] = [];
+  for (const regression of podRegressions(run)) {
+    const pods = all.filter((pod) => templateKey(pod) === regression.subject);
+    const pod = pods.find((each) => !hasFinished(each) && !isExempt(run, each));
+    if (pod === undefined) {
+      reportRegression(run, {
+        ...regression,
+        evidence: { ...regression.evidence, isWaived: true },
+      });
+      continue;
+    }
+    // A pod that has stayed shows by itself whether the cause is gone.
+    const hasStayed = pods.some((each) => isActive(each) && hosts.has(each.node));
+    if (!isPending || hasStayed || !isConfirmed(regression)) continue;
+    const { exposed } = await readPlacement(run, pod, hosts);
+    findings.push({ regression, pod, exposed, detail: earlierResult });
+  }
+  return findings;
+}
+
+function nodesWithChange(run: RunState): ReadonlySet<string> {
+  const changed = run.progress.hop?.nodes.filter((each) => runsChange(run, each));
+  return new Set(changed?.map(({ node }) => node));
+}
+
+function listPods({ ports }: RunState): Promise<readonly PodFacts[]> {
+  const request = (): Promise<readonly PodFacts[]> => ports.kubernetes.listPods({});
+  return withRetry(ports, { node: "cluster", what: "its pods to be listed", request });
+}
+
+async function retest(run: RunState, regression: Regression): Promise<SignalReport | undefined> {
+  if (regression.signal !== "pods") return undefined;
+  const { subject, steadyMs = minSteadyMs } = regression;
+  const hosts = nodesWithChange(run);
+  const pods = (await listPods(run)).filter((pod) => isActive(pod) && templateKey(pod) === subject);
+  const witness = pods.find(({ node }) => run.progress.upgraded.get(node)?.isRolledBack);
+  const suspect = pods.find(({ node }) => hosts.has(node));
+  const pod = suspect ?? witness;
+  if (pod === undefined) return undefined;
+  const placement = await readPlacement(run, pod, hosts);
+  const report = (seen: Partial<Evidence>, detail: string): SignalReport | undefined => {
+    const tested = { ...regression, evidence: { ...regression.evidence, ...seen } };
+    return toReports(run, [{ regression: tested, pod, exposed: placement.exposed, detail }])[0];
+  };
+  // The cause may have ended during the rollback.
+  if (suspect !== undefined && (await worksAgain(run, suspect, steadyMs)))
+    return report({ withChange: "works" }, `pod ${pod.name} now works with the change`);
+  const test: CounterTest = { ...placement, fault: { pod, symptom: "crashing" }, steadyMs };
+  let result: TestResult = { outcome: "untested", detail: "no such pod runs without the change" };
+  if (witness !== undefined) result = await watchInPlace(run, witness, steadyMs);
+  else if (canMove(run, test)) result = await tryOnUnchangedNode(run, test);
+  return report({ withoutChange: result.outcome }, result.detail);
+}

@@ -1,0 +1,165 @@
+import { allowCommand } from "../../errors/commands";
+import { shellQuote } from "../../errors/shell-quote";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { allowEntries, lossEntry } from "../../model/allow";
+import { type Evidence, type Regression, withoutEvidence } from "../../model/regression";
+import { groupBy, nameOf } from "../../model/text";
+import type { PodFacts } from "../../workloads/pod";
+import {
+  isKind,
+  isNodeBound,
+  templateKey,
+  workloadName,
+  workloadOf,
+} from "../../workloads/workload";
+import { isConfirmed } from "../failure/judge";
+import {
+  findRegression,
+  recordedRegressions,
+  reportRegression,
+  reportWorking,
+} from "../failure/regressions";
+import type { RunState } from "../run-state";
+import { expectedStartMs } from "../workloads/start-times";
+import { awaitingRepair, describeChange, type HopStage, observedNodes } from "./changed-nodes";
+import {
+  describeFault,
+  isOnItsWay,
+  observePods,
+  type PodFault,
+  type PodObservation,
+  type TemplateFaults,
+  usualStartMs,
+} from "./pod-faults";
+import { historyOf, unchangedMs, workingMs } from "./pod-history";
+import { minSteadyMs, steadyMsFor } from "./pod-symptoms";
+import type { SignalReport } from "./signal";
+
+export function podRegressions(run: RunState): readonly Regression[] {
+  return recordedRegressions(run).filter(({ signal }) => signal === "pods");
+}
+
+export function regressionOf(run: RunState, pod: PodFacts): Regression | undefined {
+  return findRegression(run, { signal: "pods", subject: templateKey(pod) });
+}
+
+export function byTemplate(faults: readonly PodFault[]): ReadonlyMap<string, TemplateFaults> {
+  return groupBy(faults, ({ pod }) => templateKey(pod));
+}
+
+/** Observes the pods of the changed nodes once, and reports what has begun or ceased to fail. Throws PortError. */
+export async function pollPods(run: RunState, stage: HopStage): Promise<PodObservation> {
+  const observation = await observePods(run, observedNodes(run, stage));
+  const unusual = observation.faults.filter((fault) => !isUsualStart(run, fault));
+  for (const faults of byTemplate(unusual).values()) reportFaults(run, faults);
+  if (observation.hosts.size > 0) reportRecoveries(run, observation);
+  return observation;
+}
+
+export function isUsualStart(run: RunState, fault: PodFault): boolean {
+  if (!isOnItsWay(fault)) return false;
+  const expectedMs = fault.symptom === "starting" ? expectedStartMs(run, fault.pod) : 0;
+  return unchangedMs(run, fault.pod) < Math.max(usualStartMs, expectedMs);
+}
+
+function reportFaults(run: RunState, faults: TemplateFaults): void {
+  const [first, ...others] = faults.filter(({ symptom }) => symptom !== "unsteady");
+  const { pod } = first ?? faults[0];
+  const known = regressionOf(run, pod);
+  const seen = toRegression(run, first ? [first, ...others] : faults, {
+    withChange: first ? "fails" : "unknown",
+    withoutChange: "untested",
+  });
+  const isNews = first !== undefined && known?.evidence.withChange !== "keeps-failing";
+  reportRegression(run, isNews ? seen : (known ?? seen), historyOf(run, pod).since);
+}
+
+function reportRecoveries(run: RunState, { pods, faults, hosts }: PodObservation): void {
+  const skipped = new Set([...byTemplate(faults).keys(), ...awaitingRepair(run)]);
+  const ended = podRegressions(run).filter(({ subject }) => !skipped.has(subject));
+  if (ended.length === 0) return;
+  const steady = pods.filter((pod) => hosts.has(pod.node) && workingMs(run, pod) >= minSteadyMs);
+  const working = groupBy(steady, templateKey);
+  for (const regression of ended) {
+    // The pods of a node in flight have not been observed.
+    if (regression.nodes.some((node) => run.progress.nodes.inFlight.has(node))) continue;
+    if (working.has(regression.subject)) reportWorking(run, regression);
+    else if (!isConfirmed(regression)) reportRegression(run, withoutEvidence(regression));
+  }
+}
+
+/** The kubelet's backoff no longer counts a run of this length as a part of a crash loop. */
+const maxSteadyMs = 600_000;
+
+export function toRegression(
+  run: RunState,
+  faults: TemplateFaults,
+  evidence: Evidence,
+): Regression {
+  const [{ pod }] = faults;
+  // What recovers by itself needs no long observation afterwards.
+  const lasting = evidence.withChange === "keeps-failing" ? faults : [];
+  const times = lasting.map((fault) => {
+    const { wasReadyMs = 0 } = historyOf(run, fault.pod);
+    return fault.symptom === "no-longer-ready"
+      ? 2 * wasReadyMs + minSteadyMs
+      : steadyMsFor(fault.pod);
+  });
+  const steadyMs = Math.max(regressionOf(run, pod)?.steadyMs ?? 0, ...times);
+  return {
+    signal: "pods",
+    subject: templateKey(pod),
+    nodes: [...new Set(faults.map((fault) => fault.pod.node))],
+    symptom: describeFault(faults[0]),
+    impact: isNodeBound(workloadOf(pod)) ? "node" : "workload",
+    evidence,
+    steadyMs: Math.round(Math.min(steadyMs, maxSteadyMs)),
+  };
+}
+
+export interface PodFinding {
+  readonly regression: Regression;
+  /** Any pod of the template. */
+  readonly pod: PodFacts;
+  readonly exposed: readonly string[];
+  /** A clause: where the template works, or why that is not known. */
+  readonly detail: string;
+}
+
+/** Each error names all of the failing workloads. */
+export function toReports(run: RunState, findings: readonly PodFinding[]): readonly SignalReport[] {
+  return findings.map((finding) => ({
+    ...finding.regression,
+    exposed: finding.exposed,
+    toError: (state) => {
+      const values = errorValues(run, finding, findings);
+      return state === "confirmed"
+        ? new UpgradeError("CHANGE_BREAKS_PODS", {
+            values: { ...values, evidence: finding.detail },
+          })
+        : new UpgradeError("CHANGED_NODE_UNHEALTHY", {
+            values: { ...values, reason: finding.detail },
+          });
+    },
+  }));
+}
+
+function errorValues(run: RunState, { regression, pod }: PodFinding, all: readonly PodFinding[]) {
+  const [node = ""] = regression.nodes;
+  const host = run.progress.hop?.nodes.find((each) => each.node === node);
+  const workload = workloadOf(pod);
+  const others = new Set(all.map((each) => workloadName(each.pod)));
+  others.delete(workloadName(pod));
+  const entries = new Set(all.map((each) => lossEntry(nameOf(workloadOf(each.pod)))));
+  const canRestart = isKind(workload, "Deployment", "StatefulSet");
+  return {
+    node,
+    workload: workloadName(pod),
+    namespace: pod.namespace,
+    change: host ? describeChange(run, host) : "the change",
+    symptom: regression.symptom,
+    ...(others.size > 0 && { others: [...others].join(", ") }),
+    ...(canRestart && { restart: shellQuote(`${workload.kind.toLowerCase()}/${workload.name}`) }),
+    accept: allowCommand(allowEntries(run.request), ...entries),
+  };
+}

@@ -1,0 +1,77 @@
+import type { Regression } from "../../model/regression";
+import { isPullFailing, isStarting } from "../../workloads/failing-pods";
+import { lastStartedAt, type PodFacts } from "../../workloads/pod";
+import { concludeRegression, reportRegression, reportWorking } from "../failure/regressions";
+import type { RunState } from "../run-state";
+import { expectedStartMs } from "./start-times";
+import { describeMissing, type Loss, type Shortfall } from "./workload-recovery";
+
+const signal = "recovery";
+
+/** The kubelet reports a new container as unready within this time of its start. */
+const statusDelayMs = 30_000;
+
+/** Whether the pod has not been ready since its start, and is still within the time that it is expected to need. */
+export function isOnSchedule(run: RunState, pod: PodFacts, waitedMs: number): boolean {
+  const wasReady = (pod.readyChangedAt ?? 0) - (lastStartedAt(pod) ?? Infinity) > statusDelayMs;
+  return isStarting(pod) && !wasReady && waitedMs < expectedStartMs(run, pod);
+}
+
+/** Reports one poll of a wait for the workloads of these nodes, which began at `since`. */
+export function reportRecovery(
+  run: RunState,
+  nodes: readonly string[],
+  { losses, since }: { readonly losses: readonly Loss[]; readonly since: number },
+): void {
+  const waitedMs = run.ports.clock.now() - since;
+  const isLate = ({ unreadyPods, jobPods = [] }: Shortfall): boolean =>
+    unreadyPods.length === 0
+      ? jobPods.length === 0
+      : unreadyPods.some((pod) => !isOnSchedule(run, pod, waitedMs));
+  const affected = new Set(losses.map(({ node }) => node));
+  for (const subject of nodes) if (!affected.has(subject)) reportWorking(run, { signal, subject });
+  if (waitedMs < statusDelayMs) return;
+  for (const loss of losses) {
+    const regression = toRegression(run, loss, "fails");
+    if (regression && (loss.resources.length > 0 || loss.workloads.some(isLate)))
+      reportRegression(run, regression, since);
+  }
+}
+
+/** Reports what is still missing when the wait ends. */
+export function reportUnrecovered(run: RunState, losses: readonly Loss[]): void {
+  for (const loss of losses) {
+    const regression = toRegression(run, loss, "keeps-failing");
+    if (regression === undefined) continue;
+    reportRegression(run, regression);
+    concludeRegression(run, regression);
+  }
+}
+
+/** Undefined if nothing fails on a changed node, as when admission denies a pod or a registry lacks its image. */
+function toRegression(
+  run: RunState,
+  loss: Loss,
+  withChange: "fails" | "keeps-failing",
+): Regression | undefined {
+  const { hop, upgraded } = run.progress;
+  const changed = new Set(hop?.nodes.map(({ node }) => node));
+  const nodes = [...new Set(locate(loss))].filter(
+    (node) =>
+      (changed.has(node) || hop?.kind === "kubernetes") && !upgraded.get(node)?.isRolledBack,
+  );
+  if (nodes.length === 0) return undefined;
+  const symptom = describeMissing(loss);
+  const evidence = { withChange, withoutChange: "untested" } as const;
+  return { signal, subject: loss.node, nodes, symptom, impact: "workload", evidence };
+}
+
+/** The nodes on which the loss shows. A pod without a node may no longer fit on the one that it came from. */
+function locate({ node, isDeleted, workloads, resources, unhealthy }: Loss): readonly string[] {
+  const own = isDeleted ? [] : [node];
+  const hosts = workloads
+    .flatMap(({ unreadyPods }) => unreadyPods)
+    .filter((pod) => !isPullFailing(pod))
+    .flatMap((pod) => (pod.node === "" ? own : pod.node));
+  return resources.length + unhealthy.length > 0 ? [...own, ...hosts] : hosts;
+}
