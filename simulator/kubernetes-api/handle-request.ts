@@ -26,6 +26,7 @@ import {
   readObject,
   updateObject,
 } from "./verbs/write-objects";
+import { toWireJson } from "./wire-times";
 
 /** The dependencies of the request handlers. */
 export interface KubernetesApiSetting {
@@ -63,7 +64,7 @@ export async function handleHttpRequest(
       return;
     }
     const { code, body } = handleRequest(setting, { method, url, body: await readBody(request) });
-    sendJson(response, code, body);
+    sendJson(response, code, body, (value) => toWireJson(value, setting.calendar));
   } catch (error) {
     const apiError = toApiError(error);
     sendJson(response, apiError.code, statusOf(apiError));
@@ -88,7 +89,7 @@ function streamWatch(
       ? response
       : response.writeHead(200, { "content-type": "application/json" });
   const stop = serveWatch(setting, target, {
-    send: (line) => void open().write(`${JSON.stringify(line)}\n`),
+    send: (line) => void open().write(`${toWireJson(line, setting.calendar)}\n`),
     end: () => void open().end(),
   });
   open().flushHeaders();
@@ -252,9 +253,14 @@ function versionOf(sim: SimulatedCluster): object {
 }
 
 /** Sends a value as JSON, even if the client requested another format. */
-export function sendJson(response: ServerResponse, code: number, body: unknown): void {
+export function sendJson(
+  response: ServerResponse,
+  code: number,
+  body: unknown,
+  serialize: (value: unknown) => string = JSON.stringify,
+): void {
   if (response.destroyed) return;
   const isText = typeof body === "string";
   response.writeHead(code, { "content-type": isText ? "text/plain" : "application/json" });
-  response.end(isText ? body : JSON.stringify(body));
+  response.end(isText ? body : serialize(body));
 }

@@ -16,6 +16,7 @@ import { runScenario, tryScenario } from "./runner/run-scenario";
 import { timelineOf, type TraceEvent } from "./runner/timeline";
 import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
+import { runDrawnSeed } from "./bad-changes/run-drawn-seed";
 
 const usage = `Simulates cluster upgrades, generated from seeds.
 
@@ -199,18 +200,18 @@ async function fleet(first: number, count: number): Promise<number> {
 }
 
 async function lateFaults(first: number, count: number): Promise<number> {
-  const counts = { guilty: 0, innocent: 0, wrong: 0 };
+  const counts = new Map<string, number>();
   for (let seed = first; seed < first + count; seed += 1) {
-    const outcome = await runLateFaultSeed(seed).catch((error: unknown) => {
+    // Every fifth seed has a written scenario. Those include the faults of nodes.
+    const runSeed = seed % 5 === 0 ? runLateFaultSeed : runDrawnSeed;
+    const outcome = await runSeed(seed).catch((error: unknown) => {
       print(String(error));
-      return "wrong" as const;
+      return "wrong";
     });
-    counts[outcome] += 1;
+    counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
   }
-  print(
-    `${counts.guilty} guilty changes were stopped, ${counts.innocent} innocent ones were not rolled back, and ${counts.wrong} seeds failed.`,
-  );
-  return counts.wrong === 0 ? 0 : 1;
+  for (const outcome of [...counts.keys()].toSorted()) print(`${outcome}: ${counts.get(outcome)}`);
+  return counts.has("wrong") ? 1 : 0;
 }
 
 async function replayFleet(seed: number): Promise<number> {

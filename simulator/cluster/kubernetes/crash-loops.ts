@@ -14,12 +14,13 @@ export interface ContainerRuns {
   restartsAt?: number | undefined;
   lastRun?: { readonly startedAt: number; readonly finishedAt: number };
   crashes: number;
+  failsProbe?: boolean;
 }
 
 const runsByPod = new WeakMap<SimulatedCluster, Map<string, ContainerRuns>>();
 
 /** The first restart is immediate. Then the delay doubles (Kubernetes: Pod Lifecycle, "Container restart policy"). */
-function backoffMs(crashes: number): number {
+export function backoffMs(crashes: number): number {
   return crashes <= 1 ? 0 : Math.min(10_000 * 2 ** (crashes - 2), 300_000);
 }
 
@@ -95,13 +96,13 @@ function wakeAt(sim: SimulatedCluster, runs: ContainerRuns, at: number): void {
   reconcileAfter(sim, at - sim.clock.now());
 }
 
-/** The pod with the states and restart counts of its containers. Like one without a probe, it is ready while they run. */
+/** The pod with the states and restart counts of its containers. */
 export function withRuns(pod: KubernetesObject, runs: ContainerRuns): KubernetesObject {
   const { restartCount, startedAt, restartsAt, lastRun } = runs;
   const state =
     restartsAt === undefined
       ? { running: { startedAt: timestampAt(startedAt) } }
-      : { waiting: { reason: "CrashLoopBackOff" } };
+      : { waiting: { reason: runs.crashes > 0 ? "CrashLoopBackOff" : "ContainerCreating" } };
   const terminated = lastRun && {
     exitCode: 1,
     startedAt: timestampAt(lastRun.startedAt),
@@ -114,5 +115,6 @@ export function withRuns(pod: KubernetesObject, runs: ContainerRuns): Kubernetes
     state,
     ...(terminated && { lastState: { terminated } }),
   }));
-  return { ...pod, status: { ...status, phase: "Running", containerStatuses } };
+  const phase = restartsAt !== undefined && lastRun === undefined ? "Pending" : "Running";
+  return { ...pod, status: { ...status, phase, containerStatuses } };
 }

@@ -5,6 +5,7 @@ import { internalsOf, reconcileAfter } from "../internals";
 import { copyJson } from "../json";
 import type { KubernetesObject } from "../object-store";
 import type { SimulatedCluster, SimulatedNode } from "../types";
+import { advanceProgram } from "./container-programs";
 import { advanceRuns, withRuns } from "./crash-loops";
 import { silenceOf, silentFor, unreachableToleration } from "./node-objects";
 import { behaviorOf } from "./pod-behavior";
@@ -223,10 +224,10 @@ function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: Kubernete
   restartAfterReboot(sim, node, pod);
   const { runSeconds = Infinity, isNeverReady = false } = behaviorOf(pod);
   const readyAt = internals.podReadyAt.get(uid) ?? 0;
-  const runs = advanceRuns(sim, node, pod, readyAt);
+  const runs = advanceProgram(sim, node, pod, readyAt) ?? advanceRuns(sim, node, pod, readyAt);
   if (runs !== undefined) {
     internals.store.write(
-      withRuns(withPodReadiness(sim, pod, runs.restartsAt === undefined), runs),
+      withRuns(withPodReadiness(sim, pod, runs.restartsAt === undefined && !runs.failsProbe), runs),
     );
     return;
   }

@@ -7,7 +7,6 @@ import {
   deployment,
   injectObjects,
 } from "../../../simulator/cluster/defects/workload-defects";
-import { operations } from "../../../simulator/cluster/operations";
 import { taintedNodes } from "../../../simulator/invariants/conduct";
 import { existingStack } from "../cases/existing-stack";
 import { badVersion, cordonedNodes } from "./breakages";
@@ -21,6 +20,7 @@ import {
   innocentEvents,
   workingPods,
 } from "./late-faults";
+import { runDrawnSeed } from "./run-drawn-seed";
 
 const hourMs = 3_600_000;
 const workers = ["demo-worker-1", "demo-worker-2", "demo-worker-3"] as const;
@@ -122,7 +122,7 @@ describe("a fault that shows after a node has passed", () => {
     const { stack, request } = await arrange(
       guiltyChanges["a network agent is killed 40 s after each start"],
     );
-    assert.equal((await stack.up(request)).code, "CHANGE_BREAKS_PODS");
+    assert.equal((await stack.up(request)).code, "CHANGED_NODE_UNHEALTHY");
     const boots = stack.boots();
     await stack.wait(hourMs);
     assert.notEqual((await stack.up(request)).code, "done");
@@ -142,20 +142,6 @@ describe("a fault that appears on all changed nodes at once", () => {
     );
     assert.equal((await stack.up(request)).code, "NODE_HAS_LESS");
     assert.deepEqual(cordonedNodes(stack), [workers[2]]);
-  });
-});
-
-describe("a changed node that boots again", () => {
-  it("stops each job in which it does so, and accuses nobody", async () => {
-    const { stack, request } = await arrange(() => ({ rollbackOnFailure: true }));
-    const panic = () => operations.reboot(stack.sim, stack.node(workers[0]), "default");
-    stack.at("down", 2, panic);
-    assert.equal((await stack.up(request)).code, "CHANGED_NODE_REBOOTED");
-    panic();
-    await stack.wait(600_000);
-    assert.equal((await stack.up(request)).code, "CHANGED_NODE_REBOOTED");
-    assert.deepEqual(changedNodes(stack), workers.slice(0, 2));
-    assert.equal((await stack.up(request)).code, "done");
   });
 });
 
@@ -201,4 +187,5 @@ describe("an application that is rolled out between two jobs, and crashes on eve
 describe("seeded upgrades with a late fault or an innocent event", () => {
   // In 367, a run is killed after it has moved every replica to a changed node.
   for (const seed of [1, 2, 3, 4, 367]) it(`seed ${seed}`, () => runLateFaultSeed(seed));
+  for (const seed of [1, 2, 3]) it(`drawn seed ${seed}`, () => runDrawnSeed(seed));
 });

@@ -63,7 +63,7 @@ describe("rollbackOnFailure", () => {
     assert.match(text, /config set talosVersion 1\.13\.0/);
   });
 
-  it("contains a node that stays broken, and releases it once it is healthy", async () => {
+  it("contains a node that stays broken, and upgrades it once it is healthy", async () => {
     const stack = await existingStack({ workers: 2 });
     const request = { ...upgrade, nodes: [worker] };
     let repair = (): void => undefined;
@@ -73,12 +73,12 @@ describe("rollbackOnFailure", () => {
       () => (repair = armFault(stack.sim, { kind: "kubelet-not-ready", node: worker })),
     );
     assert.equal((await stack.up(request)).code, "ROLLBACK_DID_NOT_HELP");
-    assert.equal((await stack.up(request)).code, "NODE_FELL_BACK_BEFORE");
+    assert.equal((await stack.up(request)).code, "HEALTH_CHECK_FAILED");
     assert.deepEqual(cordonedNodes(stack), [worker]);
     repair();
     await stack.wait(600_000);
-    assert.equal((await stack.up(request)).code, "NODE_FELL_BACK_BEFORE");
-    assertRestored(stack, crash);
+    assert.equal((await stack.up(request)).code, "done");
+    assert.deepEqual(cordonedNodes(stack), []);
     assert.equal(stack.logged("rollback").length, 1);
   });
 

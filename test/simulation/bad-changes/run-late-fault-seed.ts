@@ -6,6 +6,7 @@ import { badVersion } from "./breakages";
 import { type Arrange, changedNodes, guiltyChanges, innocentEvents } from "./late-faults";
 import { guiltyLosses, innocentLosses } from "./node-losses";
 import { watchSafety } from "./invariants";
+import type { SeedOutcome } from "./run-drawn-seed";
 
 const jobs = 3;
 
@@ -17,7 +18,7 @@ const innocent: readonly Record<string, Arrange>[] = [innocentEvents, innocentLo
  * Hourly jobs meet a change that breaks pods or nodes later, or a failure that has another cause. The first job may be killed. The
  * seed knows which it is, so the product's own verdict plays no part.
  */
-export async function runLateFaultSeed(seed: number): Promise<"guilty" | "innocent"> {
+export async function runLateFaultSeed(seed: number): Promise<SeedOutcome> {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1));
   const pick = <T>(items: readonly T[]): T => items[random.integer(items.length)] ?? assert.fail();
   const isGuilty = happens(random, 50);
@@ -53,5 +54,5 @@ export async function runLateFaultSeed(seed: number): Promise<"guilty" | "innoce
       [],
       `An innocent change was rolled back: ${scenario}`,
     );
-  return isGuilty ? "guilty" : "innocent";
+  return isGuilty ? "guilty, stopped" : "innocent, not rolled back";
 }

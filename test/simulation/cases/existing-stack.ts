@@ -16,11 +16,16 @@ export async function existingStack(options: CreateClusterOptions = {}, created:
   const lines: string[] = [];
   const commands: string[] = [];
   const outcomes: string[] = [];
+  const posts: string[] = [];
   const stack = simulatedStack(
     { ...versions, workers: 1, workloads: [], ...options },
     {
       onLine: ({ text }) => void lines.push(text),
       external: {
+        send: ({ body = "" }) => {
+          posts.push(body);
+          return { status: 200, text: "" };
+        },
         run: ({ command: [name = ""], environment }) => {
           commands.push(name);
           outcomes.push(environment?.["UPGRADE_OUTCOME"] ?? "");
@@ -40,6 +45,8 @@ export async function existingStack(options: CreateClusterOptions = {}, created:
     commands,
     /** What each of the commands got as UPGRADE_OUTCOME. */
     outcomes,
+    /** The bodies of HTTP requests, such as those to webhooks. */
+    posts,
     names,
     up,
     logged,
