@@ -28,7 +28,6 @@ import { allowEntries, downgradeEntry } from "../model/allow";
 import type { Node } from "../model/node";
 import type { Version } from "../model/version";
 import { kubernetesPatchAdvice, previousTalosVersion, wayBackCommands } from "./way-back-advice";
-
 import { kindOfCode } from "./failure/error-kinds";
 
 interface Failure {

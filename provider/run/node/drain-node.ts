@@ -24,8 +24,7 @@ import type { PodFacts } from "../../workloads/pod";
 import { findMovedPodFailure, isLastWorkingReplica } from "../observation/moved-pods";
 import { readVolumeClients } from "../../disruption/volume-servers";
 import type { SurgeTask } from "../drain/await-replacements";
-import { isRepairing } from "../begun-hop";
-import { recordedRegressions } from "../failure/regressions";
+import { mayBeSlow } from "../workloads/start-times";
 
 /** Refuses pods that the drain may not evict, before anything is changed. */
 export function checkDrainAllowed(
@@ -104,11 +103,11 @@ async function movePods(
   }
 }
 
-/** Whether the pod is among those that this node's rollback or repair is meant to bring back. */
+/** Whether the pod is among those that this node's rollback is meant to bring back. */
 function failsWithChange(run: RunState, pod: PodFacts): boolean {
-  const regressions = [...recordedRegressions(run), ...(run.unresolved.hop?.regressions ?? [])];
-  const isAffected = regressions.some(({ nodes }) => nodes.includes(pod.node));
-  return !pod.ready && isAffected && (isReverting(run) || isRepairing(run));
+  if (!isReverting(run) || pod.ready) return false;
+  // A database that is still recovering its data keeps the protection of its PDB.
+  return !mayBeSlow(run, pod);
 }
 
 async function drainNode(

@@ -1,4 +1,4 @@
-import { timeOfDay, unlessPortError } from "../../ports";
+import { unlessPortError } from "../../ports";
 import { failuresOf, runChecks } from "../../verify/check";
 import { asWaiting } from "../../verify/wait-for";
 import { expectationOf } from "../checks";
@@ -6,7 +6,7 @@ import { findLosses, probeRecovery } from "../workloads/workload-baseline";
 import type { Shortfall } from "../workloads/workload-recovery";
 import type { NodeTurn } from "./node-turn";
 import { awaitNodeReady, checkReady } from "./verify-node";
-import { isPullFailing, isStarting } from "../../workloads/failing-pods";
+import { isPullFailing } from "../../workloads/failing-pods";
 import {
   controlPlaneComponents,
   diagnostics,
@@ -17,12 +17,10 @@ import {
   servicesHealthy,
 } from "../../verify/checks";
 import { UpgradeError } from "../../errors/upgrade-error";
-import type { PodFacts } from "../../workloads/pod";
 import { followNode } from "../follow-node";
 import { wasHealthy } from "../observation/working-templates";
-import type { RunState } from "../run-state";
 import { awaitOwnPods } from "../workloads/own-pods";
-import { expectedStartMs, needsOperator } from "../workloads/start-times";
+import { mayBeSlow } from "../workloads/start-times";
 
 /** Whether something that fails was seen on the node itself. A request that fails counts for nothing. */
 export async function showsFault(turn: NodeTurn): Promise<boolean> {
@@ -51,16 +49,6 @@ async function hasFailingPods({ run, change: { node } }: NodeTurn): Promise<bool
     if (!failing.every((pod) => run.progress.upgraded.has(pod.node))) return false;
     return failing.some((pod) => pod.node === node && wasHealthy(run, pod));
   });
-}
-
-/** The pod may have started a little after the wait for it. */
-const startSlack = 0.9;
-
-function mayBeSlow(run: RunState, pod: PodFacts): boolean {
-  if (!isStarting(pod)) return false;
-  const limitMs = Math.max(run.request.timeouts.recoveryMs, expectedStartMs(run, pod));
-  const unreadyMs = timeOfDay(run.ports.clock) - (pod.readyChangedAt ?? Infinity);
-  return needsOperator(run, pod) || unreadyMs < startSlack * limitMs;
 }
 
 /** A DaemonSet's pod or a static pod was ready here before the change. Only a registry can be blamed instead. */

@@ -50,6 +50,7 @@ import { isOfBoot } from "../failure/error-kinds";
 import { concludeRegression, judgedNodes } from "../failure/regressions";
 import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
 import { observeFailedTurn } from "./observe-failure";
+import { maxPassAgeMs } from "../../verify/await-conditions";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -173,7 +174,13 @@ async function takeOutOfService(turn: NodeTurn): Promise<void> {
   await completeNodeBaseline(run, node);
 
   await renewBackup(run);
+  const observedAt = run.ports.clock.now();
   await awaitNodeConditions(run, node, "drained");
+  if (run.ports.clock.now() - observedAt > maxPassAgeMs) {
+    // The conditions may have waited for a changed node that has rebooted by itself.
+    await requireChangedNodesHealthy(run);
+    await awaitNodeConditions(run, node, "drained");
+  }
   await requireNoCoveredPod(run.ports, { node: node.name, replaced: turn.replaced });
   await warnOfRemainingWork(run, node.name);
   throwIfStopped(run, beforeDown(node.name));

@@ -110,7 +110,7 @@ function replacementFinder(
     if (!replacement?.node) return { kind: "waiting", reason: "no replacement is scheduled" };
     if (unchanged.includes(replacement.node)) return replacement;
     const detail = `its replacement was scheduled on ${replacement.node}, which has the change too`;
-    return { kind: "passed", value: { outcome: "untested", detail } };
+    return { kind: "passed", value: { outcome: "needs-rollback", detail } };
   };
 }
 

@@ -80,7 +80,7 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   }
 
   const worksElsewhere = countWorkingNodes(run, test, suspected) >= suspected.nodes.length;
-  const isMoved = canMove(run, test);
+  const isMoved = canMove(run, test) && !notBefore.has(template);
   if (isMoved) {
     // After a kill, the next run must know how long to watch this template.
     reportRegression(run, suspected);
@@ -101,7 +101,8 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
     run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
     return undefined;
   }
-  if (!isMoved && !notBefore.has(template)) {
+  const hasStayed = !isMoved || outcome === "needs-rollback";
+  if (hasStayed && !notBefore.has(template)) {
     notBefore.set(template, run.ports.clock.now() + remainingRecoveryMs(run, pod));
     return undefined;
   }

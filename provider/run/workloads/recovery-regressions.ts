@@ -1,21 +1,14 @@
 import type { Regression } from "../../model/regression";
-import { isPullFailing, isStarting } from "../../workloads/failing-pods";
-import { lastStartedAt, type PodFacts } from "../../workloads/pod";
+import { isPullFailing } from "../../workloads/failing-pods";
 import { concludeRegression, reportRegression, reportWorking } from "../failure/regressions";
 import type { RunState } from "../run-state";
-import { expectedStartMs } from "./start-times";
+import { isOnSchedule } from "./start-times";
 import { describeMissing, type Loss, type Shortfall } from "./workload-recovery";
 
 const signal = "recovery";
 
-/** The kubelet reports a new container as unready within this time of its start. */
-const statusDelayMs = 30_000;
-
-/** Whether the pod has not been ready since its start, and is still within the time that it is expected to need. */
-export function isOnSchedule(run: RunState, pod: PodFacts, waitedMs: number): boolean {
-  const wasReady = (pod.readyChangedAt ?? 0) - (lastStartedAt(pod) ?? Infinity) > statusDelayMs;
-  return isStarting(pod) && !wasReady && waitedMs < expectedStartMs(run, pod);
-}
+/** Any pod is unready for this long after a reboot or an eviction. */
+const usualRecoveryMs = 30_000;
 
 /** Reports one poll of a wait for the workloads of these nodes, which began at `since`. */
 export function reportRecovery(
@@ -30,7 +23,7 @@ export function reportRecovery(
       : unreadyPods.some((pod) => !isOnSchedule(run, pod, waitedMs));
   const affected = new Set(losses.map(({ node }) => node));
   for (const subject of nodes) if (!affected.has(subject)) reportWorking(run, { signal, subject });
-  if (waitedMs < statusDelayMs) return;
+  if (waitedMs < usualRecoveryMs) return;
   for (const loss of losses) {
     const regression = toRegression(run, loss, "fails");
     if (regression && (loss.resources.length > 0 || loss.workloads.some(isLate)))

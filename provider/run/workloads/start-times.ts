@@ -3,6 +3,8 @@ import { findAdvice } from "../../add-ons/match";
 import { lastStartedAt, type PodFacts } from "../../workloads/pod";
 import { isStateful, workloadName, workloadOf } from "../../workloads/workload";
 import { perRun, type RunState } from "../run-state";
+import { timeOfDay } from "../../ports";
+import { isStarting } from "../../workloads/failing-pods";
 
 /** The shortest time that a pod of each workload took from its start until it was ready. */
 const startTimes = perRun(() => new Map<string, number>());
@@ -30,4 +32,29 @@ export function expectedStartMs(run: RunState, pod: PodFacts): number {
 /** Whether the pod stays unready until someone acts, like a sealed Vault member. */
 export function needsOperator({ request }: RunState, pod: PodFacts): boolean {
   return findAdvice(knownAddOns(request), pod, "unready") !== undefined;
+}
+
+/** The kubelet reports a new container as unready within this time of its start. */
+const statusDelayMs = 30_000;
+
+/** Whether the pod runs, and has not been ready since its start. */
+function isFirstStart(pod: PodFacts): boolean {
+  const wasReady = (pod.readyChangedAt ?? 0) - (lastStartedAt(pod) ?? Infinity) > statusDelayMs;
+  return isStarting(pod) && !wasReady;
+}
+
+/** Whether a pod that is not ready after this wait is still within the time that it is expected to need. */
+export function isOnSchedule(run: RunState, pod: PodFacts, waitedMs: number): boolean {
+  return isFirstStart(pod) && waitedMs < expectedStartMs(run, pod);
+}
+
+/** The pod may have started a little after the wait for it. */
+const startSlack = 0.9;
+
+/** Whether an unready pod has not yet used up its time to start. */
+export function mayBeSlow(run: RunState, pod: PodFacts): boolean {
+  if (!isFirstStart(pod)) return false;
+  const limitMs = Math.max(run.request.timeouts.recoveryMs, expectedStartMs(run, pod));
+  const unreadyMs = timeOfDay(run.ports.clock) - (pod.readyChangedAt ?? Infinity);
+  return needsOperator(run, pod) || unreadyMs < startSlack * limitMs;
 }

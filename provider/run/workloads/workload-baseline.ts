@@ -37,8 +37,8 @@ import {
 import { scopeFor } from "../../workloads/workload-cache";
 import { type CachedReads, isBroken, newCachedReads } from "./cached-reads";
 import { doubleTimeoutCommand } from "../../errors/commands";
-import { isOnSchedule, reportRecovery, reportUnrecovered } from "./recovery-regressions";
-import { recordStartTime } from "./start-times";
+import { reportRecovery, reportUnrecovered } from "./recovery-regressions";
+import { isOnSchedule, recordStartTime } from "./start-times";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.

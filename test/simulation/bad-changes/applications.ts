@@ -87,6 +87,14 @@ export async function stackWithApplications(shape: Shape, settings: Properties =
           { maxUnavailable: 1, selector: { matchLabels: { app } } },
         ),
       ]),
+    /** What the refusal advises if a PDB protects a failing pod. */
+    allowUnhealthyEvictions: () => {
+      for (const pdb of sim.kubernetes.list("PodDisruptionBudget"))
+        store.update({
+          ...pdb,
+          spec: { ...(pdb.spec as object), unhealthyPodEvictionPolicy: "AlwaysAllow" },
+        });
+    },
     /** The part of a pod's spec that binds it to the node. */
     volumeOn: (node: string, claimName = "data") => {
       injectObjects(sim, localVolume(claimName, node));

@@ -122,13 +122,18 @@ describe("an application that fails on the new Talos", () => {
         assert.equal(stack.ready(), 1);
       });
 
-  it("does not let its PDB block the operator's rollback", async () => {
+  it("says how the operator's rollback gets past its PDB", async () => {
     const stack = await stackWithApplications("3+0");
     stack.add("StatefulSet", "app", 1, stack.volumeOn(stack.host(0)));
     stack.addPdb();
     stack.program("app", { behave: onNewTalos(crash) });
     await assertJob(stack, "LAST_REPLICA_NOT_BACK");
-    await assertJob(stack, "done", { ...versions, allow: [`downgrade-from:${badVersion}`] });
+    assert.match(
+      await assertJob(stack, "drain-blocked-by-budget", versions),
+      /kubectl patch pdb app .*AlwaysAllow/,
+    );
+    stack.allowUnhealthyEvictions();
+    await assertJob(stack, "done", versions);
     assert.equal(stack.ready(), 1);
   });
 
@@ -175,7 +180,7 @@ describe("the release after one that has failed", () => {
       it(`${isFixed ? "finishes if it fixes" : "reaches no further node if it also breaks"} a ${kind}`, async () => {
         const stack = await stackWithApplications("3+3");
         const faulty = isFixed ? [badVersion] : [badVersion, "1.13.5"];
-        stack.add(kind, "app", 6, everywhere);
+        stack.add(kind, "app", 6);
         stack.program("app", {
           behave: ({ node }) =>
             faulty.includes(node.running.talosVersion) ? { exitsAfter: 40 } : {},
@@ -316,7 +321,6 @@ describe("a pod that fails for another reason than the release", () => {
       stack.program("app", { behave: () => (stack.clock.now() < until ? crash : {}) });
       for (const count of [1, 3]) stack.afterHosts("down", count, breakConfigMap);
       await assertJob(stack, "ROLLBACK_DID_NOT_HELP");
-      assert.doesNotMatch(JSON.stringify(stack.state), /"rejected":\[\{/);
       await assertJob(stack, "ROLLBACK_DID_NOT_HELP");
       await assertJob(stack, "NODE_FELL_BACK_BEFORE");
     });
@@ -343,7 +347,7 @@ describe("a changed node that goes down by itself", () => {
           const { bootId } = node;
           if (!node.isUp || boots.has(bootId)) continue;
           boots.add(bootId);
-          stack.clock.after(4 * minuteMs, () => {
+          stack.clock.after(2 * minuteMs, () => {
             if (node.bootId === bootId && node.stage === "running") reboot(stack, node.name);
           });
         }

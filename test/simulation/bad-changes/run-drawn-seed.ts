@@ -59,6 +59,7 @@ export async function runDrawnSeed(seed: number): Promise<SeedOutcome> {
   const checker = watchSafety(stack);
   let installed: string | undefined;
   for (const talosVersion of [badVersion, badVersion, last, ...(isGuilty ? [] : [last])]) {
+    if (talosVersion !== badVersion) stack.allowUnhealthyEvictions();
     const { code } = await stack.nextJob({ talosVersion });
     codes.push(code);
     if (code !== "done") continue;

@@ -22,9 +22,9 @@ export async function existingStack(options: CreateClusterOptions = {}, created:
     {
       onLine: ({ text }) => void lines.push(text),
       external: {
-        send: ({ body = "" }) => {
-          posts.push(body);
-          return { status: 200, text: "" };
+        send: ({ body }) => {
+          posts.push(JSON.stringify(body));
+          return { status: 200, text: "{}" };
         },
         run: ({ command: [name = ""], environment }) => {
           commands.push(name);

@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { type Regression, withoutEvidence } from "../../../../provider/model/regression";
+import { judge } from "../../../../provider/run/failure/judge";
+import {
+  convertVerdicts,
+  fitRegressions,
+  regressionsSchema,
+} from "../../../../provider/state/recorded-regressions";
+
+describe("the regressions in a run record", () => {
+  it("fit their limit, and keep the strongest evidence readable", () => {
+    const confirmed: Regression = {
+      signal: "pods",
+      subject: "last",
+      nodes: Array.from({ length: 200 }, (_, index) => `worker-${index}`),
+      symptom: "x".repeat(10_000),
+      impact: "workload",
+      evidence: { withChange: "keeps-failing", withoutChange: "works" },
+    };
+    const others = Array.from({ length: 500 }, (_, index) =>
+      withoutEvidence({ ...confirmed, subject: `${index}` }),
+    );
+    const text = JSON.stringify(fitRegressions([...others, confirmed]));
+    assert.ok(text.length < 6_200);
+    assert.equal(regressionsSchema.parse(JSON.parse(text))[0]?.subject, "last");
+  });
+
+  for (const [verdicts, state, contained] of [
+    [{ fault: { template: "web", isNodeBound: false } }, "confirmed", []],
+    [{ fault: { template: "agent", isNodeBound: true } }, "confirmed", ["w"]],
+    [{ loss: { signal: "link", isGuilty: true } }, "confirmed", ["w"]],
+    [{ loss: { signal: "link", isGuilty: false } }, "open", []],
+  ] as const)
+    it(`are ${state} if 0.5.0 stored ${JSON.stringify(verdicts)}`, () => {
+      const judged = convertVerdicts({ node: "w", ...verdicts }).map(judge);
+      assert.deepEqual(
+        judged.map((each) => [each.state, each.contained]),
+        [[state, contained]],
+      );
+    });
+});
