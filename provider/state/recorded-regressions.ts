@@ -8,6 +8,7 @@ import {
   resultsWithoutChange,
 } from "../model/regression";
 import { orAbsent, validItems } from "./lenient-schemas";
+import type { LossSignal } from "../model/unresolved";
 
 const maxLength = 6_144;
 const maxNodes = 8;
@@ -53,10 +54,10 @@ function weightOf({ evidence: { withChange, withoutChange } }: Regression): numb
 }
 
 /** What version 0.5.0 stored on a changed node. */
-interface LegacyVerdicts {
+export interface LegacyVerdicts {
   readonly node: string;
   readonly fault?: { readonly template: string; readonly isNodeBound: boolean } | undefined;
-  readonly loss?: { readonly signal: string; readonly isGuilty: boolean } | undefined;
+  readonly loss?: { readonly signal: LossSignal; readonly isGuilty: boolean } | undefined;
 }
 
 export function convertVerdicts({ node, fault, loss }: LegacyVerdicts): readonly Regression[] {

@@ -7,6 +7,7 @@ export const safetyModules: readonly string[] = [
   "provider/gate",
   "provider/run/conditions",
   "provider/run/etcd/quorum.ts",
+  "provider/run/failure/judge.ts",
   "provider/state",
   "provider/workloads",
 ];

@@ -22,6 +22,7 @@ import type { parseReleaseData } from "../../../provider/releases/schema";
 import type * as hooks from "../../../provider/run/notify/webhooks";
 import type * as nodeAnnotations from "../../../provider/run/node/fallback";
 import type { Check } from "../../../provider/verify/check";
+import type { LegacyVerdicts } from "../../../provider/state/recorded-regressions";
 
 // The compiler API reads these tuples by position. Labels are string literals, so no rename changes them.
 
@@ -43,6 +44,7 @@ export type PublicData = [
   ["stored durations", typeof durationsFile],
   ["stored lease-progress", typeof progressText],
   ["stored lease-record", typeof leaseRecord],
+  ["stored lease-record", { hop: { nodes: LegacyVerdicts[] } }],
   ["stored lease-stop-request", typeof withStopRequest],
   ["stored manifest", typeof manifestText],
   ["stored node-annotations", typeof nodeAnnotations],
