@@ -33,6 +33,11 @@ export function awaitingRepair(run: RunState): ReadonlySet<string> {
   return new Set(isAwaited ? regressions.map(({ subject }) => subject) : []);
 }
 
+/** The parallel workers whose change has begun, and that are not back in service yet. */
+export function changingNodes({ progress: { hop, nodes } }: RunState): readonly string[] {
+  return (hop?.nodes ?? []).map(({ node }) => node).filter((node) => nodes.inFlight.has(node));
+}
+
 /** A downgrade is the way back, which no comparison may hold up. */
 export function isDowngraded({ progress }: RunState, { from }: ChangedNode): boolean {
   return isOlder(progress.hop?.to ?? from, from);

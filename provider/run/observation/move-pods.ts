@@ -13,7 +13,7 @@ import { liveScheduler } from "../drain/assess";
 import { evictFailingPod } from "../drain/evict-failing";
 import { removeTaints } from "../drain/taints";
 import type { RunState } from "../run-state";
-import { unchangedNodes } from "./changed-nodes";
+import { changingNodes, unchangedNodes } from "./changed-nodes";
 
 const intervalMs = 2_000;
 
@@ -45,7 +45,9 @@ export async function readPlacement(
   const hosts = new Set(siblings.map(({ node }) => node));
   return {
     siblings,
-    exposed: [...changed].filter((node) => hosts.has(node) || schedulable.has(node)),
+    exposed: [...changed, ...changingNodes(run)].filter(
+      (node) => hosts.has(node) || schedulable.has(node),
+    ),
     targets: unchangedNodes(run).filter((node) => schedulable.has(node)),
   };
 }

@@ -9,7 +9,13 @@ import { findNode } from "../drain/cordon";
 import { findRegression, reportRegression } from "../failure/regressions";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
-import { describeChange, type ObservedNode, observedNodes, unchangedNodes } from "./changed-nodes";
+import {
+  changingNodes,
+  describeChange,
+  type ObservedNode,
+  observedNodes,
+  unchangedNodes,
+} from "./changed-nodes";
 import type { Selection, Signal, SignalReport } from "./signal";
 
 /** A changed node must not reboot by itself. */
@@ -40,7 +46,8 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
     const evidence = { ...regression.evidence, ...compareNodes(run, changed, { before, after }) };
     const values = { node: observed.node, change: describeChange(run, observed) };
     const toError = (): UpgradeError => new UpgradeError("CHANGED_NODE_REBOOTED", { values });
-    const exposed = changed.filter((each) => hasRebooted(each, after)).map(({ node }) => node);
+    // The nodes that were changed later have had less time to fail.
+    const exposed = [...changed.map(({ node }) => node), ...changingNodes(run)];
     return [{ ...regression, evidence, exposed, toError }];
   }
   return [];

@@ -90,7 +90,8 @@ async function upgradeAllWorkers(run: RunState, deadlineMs: number): Promise<voi
   const results = await rollWorkers(run, deadlineMs);
   // After a stop, every worker that had not gone down yet reports it. A failure matters more.
   const failures = results.filter(({ error }) => !isStop(error));
-  if (failures.length > 1) throw workersFailedError(failures);
+  // A regression stops every worker with the same error.
+  if (new Set(failures.map(({ error }) => error)).size > 1) throw workersFailedError(failures);
   const reported = failures[0] ?? results[0];
   if (reported !== undefined) throw reported.error;
 }
