@@ -24,6 +24,7 @@ import type { Installer } from "./ports/installer";
 import type { EmitProgress } from "./model/progress-event";
 import type { InventoryReader } from "./ports/inventory";
 import type { NodeLogs } from "./ports/node-logs";
+import type { Pressure } from "./model/pressure";
 
 /** A failed call of a Talos or Kubernetes port. Adapters map their protocol's codes to these kinds. */
 export interface PortFailure {
@@ -258,6 +259,8 @@ export interface KubernetesNodeFacts {
   readonly times?: { readonly created: number; readonly readyChanged: number };
   /** Present if it has `waitingTaint`. */
   readonly hasWaitingTaint?: true;
+  /** Absent if it has no pressure condition. */
+  readonly pressure?: readonly Pressure[];
 }
 
 /** A taint without a value. */

@@ -584,7 +584,8 @@ export interface TalosClusterVersionArgs {
    * `retry-fallback:<node>` accepts the image that failed on this node, and `retry-fallback:<version>` a Talos version that failed on any node.
    * `lose-workload:<namespace>/<name>` lets a workload go down that cannot start again, and does not wait for it.
    * `accept-loss:<signal>@<version>` lets nodes on this Talos version lose their `pod-network`, `link`, `bond-member`,
-   * `default-route`, `resolvers` or `extension-service`.
+   * `default-route`, `resolvers`, `extension-service` or the Kubernetes `endpoint`, or have `node-pressure`.
+   * `reset-manifest:<kind>/<namespace>/<name>` gives up your edits of an object that Talos ships.
    * `retry-configuration:<id>` activates staged configurations that were held back after a failure. Default: none.
    */
   allow?: pulumi.Input<
@@ -595,6 +596,7 @@ export interface TalosClusterVersionArgs {
       | `retry-configuration:${string}`
       | `lose-workload:${string}`
       | `accept-loss:${string}`
+      | `reset-manifest:${string}`
     >[]
   >;
   /**

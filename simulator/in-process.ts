@@ -37,6 +37,7 @@ import type { SimulatedCluster, SimulatedNode } from "./cluster/types";
 import { describeEvent } from "../provider/model/progress-event";
 import { liveApiServers } from "./kubernetes-api/kubernetes-api";
 import { defectsOfKind } from "./cluster/defects/passive-defects";
+import type { KubernetesEndpoint } from "../provider/ports/endpoints";
 
 export interface InProcessOptions {
   /** Version of the simulated talosctl, which determines the upgrade API that it uses. */
@@ -62,6 +63,7 @@ interface RecordingReporter extends Reporter {
 export interface InProcess extends Ports {
   readonly talosInspection: TalosInspection;
   readonly kubernetesInspection: KubernetesInspection;
+  readonly endpoints: () => readonly KubernetesEndpoint[];
   readonly leases: Leases;
   readonly journals: Journals;
   readonly reporter: RecordingReporter;
@@ -93,6 +95,7 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
     kubernetes: kubernetesApi("", { ...kubernetes, nodeClient }),
     talosInspection: talosInspectionPort(sim, lifetime),
     kubernetesInspection: kubernetesInspection("", kubernetes),
+    endpoints: () => [clusterEndpoint(sim)],
     leases: kubernetesLeases("", kubernetes),
     journals: kubernetesJournals("", kubernetes),
     clock,
@@ -106,6 +109,20 @@ export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions)
     },
   };
   return options.process === undefined ? ports : withCallLogging(sim, options.process, ports);
+}
+
+function clusterEndpoint(sim: SimulatedCluster): KubernetesEndpoint {
+  const isSkipped = ({ running }: SimulatedNode): boolean =>
+    defectsOfKind(sim, "endpoint-skips-nodes").some(
+      ({ talosVersion = running.talosVersion }) => talosVersion === running.talosVersion,
+    );
+  const hasBackend = (): boolean => !liveApiServers(sim).every(isSkipped);
+  return {
+    name: "cluster",
+    host: "kubernetes:6443",
+    workedAtStart: hasBackend(),
+    responds: () => Promise.resolve(hasBackend()),
+  };
 }
 
 /** Cached, because a run polls the same paths. The handlers only read the result. */

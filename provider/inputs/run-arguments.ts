@@ -12,7 +12,7 @@ import {
   resetPrefix,
 } from "../model/allow";
 import { parseVersion, type Version } from "../model/version";
-import { lossSignals } from "../model/unresolved";
+import { acceptableLosses } from "../model/unresolved";
 import { expandDays } from "./weekdays";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
@@ -115,10 +115,10 @@ export function readAllowance(value: string): Allowance | string {
   }
   if (value.startsWith(acceptLossPrefix)) {
     const [name, release = ""] = value.slice(acceptLossPrefix.length).trim().split("@");
-    const signal = lossSignals.find((each) => each === name);
+    const signal = acceptableLosses.find((each) => each === name);
     const version = parseVersion(release);
     if (signal === undefined || version === undefined)
-      return `needs one of ${lossSignals.join(", ")} and a Talos version, as in accept-loss:link@1.13.9`;
+      return `needs one of ${acceptableLosses.join(", ")} and a Talos version, as in accept-loss:link@1.13.9`;
     return { kind: "accept-loss", entry: acceptLossEntry(signal, version) };
   }
   if (value.startsWith(lossPrefix)) {

@@ -27,6 +27,7 @@ import type { TalosctlSelection } from "./connect/with-talosctl";
 import type { Holder } from "../model/holder";
 import type { Repair } from "../state/repair";
 import type { Screen } from "../errors/screen";
+import type { KubernetesEndpoint } from "../ports/endpoints";
 
 /** A connection to a cluster, for the duration of one provider call. */
 export interface OpenCluster {
@@ -56,6 +57,8 @@ export interface OpenCluster {
   readonly nodeServer?: string | undefined;
   /** The IP addresses of the cluster's endpoint and of the kubeconfig's server, as far as known. Never rejects. */
   readonly endpointAddresses?: () => Promise<readonly string[]>;
+  /** Where the cluster's other clients reach the Kubernetes API. */
+  readonly endpoints?: (() => readonly KubernetesEndpoint[]) | undefined;
   /** Credentials for the user's commands. Absent if no command could connect, as in a simulation. */
   readonly readAccess?: () => Promise<ClusterAccess>;
   /**

@@ -2,7 +2,7 @@ import type { Rejection } from "./fallback";
 import { installerContents } from "./images";
 import type { Request } from "./request";
 import { minorDistance, type Version } from "./version";
-import type { LossSignal } from "./unresolved";
+import type { AcceptableLoss } from "./unresolved";
 
 export const downgradePrefix = "downgrade-from:";
 
@@ -28,7 +28,7 @@ export function lossEntry(workload: string): string {
 export const acceptLossPrefix = "accept-loss:";
 
 /** The entry of `allow` that lets nodes lack this on one Talos version. */
-export function acceptLossEntry(signal: LossSignal, version: Version): string {
+export function acceptLossEntry(signal: AcceptableLoss, version: Version): string {
   return `${acceptLossPrefix}${signal}@${version}`;
 }
 

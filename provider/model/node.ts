@@ -1,6 +1,7 @@
 import type { Fallback, UpgradeAttempt } from "./fallback";
 import type { Version } from "./version";
 import { listed } from "./text";
+import type { Pressure } from "./pressure";
 
 /** A machine's role, spelled as in the Talos machine configuration. */
 export type Role = "controlplane" | "worker";
@@ -193,6 +194,8 @@ export interface Node {
   readonly cordonedByTalosctl?: true;
   /** Present if the Node has `waitingTaint`. */
   readonly hasWaitingTaint?: true;
+  /** Absent if it has no pressure condition. */
+  readonly pressure?: readonly Pressure[];
   /** Present if the Node has `autoscalerAnnotation`. */
   readonly isProtectedFromAutoscalers?: true;
   /** Of the Node object. */

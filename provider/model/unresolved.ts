@@ -3,6 +3,7 @@ import type { Version } from "./version";
 import type { Hop } from "./plan";
 import type { Inventory } from "./inventory";
 import type { Regression } from "./regression";
+import type { Pressure } from "./pressure";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
@@ -102,6 +103,16 @@ export const lossSignals = [
 
 export type LossSignal = (typeof lossSignals)[number];
 
+/** The signals that `accept-loss` can name. */
+export const acceptableLosses = [...lossSignals, "endpoint", "node-pressure"] as const;
+
+export type AcceptableLoss = (typeof acceptableLosses)[number];
+
+/** The Kubernetes endpoint of the machine configuration, and the server of the user's kubeconfig. */
+export const endpointNames = ["cluster", "kubeconfig"] as const;
+
+export type EndpointName = (typeof endpointNames)[number];
+
 /** What a node had before its drain. A part that could not be read is absent. */
 export interface NodeBaseline {
   /** Milliseconds since 1970. */
@@ -110,6 +121,10 @@ export interface NodeBaseline {
   readonly bootId: string;
   readonly network?: NetworkBaseline | undefined;
   readonly inventory?: Inventory | undefined;
+  /** The pressure conditions that it had already. */
+  readonly pressure?: readonly Pressure[] | undefined;
+  /** Those that worked when the run started. */
+  readonly endpoints?: readonly EndpointName[] | undefined;
 }
 
 /** The paths across the pod network that worked. */

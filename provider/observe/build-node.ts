@@ -72,6 +72,7 @@ export function buildNode(sources: NodeSources): Node {
     cordonedByTalos: annotations[talosCordonAnnotation] === "true",
     ...(annotations[talosctlCordonAnnotation] === "true" && { cordonedByTalosctl: true as const }),
     ...(kubernetes.hasWaitingTaint && { hasWaitingTaint: kubernetes.hasWaitingTaint }),
+    ...(kubernetes.pressure && { pressure: kubernetes.pressure }),
     ...(autoscalerAnnotation in annotations && { isProtectedFromAutoscalers: true as const }),
     labels: kubernetes.labels,
     lock: annotations[lockAnnotation],

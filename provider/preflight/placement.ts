@@ -2,9 +2,11 @@ import { createScheduler, type Scheduler } from "../disruption/scheduling/schedu
 import { takesPods } from "../model/node";
 import type { PlacedPodFacts } from "../ports/inspection";
 import type { Facts } from "./facts";
+import { isPressureTaint } from "../model/pressure";
+import type { NodeCapacityFacts } from "../ports/scheduling";
 
 /**
- * Returns a function that finds the pods of a node that no other node could run. A node that is not Ready counts,
+ * Returns a function that finds the pods of a node that no other node could run. A node that is not Ready or under pressure counts,
  * because it may recover in time. If capacities could not be read, it finds none.
  */
 export function strandedPodFinder(
@@ -27,7 +29,7 @@ export function schedulerFor(facts: Facts, { needsReady }: { needsReady: boolean
   const unreadable = new Set(snapshot.unreadable.map(({ name }) => name));
   return createScheduler({
     pods,
-    capacities,
+    capacities: needsReady ? capacities : capacities.map(withoutPressure),
     persistentVolumes,
     addOns: facts.request.addOns,
     customResources: facts.customResources,
@@ -37,4 +39,8 @@ export function schedulerFor(facts: Facts, { needsReady }: { needsReady: boolean
       return takesPods({ unschedulable, cordonState }) && (kubernetesReady || !needsReady);
     },
   });
+}
+
+function withoutPressure(node: NodeCapacityFacts): NodeCapacityFacts {
+  return { ...node, taints: node.taints.filter((taint) => !isPressureTaint(taint)) };
 }

@@ -54,6 +54,7 @@ import {
 import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
 import { ephemeralData } from "./rules/ephemeral-data";
+import { nodesUnderPressure } from "./rules/pressure";
 
 /**
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
@@ -119,6 +120,7 @@ export const rules: readonly Rule[] = [
   overriddenImages,
   defaultImages,
   changedObjects,
+  nodesUnderPressure,
   staleObjects,
   failedReads,
 ];

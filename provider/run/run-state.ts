@@ -25,6 +25,7 @@ import type { SentFailures } from "./notify/sent-failures";
 import { NodeStatuses } from "./node-status";
 import type { KubernetesInspection, TalosInspection } from "../ports/inspection";
 import type { Leases } from "../ports/leases";
+import type { KubernetesEndpoint } from "../ports/endpoints";
 
 /** What a run leaves for the next one, in case it fails or is killed. */
 export interface RunRecord {
@@ -72,6 +73,8 @@ export interface UpgradeRun {
   readonly durations?: StepDurations;
   /** The IP addresses of the Kubernetes endpoint. Never rejects. */
   readonly endpointAddresses?: (() => Promise<readonly string[]>) | undefined;
+  /** Where the cluster's other clients reach the Kubernetes API. */
+  readonly endpoints?: readonly KubernetesEndpoint[] | undefined;
   /** Takes a snapshot of the live cluster. */
   readonly observe: (focus?: Focus) => Promise<ClusterSnapshot>;
   /** Plans the pending changes for a snapshot, including the profile file. */

@@ -1,10 +1,11 @@
 import { z } from "zod";
 import { components } from "../model/gate";
-import { type BegunHop, lossSignals } from "../model/unresolved";
+import { type BegunHop, endpointNames, lossSignals } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
 import { orAbsent, validItems } from "./lenient-schemas";
 import { convertVerdicts, fitRegressions, regressionsSchema } from "./recorded-regressions";
+import { pressureConditions } from "../model/pressure";
 
 const maxNodes = 64;
 /** A quarter of the run record. */
@@ -35,6 +36,8 @@ const baseline = z.object({
     }),
   ),
   inventory: orAbsent(inventorySchema),
+  pressure: orAbsent(validItems(z.enum(pressureConditions))),
+  endpoints: orAbsent(validItems(z.enum(endpointNames))),
 });
 
 const changedNode = z.object({

@@ -21,6 +21,8 @@ export interface PodFacts {
   readonly containers: readonly ContainerStatus[];
   /** Present while the scheduler has no node for it. */
   readonly unscheduled?: { readonly reason: string; readonly message?: string | undefined };
+  /** Its kubelet has ended or rejected it for lack of a resource. */
+  readonly isEvictedByKubelet?: true;
   /** Present for a DaemonSet's pod that is not scheduled yet: the node that it was created for. */
   readonly intendedNode?: string;
   readonly isMirror: boolean;

@@ -19,6 +19,7 @@ import type { Capacity, NodeCapacityFacts, PersistentVolumeFacts } from "../../p
 import { placementFacts } from "./placement-facts";
 import { podFacts, readController, timeOf } from "./pod-facts";
 import { hasFinished, isActive, type PodFacts } from "../../workloads/pod";
+import { pressureConditions } from "../../model/pressure";
 
 const controlPlaneLabel = "node-role.kubernetes.io/control-plane";
 const plainVersion = /^v?\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?/;
@@ -39,6 +40,9 @@ export function nodeFacts(node: V1Node): KubernetesNodeFacts {
   const other = reported === "" ? "no kubelet" : `the kubelet "${reported}"`;
   const osImage = kubeletVersion === undefined && system === "" ? other : system;
   const ready = node.status?.conditions?.find(({ type }) => type === "Ready");
+  const pressure = pressureConditions.filter((each) =>
+    node.status?.conditions?.some(({ type, status }) => type === each && status === "True"),
+  );
   const [created, readyChanged] = [
     timeOf(node.metadata?.creationTimestamp),
     timeOf(ready?.lastTransitionTime),
@@ -58,6 +62,7 @@ export function nodeFacts(node: V1Node): KubernetesNodeFacts {
     ...(created !== undefined &&
       readyChanged !== undefined && { times: { created, readyChanged } }),
     ...(node.spec?.taints?.some(isTaint(waitingTaint)) === true && { hasWaitingTaint: true }),
+    ...(pressure.length > 0 && { pressure }),
   };
 }
 

@@ -40,6 +40,7 @@ export function podFacts(pod: V1Pod): PodFacts {
     labels: metadata?.labels ?? {},
     images: (spec?.containers ?? []).map(({ image }) => image ?? ""),
     phase: status?.phase ?? "",
+    ...(status?.reason === "Evicted" && { isEvictedByKubelet: true }),
     ready: ready?.status === "True",
     containers: containers.map(containerStatus),
     isMirror: metadata?.annotations?.[mirrorAnnotation] !== undefined,

@@ -233,14 +233,14 @@ export const rollErrors = {
       msg`Fix the workload, or roll the change back. No run continues the change until then. To see why the pod failed:\n  kubectl get events --namespace ${namespace}\n${restart && `If you have fixed the node instead, let the next run try new pods:\n  kubectl rollout restart --namespace ${namespace} ${restart}\n`}To continue although the workload will be down:\n  ${accept}`,
   },
   CHANGE_BREAKS_NODE: {
-    title: "The change breaks a node's network or one of its services.",
+    title: "The change breaks a node's network, its services or its ability to keep pods.",
     why: ({ node = "", change = "", from = "", symptom = "", evidence = "" }) =>
       `${node} worked before its change, on Talos ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
     next: ({ accept = msg`add the loss to allow`, needsPod = optional() }) =>
       msg`Repair the node, or roll the change back. No run continues the change until then. ${needsPod && "To show that it is repaired, uncordon it, and start a pod with an HTTP readiness probe there. "}To continue although every node may lose the same:\n  ${accept}`,
   },
   CHANGED_NODE_DEGRADED: {
-    title: "A changed node has lost a part of its network, or one of its services.",
+    title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
     why: ({ node = "", change = "", from = "", symptom = "" }) =>
       `${node} worked before its change, on Talos ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
     next: ({ accept = msg`add the loss to allow` }) =>

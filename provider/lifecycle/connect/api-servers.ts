@@ -17,6 +17,9 @@ import { discoverControlPlane } from "../../observe/discovered-members";
 import type { Clock, TalosApi } from "../../ports";
 import { requestLimiter } from "../../ports/requests";
 import { unreachableAfter } from "../../ports/waiting";
+import { isServerFailure } from "../../adapters/kubernetes/failover";
+import type { EndpointName } from "../../model/unresolved";
+import type { KubernetesEndpoint } from "../../ports/endpoints";
 
 /** Maximum concurrent requests for the whole cluster. */
 export const maxConcurrentRequests = 32;
@@ -111,6 +114,29 @@ export function nodeClientOf(
       isOfNode,
     );
     return server !== undefined && pinsAuthority(kubeconfig) ? connect(server) : undefined;
+  };
+}
+
+/** The kubeconfig's own server. It has worked so far unless the client has left it. */
+export function endpointOf(
+  name: EndpointName,
+  { connect, server }: NodeFailoverClient,
+  kubeconfig: string,
+): KubernetesEndpoint {
+  const url = parseKubeconfig(kubeconfig).server;
+  return {
+    name,
+    host: URL.canParse(url) ? new URL(url).host : name,
+    workedAtStart: server() === undefined,
+    responds: async () => {
+      try {
+        const { get } = await connect(undefined);
+        await get("/api/v1/namespaces/kube-system");
+        return true;
+      } catch (error) {
+        return !isServerFailure(error);
+      }
+    },
   };
 }
 

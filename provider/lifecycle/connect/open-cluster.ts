@@ -35,12 +35,14 @@ import { readKubeconfig, readTalosconfig } from "./read-access";
 import { unreachableAfter } from "../../ports/waiting";
 import type { Server } from "../../adapters/kubernetes/node-failover";
 import {
+  endpointOf,
   type KnownCluster,
   maxConcurrentRequests,
   nodeClientOf,
   openKubernetesClient,
   resolveEndpoint,
 } from "./api-servers";
+import type { KubernetesEndpoint } from "../../ports/endpoints";
 
 /** How long prefetched responses stay valid: about the time that listing many nodes takes. */
 const freshMs = 2_000;
@@ -180,19 +182,26 @@ async function connect(
   onTalos();
   const known: KnownCluster = { talosEndpoints };
   const kubeconfig = givenKubeconfig ?? ownKubeconfig;
-  const { client, standby, nodeClient, nodeServer, kubeconfigInUse } = openClients(
+  const { client, preferred, standby, nodeClient, nodeServer, kubeconfigInUse } = openClients(
     { talos, known, givenKubeconfig, ownKubeconfig },
     options,
   );
   let lacksFallback = false;
+  let hasFallback = false;
   const shared = { ...apiOptions, client, nodeClient };
   const inUse = kubernetesApi(kubeconfig, shared);
   const throughTalos = standby && {
     clusterUid: () =>
-      readUid(standby, apiOptions).catch((error: unknown) => {
-        lacksFallback = true;
-        throw error;
-      }),
+      readUid(standby, apiOptions).then(
+        (uid) => {
+          hasFallback = true;
+          return uid;
+        },
+        (error: unknown) => {
+          lacksFallback = true;
+          throw error;
+        },
+      ),
   };
   const clusterUid = inUse.clusterUid();
   let prefetched: ClusterReads | undefined = {
@@ -212,6 +221,13 @@ async function connect(
     kubernetes: inUse,
     nodeServer: server,
     endpointAddresses,
+    endpoints: (): readonly KubernetesEndpoint[] => {
+      const own = endpointOf("cluster", standby ?? preferred, ownKubeconfig);
+      if (standby === undefined) return [own];
+      // Only a request through the kubeconfig from Talos shows that this machine reaches its server.
+      const workedAtStart = own.workedAtStart && hasFallback;
+      return [{ ...own, workedAtStart }, endpointOf("kubeconfig", preferred, kubeconfig)];
+    },
     kubeconfigInUse,
     lacksFallback: () => lacksFallback,
     leases: kubernetesLeases(kubeconfig, shared),
@@ -297,6 +313,7 @@ function openClients(
       : forNodeServer(kubeconfig, preferred.server());
   return {
     client: failover ?? preferred,
+    preferred,
     standby,
     nodeClient: nodeClientOf(preferred, kubeconfig, known),
     nodeServer: preferred.server,

@@ -343,6 +343,7 @@ async function runUnderLease(
         manifestAccess: { ...cluster.inspection, leases: cluster.leases },
         durations,
         endpointAddresses: cluster.endpointAddresses,
+        endpoints: cluster.endpoints?.(),
         toolVersion,
         neededBackups: () => neededBackups(state),
         observe: (focus) => cluster.observe(undefined, focus),

@@ -18,6 +18,7 @@ import { runHealthChecks } from "../../health-checks/run-health-checks";
 import { beforeDown, stopError } from "../stopping";
 import { podsCanRestart } from "../workloads/pods-can-restart";
 import { type CachedReads, newCachedReads } from "../workloads/cached-reads";
+import { pressureHasEnded } from "./node-pressure";
 
 /**
  * When the conditions are read: before the cordon, before the first eviction, and before the reboot. The only node of a
@@ -44,6 +45,12 @@ const nodeConditions = {
     create: gateIsOpen,
     afterCordon: "if-stale",
     afterDrain: "read",
+    afterHook: "read",
+  },
+  pressure: {
+    create: pressureHasEnded,
+    afterCordon: "if-stale",
+    afterDrain: "skip",
     afterHook: "read",
   },
   storage: {

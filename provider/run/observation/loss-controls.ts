@@ -31,7 +31,21 @@ export async function readLossControl(
   if (loss.network !== undefined) return probeOtherPaths(run, changed, loss.network);
   // The node's previous boot is the control. A link that fails later looks the same as a pulled cable.
   const isSinceBoot = changed.verified === undefined && run.progress.upgraded.has(changed.node);
-  return isSinceBoot ? { withoutChange: "works", detail: "it began with the reboot" } : untested;
+  if (isSinceBoot) return { withoutChange: "works", detail: "it began with the reboot" };
+  return loss.inventory?.kind === "extension-service"
+    ? readOtherService(run, loss.inventory.name)
+    : untested;
+}
+
+/** A service that crashes every minute passes its node's verification. One that has lost its server fails on all nodes. */
+async function readOtherService(run: RunState, id: string): Promise<LossControl> {
+  const [name] = unchangedNodes(run).slice(-1);
+  const other = run.snapshot.nodes.find((node) => node.name === name);
+  if (other === undefined) return untested;
+  const { services = [] } = await run.ports.talos.inventory(other.address);
+  if (!services.some((service) => service.id === id && service.state === "running"))
+    return untested;
+  return { withoutChange: "works", detail: `it keeps running on the unchanged ${other.name}` };
 }
 
 async function probeOtherPaths(

@@ -2,6 +2,7 @@ import { acceptLossEntry } from "../../model/allow";
 import type { Node } from "../../model/node";
 import { listed, nameOf } from "../../model/text";
 import {
+  type AcceptableLoss,
   type ChangedNode,
   type LossSignal,
   lossSignals,
@@ -20,6 +21,7 @@ export interface NodeLoss {
   readonly signal: LossSignal;
   /** A clause. */
   readonly symptom: string;
+  readonly inventory?: Loss;
   readonly network?: { readonly direction: Direction; readonly failed: readonly Probe[] };
 }
 
@@ -57,6 +59,8 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
   const isKept =
     recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
   const before = (isKept ? earlier?.before : undefined) ?? {
+    pressure: node.pressure,
+    endpoints: run.endpoints?.filter(({ workedAtStart }) => workedAtStart).map(({ name }) => name),
     at: Math.round(timeOfDay(ports.clock)),
     network: await unlessPortError(measureNetwork(run, node)),
     inventory: await ports.talos.inventory(node.address),
@@ -75,7 +79,7 @@ export async function completeNodeBaseline(run: RunState, node: Node): Promise<v
 }
 
 /** Whether `allow` accepts this kind of loss with the Talos version of the current hop. */
-export function isLossAllowed({ request, progress }: RunState, signal: LossSignal): boolean {
+export function isLossAllowed({ request, progress }: RunState, signal: AcceptableLoss): boolean {
   const entry = acceptLossEntry(signal, progress.hop?.to ?? "");
   return request.acceptedLosses?.includes(entry) === true;
 }
@@ -92,7 +96,7 @@ export async function compareNode(
   ]);
   const { failures, warnings, unchecked } = compareInventory(before.inventory ?? {}, inventory);
   const losses = failures
-    .map((loss) => ({ signal: signalOf(loss), symptom: describeLoss(loss) }))
+    .map((loss) => ({ signal: signalOf(loss), symptom: describeLoss(loss), inventory: loss }))
     .filter(({ signal }) => !isLossAllowed(run, signal));
   for (const loss of warnings)
     reportOnce(run, "warn", `${name}: since its change, ${describeLoss(loss)}`);
@@ -105,8 +109,9 @@ export async function compareNode(
   return { loss, isNetworkIntact, isInventoryIntact };
 }
 
-/** A lost carrier counts as a lost link. */
+/** A lost carrier or setting counts as a lost link. */
 function signalOf({ kind }: Loss): LossSignal {
+  if (kind === "service-restart") return "extension-service";
   return lossSignals.find((signal) => signal === kind) ?? "link";
 }
 

@@ -16,9 +16,17 @@ import { findKnownFaults, podSignal } from "./observe-pods";
 import { acceptPods } from "./pod-faults";
 import { toReports } from "./pod-regressions";
 import type { Selection, Signal, SignalReport } from "./signal";
+import { endpointSignal } from "./observe-endpoint";
+import { pressureSignal } from "./observe-pressure";
 
 /** A signal whose failure would also fail another is listed before it. */
-const signals: readonly Signal[] = [bootSignal, lossSignal, podSignal];
+const signals: readonly Signal[] = [
+  bootSignal,
+  lossSignal,
+  pressureSignal,
+  podSignal,
+  endpointSignal,
+];
 
 interface Memory {
   /** Parallel workers take turns, so that a pod is tested once. */

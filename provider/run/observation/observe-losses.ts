@@ -1,19 +1,11 @@
-import { allowCommand } from "../../errors/commands";
-import { UpgradeError } from "../../errors/upgrade-error";
-import { acceptLossEntry, allowEntries } from "../../model/allow";
+import type { UpgradeError } from "../../errors/upgrade-error";
 import { type ChangedNode, lossSignals, type NodeBaseline } from "../../model/unresolved";
 import { requestLimiter } from "../../ports/requests";
 import { type PollResult, waitFor } from "../../verify/wait-for";
 import { updateChangedNode } from "../begun-hop";
 import { perRun, type RunState } from "../run-state";
 import { stopError } from "../stopping";
-import {
-  describeChange,
-  isDowngraded,
-  isReplaced,
-  observedNodes,
-  runsChange,
-} from "./changed-nodes";
+import { isDowngraded, isReplaced, observedNodes, runsChange } from "./changed-nodes";
 import {
   type Comparison,
   compareNode,
@@ -29,15 +21,21 @@ import { isCleared, isConfirmed } from "../failure/judge";
 import { findRegression, reportRegression, reportWorking } from "../failure/regressions";
 import { readLossControl } from "./loss-controls";
 import type { Selection, Signal, SignalReport } from "./signal";
+import { getOrCreate } from "../../model/memoize";
+import { lossError } from "./loss-error";
 
 /** A changed node must keep its pod network and its inventory. */
 export const lossSignal: Signal = { observe };
 
 const intervalMs = 3_000;
 /** For the routes and tunnels of a node that has booted, counted from when its network agent is ready. */
-const convergenceMs = 90_000;
+const convergenceMs = 200_000;
+/** For links, DHCP and DNS after a boot. */
+const hostNetworkMs = 90_000;
 /** Longer than Kubernetes takes to report the pods of a dead node as unready. */
 const lateLossMs = 60_000;
+/** Enough for a slow boot of another node, or for three crashes of a service. */
+const undecidedMs = 20 * 60_000;
 /** Added while a loss can be neither confirmed nor ruled out. */
 const unreadableMs = 60_000;
 /** A fault that shows this soon after a node's change may be about to show on the nodes that followed it. */
@@ -50,6 +48,8 @@ const concurrentNodes = 3;
 const memory = perRun(() => ({
   /** When each node was last compared. */
   comparedAt: new Map<string, number>(),
+  /** When each baseline was first compared in this run, which follows the boot if this run has changed the node. */
+  firstComparedAt: new Map<string, number>(),
   limit: requestLimiter(concurrentNodes),
 }));
 
@@ -130,7 +130,7 @@ async function examineAll(
   return reported.map((each) => ({
     ...each.regression,
     exposed,
-    toError: (state) => lossError(run, each, state),
+    toError: (state) => toError(run, each, state),
   }));
 }
 
@@ -152,7 +152,8 @@ async function examine(run: RunState, subject: Subject): Promise<readonly Case[]
     if (signal !== loss?.signal) reportWorking(run, { signal, subject: node });
   if (loss === undefined) return [];
   const { detail = "", ...control } = await readLossControl(run, subject, loss);
-  const regression = toRegression(subject, loss, { withChange: "keeps-failing", ...control });
+  const withChange = (await isUndecided(run, subject, loss)) ? "fails" : "keeps-failing";
+  const regression = toRegression(subject, loss, { withChange, ...control });
   if (!isCleared(regression)) return [{ subject, loss, regression, detail }];
   reportRegression(run, regression);
   run.ports.reporter.warn(
@@ -192,7 +193,12 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
     last = await compare(run, subject);
     if (last.loss !== undefined && last.loss.signal !== loss.signal) since = clock.now();
     loss = last.loss ?? loss;
-    const limitMs = graceMs(run, subject, loss) + (last.loss === undefined ? unreadableMs : 0);
+    if (last.loss !== undefined && (await isUndecided(run, subject, loss))) {
+      since = clock.now();
+      return { kind: "waiting", reason: loss.symptom };
+    }
+    const limitMs =
+      graceMs(run, subject, loss, since) + (last.loss === undefined ? unreadableMs : 0);
     if (isIntact(last, loss) || clock.now() - since >= limitMs)
       return { kind: "passed", value: undefined };
     const seen = toRegression(subject, loss, { withChange: "fails", withoutChange: "untested" });
@@ -202,7 +208,7 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
   await waitFor(run.ports, {
     node: subject.node,
     what: "it to be as healthy as before its change",
-    deadlineMs: run.request.timeouts.recoveryMs + convergenceMs + unreadableMs,
+    deadlineMs: undecidedMs + run.request.timeouts.recoveryMs + convergenceMs + unreadableMs,
     intervalMs,
     interruption: () => stopError(run, `while ${subject.node} was degraded`),
     poll,
@@ -210,40 +216,51 @@ async function awaitComparison(run: RunState, subject: Subject): Promise<Compari
   return last;
 }
 
-/** After a boot, the node is still cordoned, and an extension service may take minutes to start. */
+/** A service that has restarted may stay up, and a cable without a switch has no carrier while its other end reboots. */
+async function isUndecided(run: RunState, { node }: Subject, loss: NodeLoss): Promise<boolean> {
+  if (loss.inventory?.kind === "service-restart") return true;
+  if (loss.inventory?.kind !== "carrier") return false;
+  const others = run.snapshot.nodes.filter(
+    ({ name }) => name !== node && run.progress.nodes.inFlight.has(name),
+  );
+  const bootIds = await Promise.all(
+    others.map(({ address }) => unlessPortError(run.ports.talos.bootId(address))),
+  );
+  return bootIds.includes(undefined);
+}
+
+/** How long a loss that began at `since` may last. After a boot, the node is still cordoned, so waiting costs no requests. */
 function graceMs(
-  { request, progress }: RunState,
-  { node, verified }: Subject,
+  run: RunState,
+  { node, verified, before }: Subject,
   { signal }: NodeLoss,
+  since: number,
 ): number {
-  if (verified !== undefined && !progress.upgraded.get(node)?.isRolledBack) return lateLossMs;
-  return signal === "extension-service" ? request.timeouts.recoveryMs : convergenceMs;
+  const upgraded = run.progress.upgraded.get(node);
+  if (verified === undefined || upgraded?.isRolledBack) {
+    if (signal === "extension-service") return run.request.timeouts.recoveryMs;
+    return signal === "pod-network" ? convergenceMs : hostNetworkMs;
+  }
+  if (signal !== "pod-network" || upgraded === undefined) return lateLossMs;
+  // A node without pods has passed its verification before its network had to work.
+  const bootedAt = memory(run).firstComparedAt.get(before.bootId) ?? since;
+  return Math.max(lateLossMs, bootedAt + convergenceMs - since);
 }
 
 function compare(run: RunState, { node, address, before }: Subject): Promise<Comparison> {
   const { comparedAt, limit } = memory(run);
+  getOrCreate(memory(run).firstComparedAt, before.bootId, () => run.ports.clock.now());
   comparedAt.set(node, run.ports.clock.now());
   return limit(() => compareNode(run, { name: node, address }, before));
 }
 
-function lossError(
+function toError(
   run: RunState,
   { subject, loss, detail }: Case,
   state: "open" | "confirmed",
 ): UpgradeError {
-  const entry = acceptLossEntry(loss.signal, run.progress.hop?.to ?? "");
-  const values = {
-    node: subject.node,
-    change: runsChange(run, subject) ? describeChange(run, subject) : "its previous system",
-    from: subject.from,
-    symptom: loss.symptom,
-    ...(loss.signal === "pod-network" && loss.network === undefined && { needsPod: "yes" }),
-    accept: allowCommand(allowEntries(run.request), entry),
-  };
-  if (state === "open") return new UpgradeError("CHANGED_NODE_DEGRADED", { values });
-  return new UpgradeError("CHANGE_BREAKS_NODE", {
-    values: { ...values, evidence: detail },
-  });
+  const needsPod = loss.signal === "pod-network" && loss.network === undefined;
+  return lossError(run, { ...loss, changed: subject, detail, needsPod }, state);
 }
 
 /**

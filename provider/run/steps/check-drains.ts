@@ -8,6 +8,7 @@ import { addOnsAreSafeAtStart } from "../workloads/workload-safety";
 import { requireNothing, type RunState, type Step } from "../run-state";
 import { recordCrashingPods } from "../workloads/crashing-pods";
 import { requireNoKnownFault } from "../observation/observe-changes";
+import { pressureHasEnded } from "../conditions/node-pressure";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -32,7 +33,7 @@ async function checkAll(run: RunState): Promise<void> {
   const hasLeftoverCordon = run.planned.plan.changes.some(({ kind }) => kind === "restore-cordon");
   const addOns = await addOnsAreSafeAtStart(run, rebootedNodes(run));
   if (!hasLeftoverCordon) {
-    await requireConditions(run, [addOns], {
+    await requireConditions(run, [pressureHasEnded(run), addOns], {
       node: "cluster",
       before: "before it changed anything",
     });

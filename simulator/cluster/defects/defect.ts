@@ -40,6 +40,8 @@ export type Defect =
       /** How long a crashing service runs each time. Default: 1. */
       readonly runSeconds?: number;
     }
+  /** The Kubernetes endpoint sends nothing to nodes with this Talos version, or to any node. In-process only. */
+  | { readonly kind: "endpoint-skips-nodes"; readonly talosVersion?: string }
   /** The storage links of two nodes are connected without a switch, so each has a carrier only while the other node is up. */
   | { readonly kind: "direct-cable"; readonly nodes: readonly [string, string] }
   /** The node has a GPU that this Talos version does not detect. */

@@ -54,6 +54,7 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "pods-crash": passive,
   "inventory-lost": passive,
   "direct-cable": passive,
+  "endpoint-skips-nodes": passive,
   "gpu-not-found": injectGpu,
   "etcd-alarm": injectAlarm,
   "etcd-learner": injectLearner,

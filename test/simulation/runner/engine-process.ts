@@ -201,6 +201,7 @@ async function openInMemory(ports: EnginePorts, request: Request): Promise<OpenC
     leases,
     journals,
     inspection: { talos: talosInspection, kubernetes: kubernetesInspection },
+    endpoints: ports.endpoints,
     // Every kubeconfig leads to the first API server.
     endpointForTalosctl:
       request.kubeconfig === undefined ? undefined : () => Promise.resolve("10.5.0.2:6443"),

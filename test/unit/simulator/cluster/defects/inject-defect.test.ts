@@ -46,6 +46,7 @@ const seenElsewhere = [
   "clock-skew",
   "daemon-set-backoff",
   "direct-cable",
+  "endpoint-skips-nodes",
   "inventory-lost",
   "missing-extension",
   "pod-network-down",
