@@ -85,8 +85,8 @@ function table(
   return [paint.strong(header), ...lines];
 }
 
-function isCurrent({ hops, refusals }: Option): boolean {
-  return hops === 0 && refusals.length === 0;
+function isCurrent({ hops, refusals, held, failed }: Option): boolean {
+  return hops === 0 && [refusals, held, failed].every(({ length }) => length === 0);
 }
 
 function span(versions: readonly Version[]): string {
@@ -94,15 +94,18 @@ function span(versions: readonly Version[]): string {
 }
 
 function summary(option: Option): readonly string[] {
-  const { hops, reboots, durationMs, advisories, isBlocked } = option;
+  const { hops, reboots, durationMs, advisories, isBlocked, held, failed } = option;
   const mayBlock = advisories.some(
     (each) => !each.isCertain && each.advisory.severity === "blocker",
   );
   const count = advisories.length;
   return [
-    hops === 0 && "already running",
+    ...failed.map((component) => `${option[component]} has failed here`),
+    held.length > 0 && `Talos held on ${counted(held.length, "node")}`,
+    hops === 0 && held.length === 0 && "already running",
     hops > 1 && counted(hops, "hop"),
-    hops > 0 && (reboots === 0 ? "no reboot" : counted(reboots, "reboot")),
+    hops > 0 && reboots === 0 && held.length === 0 && "no reboot",
+    reboots > 0 && counted(reboots, "reboot"),
     hops > 0 && approximately(durationMs),
     count > 0 && `${count} ${count === 1 ? "advisory" : "advisories"}`,
     ...option.needsAllow.map((hazard) => `needs ${hazard}`),

@@ -1,5 +1,6 @@
 import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
+import type { VersionHistory } from "../../provider/model/gate";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
@@ -20,6 +21,7 @@ export type Query =
       readonly kind: "live";
       readonly request: Request;
       readonly stack?: CommandRequest["stack"];
+      readonly history?: VersionHistory | undefined;
       readonly write: { readonly level: Level; readonly target: StackTarget } | undefined;
     };
 
@@ -68,7 +70,8 @@ async function readLive(given: ParsedArguments, terminal: Terminal): Promise<Que
   const { stack } = read;
   const setByProgram = stack?.setByProgram ?? [];
   const target = source && { source, isFile, profile: request.profile, directory, setByProgram };
-  return { kind: "live", request, stack, write: level && target && { level, target } };
+  const history = source?.clusters?.length === 1 ? source.clusters[0]?.history : undefined;
+  return { kind: "live", request, stack, history, write: level && target && { level, target } };
 }
 
 function unknownLevel(text: string): string {

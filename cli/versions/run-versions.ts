@@ -1,4 +1,5 @@
-import { msg, renderJson } from "../../provider/errors/message";
+import { configSetCommand } from "../../provider/errors/commands";
+import { type Message, msg, renderJson } from "../../provider/errors/message";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import type { Request } from "../../provider/model/request";
@@ -38,22 +39,33 @@ async function surveyFor(query: Query, { isOffline }: RunOptions): Promise<Surve
     return surveyHypothetical(query.cluster, { files: systemFiles, images });
   const dependencies = await load();
   const stack = query.write === undefined ? undefined : query.stack;
-  return surveyCluster(query.request, {
-    ...dependencies,
-    images,
-    openCluster: (request) => openStackCluster(request, stack, dependencies),
-  });
+  const openCluster: Dependencies["openCluster"] = (request) =>
+    openStackCluster(request, stack, dependencies);
+  return surveyCluster(query.request, { ...dependencies, images, openCluster }, query.history);
 }
 
-function optionToWrite({ rows, isComplete }: Survey, level: Level): Option {
+/** Throws PLAN_REFUSED. */
+export function optionToWrite({ rows, isComplete }: Survey, level: Level): Option {
+  const refuse = (reason: Message): UpgradeError => {
+    const list = msg`--write ${level} has no versions to set. ${reason}`;
+    return new UpgradeError("PLAN_REFUSED", { values: { list } });
+  };
   const row = rows.find((each) => each.level === level);
-  if (row?.kind === "option" && isComplete) return row;
-  const reason =
-    row?.kind === "none"
-      ? row.reason
-      : "A node cannot be read, and it may run a newer version than the others.";
-  const list = msg`--write ${level} has no versions to set. ${reason}`;
-  throw new UpgradeError("PLAN_REFUSED", { values: { list } });
+  if (row?.kind === "none") throw refuse(row.reason);
+  if (row === undefined || !isComplete)
+    throw refuse("A node cannot be read, and it may run a newer version than the others.");
+  const [failed] = row.failed;
+  if (failed !== undefined) {
+    const retry = configSetCommand(`${failed}Version`, row[failed]);
+    throw refuse(
+      msg`${row[failed]} has failed on this cluster. Wait for a fixed release, or once you have fixed the cause, run: ${retry}`,
+    );
+  }
+  if (row.isHeld)
+    throw refuse(
+      `No node would get Talos ${row.talos}. First remove what holds them: nodes, nodeSelector, overrides or locks.`,
+    );
+  return row;
 }
 
 function versionsOf(option: Option, request: Request): Written["versions"] {

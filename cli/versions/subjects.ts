@@ -19,6 +19,8 @@ import { readState } from "../../provider/state/read-state";
 import { matchAdvisories, withAllowedHazards } from "../../provider/releases/advisories";
 import { syntheticCluster, syntheticRequest } from "../path/synthetic-cluster";
 import type { ClusterSize } from "../path/path-summary";
+import type { VersionHistory } from "../../provider/model/gate";
+import { findFailedVersions } from "./failed-versions";
 import { type Subject, type Survey, surveyVersions } from "./survey";
 import { planUpgrade } from "../../provider/lifecycle/engine/plan-upgrade";
 
@@ -64,6 +66,7 @@ export async function surveyHypothetical(
       ...(upgradeType === "os" && { kubernetesVersion: undefined }),
     },
     isLive: false,
+    failed: [],
     durations: {},
     plan: (request) => Promise.resolve(makePlan(snapshot, request, { matrix })),
     advisories: ({ plan }) => Promise.resolve(matchAdvisories(advisories, plan.hops, nodes)),
@@ -74,6 +77,7 @@ export async function surveyHypothetical(
 export async function surveyCluster(
   request: Request,
   dependencies: Pick<Dependencies, "openCluster" | "clock"> & PatchDependencies,
+  history?: VersionHistory,
 ): Promise<Survey> {
   const { clock, files } = dependencies;
   const cluster = await dependencies.openCluster(request);
@@ -102,6 +106,7 @@ export async function surveyCluster(
       request,
       durations,
       isLive: true,
+      failed: findFailedVersions({ snapshot, state, history }),
       plan: async (each) => {
         // Neither the profile nor pending hooks make a difference between targets.
         const compared = { ...each, profile: undefined, hooks: { ...each.hooks, afterRun: [] } };

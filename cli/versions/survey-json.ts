@@ -21,6 +21,10 @@ export interface SurveyAsJson extends Readonly<Record<Level, OptionAsJson | null
 interface OptionAsJson extends VersionPair {
   /** What `plan` says, as far as the planner and the advisories decide it. */
   readonly verdict: "nothing" | "pending" | "refused";
+  /** The components whose version has failed on this cluster. */
+  readonly failed: readonly (keyof VersionPair)[];
+  /** The nodes that a setting or a lock keeps from this Talos version. */
+  readonly held: readonly string[];
   readonly hops: number;
   readonly reboots: number;
   readonly seconds: number;
@@ -91,6 +95,8 @@ function optionAsJson(row: Row): OptionAsJson | null {
     talos,
     kubernetes,
     verdict: isRefused(row) ? "refused" : hops === 0 ? "nothing" : "pending",
+    failed: row.failed,
+    held: row.held,
     hops,
     reboots,
     seconds: Math.round(durationMs / 1000),

@@ -1,5 +1,11 @@
 import type { Message } from "../../provider/errors/message";
 import { render } from "../../provider/errors/render";
+import {
+  type Component,
+  type ComponentVersion,
+  components,
+  isSameVersion,
+} from "../../provider/model/gate";
 import type { Planned, Refusal, Severity, VersionPair } from "../../provider/model/plan";
 import type { Hazard, Request } from "../../provider/model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../provider/model/snapshot";
@@ -11,6 +17,7 @@ import {
   isOlder,
   type Version,
 } from "../../provider/model/version";
+import { describeHold, findHolds, type Hold, lockSetting } from "../../provider/plan/held-nodes";
 import { planDuration } from "../../provider/plan/lines/estimate";
 import { sortHazards } from "../../provider/plan/refusal";
 import type { AdvisoryMatch } from "../../provider/releases/advisories";
@@ -35,6 +42,7 @@ export interface Subject extends Cluster {
   readonly durations: StepDurations;
   /** Talos versions that an image factory marks as broken. */
   readonly broken: readonly Version[];
+  readonly failed: readonly ComponentVersion[];
   readonly notes: readonly string[];
   readonly plan: (request: Request) => Promise<Planned>;
   readonly advisories: (planned: Planned) => Promise<readonly AdvisoryMatch[]>;
@@ -44,7 +52,13 @@ export interface Subject extends Cluster {
 export interface Option extends VersionPair {
   readonly kind: "option";
   readonly level: Level;
-  /** 0 if the cluster runs the pair. */
+  /** The components whose version has failed on this cluster. */
+  readonly failed: readonly Component[];
+  /** The nodes that a setting or a lock keeps from this Talos version. */
+  readonly held: readonly string[];
+  /** That applies to every node. */
+  readonly isHeld: boolean;
+  /** 0 if every node that is not held runs the pair. */
   readonly hops: number;
   readonly reboots: number;
   readonly durationMs: number;
@@ -95,7 +109,12 @@ export async function surveyVersions(subject: Subject): Promise<Survey> {
     allowed: allowEntries(request),
     rows,
     notYet: newest?.kind === "option" ? limitsOf(newest, subject) : [],
-    notes: [...scopeNotes(subject), ...runningNotes(subject), ...subject.notes],
+    notes: [
+      ...scopeNotes(subject),
+      ...holdNotes(newest, subject),
+      ...runningNotes(subject),
+      ...subject.notes,
+    ],
     reviewNotes: reviewNotes(rows, subject),
     updated: matrix.updated,
   };
@@ -115,11 +134,18 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
       ({ advisory, isCertain }) => advisory.severity === "blocker" && (isCertain || subject.isLive),
     )
     .map(({ advisory }) => advisory);
+  const held = talosHolds(target.pair, subject).flatMap(({ nodes }) => nodes);
+  const failed = components.filter((component) =>
+    subject.failed.some(isSameVersion({ component, version: target.pair[component] })),
+  );
   const obstacles = [...refusals, ...blockers];
   return {
     kind: "option",
     level,
     ...target.pair,
+    failed,
+    held,
+    isHeld: subject.snapshot.nodes.every(({ name }) => held.includes(name)),
     hops: hops.length,
     reboots: changes.filter(({ kind }) => kind !== "upgrade-kubernetes").length,
     durationMs: planDuration(planned.plan, subject),
@@ -129,6 +155,20 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
     needsAllow: sortHazards(obstacles.flatMap(({ hazard }) => hazard ?? [])),
     isBlocked: obstacles.some(({ hazard }) => hazard === undefined),
   };
+}
+
+/** A row shows the running version of a component that `upgradeType` leaves out, so that is no hold. */
+function talosHolds(pair: VersionPair, { snapshot, request }: Cluster): readonly Hold[] {
+  const holds = findHolds(snapshot, requestFor(request, pair));
+  return holds.filter(({ setting }) => setting !== "upgradeType");
+}
+
+/** `scopeNotes` has those of `nodes` and of locks. */
+function holdNotes(row: Row | undefined, cluster: Cluster): readonly string[] {
+  if (row?.kind !== "option") return [];
+  return talosHolds(row, cluster)
+    .filter(({ setting }) => setting !== "nodes" && setting !== lockSetting)
+    .map((hold) => `${describeHold(hold)}.`);
 }
 
 /** Whether `plan` refuses the option with the current settings. */

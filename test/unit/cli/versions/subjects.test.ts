@@ -3,6 +3,9 @@ import { describeSurvey } from "../../../../cli/versions/describe-survey";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { surveyCluster } from "../../../../cli/versions/subjects";
 import type { Survey } from "../../../../cli/versions/survey";
+import { optionToWrite } from "../../../../cli/versions/run-versions";
+import type { VersionHistory } from "../../../../provider/model/gate";
+import type { Request } from "../../../../provider/model/request";
 import { PortError } from "../../../../provider/ports";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
@@ -26,18 +29,22 @@ describe("surveying a live cluster", () => {
   });
 
   const unreachable = () => Promise.reject(new PortError({ kind: "unreachable", message: "down" }));
-  const survey = (): Promise<Survey> =>
-    surveyCluster(buildRequest({ backupDirectory: sim.directory }), {
-      ...sim.dependencies,
-      openCluster: async (request) => ({
-        ...(await sim.dependencies.openCluster(request)),
-        talos: new Proxy({}, { get: () => unreachable }) as never,
-        observe: () => {
-          observations += 1;
-          return Promise.resolve(sim.snapshot);
-        },
-      }),
-    });
+  const survey = (settings: Partial<Request> = {}, history?: VersionHistory): Promise<Survey> =>
+    surveyCluster(
+      buildRequest({ backupDirectory: sim.directory, ...settings }),
+      {
+        ...sim.dependencies,
+        openCluster: async (request) => ({
+          ...(await sim.dependencies.openCluster(request)),
+          talos: new Proxy({}, { get: () => unreachable }) as never,
+          observe: () => {
+            observations += 1;
+            return Promise.resolve(sim.snapshot);
+          },
+        }),
+      },
+      history,
+    );
   const describeIt = async (): Promise<string> =>
     describeSurvey(await survey(), { paint: plainTerminal("/").stdout, columns: 80 });
 
@@ -47,6 +54,29 @@ describe("surveying a live cluster", () => {
     assert.match(await describeIt(), /^Running +Talos 1\.12\.0 to 1\.13\.0 .*\nPatch +1\.13\./);
     assert.deepEqual([observations, sim.calls.closed], [1, 1]);
   });
+
+  it("does not call a version running that a hold keeps from every node, and does not write it", async () => {
+    const nodes = [sim.snapshot.nodes[0]?.name ?? ""];
+    const image = { schematic: undefined, schematicId: undefined, installerImage: undefined };
+    const overrides = [{ ...image, nodes, talosVersion: "1.12.0", rebootMode: undefined }];
+    const found = await survey({ nodes, overrides });
+    const text = describeSurvey(found, { paint: plainTerminal("/").stdout, columns: 80 });
+    assert.doesNotMatch(text, /already running|no reboot|Up to date/);
+    assert.throws(() => optionToWrite(found, "minor"), { code: "PLAN_REFUSED" });
+    assert.deepEqual(optionToWrite(await survey({ overrides }), "patch").held, nodes);
+  });
+
+  for (const component of ["talos", "kubernetes"] as const)
+    it(`does not write a ${component} version that has failed, unless every node runs it now`, async () => {
+      const version = optionToWrite(await survey(), "patch")[component];
+      const rejected = [{ component, version, reason: "failed", time: "2026-01-01T00:00:00Z" }];
+      const history = { talos: [], kubernetes: [], lastRun: null, rejected };
+      const found = await survey({}, history);
+      assert.throws(() => optionToWrite(found, "patch"), { code: "PLAN_REFUSED" });
+      assert.deepEqual(optionToWrite(found, "minor").failed, []);
+      sim.snapshot = buildSnapshot({ [`${component}Version`]: version });
+      assert.deepEqual(optionToWrite(await survey({}, history), "patch").failed, []);
+    });
 
   it("prints one command for all the hazards of a row", async () => {
     sim.snapshot = buildSnapshot({ controlPlaneNodes: 1 });

@@ -99,6 +99,7 @@ Release data of 2099-01-01. Run plan for all checks and remedies.
     const allowed = await versionsJson(directory, `${line} --allow control-plane-downtime`);
     assert.deepEqual(allowed.patch, {
       ...{ talos: "1.13.10", kubernetes: "1.35.9", verdict: "pending", hops: 2, reboots: 1 },
+      ...{ failed: [], held: [] },
       ...{ seconds: 420, needsAllow: [], refusals: [], advisories: [], unreviewed: [] },
     });
   });

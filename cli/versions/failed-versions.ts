@@ -1,0 +1,33 @@
+import { type ComponentVersion, type VersionHistory } from "../../provider/model/gate";
+import { installerContents } from "../../provider/model/images";
+import type { ClusterSnapshot } from "../../provider/model/snapshot";
+import { runningVersions } from "../../provider/model/target-versions";
+import type { UpgradeState } from "../../provider/state/read-state";
+import { findWayBack } from "../../provider/state/way-back";
+
+interface FailureSources {
+  readonly snapshot: ClusterSnapshot;
+  readonly state: Pick<UpgradeState, "rejected" | "lastHop">;
+  /** From the stack's state. Only it remembers a failure after a requested rollback. */
+  readonly history: VersionHistory | undefined;
+}
+
+/** The versions whose upgrade has failed on this cluster, or that were rolled back. */
+export function findFailedVersions({
+  snapshot,
+  state,
+  history,
+}: FailureSources): readonly ComponentVersion[] {
+  const held = state.rejected.flatMap(({ image }): ComponentVersion[] => {
+    const { version } = installerContents(image);
+    return version === undefined ? [] : [{ component: "talos", version }];
+  });
+  // A version that every node runs now has been installed since, or was not the cause.
+  const earlier = [...held, ...(history?.rejected ?? [])].filter(({ component, version }) =>
+    runningVersions(snapshot, component).some((running) => running !== version),
+  );
+  const open = findWayBack(state.lastHop, { urn: undefined });
+  return open === undefined
+    ? earlier
+    : [...earlier, { component: open.kind, version: open.failed }];
+}
