@@ -4,16 +4,30 @@ import { isDeepStrictEqual } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
 import type * as schemaErrors from "./inputs/schema-errors";
 import { passAllSettingsAdvice, readProgramSources, readSetting } from "./settings/program-sources";
-import { describeUnreadSettings, findUnreadSafetySettings } from "./settings/unread-settings";
+import { namespaceOf } from "./settings/settings-namespace";
+import {
+  describeUnprefixed,
+  describeUnreadSettings,
+  findUnreadSafetySettings,
+} from "./settings/unread-settings";
 
 /** Warns about stack settings that are meant for a cluster but that the program never reads. */
 export function warnOfIgnoredSettings(cluster: string, given: object): void {
+  if (namespaceOf(given) !== undefined) warnOfUnprefixedSettings();
   const ignored = ignoredSettings(given, process.cwd());
   if (ignored.length === 0) return;
   // Not logged to the cluster's row, which does not exist if validation fails, perhaps because of such a setting.
   void pulumi.log.warn(
     `The upgrade of "${cluster}" ignores settings of the stack that this program does not read: ${ignored.join(", ")}. ${passAllSettingsAdvice}`,
   );
+}
+
+function warnOfUnprefixedSettings(): void {
+  const warning = describeUnprefixed(Object.keys(pulumi.runtime.allConfig()), {
+    project: pulumi.getProject(),
+    readSources: () => readProgramSources(process.cwd()),
+  });
+  if (warning !== undefined) void pulumi.log.warn(warning);
 }
 
 /** The arguments of the clusters that the program is creating. A setting may be meant for any of them. */

@@ -19,7 +19,7 @@ export const initCommand: Command = {
     },
   },
   examples: [
-    ["init --talosconfig talosconfig --secret", "after pulumi stack init"],
+    ["init --talosconfig ~/.talos/config --secret", "after pulumi stack init"],
     ["init --context production", "use another context of the stack's talosconfig"],
   ],
   exitCodes: "0 if the stack has its context and versions, 1 on failure.",

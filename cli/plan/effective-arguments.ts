@@ -5,6 +5,7 @@ import { passAllSettingsAdvice } from "../../provider/settings/program-sources";
 import { rememberPulumiSecrets } from "../../provider/settings/pulumi-secrets";
 import {
   describeMisplaced,
+  describeUnprefixed,
   describeUnreadSettings,
   findUnreadSafetySettings,
 } from "../../provider/settings/unread-settings";
@@ -235,11 +236,11 @@ function findIneffectiveSettings(
   { source, options }: StackQuery,
 ): Fields {
   // A command that reads only some settings plans nothing.
-  const unread = findUnreadSafetySettings(options.settings === undefined ? all : new Map(), {
-    project,
-    readSources: () => program,
-    clusters: [given],
-  });
+  const checked = options.settings === undefined ? all : new Map<string, unknown>();
+  const sources = { project, readSources: () => program };
+  const unread = findUnreadSafetySettings(checked, { ...sources, clusters: [given] });
+  const unprefixed = describeUnprefixed([...checked.keys()], sources);
+  if (unprefixed !== undefined) options.progress?.line(unprefixed);
   const misplaced = source.written?.misplaced ?? [];
   if (unread.length > 0) options.progress?.line(describeUnreadSettings(unread));
   for (const problem of misplaced) options.progress?.line(describeMisplaced(problem));

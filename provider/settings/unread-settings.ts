@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import { isDeepStrictEqual } from "node:util";
-import { safetyArguments } from "../inputs/argument-traits";
+import { argumentTraits, safetyArguments } from "../inputs/argument-traits";
 import type * as schema from "../inputs/arguments-schema";
 import { type ProgramSources, readSetting } from "./program-sources";
 
@@ -53,6 +53,26 @@ export function findUnreadSafetySettings(
       .filter(({ name, value }) => value === undefined || isValidArgument(name, value))
       .map(({ key }) => key)
   );
+}
+
+/**
+ * A warning about arguments that are set without the prefix that the program reads; undefined if there are none. Safety
+ * settings are left to `findUnreadSafetySettings`.
+ */
+export function describeUnprefixed(
+  keys: readonly string[],
+  { project, readSources }: Omit<StackProgram, "clusters">,
+): string | undefined {
+  const names = Object.keys(argumentTraits).filter(
+    (name) => keys.includes(`${project}:${name}`) && !safetyArguments.includes(name),
+  );
+  const program = names.length === 0 ? undefined : readSources();
+  if (program?.namespace === undefined) return undefined;
+  const unread = names.filter(
+    (name) => !program.reads({ namespace: project, name, isProject: true, hasVersions: true }),
+  );
+  if (unread.length === 0) return undefined;
+  return `The upgrade ignores settings without the prefix "${program.namespace}:": ${unread.join(", ")}. Add it in Pulumi.<stack>.yaml or Pulumi.yaml.`;
 }
 
 /** The warning for a stack that has such settings, whether or not an upgrade is pending. */

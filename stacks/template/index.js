@@ -16,7 +16,6 @@ function live(output) {
 
 exports.talosVersion = live(upgrade.talosVersion);
 exports.kubernetesVersion = live(upgrade.kubernetesVersion);
-// ci/up.mjs reads these.
 exports.gate = live(upgrade.gate);
 exports.health = live(
   upgrade.cluster.versionHistory.apply((history) => {

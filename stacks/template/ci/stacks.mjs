@@ -4,14 +4,15 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
-/** These affect every stack. */
-const sharedFiles = ["Pulumi.yaml", "index.js", "package-lock.json"];
+/** The project, its dependencies and its program, in any language, affect every stack. */
+const sharedFile = /^(?:Pulumi\.yaml|package-lock\.json|requirements\.txt|.*\.(?:js|ts|py|go))$/;
 
 function isAffectedSince(base) {
   if (!base) return () => true;
   const diff = ["diff", "--name-only", "--relative", "-z", base, "HEAD", "--"];
   const changed = new Set(String(execFileSync("git", diff)).split("\0"));
-  return (file) => [file, ...sharedFiles].some((each) => changed.has(each));
+  const isShared = [...changed].some((file) => sharedFile.test(file));
+  return (file) => isShared || changed.has(file);
 }
 
 function gitlabPipeline(job, stacks) {

@@ -58,8 +58,12 @@ function writeSummary(result, details, report) {
   );
 }
 
-function readOutput(name) {
-  return JSON.parse(capture("pulumi", ["stack", "output", name, "--json"]) || "null");
+/** The outputs of the stack's clusters. They come from the state, so a program in any language needs no exports. */
+function readClusters() {
+  const { deployment } = JSON.parse(capture("pulumi", ["stack", "export"]) || "{}");
+  return (deployment?.resources ?? [])
+    .filter(({ type }) => type === "pulumi-nodejs:dynamic/talos:Talos")
+    .map(({ outputs = {} }) => outputs);
 }
 
 /** Pulumi repeats all messages at the end of its log, unless it fails before the update. */
@@ -72,8 +76,12 @@ function readDiagnostics() {
 
 /** The result of a `pulumi up` that succeeded, and its details. */
 function describeSuccess() {
-  const [gate, health] = ["gate", "health"].map(readOutput);
-  const { state, opensAt, pause, window, passing = {}, waitingFor = [] } = gate ?? {};
+  const clusters = readClusters();
+  const outages = clusters.flatMap(({ versionHistory }) => versionHistory?.outages ?? []);
+  const outage = outages.find(({ until }) => !until);
+  // A cluster has a gate only while it waits.
+  const gate = clusters.find((cluster) => cluster.gate)?.gate ?? { state: "open" };
+  const { state, opensAt, pause, window, passing = {}, waitingFor = [] } = gate;
   const held = readDiagnostics().match(/\d.*\(nodes-held\)$/gm) ?? [];
   const details = [
     ...(pause ? [`Paused by ${pause.by}${pause.reason ? `: ${pause.reason}` : ""}`] : []),
@@ -83,19 +91,20 @@ function describeSuccess() {
     ),
     ...held,
   ];
-  if (health?.state === "unhealthy") {
+  if (outage) {
     process.exitCode = 1;
-    return [`Unhealthy since ${health.since}.`, [health.reason, ...details]];
+    return [`Unhealthy since ${outage.since}.`, [outage.reason, ...details]];
   }
-  if (!gate)
-    return ["Succeeded, but may be waiting: cannot read the stack output `gate`.", details];
+  if (clusters.length === 0)
+    return [
+      "Succeeded, but may be waiting or unhealthy: `pulumi stack export` shows no cluster.",
+      details,
+    ];
   if (pause) return ["Not yet: upgrades are paused until someone runs `resume`.", details];
   if (window) return ["Not yet: waiting for a maintenance window.", [window, ...details]];
   if (state === "blocked") return ["Not yet: the upgrade failed in an earlier ring.", details];
   if (state !== "open")
     return [`Not yet: waiting for an earlier ring${opensAt ? ` until ${opensAt}` : ""}.`, details];
-  if (!health)
-    return ["Succeeded, but may be unhealthy: cannot read the stack output `health`.", details];
   return [
     held.length > 0 ? "Held: not every node runs the requested versions." : "Up to date.",
     details,

@@ -20,7 +20,7 @@ describe("engine: a TypeScript program", () => {
     writeFileSync(join(directory, "package.json"), '{ "main": "index.ts" }');
     writeFileSync(join(directory, "Pulumi.yaml"), "name: other\nruntime: nodejs\n");
     fixture = await openFixture({
-      sim: { talosVersion: "1.13.0", controlPlanes: 3, workers: 0 },
+      sim: { talosVersion: "1.13.4", controlPlanes: 3, workers: 0 },
       engine: { program: directory, environment: { PULUMI_NODEJS_TRANSPILE_ONLY: "true" } },
     });
   });

@@ -5,6 +5,7 @@ import {
   mkdirSync,
   mkdtempSync,
   realpathSync,
+  rmSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -65,11 +66,13 @@ export async function openGuidedProject(
     removeDirectory(parent);
   };
   try {
-    const pack = ["pack", "--silent", "--ignore-scripts", "--pack-destination", directory];
+    const pack = ["pack", "--silent", "--ignore-scripts", "--pack-destination", parent];
     const { stdout } = await execa("npm", pack, { cwd: projectRoot() });
     await shell("pulumi stack init dev");
-    await shell(guide("Set up", "sh").replace("<tarball>", `./${stdout.trim()}`));
+    await shell(guide("Set up", "sh").replace("<tarball>", `../${stdout.trim()}`));
+    rmSync(join(parent, stdout.trim()));
     appendFileSync(join(directory, "Pulumi.yaml"), guide("Set up", "yaml"));
+    appendFileSync(join(directory, "Pulumi.yaml"), guide("Set safe defaults", "yaml"));
   } catch (error) {
     close();
     throw error;
@@ -79,7 +82,7 @@ export async function openGuidedProject(
 
 /** Follows the guide up to the preview of the upgrade, which must show every node and change nothing. */
 export async function recordAndPreview({ fixture, guide, shell }: GuidedProject): Promise<void> {
-  await shell(guide("Record the cluster", "sh"));
+  await shell(guide("Record the cluster", "sh").replace("~/.talos/config", "talosconfig"));
   const preview = await shell(guide("Upgrade", "sh"));
   for (const name of fixture.simulator.sim.nodes.keys())
     assert.match(preview, new RegExp(`\\+ +\\[\\d+\\]: .*${name}`), preview);
@@ -94,8 +97,6 @@ export function talosVersionsOf({ fixture }: GuidedProject): readonly string[] {
 /** Checks the cluster, the program's output and the next preview. */
 export async function assertUpgraded(project: GuidedProject): Promise<void> {
   assert.deepEqual(talosVersionsOf(project), [newTalos, newTalos, newTalos]);
-  const output = await project.shell("pulumi stack output lastUpgrade --json");
-  // Python exports an object with the names of its attributes.
-  assert.match(output, new RegExp(`"to": \\{[^}]*"talos_?[vV]ersion": "${newTalos}"`));
+  assert.equal(await project.shell("pulumi stack output talosVersion"), newTalos);
   await project.shell("pulumi preview --expect-no-changes");
 }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { findPythonHost } from "../../../scripts/find-tools";
 import { cordonedNodes } from "../../simulation/node-objects";
+import { describeEveryCommand } from "../engine/support/every-command";
 import { mutationsOf, secretsOf, whenLogged } from "../engine/support/fixture";
 import {
   assertUpgraded,
@@ -89,6 +90,17 @@ describe("the plugin in a Python program that follows the guide", () => {
     assert.equal(await project.shell("pulumi config get talosVersion"), "v1.9");
   });
 
+  it("ends a refusal without stack frames, and warns of the setting without a prefix", async () => {
+    const output = await project.shell(
+      "! pulumi preview --diff --config upgrade:talosVersion=1.12.0",
+    );
+    await project.shell(`pulumi config set upgrade:talosVersion ${newTalos}`);
+    console.log(output);
+    assert.match(output, /warning: .*"upgrade:".*talosVersion/);
+    const below = output.split("TALOS_DOWNGRADE")[1] ?? assert.fail(output);
+    assert.ok(below.split("\n").length < 25, output);
+  });
+
   it("stops between two nodes after Ctrl-C", async () => {
     const { fixture, directory: cwd, environment: env } = project;
     const options = { cwd, env, all: true, reject: false, stdin: "ignore" } as const;
@@ -115,6 +127,22 @@ describe("the plugin in a Python program that follows the guide", () => {
     assert.match(await project.shell(`${cli} status`), /talos-backups/);
   });
 
+  it("runs the CI job in a new clone, and fails it for an unhealthy cluster", async () => {
+    await project.shell(project.guide("Run it in CI", "sh"));
+    const git = "git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false";
+    await project.shell(
+      `git init -q && git add . && ${git} commit -qm first && git clone -q . ../clone`,
+    );
+    const inClone = (commands: string): Promise<string> =>
+      project.shell(`cd ../clone; ${commands}`);
+    await inClone("test ! -e venv; npm ci --ignore-scripts");
+    assert.match(await inClone("STACK=dev node ci/up.mjs"), /^Up to date/m);
+    const checks = JSON.stringify([{ command: ["false"], timeout: "5s" }]);
+    await inClone(`pulumi config set --stack dev upgrade:healthChecks '${checks}'`);
+    assert.match(await inClone("! STACK=dev node ci/up.mjs"), /^Unhealthy/m);
+    await project.shell("pulumi up --skip-preview");
+  });
+
   it("takes over a stack from a TypeScript program without any change", async () => {
     const manifest = readFileSync(join(project.directory, "Pulumi.yaml"), "utf8");
     const runtime = "runtime: { name: nodejs, options: { typescript: false } }";
@@ -127,7 +155,7 @@ describe("the plugin in a Python program that follows the guide", () => {
       write("Pulumi.yaml", manifest);
       rmSync(join(project.directory, "index.js"));
     }
-    write("__main__.py", project.guide("Python", "python").replace(/^pulumi\.export.*/m, ""));
+    write("__main__.py", project.guide("Python", "python").replace(/^pulumi\.export.*/gm, ""));
     await project.shell("pulumi up --skip-preview --expect-no-changes");
   });
 
@@ -159,4 +187,18 @@ describe("the plugin in a Python program that follows the guide", () => {
     assert.doesNotMatch(project.fixture.engine.state("dev"), /talos:Talos/);
     assert.equal(mutationsOf(project.fixture).length, before);
   });
+
+  describeEveryCommand(() => ({
+    ...project,
+    writeProgram: ({ backups, recipient, lease }) => {
+      const source = [
+        "import pulumi_talos_upgrade as upgrade",
+        'upgrade.ClusterUpgrade("cluster", settings_namespace="upgrade",',
+        `  talosconfig=open("talosconfig").read(), lease={"name": "${lease}"},`,
+        `  backup={"directory": "${backups}", "encryption": {"recipients": ["${recipient}"]}})`,
+      ];
+      write("__main__.py", source.join("\n"));
+      rmSync(join(project.directory, "talos-backups"), { recursive: true, force: true });
+    },
+  }));
 });

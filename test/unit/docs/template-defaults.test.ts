@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import { fieldsOf } from "../../../provider/model/fields";
 import { projectRoot } from "../../../scripts/project-root";
+import { codeBlock } from "../../support/code-blocks";
 
 const read = (path: string): string => readFileSync(join(projectRoot(), path), "utf8");
 const configOf = (yaml: string) => fieldsOf(fieldsOf(parse(yaml))["config"]);
@@ -14,6 +15,14 @@ describe("the manual's commands and examples", () => {
   const examples = [...manual.matchAll(/```yaml\n([^]*?)```/g)].map(([, text = ""]) =>
     configOf(text),
   );
+
+  it("give other programs the template's defaults", () => {
+    const block = codeBlock(join(projectRoot(), "docs/languages.md"), "Set safe defaults", "yaml");
+    assert.deepEqual(
+      configOf(block.replaceAll("upgrade:", "")),
+      configOf(read("stacks/template/Pulumi.yaml")),
+    );
+  });
 
   for (const [group, setting] of Object.entries(configOf(read("stacks/template/Pulumi.yaml"))))
     for (const field of Object.keys(fieldsOf(fieldsOf(setting)["value"])))

@@ -33,7 +33,7 @@ function readArguments(example: Record<string, unknown>): Record<string, unknown
   assert.ok(isFields(config));
   return Object.fromEntries(
     Object.entries(config).map(([key, value]) => [
-      key,
+      key.replace(/^upgrade:/, ""),
       isFields(value) && "value" in value ? value["value"] : value,
     ]),
   );

@@ -60,6 +60,7 @@ describe("the CI scripts of the template", () => {
     const changes = [
       { changed: "Pulumi.b.yaml", stacks: ["b"] },
       { changed: "Pulumi.yaml", stacks: ["a", "b"] },
+      { changed: "__main__.py", stacks: ["a", "b"] },
       { changed: "README.md", stacks: [] },
     ];
     for (const { changed, stacks } of changes)
@@ -125,16 +126,14 @@ describe("the CI scripts of the template", () => {
 
     const summary = (): string => readFileSync(join(cwd, "summary.md"), "utf8");
 
-    it("succeeds without claiming an upgrade if the program does not export the gate", async () => {
+    it("succeeds without claiming an upgrade if the state cannot be read", async () => {
       fake("pulumi", '[ "$1" = up ]');
       assert.equal((await run(["up.mjs"])).exitCode, 0);
-      assert.match(summary(), /`gate`/);
+      assert.match(summary(), /^\*\*Succeeded, but/);
     });
 
-    const open = { state: "open" };
-    const healthy = { state: "healthy" };
     const outage = {
-      state: "unhealthy",
+      until: null,
       since: "2026-11-02T00:00:00Z",
       reason: "w-1 is not Ready",
     };
@@ -145,31 +144,24 @@ describe("the CI scripts of the template", () => {
     const outcomes = [
       {
         title: "a healthy cluster",
-        outputs: { gate: open, health: healthy },
+        outputs: { versionHistory: { outages: [{ ...outage, until: "2026-11-03T00:00:00Z" }] } },
         exitCode: 0,
         expected: /^\*\*Up to date.*`canary`\n$/,
       },
       {
         title: "an outage",
-        outputs: { gate: open, health: outage },
+        outputs: { versionHistory: { outages: [outage] } },
         exitCode: 1,
         expected: /^\*\*Unhealthy[^]*w-1 is not Ready/,
       },
       {
-        title: "no output health",
-        outputs: { gate: open },
-        exitCode: 0,
-        expected: /^\*\*Succeeded.*`health`/,
-      },
-      {
         title: "a pause",
-        outputs: { gate: { state: "waiting", pause }, health: healthy },
+        outputs: { gate: { state: "waiting", pause } },
         exitCode: 0,
         expected: /^\*\*Not yet[^]*bob@desk: freeze\n {4}# @all/,
       },
       {
         title: "held nodes",
-        outputs: { gate: open, health: healthy },
         log: held,
         exitCode: 0,
         expected: /^\*\*Held[^]*nodes: w-1/,
@@ -199,8 +191,9 @@ describe("the CI scripts of the template", () => {
     for (const { title, outputs = {}, log = "", pulumiCode = 0, exitCode, expected } of outcomes)
       it(`exits with ${exitCode} and gives the cause for ${title}`, async () => {
         write("log", `Diagnostics:\n${log}\n`);
-        for (const [name, value] of Object.entries(outputs)) write(name, JSON.stringify(value));
-        fake("pulumi", `[ "$1" = up ] || exec cat "$3"; cat log; exit ${pulumiCode}`);
+        const resources = [{ type: "pulumi-nodejs:dynamic/talos:Talos", outputs }];
+        write("export", JSON.stringify({ deployment: { resources } }));
+        fake("pulumi", `[ "$1" = up ] || exec cat "$2"; cat log; exit ${pulumiCode}`);
         fake("pulumi-talos-upgrade", "exit 1");
         assert.equal((await run(["up.mjs"])).exitCode, exitCode);
         assert.match(summary(), expected);

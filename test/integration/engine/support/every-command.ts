@@ -8,7 +8,7 @@ import { systemClock } from "../../../../provider/adapters/system/clock";
 import { projectRoot } from "../../../../scripts/project-root";
 import { type Fixture, mutationsOf, openFixture, secretsOf } from "./fixture";
 
-/** A project whose cluster runs Talos 1.13.0 on three nodes, and whose program reads the namespace `upgrade`. */
+/** A project whose cluster runs Talos 1.13.4 on three nodes, and whose program reads the namespace `upgrade`. */
 export interface OwnProject {
   readonly fixture: Fixture;
   readonly directory: string;
@@ -73,7 +73,7 @@ export function describeEveryCommand(project: () => OwnProject): void {
       project().writeProgram({ backups: path("own-backups"), recipient, lease: "own-lease" });
       await pulumi("stack init own");
       await pulumi(
-        "config set-all --plaintext upgrade:talosVersion=1.13.0 --plaintext upgrade:kubernetesVersion=1.34.1",
+        "config set-all --plaintext upgrade:talosVersion=1.13.4 --plaintext upgrade:kubernetesVersion=1.34.1",
       );
     });
 
@@ -153,11 +153,11 @@ export function describeEveryCommand(project: () => OwnProject): void {
       },
       versions: async () => {
         await cli(["versions", "--offline", "--write=patch"]);
-        assert.match(stackFile(), /talosVersion: "?1\.13\.[1-9]/);
+        assert.match(stackFile(), /talosVersion: "?1\.13\.\d\d/);
       },
       plan: async () => {
-        await pulumi("config set upgrade:talosVersion 1.13.4");
-        assert.match(await cli(["plan", "--json"], 2), /"from":"1\.13\.0","to":"1\.13\.4"/);
+        await pulumi("config set upgrade:talosVersion 1.13.8");
+        assert.match(await cli(["plan", "--json"], 2), /"from":"1\.13\.4","to":"1\.13\.8"/);
       },
       rehearse: async () => {
         assert.match(await cli(["rehearse", "--runs=1", "--json"]), /demo-control-plane-3/);

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readProgramSources } from "../../../../provider/settings/program-sources";
-import { findUnreadSafetySettings } from "../../../../provider/settings/unread-settings";
+import {
+  describeUnprefixed,
+  findUnreadSafetySettings,
+} from "../../../../provider/settings/unread-settings";
 import { tempDirectory } from "../../../support/temp-directory";
 
 const gate = '{"stacks":["canary"],"soak":"7d"}';
@@ -93,5 +96,26 @@ describe("findUnreadSafetySettings", () => {
         clusters: [given],
       });
       assert.deepEqual(found, unread);
+    });
+});
+
+describe("describeUnprefixed", () => {
+  for (const [title, source, key, isReported] of [
+    ["an argument without the program's prefix", ownNamespace, "infra:talosVersion", true],
+    ["one with the prefix", ownNamespace, "talos:talosVersion", false],
+    [
+      "one that the program reads itself",
+      `${ownNamespace}; config.get("lease")`,
+      "infra:lease",
+      false,
+    ],
+    ["a setting that is no argument", ownNamespace, "infra:region", false],
+    ["a program without a prefix", template, "infra:talosVersion", false],
+  ] as const)
+    it(`${isReported ? "reports" : "accepts"} ${title}`, () => {
+      const directory = tempDirectory();
+      writeFileSync(join(directory, "index.js"), `require("pulumi-talos-upgrade"); ${source}`);
+      const program = { project: "infra", readSources: () => readProgramSources(directory) };
+      assert.equal(describeUnprefixed([key], program) !== undefined, isReported);
     });
 });
