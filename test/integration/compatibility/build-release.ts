@@ -20,6 +20,7 @@ export const releaseCommits = [
   "617ebe96951b481b2b0ff2e2858e9baadc704400",
   "bd259aea0c00b2c74ccdb13e5044814b52f2b1dc",
   "be6a3cf623100bf10db7b9b44d509b4598590281",
+  "29a8a6eb9aebf229142f635dd52fdecb41128a4f",
 ] as const;
 
 /**

@@ -4,6 +4,8 @@ import { installObjects, pauseImage } from "../../../simulator/cluster/add-ons/i
 import { installLoadBalancer } from "../../../simulator/cluster/add-ons/load-balancer";
 import { workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { crashingPlugin } from "../../../simulator/cluster/defects/passive-defects";
+import { deployment, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { detachedPods } from "../../../simulator/invariants/replacements";
 import { simulatedStack } from "../../simulation/simulated-stack";
@@ -37,6 +39,18 @@ const scenarios = {
   installation: { request: upgrade, killAfter: hasLogged("lifecycle-upgrade") },
   "open-rollback": { ...rollback, killAfter: hasLogged("rollback") },
   "rolled-back": rollback,
+  "breaks-pods": {
+    request: { ...upgrade, nodes: [worker, "demo-worker-2"] },
+    arrange: (sim) => {
+      sim.defects.add({ kind: "plugin-crashes", talosVersion: "1.13.4" });
+      injectObjects(sim, [deployment({ name: crashingPlugin, replicas: 2 })]);
+    },
+  },
+  "breaks-node": {
+    request: { ...upgrade, nodes: [worker, "demo-worker-2"] },
+    arrange: (sim) =>
+      injectDefect(sim, { kind: "inventory-lost", item: "default-route", talosVersion: "1.13.4" }),
+  },
   drain: {
     request: { ...upgrade, drain: { surge: true } },
     arrange: (sim) => {
