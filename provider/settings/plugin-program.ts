@@ -19,7 +19,9 @@ export function readPluginProgram(directory: string): PluginProgram | undefined 
     .map((path) => unlessThrown(() => readFileSync(path, "utf8")) ?? "")
     .filter((source) => !isGenerated(source))
     .join("\n")
-    .replace(/^\s*(?:#|\/\/).*$/gm, "");
+    .replace(/^\s*(?:#|\/\/).*$/gm, "")
+    // The name of an output is not that of a setting.
+    .replace(/\.export\(\s*["']\w+["']/gi, "");
   if (!declaration.test(text)) return undefined;
   const values = text.matchAll(/\bsettings_?namespace["']?\s*([:=].*)/gi);
   return { text, namespaces: Array.from(values, ([, value = ""]) => literalIn(value)) };

@@ -95,7 +95,6 @@ describe("the plugin in a Python program that follows the guide", () => {
       "! pulumi preview --diff --config upgrade:talosVersion=1.12.0",
     );
     await project.shell(`pulumi config set upgrade:talosVersion ${newTalos}`);
-    console.log(output);
     assert.match(output, /warning: .*"upgrade:".*talosVersion/);
     const below = output.split("TALOS_DOWNGRADE")[1] ?? assert.fail(output);
     assert.ok(below.split("\n").length < 25, output);
