@@ -7,14 +7,14 @@ import { getRealTools } from "./real-tools";
 import { parseScenario } from "./scenario";
 import { openSimulator, openStack } from "./run-with-real-tools";
 
-const columns = 100;
+const columns = 110;
 
 /** Keeps the lines with changes and totals, and drops IDs, unchanged inputs and local paths. */
 const relevantLine = /^(?:Previewing|Resources:|\s+(?:[~\]]|\+ +(?:plan|\[\d)|\d))/;
 
 /** Draws docs/preview.svg from the real engine's preview of a pending upgrade. */
 async function drawPreview(): Promise<void> {
-  const scenario = parseScenario([]);
+  const scenario = parseScenario(["--from=1.13.4/1.35.1", "--to=1.13.14/1.35.12"]);
   const tools = await getRealTools(scenario, currentHost());
   if (tools.kind !== "found") throw new Error(tools.reason);
   const directory = join(projectRoot(), "scratch", "preview");

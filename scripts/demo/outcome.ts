@@ -42,7 +42,6 @@ function describeDowntime(sim: SimulatedCluster, name: string, factor: number): 
   );
   const seconds = Math.round(total / 1000);
   const reboots = downs.length === 1 ? "" : ` in ${downs.length} reboots`;
-  if (factor === 1) return `was down for ${seconds} s${reboots}`;
   return `was down for ${seconds} s of simulated time (${((total * factor) / 1000).toFixed(1)} s of real time)${reboots}`;
 }
 

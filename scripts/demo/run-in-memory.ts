@@ -6,7 +6,9 @@ import { watchInvariants } from "../../simulator/invariants";
 import { createCluster } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
 import { describeVersions, hazardsOf, type Scenario, workloadsOf } from "./scenario";
-import { describeSummary, printVerdict, watchHops } from "./outcome";
+import { badReleaseOf, rollbackSettings, showBadRelease } from "./bad-release";
+import { highlighter } from "./highlights";
+import { printVerdict } from "./outcome";
 import { inMemoryRun } from "../../cli/rehearse/in-memory-run";
 
 const backupDirectory = "/memory/backups";
@@ -21,11 +23,11 @@ export async function runInMemory(
   const workloads = workloadsOf(scenario);
   const sim = createCluster({ ...from, controlPlanes, workers, workloads }, clock);
   const checker = watchInvariants(sim);
-  const hops = watchHops(sim);
+  const highlight = highlighter(print);
   const ports = inProcessPorts(sim, {
     talosctlVersion: to.talosVersion,
     onLine: ({ text }) => {
-      print(`  ${text}`);
+      highlight(`${text}\n`);
     },
   });
   const request = requestOf(scenario);
@@ -35,37 +37,41 @@ export async function runInMemory(
 
   print(`A cluster in memory: ${controlPlanes}+${workers} nodes, ${describeVersions(from)}.`);
   const before = await settle(planned());
-  print(`\nPending:\n${listLines(before.plan.lines)}\n`);
+  print(`Plan: ${before.plan.lines[0] ?? "nothing"}`);
   const result = await settle(runUpgrade(upgrade));
   if (result.kind === "failed") print(`\n${result.error.message}`);
   const after = await settle(planned());
-  print(`\nPending now:\n${listLines(after.plan.lines)}`);
+  const isDone = result.kind === "done" && after.plan.lines.length === 0;
 
+  const talosVersion = badReleaseOf(scenario);
+  const requestBadRelease = async (): Promise<string | undefined> => {
+    // The DaemonSet's pods must be ready before the upgrade.
+    await settle(ports.clock.sleep(60_000));
+    const bad = requestOf(scenario, { ...rollbackSettings, talosVersion });
+    const outcome = await settle(runUpgrade(inMemoryRun(ports, bad)));
+    if (outcome.kind !== "failed") return undefined;
+    highlight(`${outcome.error.message}\n`);
+    return outcome.error.code;
+  };
+  const isUndone =
+    talosVersion === undefined ||
+    (await showBadRelease(talosVersion, { sim, print, upgrade: requestBadRelease }));
   checker.finish();
-  const { backup } = result;
-  const backups =
-    backup === undefined
-      ? []
-      : [{ path: `${backup.path} (in memory)`, size: backup.size, proof: scenario.proof }];
-  print(`\n${describeSummary({ sim, scenario, factor: 1, hops: hops(), backups })}`);
   const exitCode = printVerdict(sim, scenario, print);
-  return result.kind === "done" && after.plan.lines.length === 0 ? exitCode : 1;
+  return isDone && isUndone ? exitCode : 1;
 }
 
-function requestOf(scenario: Scenario): Request {
+function requestOf(scenario: Scenario, settings: object = {}): Request {
   const parsed = parseRequest(
     {
       ...scenario.to,
       talosconfig: "there is none in memory",
       backup: { directory: backupDirectory, proof: scenario.proof },
       allow: hazardsOf(scenario),
+      ...settings,
     },
     { environment: {}, programDirectory: "/memory", temporaryDirectories: [] },
   );
   if (parsed.kind === "request") return parsed.request;
   throw new Error(`The scenario is not a valid request: ${JSON.stringify(parsed)}`);
-}
-
-function listLines(lines: readonly string[]): string {
-  return lines.length === 0 ? "  nothing" : lines.map((line) => `  ${line}`).join("\n");
 }

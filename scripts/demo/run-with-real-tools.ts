@@ -1,10 +1,13 @@
 import { once } from "node:events";
+import { appendFileSync } from "node:fs";
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { manifestSuffix } from "../../provider/backup/file-names";
 import { parseManifest } from "../../provider/backup/manifest";
 import { type Simulator, startSimulator } from "../../simulator/start-simulator";
 import { projectRoot } from "../project-root";
+import { badReleaseOf, rollbackSettings, showBadRelease } from "./bad-release";
+import { highlighter } from "./highlights";
 import { pulumiStack, type PulumiStack, type PulumiStackOptions } from "./pulumi-stack";
 import { describeVersions, factor, hazardsOf, type Scenario, workloadsOf } from "./scenario";
 import { describeSummary, type Summary, printVerdict, watchHops } from "./outcome";
@@ -15,7 +18,7 @@ export interface RealRunOptions {
   readonly print: (text: string) => void;
   /** For state, simulator files and backups. Defaults to the git-ignored `scratch/demo`. */
   readonly directory?: string;
-  /** Receives pulumi's output. By default it goes to the terminal. */
+  /** Receives pulumi's full output. */
   readonly onOutput?: (text: string) => void;
 }
 
@@ -31,22 +34,24 @@ export async function runWithRealTools(
     print(
       `A simulated cluster is up: ${describeNodes(scenario)}, ${describeVersions(scenario.from)}.`,
     );
-    print(`State, backups and logs are stored in ${directory}.`);
-    const stack = openStack(scenario, simulator, { ...options, directory });
-    await upgrade(scenario, { stack, simulator, print });
-    simulator.checker?.finish();
-    const { sim } = simulator;
-    const summary = {
-      sim,
-      scenario,
-      factor,
-      hops: hops(),
-      backups: await listBackups(backupsIn(directory)),
+    const logFile = join(directory, "output.log");
+    print(`These are excerpts. Pulumi's full output is in ${logFile}.`);
+    const highlight = highlighter(print);
+    const onOutput = (text: string): void => {
+      appendFileSync(logFile, text);
+      highlight(text);
+      options.onOutput?.(text);
     };
-    print(`\n${describeSummary(summary)}`);
+    const stack = openStack(scenario, simulator, { tools, directory, onOutput });
+    await upgrade(scenario, { stack, simulator, print });
+    const { sim } = simulator;
+    const backups = await listBackups(backupsIn(directory));
+    print(`\n${describeSummary({ sim, scenario, factor, hops: hops(), backups })}`);
+    const isUndone = await tryBadRelease(scenario, { stack, simulator, print }, logFile);
+    simulator.checker?.finish();
     const exitCode = printVerdict(sim, scenario, print);
     if (scenario.keep) await keepRunning(simulator, { stack, tools, print });
-    return exitCode;
+    return isUndone ? exitCode : 1;
   } finally {
     simulator.stop();
   }
@@ -104,13 +109,35 @@ async function upgrade(
   };
   await stack.create(simulator.talosconfig);
   await stack.set({ ...scenario.from });
-  print("\nThe stack adopts the cluster as it is:");
-  await show("up", "--yes", "--skip-preview", "--suppress-outputs");
+  await stack.show("up", "--yes", "--skip-preview");
   await stack.set({ ...scenario.to });
-  print(`\nThe stack's configuration now requests ${describeVersions(scenario.to)}:`);
+  print("\nA stack has adopted it. Change two lines:");
+  for (const name of ["talosVersion", "kubernetesVersion"] as const)
+    print(`  ${name}: ${scenario.from[name]} → ${scenario.to[name]}`);
   await show("preview", "--diff");
   await show("up", "--yes", "--skip-preview");
-  await show("preview", "--expect-no-changes");
+  await stack.show("preview", "--expect-no-changes");
+}
+
+/** False unless the release was stopped and rolled back, or the scenario has none. */
+async function tryBadRelease(
+  scenario: Scenario,
+  { stack, simulator: { sim }, print }: DemoContext,
+  logFile: string,
+): Promise<boolean> {
+  const talosVersion = badReleaseOf(scenario);
+  if (talosVersion === undefined) return true;
+  const request = async (): Promise<string | undefined> => {
+    for (const [name, value] of Object.entries(rollbackSettings))
+      await stack.set({ [name]: JSON.stringify(value) });
+    await stack.set({ talosVersion });
+    print("$ pulumi up --yes --skip-preview");
+    // The update must fail, and its code says how.
+    await stack.show("up", "--yes", "--skip-preview").catch(() => undefined);
+    await stack.set({ talosVersion: scenario.to.talosVersion });
+    return /^\s*Code: (\w+)/m.exec(await readFile(logFile, "utf8"))?.[1];
+  };
+  return showBadRelease(talosVersion, { sim, print, upgrade: request });
 }
 
 // Removes the old state and the durations measured in the simulator. Backups of earlier demos are never deleted.
@@ -122,6 +149,7 @@ async function clear(directory: string): Promise<void> {
     "home",
     "stack",
     "sandbox",
+    "output.log",
     ...durations.map((name) => join("backups", name)),
   ];
   for (const name of old) {

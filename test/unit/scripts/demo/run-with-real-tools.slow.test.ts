@@ -33,7 +33,7 @@ describe("the demo with real tools", () => {
   it("adopts, previews and upgrades a cluster, and the simulator confirms the result", async () => {
     const text = await outputOf(runWithRealTools, "--nodes", "1+1", "--proof", "restore");
     assert.match(text, /~ talosVersion\s*: "1\.12\.0" => "1\.13\.0"/);
-    assert.match(text, /\$ pulumi preview --expect-no-changes/);
+    assert.match(await readFile(join(directory, "output.log"), "utf8"), /Previewing update/);
     assert.match(text, /The simulator confirms every version, and no invariant was violated\./);
     assert.match(text, /revision \d+, \d+ keys, restored in \d+\.\d s/);
     assert.match(text, /Backup: .*\.snapshot \(\d+ bytes, verification level: restore\)/);

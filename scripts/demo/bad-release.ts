@@ -1,0 +1,39 @@
+import { highestVersion, isOlder, minorOf } from "../../provider/model/version";
+import { injectDefect } from "../../simulator/cluster/defects/inject-defect";
+import { talosReleases } from "../../simulator/cluster/factory/releases";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
+import type { Scenario } from "./scenario";
+
+/** The settings under which the demo requests its bad release. The timeout only keeps it short. */
+export const rollbackSettings = { rollbackOnFailure: true, timeouts: { recoverySeconds: 40 } };
+
+/** A newer patch of the scenario's target. Undefined without one, and for a control plane that a reboot takes down. */
+export function badReleaseOf({ to, controlPlanes }: Scenario): string | undefined {
+  if (controlPlanes < 3) return undefined;
+  const patches = talosReleases().filter((each) => minorOf(each) === minorOf(to.talosVersion));
+  return highestVersion(patches.filter((each) => isOlder(to.talosVersion, each)));
+}
+
+interface BadRun {
+  readonly sim: SimulatedCluster;
+  readonly print: (text: string) => void;
+  /** Requests the release, and returns the code of the error. */
+  readonly upgrade: () => Promise<string | undefined>;
+}
+
+/** Makes a DaemonSet crash on this release. Returns whether the run stopped at one node, and rolled it back. */
+export async function showBadRelease(
+  talosVersion: string,
+  { sim, print, upgrade }: BadRun,
+): Promise<boolean> {
+  print(
+    `\nNow a bad release, with rollbackOnFailure. The simulator makes a DaemonSet crash on Talos ${talosVersion}:`,
+  );
+  injectDefect(sim, { kind: "plugin-crashes", talosVersion });
+  const start = sim.log.length;
+  const code = await upgrade();
+  const reboots = sim.log.slice(start).filter(({ action }) => action === "down");
+  const reached = new Set(reboots.map(({ node }) => node));
+  print(`The bad release reached ${reached.size} of ${sim.nodes.size} nodes.\n`);
+  return code === "ROLLED_BACK" && reached.size === 1;
+}
