@@ -55,8 +55,9 @@ function formOf({ code, severity }: Finding, occasion: Occasion): "full" | "summ
   return showsNotes(occasion) || code === nodesHeld ? "summary" : "omitted";
 }
 
+/** Drops the remedy. A later sentence of the message often has the consequence. */
 function summarize({ code, node, message }: Finding): string {
-  const [firstSentence = ""] = message.split(/(?<=\.) (?=[A-Z])|\n/, 1);
+  const [firstLine = ""] = message.split("\n", 1);
   const where = node === undefined ? "" : `[${node}] `;
-  return `note: ${where}${firstSentence} (${code})`;
+  return `note: ${where}${firstLine} (${code})`;
 }
