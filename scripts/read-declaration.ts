@@ -59,7 +59,8 @@ function entriesOf(source: ts.SourceFile, name: string): readonly string[] {
 
 function memberOf(member: ts.TypeElement | ts.ClassElement): readonly Member[] {
   if (!ts.isPropertySignature(member) && !ts.isPropertyDeclaration(member)) return [];
-  if (member.type === undefined) return [];
+  const isStatic = (ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Static) !== 0;
+  if (member.type === undefined || isStatic) return [];
   return [
     {
       name: member.name.getText(),

@@ -20,7 +20,7 @@ import {
   describeView,
   planFailureAsJson,
   type PlanView,
-  type Verdict,
+  type PlanVerdict,
   verdictOf,
   viewAsJson,
 } from "../plan/view";
@@ -130,7 +130,7 @@ async function review(
   return planAsMarkdown(view, { stack, target, nodes: snapshot.nodes, pace, advisories });
 }
 
-const exitCodes: Readonly<Record<Verdict, CommandResult["exitCode"]>> = {
+const exitCodes: Readonly<Record<PlanVerdict, CommandResult["exitCode"]>> = {
   nothing: 0,
   pending: 2,
   refused: 1,

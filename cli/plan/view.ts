@@ -29,7 +29,7 @@ export interface PlanView {
   readonly gate?: Gate;
 }
 
-export type Verdict = "nothing" | "pending" | "refused";
+export type PlanVerdict = "nothing" | "pending" | "refused";
 
 const severities = ["blocker", "warning", "note"] as const;
 
@@ -51,7 +51,7 @@ export function viewOf(
   };
 }
 
-export function verdictOf({ plan, refusals, findings }: PlanView): Verdict {
+export function verdictOf({ plan, refusals, findings }: PlanView): PlanVerdict {
   const isBlocked = findings.some(({ severity }) => severity === "blocker");
   if (refusals.length > 0 || isBlocked) return "refused";
   if (isUpgradeInProgress(findings)) return "pending";
@@ -126,7 +126,7 @@ function colourOf(severity: Severity, { bad, warn, faint }: Paint): (text: strin
 
 /** What `plan --json` prints. */
 interface ViewAsJson {
-  readonly verdict: Verdict;
+  readonly verdict: PlanVerdict;
   /** UID of the kube-system namespace; null if the cluster was not read. */
   readonly clusterUid: string | null;
   /** The lines of the preview. */

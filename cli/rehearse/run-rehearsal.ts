@@ -15,7 +15,7 @@ import { rehearsalPage } from "./rehearsal-page";
 import { releaseNotes } from "./release-notes";
 import { planRuns } from "./scenarios";
 import { simulate, type Simulation } from "./simulate";
-import { assess, type Rehearsal, type Verdict } from "./verdict";
+import { assess, type Rehearsal, type RehearsalVerdict } from "./verdict";
 
 /** The flags of `rehearse` that are not settings of the upgrade. Paths are as the user wrote them. */
 export interface RehearsalOptions {
@@ -28,7 +28,7 @@ export interface RehearsalOptions {
   readonly terminal: Terminal;
 }
 
-const exitCodes: Readonly<Record<Verdict, CommandResult["exitCode"]>> = {
+const exitCodes: Readonly<Record<RehearsalVerdict, CommandResult["exitCode"]>> = {
   ready: 0,
   "ready-with-warnings": 2,
   blocked: 1,

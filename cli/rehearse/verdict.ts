@@ -17,11 +17,11 @@ import {
 } from "./summary";
 import type { ProbeResult } from "./probe-external";
 
-export type Verdict = "ready" | "ready-with-warnings" | "blocked";
+export type RehearsalVerdict = "ready" | "ready-with-warnings" | "blocked";
 
 /** The result of `rehearse`. The text, the JSON, the page and the exit code are all derived from it. */
 export interface Rehearsal {
-  readonly verdict: Verdict;
+  readonly verdict: RehearsalVerdict;
   /** False for a saved cluster. */
   readonly preflightChecked: boolean;
   /** Most severe first. */
@@ -106,7 +106,7 @@ export function assess({ preflight, simulated }: Evidence, stack?: CurrentStack)
   };
 }
 
-function verdictOf(findings: readonly DraftFinding[]): Verdict {
+function verdictOf(findings: readonly DraftFinding[]): RehearsalVerdict {
   if (findings.some(({ severity }) => severity === "blocker")) return "blocked";
   return findings.some(({ severity }) => severity === "warning") ? "ready-with-warnings" : "ready";
 }

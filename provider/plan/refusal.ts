@@ -63,7 +63,7 @@ interface HazardMeaning {
 export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
   "control-plane-downtime": {
     means: "etcd and the Kubernetes API are down while a control-plane node reboots",
-    needs: "a window in which nobody needs the Kubernetes API, or three control-plane nodes",
+    needs: "a window in which nobody needs the Kubernetes API",
   },
   "skip-talos-minor": {
     means: "Talos goes up two minors in one reboot, which Sidero Labs does not test",
