@@ -11,8 +11,8 @@ describe("logFindings", () => {
     ["warning", "any", "ABC ABC ABC ABC ABC"],
     ["warning", "last-replica", "ABC ABC - ABC ABC"],
     ["warning", "last-run-failed", "ABC ABC ABC ABC -"],
-    ["note", "any", "ABC A - - -"],
-    ["note", "nodes-held", "ABC A A A A"],
+    ["note", "any", "ABC AB - - -"],
+    ["note", "nodes-held", "ABC AB AB AB AB"],
     ["note", gateClosed, "ABC ABC ABC ABC ABC"],
   ] as const)
     it(`logs these sentences of the ${severity} ${code} on each occasion: ${expected}`, () => {
