@@ -21,13 +21,13 @@ interface BadRun {
   readonly upgrade: () => Promise<string | undefined>;
 }
 
-/** Makes a DaemonSet crash on this release. Returns whether the run stopped at one node, and rolled it back. */
+/** Keeps a DaemonSet from starting on this release. Returns whether the run stopped at one node, and rolled it back. */
 export async function showBadRelease(
   talosVersion: string,
   { sim, print, upgrade }: BadRun,
 ): Promise<boolean> {
   print(
-    `\nNow a bad release, with rollbackOnFailure. The simulator makes a DaemonSet crash on Talos ${talosVersion}:`,
+    `\nNow a bad release, with rollbackOnFailure. A DaemonSet cannot start on Talos ${talosVersion}:`,
   );
   injectDefect(sim, { kind: "plugin-crashes", talosVersion });
   const start = sim.log.length;
