@@ -1,40 +1,49 @@
 import assert from "node:assert/strict";
 import { refuseOtherCluster, storedUidOf } from "../../../../cli/plan/stored-cluster";
 import { makePlan } from "../../../../provider/plan/make-plan";
-import { readStackState } from "../../../../provider/gate/stack-state";
+import { readStackState, type StoredCluster } from "../../../../provider/gate/stack-state";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 const source = { name: "prod", path: "/Pulumi.yaml", text: "", isSelected: false };
 
-describe("a command's plan for a stack", () => {
-  for (const [title, uids, flag, allow, isRefused] of [
-    ["a rebuilt cluster", ["old"], "stack", [], true],
-    ["the stored cluster", ["live"], "stack", [], false],
-    ["an accepted rebuild", ["old"], "stack", ["cluster-changed"], false],
-    ["a new stack", [], "stack", [], false],
-    ["several clusters", ["old", "live"], "stack", [], false],
-    ["a cluster that a flag selects", ["old"], "talosconfig", [], false],
+function storedClusters(uids: readonly string[]): readonly StoredCluster[] {
+  const type = "pulumi-nodejs:dynamic/talos:Talos";
+  const resources = uids.map((clusterUid) => ({ type, urn: clusterUid, outputs: { clusterUid } }));
+  const state = readStackState({
+    kind: "state",
+    text: JSON.stringify({ deployment: { resources } }),
+  });
+  assert.ok(state.kind === "clusters");
+  return state.clusters;
+}
+
+// test/integration/engine/support/every-command.ts runs the commands themselves on a rebuilt cluster.
+describe("storedUidOf", () => {
+  for (const [title, uids, flag, expected] of [
+    ["a stack with one cluster", ["old"], "stack", "old"],
+    ["a new stack", [], "stack", undefined],
+    ["a stack with several clusters", ["old", "live"], "stack", undefined],
+    ["a cluster that --talosconfig selects", ["old"], "talosconfig", undefined],
+    ["a cluster that --context selects", ["old"], "context", undefined],
   ] as const)
-    it(`${isRefused ? "refuses" : "accepts"} ${title}`, () => {
-      const type = "pulumi-nodejs:dynamic/talos:Talos";
-      const resources = uids.map((clusterUid) => ({
-        type,
-        urn: clusterUid,
-        outputs: { clusterUid },
-      }));
-      const text = JSON.stringify({ deployment: { resources } });
-      const state = readStackState({ kind: "state", text });
-      assert.ok(state.kind === "clusters");
-      const request = buildRequest();
+    it(`is ${expected} for ${title}`, () => {
       const texts = new Map([[flag, "prod"]]);
-      const storedUid = storedUidOf({ ...source, clusters: state.clusters }, { texts });
-      const planned = refuseOtherCluster(makePlan(buildSnapshot(), request), {
-        storedUid,
-        liveUid: "live",
-        allow,
-      });
+      assert.equal(storedUidOf({ ...source, clusters: storedClusters(uids) }, { texts }), expected);
+    });
+});
+
+describe("refuseOtherCluster", () => {
+  for (const [title, storedUid, allow, expected] of [
+    ["refuses a rebuilt cluster", "old", [], ["CLUSTER_CHANGED"]],
+    ["accepts the stored cluster", "live", [], []],
+    ["accepts a rebuild that is allowed", "old", ["cluster-changed"], []],
+    ["accepts any cluster if none is stored", undefined, [], []],
+  ] as const)
+    it(title, () => {
+      const identity = { storedUid, liveUid: "live", allow };
+      const planned = refuseOtherCluster(makePlan(buildSnapshot(), buildRequest()), identity);
       const codes = planned.kind === "refused" ? planned.refusals.map(({ code }) => code) : [];
-      assert.deepEqual(codes, isRefused ? ["CLUSTER_CHANGED"] : []);
+      assert.deepEqual(codes, expected);
     });
 });
