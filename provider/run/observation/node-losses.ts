@@ -58,8 +58,10 @@ export async function recordNodeBaseline(run: RunState, node: Node): Promise<voi
   // A change that repairs the node must bring back what it has lost. A node that a killed run has drained shows less.
   const isKept =
     recordedLoss(run, node.name) !== undefined || earlier?.before?.bootId === node.bootId;
+  const hasCausedPressure =
+    findRegression(run, { signal: "node-pressure", subject: node.name }) !== undefined;
   const before = (isKept ? earlier?.before : undefined) ?? {
-    pressure: node.pressure,
+    pressure: hasCausedPressure ? undefined : node.pressure,
     endpoints: run.endpoints?.filter(({ workedAtStart }) => workedAtStart).map(({ name }) => name),
     at: Math.round(timeOfDay(ports.clock)),
     network: await unlessPortError(measureNetwork(run, node)),

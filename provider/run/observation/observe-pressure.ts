@@ -35,7 +35,9 @@ async function observe(run: RunState, { stage }: Selection): Promise<readonly Si
   const pressed = await withRetry(run.ports, { what: "the conditions of the nodes", request });
   if (pressed.length === 0) return [];
   const lasting = await awaitRelief(run, observed, pressed);
-  return Promise.all(lasting.map((each) => toReport(run, each)));
+  return Promise.all(
+    lasting.map((each) => toReport(run, each, isException(each, observed, lasting))),
+  );
 }
 
 /** Also reports the other nodes as working. Throws PortError. */
@@ -98,6 +100,19 @@ async function awaitRelief(
   return pressed;
 }
 
+/** Only nodes of the same role that have run the change for longer count for it. */
+function isException(
+  { changed }: PressedNode,
+  observed: readonly ObservedNode[],
+  pressed: readonly PressedNode[],
+): boolean {
+  const healthy = observed
+    .slice(0, observed.indexOf(changed))
+    .filter(({ isControlPlane }) => isControlPlane === changed.isControlPlane)
+    .filter((earlier) => !pressed.some((each) => each.changed === earlier));
+  return healthy.length >= pressed.length;
+}
+
 function timeUnderPressure(run: RunState, { changed }: PressedNode): number {
   return waitedMs(run).get(changed.verified.bootId) ?? 0;
 }
@@ -118,11 +133,16 @@ function toRegression(
   return { signal, subject: node, nodes: [node], symptom, impact: "node", evidence };
 }
 
-async function toReport(run: RunState, pressed: PressedNode): Promise<SignalReport> {
+async function toReport(
+  run: RunState,
+  pressed: PressedNode,
+  worksElsewhere: boolean,
+): Promise<SignalReport> {
   const { changed, conditions, isShared } = pressed;
   const regression = toRegression(pressed, {
     withChange: hasLasted(run, pressed) ? "keeps-failing" : "fails",
     withoutChange: changed.before === undefined || isShared ? "untested" : "works",
+    worksElsewhere,
   });
   const pods = await unlessPortError(run.ports.kubernetes.podsOnNode(changed.node));
   const symptom = `it ${describePressure(conditions, pods)}`;

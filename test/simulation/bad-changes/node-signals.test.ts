@@ -126,6 +126,14 @@ describe("pressure on a node", () => {
     await assertEnds(stack, onlyWorkers, "done");
   });
 
+  it("is not excused on the next patch by the release that caused it", async () => {
+    const stack = await threeWorkers();
+    stack.at("ready", 1, () => press(stack, first));
+    await assertEnds(stack, onlyWorkers, "CHANGE_BREAKS_NODE");
+    await assertEnds(stack, { ...onlyWorkers, talosVersion: "1.13.10" }, "CHANGE_BREAKS_NODE");
+    assert.deepEqual(stack.boots().filter(Boolean), [2]);
+  });
+
   it("can be accepted", async () => {
     const stack = await threeWorkers();
     stack.at("down", 2, () => press(stack, first));
@@ -137,11 +145,17 @@ describe("pressure on a node", () => {
     );
   });
 
-  it("is rolled back if it lasts on the last node", async () => {
+  it("is rolled back if it lasts on the first node", async () => {
+    const stack = await threeWorkers();
+    stack.at("ready", 1, () => press(stack, first));
+    await assertEnds(stack, withRollback, "ROLLED_BACK");
+    assert.deepEqual(changedNodes(stack), []);
+  });
+
+  it("fails the run without blame if the nodes that were changed earlier have none", async () => {
     const stack = await threeWorkers();
     stack.at("ready", 3, () => press(stack, third));
-    await assertEnds(stack, withRollback, "ROLLED_BACK");
-    assert.ok(!changedNodes(stack).includes(third));
+    await assertEnds(stack, withRollback, "CHANGED_NODE_DEGRADED");
   });
 
   it("counts as lasting if it keeps returning", async () => {
