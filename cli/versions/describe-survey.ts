@@ -1,29 +1,20 @@
 import { addToAllow, allowCommand } from "../../provider/errors/commands";
-import { type Message, msg } from "../../provider/errors/message";
+import { joinMessages, type Message, msg } from "../../provider/errors/message";
 import { type CurrentStack, render } from "../../provider/errors/render";
-import { counted, groupBy, listed } from "../../provider/model/text";
-import type { Version } from "../../provider/model/version";
-import { approximately } from "../../provider/plan/lines/estimate";
+import { groupBy, listed } from "../../provider/model/text";
 import { hazardMeanings } from "../../provider/plan/refusal";
 import type { Paint } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";
 import { mergeAdvisories, type Option, type Row, type Survey } from "./survey";
 import type { Level } from "./targets";
 import { renderScreen } from "../../provider/errors/screen";
+import { labels, surveyTable, withoutRepeats } from "./survey-table";
 
 export interface Layout {
   readonly paint: Paint;
   readonly columns: number;
   readonly stack?: CurrentStack | undefined;
 }
-
-const labels: Readonly<Record<Level, string>> = {
-  patch: "Patch",
-  minor: "Next minor",
-  newest: "Newest",
-};
-
-const labelWidth = 13;
 
 /** The table, then what each row needs, then the advisories. */
 export function describeSurvey(survey: Survey, layout: Layout): string {
@@ -33,12 +24,16 @@ export function describeSurvey(survey: Survey, layout: Layout): string {
   const pending = options.some(({ hops }) => hops > 0);
   const sections = [
     [
-      ...table(survey, layout),
+      ...surveyTable(survey, layout),
       ...survey.notYet.flatMap((line) => wrap(msg`Not yet: ${line}`)),
       ...reasons(survey.rows, layout).flatMap(wrap),
     ],
-    needs(options, survey, layout),
-    advisories(options, survey, layout),
+    [
+      ...describeRefusals(options, layout),
+      ...describeHazards(options, layout),
+      ...describeAllowCommands(options, survey, layout),
+    ],
+    mergeAdvisories(options).flatMap((match) => describeAdvisory(match, survey, layout)),
     [
       ...survey.notes,
       // For a live cluster, the preview names those on the path that was chosen.
@@ -50,79 +45,6 @@ export function describeSurvey(survey: Survey, layout: Layout): string {
     .filter((lines) => lines.length > 0)
     .map((lines) => `${lines.join("\n")}\n`)
     .join("\n");
-}
-
-function isSame(left: Row, right: Row): boolean {
-  if (left.kind === "none" || right.kind === "none") return false;
-  return left.talos === right.talos && left.kubernetes === right.kubernetes;
-}
-
-function withoutRepeats(rows: readonly Row[]): readonly Row[] {
-  return rows.filter((row, index) => !rows.slice(0, index).some((other) => isSame(row, other)));
-}
-
-function table(
-  { running, rows, isComplete }: Survey,
-  { paint, columns }: Layout,
-): readonly string[] {
-  const talos = `Talos ${span(running.talos)}`;
-  const talosWidth = Math.max(15, talos.length + 3);
-  const header = `${"Running".padEnd(labelWidth)}${talos.padEnd(talosWidth)}Kubernetes ${span(running.kubernetes)}`;
-  if (rows.every((row) => row.kind === "none")) return [paint.strong(header)];
-  if (isComplete && rows.every((row) => row.kind === "option" && isCurrent(row)))
-    return [paint.strong(header), paint.good("Up to date: there is no newer version to take.")];
-  const lines = rows.flatMap((row) => {
-    const label = labels[row.level].padEnd(labelWidth);
-    if (row.kind === "none") return `${label}none`;
-    const start = `${label}${row.talos.padEnd(talosWidth)}${`${row.kubernetes} `.padEnd(11)}`;
-    const first = rows.find((other) => isSame(row, other)) ?? row;
-    const isRepeat = first !== row && !isCurrent(row);
-    const clauses = isRepeat ? [`same as ${labels[first.level]}`] : summary(row);
-    return fill(clauses, columns - start.length).map(
-      (line, index) => `${index === 0 ? start : " ".repeat(start.length)}${line}`,
-    );
-  });
-  return [paint.strong(header), ...lines];
-}
-
-function isCurrent({ hops, refusals, held, failed }: Option): boolean {
-  return hops === 0 && [refusals, held, failed].every(({ length }) => length === 0);
-}
-
-function span(versions: readonly Version[]): string {
-  return versions.length > 1 ? `${versions[0]} to ${versions.at(-1)}` : (versions[0] ?? "unknown");
-}
-
-function summary(option: Option): readonly string[] {
-  const { hops, reboots, durationMs, advisories, isBlocked, held, failed } = option;
-  const mayBlock = advisories.some(
-    (each) => !each.isCertain && each.advisory.severity === "blocker",
-  );
-  const count = advisories.length;
-  return [
-    ...failed.map((component) => `${option[component]} has failed here`),
-    held.length > 0 && `Talos held on ${counted(held.length, "node")}`,
-    hops === 0 && held.length === 0 && "already running",
-    hops > 1 && counted(hops, "hop"),
-    hops > 0 && reboots === 0 && held.length === 0 && "no reboot",
-    reboots > 0 && counted(reboots, "reboot"),
-    hops > 0 && approximately(durationMs),
-    count > 0 && `${count} ${count === 1 ? "advisory" : "advisories"}`,
-    ...option.needsAllow.map((hazard) => `needs ${hazard}`),
-    isBlocked ? "blocked" : mayBlock && "may be blocked",
-  ].filter((clause) => clause !== false);
-}
-
-/** Joins clauses into lines, breaking only between them. */
-function fill(clauses: readonly string[], width: number): readonly string[] {
-  const lines: string[] = [];
-  for (const clause of clauses) {
-    const last = lines.pop();
-    if (last === undefined) lines.push(clause);
-    else if (last.length + clause.length + 3 <= width) lines.push(`${last}, ${clause}`);
-    else lines.push(`${last},`, clause);
-  }
-  return lines;
 }
 
 function reasons(rows: readonly Row[], { stack }: Layout): readonly string[] {
@@ -153,58 +75,68 @@ function entry(
   ];
 }
 
-function needs(options: readonly Option[], { allowed, isLive }: Survey, layout: Layout): string[] {
-  const { warn, bad } = layout.paint;
-  const hazards = [...new Set(options.flatMap(({ needsAllow }) => needsAllow))].flatMap(
-    (hazard) => {
-      const rows = options.filter((option) => option.needsAllow.includes(hazard));
-      return entry(
-        `${warn("hazard")} ${hazard} (${labelsOf(rows)})`,
-        [`${hazardMeanings[hazard].means}.`],
-        layout,
-      );
-    },
-  );
-  const all = options.flatMap(({ level, refusals }) =>
-    refusals.filter(({ hazard }) => hazard === undefined).map((each) => ({ ...each, level })),
-  );
-  const refusals = [...groupBy(all, ({ message }) => render(message, layout.stack))].flatMap(
-    ([, same]) =>
-      entry(`${bad("refused")} ${same[0]?.code} (${labelsOf(same)})`, [same[0].message], layout),
-  );
-  // The command replaces the list, so each row needs one with all its hazards.
-  const hazardous = options.filter(({ needsAllow }) => needsAllow.length > 0);
-  const commands = [...groupBy(hazardous, ({ needsAllow }) => needsAllow.join()).values()].flatMap(
-    (rows) => {
-      const [{ needsAllow }] = rows;
-      const flags = needsAllow.map((hazard) => `--allow ${hazard}`).join(" ");
-      const remedy = isLive ? allowCommand(allowed, ...needsAllow) : flags;
-      return entry(`To accept the hazards of ${labelsOf(rows)}:`, [remedy], layout);
-    },
-  );
-  return [...refusals, ...hazards, ...commands];
+/** The refusals that no entry of `allow` ends. */
+function describeRefusals(options: readonly Option[], layout: Layout): readonly string[] {
+  const refusals = options
+    .flatMap((option) => option.refusals.map((refusal) => ({ ...refusal, level: option.level })))
+    .filter(({ hazard }) => hazard === undefined);
+  const byMessage = groupBy(refusals, ({ message }) => render(message, layout.stack));
+  return [...byMessage.values()].flatMap((same) => {
+    const [{ code, message }] = same;
+    return entry(`${layout.paint.bad("refused")} ${code} (${labelsOf(same)})`, [message], layout);
+  });
 }
 
-function advisories(
+function describeHazards(options: readonly Option[], layout: Layout): readonly string[] {
+  const hazards = new Set(options.flatMap(({ needsAllow }) => needsAllow));
+  return [...hazards].flatMap((hazard) => {
+    const rows = options.filter(({ needsAllow }) => needsAllow.includes(hazard));
+    const heading = `${layout.paint.warn("hazard")} ${hazard} (${labelsOf(rows)})`;
+    return entry(heading, [`${hazardMeanings[hazard].means}.`], layout);
+  });
+}
+
+/** The command replaces the list, so each row needs one with all its hazards. */
+function describeAllowCommands(
   options: readonly Option[],
+  { allowed, isLive }: Survey,
+  layout: Layout,
+): readonly string[] {
+  const hazardous = options.filter(({ needsAllow }) => needsAllow.length > 0);
+  const byHazards = groupBy(hazardous, ({ needsAllow }) => needsAllow.join());
+  return [...byHazards.values()].flatMap((rows) => {
+    const [{ needsAllow }] = rows;
+    const flags = needsAllow.map((hazard) => `--allow ${hazard}`).join(" ");
+    const remedy = isLive ? allowCommand(allowed, ...needsAllow) : flags;
+    return entry(`To accept the hazards of ${labelsOf(rows)}:`, [remedy], layout);
+  });
+}
+
+type MergedAdvisory = ReturnType<typeof mergeAdvisories>[number];
+
+function describeAdvisory(
+  match: MergedAdvisory,
   { isLive }: Survey,
   layout: Layout,
 ): readonly string[] {
-  const { bad, warn, faint } = layout.paint;
-  const colours = { blocker: bad, warning: warn, note: faint };
-  return mergeAdvisories(options).flatMap((match) => {
-    const { advisory, remedy = advisory.remedy, commands = [] } = match;
-    const { code, severity, hazard, message, source } = advisory;
-    const allow = hazard && severity === "blocker" ? msg` Then ${addToAllow(hazard)}.` : "";
-    const rows = `${match.isCertain ? "" : "may apply to "}${labelsOf(match.levels.map((level) => ({ level })))}`;
-    const evidence = match.evidence.length > 0 && isLive;
-    const found = evidence ? ` Found on ${listed(match.nodes)}: ${listed(match.evidence)}.` : "";
-    const heading = `${colours[severity](severity)} ${code} (${rows})`;
-    // What blocks nothing has time until the plan, which prints its remedy.
-    if (isLive && severity !== "blocker") return entry(heading, [`${message}${found}`], layout);
-    return [
-      ...entry(heading, [msg`${message}${found} ${remedy}${allow}`], layout),
-      ...[...commands, source].map((line) => `  ${line}`),
-    ];
-  });
+  const { advisory, nodes, evidence, remedy = advisory.remedy, commands = [] } = match;
+  const isBlocker = advisory.severity === "blocker";
+  const heading = advisoryHeading(match, layout.paint);
+  const sentences: Message[] = [advisory.message];
+  if (isLive && evidence.length > 0)
+    sentences.push(`Found on ${listed(nodes)}: ${listed(evidence)}.`);
+  // The remedy of an advisory that blocks nothing can wait until the plan prints it.
+  if (isLive && !isBlocker) return entry(heading, [joinMessages(sentences, " ")], layout);
+
+  sentences.push(remedy);
+  if (isBlocker && advisory.hazard) sentences.push(msg`Then ${addToAllow(advisory.hazard)}.`);
+  const unwrapped = [...commands, advisory.source].map((line) => `  ${line}`);
+  return [...entry(heading, [joinMessages(sentences, " ")], layout), ...unwrapped];
+}
+
+function advisoryHeading({ advisory, isCertain, levels }: MergedAdvisory, paint: Paint): string {
+  const colours = { blocker: paint.bad, warning: paint.warn, note: paint.faint };
+  const rows = labelsOf(levels.map((level) => ({ level })));
+  const scope = isCertain ? rows : `may apply to ${rows}`;
+  return `${colours[advisory.severity](advisory.severity)} ${advisory.code} (${scope})`;
 }
