@@ -156,8 +156,8 @@ export function describeEveryCommand(project: () => OwnProject): void {
         assert.match(stackFile(), /talosVersion: "?1\.13\.\d\d/);
       },
       plan: async () => {
-        await pulumi("config set upgrade:talosVersion 1.13.8");
-        assert.match(await cli(["plan", "--json"], 2), /"from":"1\.13\.4","to":"1\.13\.8"/);
+        await pulumi("config set upgrade:talosVersion 1.13.6");
+        assert.match(await cli(["plan", "--json"], 2), /"from":"1\.13\.4","to":"1\.13\.6"/);
       },
       rehearse: async () => {
         assert.match(await cli(["rehearse", "--runs=1", "--json"]), /demo-control-plane-3/);
