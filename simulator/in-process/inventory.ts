@@ -9,7 +9,7 @@ import { memoize } from "../../provider/model/memoize";
 import { isAtLeastMinor } from "../../provider/model/version";
 import { hostOf, type ListedService, listedServicesOf } from "../cluster/node/inventory";
 import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
-import { serviceState } from "../../provider/adapters/talos/service-state";
+import { serviceState } from "../../provider/model/service-state";
 import { namedLinkSettings } from "../../provider/model/link-settings";
 
 const digestOf = memoize(500, hostSettingsDigest);

@@ -10,7 +10,7 @@ import { isExtensionService } from "../../ports/pending-services";
 import { extensionFacts, flagAt, listAt, type SpecValue, textAt } from "./facts";
 import type { ServiceList } from "./messages";
 import { linkUsesIn, type NetworkSpecs, type Resource } from "./link-uses";
-import { serviceState } from "./service-state";
+import { serviceState } from "../../model/service-state";
 
 // Field names: Talos v1.8.0 to v1.14.0-rc.1, pkg/machinery/resources/network and hardware/pcidevice.go.
 

@@ -1,7 +1,15 @@
-import type { ExtensionService } from "../../model/inventory";
-import type { ServiceList } from "./messages";
+import type { ExtensionService } from "./inventory";
 
-type Service = Pick<ServiceList["services"][number], "state" | "events">;
+/** A service as Talos lists it. */
+interface Service {
+  readonly state: string;
+  readonly events: { readonly events: readonly ServiceEvent[] } | undefined;
+}
+
+interface ServiceEvent {
+  readonly msg: string;
+  readonly ts: { readonly seconds: bigint } | undefined;
+}
 
 interface Crash {
   readonly at: number;
