@@ -204,6 +204,8 @@ export interface UpgradeKubernetesCommand {
   readonly from?: Version;
   readonly to: Version;
   readonly prune: boolean;
+  /** Leaves the kubelets alone, and with them all workers. */
+  readonly skipsKubelets?: boolean;
   /** Custom repositories, for components that do not use the default. */
   readonly images?: KubernetesImages;
   /** Host and port of the Kubernetes API. Default: the endpoint in the machine configuration. */
@@ -229,6 +231,8 @@ export interface Talosctl {
   ): Promise<CommandResult>;
   /** Stages a machine configuration for the next boot. The text is secret. */
   stageConfiguration(node: string, text: string, options: CommandOptions): Promise<CommandResult>;
+  /** Applies a strategic merge patch to the active machine configuration, without a reboot. That discards a staged one. */
+  patchConfiguration(node: string, patch: string, options: CommandOptions): Promise<CommandResult>;
   /** Transfers etcd leadership away from the node. Requires the os:admin role. */
   forfeitLeadership(node: string, options: CommandOptions): Promise<CommandResult>;
   pullImage(node: string, image: string, options: PullOptions): Promise<CommandResult>;

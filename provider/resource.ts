@@ -197,7 +197,8 @@ export interface HookArgs {
    * A command and its arguments, run without a shell. It inherits only `PATH`, `HOME`, `TMPDIR`, `LANG`, `LC_ALL`,
    * `SSL_CERT_*`, `XDG_*` and the proxy variables. It gets `KUBECONFIG` and `TALOSCONFIG` for the cluster and, where they
    * apply, `UPGRADE_MOMENT`, `UPGRADE_NODE`, `UPGRADE_ADDRESS`, `UPGRADE_ROLE`, `UPGRADE_FROM`, `UPGRADE_TO`,
-   * `UPGRADE_OUTCOME`, `UPGRADE_REASON` and `UPGRADE_NEXT`. Its background processes end with it. A failed `afterNode`
+   * `UPGRADE_OUTCOME`, `UPGRADE_REASON` and `UPGRADE_NEXT`. Around the drain for a kubelet, `UPGRADE_COMPONENT` is `kubelet`, and
+   * the versions are those of Kubernetes. Its background processes end with it. A failed `afterNode`
    * or `afterRun` command is retried three times, 20 seconds apart.
    */
   command?: pulumi.Input<pulumi.Input<string>[]>;
@@ -304,6 +305,12 @@ export interface DrainArgs {
    * whose recovery cannot be checked. With a pause, `workers.parallel` is 1. Default 0.
    */
   pauseSeconds?: pulumi.Input<number | string>;
+  /**
+   * When a node is drained before its kubelet changes: `never`, for a new `minor` of Kubernetes, or `always`. Kubernetes
+   * requires a drain for a new minor, and only a drain shows whether the new kubelet can start pods. Pods that no other
+   * node can run stay where they are. Default `never`.
+   */
+  kubelets?: pulumi.Input<"never" | "minor" | "always">;
 }
 
 /** Timeouts for each kind of step, in seconds or as a duration such as `"30m"`. */
@@ -312,7 +319,7 @@ export interface TimeoutsArgs {
   healthSeconds?: pulumi.Input<number | string>;
   /** The etcd snapshot. Default 600. */
   backupSeconds?: pulumi.Input<number | string>;
-  /** `talosctl upgrade-k8s` for the whole cluster. Default 3600, or 120 per node in clusters of more than 30 nodes. */
+  /** `talosctl upgrade-k8s`, for the control plane and the manifests. Default 3600, or 120 per node in clusters of more than 30 nodes. */
   kubernetesSeconds?: pulumi.Input<number | string>;
   /** One node, from the start of its upgrade until it is back and in sync, excluding the drain. Default 1800. */
   nodeSeconds?: pulumi.Input<number | string>;
@@ -328,7 +335,7 @@ export interface TimeoutsArgs {
 }
 
 /**
- * A period in which changes may start. A node or Kubernetes upgrade that is in progress when the window closes is
+ * A period in which changes may start. A node or a `talosctl upgrade-k8s` that is in progress when the window closes is
  * still finished and verified, so leave time for it.
  */
 export interface MaintenanceWindowArgs {
@@ -522,8 +529,9 @@ export interface TalosClusterVersionArgs {
    */
   rebootIfStaged?: pulumi.Input<boolean>;
   /**
-   * Return a node to its previous Talos or machine configuration if it is unhealthy after the change, if a pod fails on it
-   * that works without the change, or if a health check fails after it. The update still fails. Kubernetes is never rolled back. Default: false.
+   * Return a node to its previous Talos, kubelet or machine configuration if it is unhealthy after the change, if a pod fails on it
+   * that works without the change, or if a health check fails after it. The update still fails. Kubernetes' control plane is
+   * rolled back only within a minor, and only until the first kubelet has changed. Default: false.
    */
   rollbackOnFailure?: pulumi.Input<boolean>;
   /** How nodes are drained. */

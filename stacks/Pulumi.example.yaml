@@ -68,6 +68,7 @@ config:
   #   leave: app=cache      # these pods go down with their node
   #   surge: true           # a Deployment's last replica is replaced before its eviction; or a label selector
   #   taintWaitingNodes: true # evicted pods prefer nodes that are already upgraded
+  #   kubelets: minor       # or never, always: drain a node before its kubelet changes
   #   pauseSeconds: 0       # after each node, for storage that cannot be checked
 
   # Pods that may stay unready after an upgrade. All others must recover before the next node.

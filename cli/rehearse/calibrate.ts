@@ -1,5 +1,5 @@
 import type { StepDurations, UpgradeReport } from "../../provider/model/state";
-import { lengthOf, type Track } from "../../provider/model/timeline";
+import { lengthOf, type Stretch, type Track } from "../../provider/model/timeline";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import type { Durations } from "../../simulator/cluster/types";
 import type { ClusterCopy } from "./cluster-copy";
@@ -14,7 +14,7 @@ const nodePhases: Readonly<Record<string, readonly (keyof Durations)[]>> = {
   settles: ["staticPodsReady"],
 };
 
-const kubernetesStep = "Upgrade Kubernetes";
+const kubernetesSteps = ["Upgrade Kubernetes", "Upgrade the kubelets"];
 
 /** Half of a Kubernetes upgrade is spent pulling images. Where there is one, it overrides the scale of `pullImage`. */
 const kubernetesDurations: readonly (keyof Durations)[] = [
@@ -42,27 +42,62 @@ export async function calibrate(
   // On a single node, Talos 1.12 waits five minutes for any PDB. Scaling that away would shorten the reboot.
   const workloads = copy.nodes.length === 1 ? [] : sampleWorkloads(copy).workloads;
   // If this crashes or fails, so does the simulation proper, which reports it.
-  const baseline = await runScenario(
-    { ...copy, workloads, durations: {} },
-    { seed: 0, faults: [] },
-  ).catch(() => undefined);
-  if (baseline === undefined || baseline.problem !== undefined) return {};
-  const { tracks } = baseline.report;
+  const baseline = await simulate({ ...copy, workloads, durations: {} });
+  if (baseline === undefined) return {};
+  const { tracks } = baseline;
 
-  const wanted = splitNodeTime(meanNodeMs(baseline.report, durations), tracks, report?.tracks);
+  const reboots = withoutKubernetes(tracks);
+  const nodeMs = meanNodeMs({ ...baseline, tracks: reboots }, durations);
+  const wanted = splitNodeTime(nodeMs, reboots, withoutKubernetes(report?.tracks ?? []));
   return Object.fromEntries([
     ...Object.entries(nodePhases).flatMap(([phase, names]) =>
-      scaled(names, wanted(phase), meanOf(tracks, phase)),
+      scaled(names, wanted(phase), meanOf(reboots, phase)),
     ),
-    ...scaled(kubernetesDurations, durations.kubernetesMs, meanOf(tracks, kubernetesStep)),
+    ...(await scaleKubernetes({ ...copy, workloads }, baseline, durations.kubernetesMs)),
   ]);
+}
+
+async function simulate(copy: ClusterCopy): Promise<UpgradeReport | undefined> {
+  const result = await runScenario(copy, { seed: 0, faults: [] }).catch(() => undefined);
+  return result?.problem === undefined ? result?.report : undefined;
+}
+
+/** Observation takes the same time at any speed. A second run at half the speed shows how much does scale. */
+async function scaleKubernetes(
+  copy: ClusterCopy,
+  baseline: UpgradeReport,
+  wantedMs: number,
+): Promise<readonly (readonly [string, number])[]> {
+  const baselineMs = kubernetesMsOf(baseline);
+  if (baselineMs === 0) return [];
+  const durations = Object.fromEntries(scaled(kubernetesDurations, 2, 1));
+  const slower = await simulate({ ...copy, durations });
+  if (slower === undefined) return [];
+  const scalingMs = kubernetesMsOf(slower) - baselineMs;
+  return scaled(kubernetesDurations, wantedMs - (baselineMs - scalingMs), scalingMs);
+}
+
+function kubernetesMsOf({ tracks }: UpgradeReport): number {
+  return kubernetesSteps.reduce((sum, step) => sum + (meanOf(tracks, step) ?? 0), 0);
+}
+
+/** In a Kubernetes upgrade, nodes go through phases of the same names, which take much less time. */
+function withoutKubernetes(tracks: readonly Track[]): Track[] {
+  const steps = tracks
+    .flatMap(({ stretches }) => stretches)
+    .filter(({ does }) => kubernetesSteps.includes(does));
+  const isOutside = ({ from }: Stretch): boolean =>
+    steps.every((step) => from < step.from || (step.until !== undefined && from > step.until));
+  return tracks
+    .map((track) => ({ ...track, stretches: track.stretches.filter(isOutside) }))
+    .filter(({ stretches }) => stretches.length > 0);
 }
 
 /** Returns the milliseconds of each phase, in the proportions of the last upgrade if it went through all of them. */
 function splitNodeTime(
   nodeMs: number,
   baseline: readonly Track[],
-  last: readonly Track[] = [],
+  last: readonly Track[],
 ): (phase: string) => number {
   const phases = Object.keys(nodePhases);
   const model = phases.every((phase) => meanOf(last, phase) !== undefined) ? last : baseline;

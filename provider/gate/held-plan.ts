@@ -19,7 +19,7 @@ export function needsGate({ kind, to, changes }: Hop, { snapshot, begun }: Progr
   return !hasBegun && changes.some(isUpgrade);
 }
 
-/** The begun versions whose hops may finish. A Kubernetes hop is one command, so it is never halted. */
+/** The begun versions whose hops may finish. A Kubernetes hop is never halted, because its control plane has changed already. */
 export function finishable(begun: TargetVersions, gate: Gate | undefined): TargetVersions {
   return gate?.haltsHop ? { kubernetes: begun.kubernetes } : begun;
 }

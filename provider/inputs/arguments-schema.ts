@@ -76,6 +76,10 @@ const upgradeType = z.enum(["k8s", "os", "both"], {
 const ownerForm = 'must be a kind, a namespace and a name, such as "CronJob default/report"';
 const drainPolicy = z.enum(["evict", "refuse"], { error: 'must be "evict" or "refuse"' });
 
+const kubeletDrains = z.enum(["never", "minor", "always"], {
+  error: 'must be "never", "minor" or "always"',
+});
+
 const rebootMode = z.enum(["default", "powercycle"], {
   error: 'must be "default" or "powercycle"',
 });
@@ -165,6 +169,7 @@ export const argumentsSchema = z.strictObject({
         surge: flagOrSelector.optional(),
         taintWaitingNodes: flag.optional(),
         pauseSeconds: secondsOrZero.optional(),
+        kubelets: kubeletDrains.optional(),
       },
       group,
     )

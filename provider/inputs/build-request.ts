@@ -59,6 +59,7 @@ export function buildRequest(data: Arguments): Omit<Request, Located> {
       ...(data.drain?.surge && { surge: data.drain.surge }),
     },
     unevictedPods: data.drain?.leave,
+    kubeletDrains: data.drain?.kubelets ?? "never",
     taintWaitingNodes: data.drain?.taintWaitingNodes ?? true,
     brokenPods: data.brokenPods,
     varyingResources: data.varyingResources ?? [],

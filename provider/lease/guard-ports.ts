@@ -194,12 +194,18 @@ function guardTalosctl(ports: Ports, heldLease: HeldLease): Talosctl {
         () => talosctl.stageConfiguration(node, text, options),
         options,
       ),
+    patchConfiguration: (node, patch, options) =>
+      guarded(
+        `the configuration of ${node}`,
+        () => talosctl.patchConfiguration(node, patch, options),
+        options,
+      ),
     upgradeKubernetes: (command, options) =>
       guarded(`Kubernetes to ${command.to}`, () => talosctl.upgradeKubernetes(command, options)),
     forfeitLeadership: (node, options) =>
       guarded(`etcd's leadership on ${node}`, () => talosctl.forfeitLeadership(node, options)),
     pullImage: async (node, image, options) => {
-      await heldLease.verify(freshMs);
+      if (options.withoutLease !== true) await heldLease.verify(freshMs);
       return talosctl.pullImage(node, image, options);
     },
   };

@@ -53,3 +53,23 @@ export function installerPatch(
     ? undefined
     : { machine: { install: { image } } };
 }
+
+/** The patches as one text, which Talos applies as one change. Those of the main document are merged. */
+export function joinPatches(patches: readonly Fields[]): string {
+  const main = patches.filter((patch) => !("kind" in patch));
+  const documents = [
+    ...(main.length === 0 ? [] : [mergeSections(main)]),
+    ...patches.filter((patch) => "kind" in patch),
+  ];
+  return documents.map((each) => JSON.stringify(each)).join("\n---\n");
+}
+
+function mergeSections(patches: readonly Fields[]): Fields {
+  const sections = new Set(Object.values(componentLocations).map(({ section }) => section));
+  return Object.fromEntries(
+    [...sections].flatMap((section) => {
+      const entries = patches.flatMap((patch) => Object.entries((patch[section] ?? {}) as Fields));
+      return entries.length === 0 ? [] : [[section, Object.fromEntries(entries)]];
+    }),
+  );
+}

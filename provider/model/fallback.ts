@@ -1,4 +1,5 @@
 import type { Version } from "./version";
+import type { RecordedPatch } from "./unresolved";
 
 /** The ways in which a node can fail to boot its new image. `rolled-back` is the one that a run causes. */
 export const fallbackKinds = [
@@ -46,6 +47,8 @@ export interface Rejection extends Omit<Fallback, "kind"> {
   readonly kind: FallbackKind | "removed";
   /** `allow` already had `retry-fallback:<node>` for an earlier change, so only the version's own name accepts this one. */
   readonly needsOwnName?: true | undefined;
+  /** Present if `image` is that of a Kubernetes component. Its whole version is then held back. */
+  readonly part?: RecordedPatch["kind"] | undefined;
 }
 
 /** Annotation of a Node that fell back; its value is the `Fallback` as JSON, without the node's name. */

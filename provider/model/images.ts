@@ -231,7 +231,8 @@ export function imageSources(
   });
 }
 
-function repositoryOf(component: ConfiguredComponent, image: string | undefined): string {
+/** The repository of a component's configured image, under its current name. */
+export function repositoryOf(component: ConfiguredComponent, image: string | undefined): string {
   const parsed = parseImageReference(image ?? "");
   if (parsed === undefined) return defaultRepositories[component];
   const { registry, repository } = parsed;

@@ -37,7 +37,13 @@ export type ProgressEvent =
     }
   /** The node runs Talos' legacy upgrade, which stops its services before it installs. May be repeated. */
   | { readonly kind: "node-stopping"; readonly node: string }
-  | { readonly kind: "node-upgraded"; readonly node: string; readonly version: Version }
+  | {
+      readonly kind: "node-upgraded";
+      readonly node: string;
+      readonly version: Version;
+      /** What has that version. Default: Talos. */
+      readonly component?: "Talos" | "kubelet" | "control plane";
+    }
   /** `workload` is such as `Deployment default/web`. */
   | { readonly kind: "pod-evicted"; readonly workload: string }
   /** An application such as `default/db` has a new primary. */
@@ -67,7 +73,7 @@ export function describeEvent(event: ProgressEvent): string | undefined {
       return withNode(event.wait.node, text);
     }
     case "node-upgraded":
-      return withNode(event.node, `runs Talos ${event.version}`);
+      return withNode(event.node, `runs ${event.component ?? "Talos"} ${event.version}`);
     default:
       return undefined;
   }

@@ -155,6 +155,8 @@ export interface Request extends NodeSelection, ImageChoice {
   readonly unevictedPods: LabelSelector | undefined;
   /** Whether nodes that are still to be upgraded get a `PreferNoSchedule` taint. */
   readonly taintWaitingNodes: boolean;
+  /** The changes of a kubelet before which its node is drained. */
+  readonly kubeletDrains: "never" | "minor" | "always";
   /** The time between one node's recovery and the next node's drain; absent for none. */
   readonly nodePauseMs?: number;
   /** Pods that need not be ready after an upgrade; undefined for none. */

@@ -4,6 +4,7 @@ import type { Hop } from "./plan";
 import type { Inventory } from "./inventory";
 import type { Regression } from "./regression";
 import type { Pressure } from "./pressure";
+import type { KubernetesImages } from "./node";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
@@ -28,6 +29,8 @@ export interface BegunHop {
   readonly replaces?: Version | undefined;
   /** The version of the other component that a later hop will replace. */
   readonly precedes?: Version | undefined;
+  /** The Kubernetes version that the same upgrade installed before this hop. */
+  readonly afterKubernetes?: Version | undefined;
   /** The health checks that have been failing since before this hop began to repair the cluster. */
   readonly tolerated: readonly CheckRef[];
   /**
@@ -62,9 +65,12 @@ export interface WayBack {
 export interface ChangedNode {
   readonly node: string;
   readonly isControlPlane: boolean;
+  /** The version of Talos, or with `patched` that of Kubernetes. */
   readonly from: Version;
-  /** The image that the hop installs; empty for a reboot. */
+  /** The Talos image that the hop installs; empty if it installs none. */
   readonly image: string;
+  /** Present in a Kubernetes hop. */
+  readonly patched?: RecordedPatch | undefined;
   /** Present if the boot activates a staged machine configuration. `previous` locates the backup of the one before. */
   readonly staged?: { readonly fields: string; readonly previous?: string | undefined } | undefined;
   /** Absent unless the hop changes the schematic. */
@@ -89,6 +95,20 @@ export interface ChangedNode {
   readonly before?: NodeBaseline | undefined;
   /** The Kubernetes versions with which its rollback was found to be possible. */
   readonly reversibleWith?: string | undefined;
+}
+
+/** What a Kubernetes hop changes on one node at a time. */
+export const patchKinds = ["kubelet", "control-plane"] as const;
+
+export interface RecordedPatch {
+  readonly kind: (typeof patchKinds)[number];
+  /**
+   * The tag and digest that each changed image had, such as `v1.34.1-fat`. The repository is never stored, so that
+   * write access to the Lease is not enough to choose what a node runs.
+   */
+  readonly previousTags: KubernetesImages;
+  /** The machine configuration was seen with the new images. */
+  readonly isApplied?: true | undefined;
 }
 
 /** The losses that stop a run. */

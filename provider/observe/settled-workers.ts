@@ -26,6 +26,8 @@ export interface MachineReading {
 
 interface Entry {
   readonly fingerprint: string;
+  /** Another kubelet needs a new reading, but no time to settle. */
+  readonly kubeletVersion: string | undefined;
   readonly changedAt: number;
   readonly reading: MachineReading | undefined;
 }
@@ -51,7 +53,8 @@ export function rememberReading(
   const fingerprint = fingerprintOf(candidate);
   const last = entries.get(candidate.address) ?? { fingerprint, changedAt: -Infinity };
   const changedAt = last.fingerprint === fingerprint ? last.changedAt : clock.now();
-  entries.set(candidate.address, { fingerprint, changedAt, reading });
+  const { kubeletVersion } = candidate.kubernetes ?? {};
+  entries.set(candidate.address, { fingerprint, kubeletVersion, changedAt, reading });
 }
 
 /** The last reading of a settled worker. Undefined if the node must be read. */
@@ -64,6 +67,7 @@ export async function recallReading(
   if (node?.role !== "worker" || !node.ready || nodes.includes(node.name)) return undefined;
   const entry = memories.get(talos)?.get(address);
   if (entry?.fingerprint !== fingerprintOf(candidate)) return undefined;
+  if (entry.kubeletVersion !== node.kubeletVersion) return undefined;
   const { changedAt, reading } = entry;
   if (clock.now() - changedAt < settleMs || !isHealthy(reading?.facts.status)) return undefined;
   if (reading?.identity.nodename !== node.name) return undefined;
@@ -75,10 +79,10 @@ function isHealthy(status: TalosNodeFacts["status"] | undefined): boolean {
   return status?.stage === "running" && status.ready;
 }
 
-/** Changes when the machine is replaced, reboots, fails, gets another kubelet, or is being upgraded. */
+/** Changes when the machine is replaced, reboots, fails, or is being upgraded. */
 function fingerprintOf({ kubernetes: node }: Candidate): string {
   if (node === undefined) return "";
-  const { name, systemUuid, bootId, osImage, kubeletVersion, ready, times, annotations } = node;
-  const machine = [name, systemUuid, bootId, osImage, kubeletVersion];
+  const { name, systemUuid, bootId, osImage, ready, times, annotations } = node;
+  const machine = [name, systemUuid, bootId, osImage];
   return JSON.stringify([machine, ready, times, annotations[cordonAnnotation]]);
 }

@@ -37,10 +37,7 @@ export function unmanagedNodeRefusals(
   });
 }
 
-/**
- * `talosctl upgrade-k8s` upgrades the kubelet on every node and cannot skip a locked one (Talos v1.9 to v1.14
- * pkg/cluster/kubernetes/kubelet.go).
- */
+/** A Kubernetes hop ends only when every kubelet has its version, so it cannot skip a locked node. */
 export function lockRefusals(
   { nodes }: Pick<ClusterSnapshot, "nodes">,
   hops: readonly Pick<Hop, "kind">[],

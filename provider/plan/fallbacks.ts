@@ -43,7 +43,7 @@ export function blockingFallbacks(
   held: readonly Rejection[],
   { retryFallback }: Pick<Request, "retryFallback">,
 ): readonly Rejection[] {
-  const changes = hops.flatMap((hop) => hop.changes.filter(isNodeUpgrade));
+  const changes = hops.flatMap((hop) => hop.changes);
   return held.filter(
     (each) => !isAccepted(each, retryFallback) && changes.some((change) => repeats(change, each)),
   );
@@ -65,15 +65,17 @@ export function findAcceptance(
   return names.find((name) => retryFallback.includes(name));
 }
 
-function isNodeUpgrade(change: Hop["changes"][number]): change is UpgradeNode {
-  return change.kind !== "upgrade-kubernetes";
+function repeats(change: Hop["changes"][number], held: Rejection): boolean {
+  if (change.kind !== "upgrade-kubernetes")
+    return held.part === undefined && repeatsBoot(change, held);
+  return held.part !== undefined && installerContents(held.image).version === change.to;
 }
 
 /**
  * An unknown image blocks any change of that node. A known one is blocked on all nodes, so that it cannot spread, and a
  * version that was rolled back is blocked in every image.
  */
-function repeats({ node, image, from, to }: UpgradeNode, held: Rejection): boolean {
+function repeatsBoot({ node, image, from, to }: UpgradeNode, held: Rejection): boolean {
   if (held.image === "") return held.node === node;
   const wasRunning = held.kind === "rolled-back" || held.kind === "removed";
   // Only a rollback is known to have reset the boot entry. After any other failure, a reboot may start that image.
@@ -92,7 +94,7 @@ export function fallbackRefusals(
   }: { readonly nodes: readonly Pick<Node, "name" | "address">[]; readonly line: Message },
 ): readonly Refusal[] {
   return blocking.map((rejection) => {
-    const { node, kind, image } = rejection;
+    const { node, kind } = rejection;
     const address = nodes.find(({ name }) => name === node)?.address;
     return refuse({
       code: "NODE_FELL_BACK_BEFORE",
@@ -101,12 +103,18 @@ export function fallbackRefusals(
         address: address ?? node,
         kind: address === undefined ? "removed" : kind,
         how: clauses[kind],
-        image: image === "" ? "an unknown image" : image,
+        ...(rejection.part && { part: rejection.part }),
+        image: describeImage(rejection),
         line,
       },
       retry: acceptingNames(rejection)[0],
     });
   });
+}
+
+function describeImage({ image, part }: Rejection): string {
+  if (part !== undefined) return `Kubernetes ${installerContents(image).version ?? ""}`;
+  return image === "" ? "an unknown image" : image;
 }
 
 /** Describes each kind of fallback. The image reference completes the phrase. */

@@ -53,8 +53,8 @@ export function whyIrreversible(
 export function irreversibleFindings({ hops }: Plan, request: Request): readonly Finding[] {
   if (!request.rollbackOnFailure) return [];
   const messages: string[] = [];
-  for (const { kind, to, changes } of hops) {
-    if (kind === "kubernetes") messages.push(`The hop to Kubernetes ${to} is not rolled back.`);
+  for (const { kind, from, to, changes } of hops) {
+    if (kind === "kubernetes") messages.push(...describeKubernetes({ from, to }, request));
     const nodes = changes.filter((change) => "node" in change);
     const hop = kind === "reboot" ? "reboot" : `hop to Talos ${to}`;
     for (const [reason, group] of groupBy(nodes, ({ noRollback = "" }) => noRollback)) {
@@ -69,6 +69,23 @@ export function irreversibleFindings({ hops }: Plan, request: Request): readonly
     remedy: "If it fails, the run stops and the repair is manual.",
   }));
   return [...irreversible, ...kexecFindings(hops, request)];
+}
+
+/** Why `rollbackOnFailure` does not revert a kubelet or a control plane. Undefined if it does. */
+export function whyPatchIsIrreversible(
+  { from, to }: Pick<Hop, "from" | "to">,
+  { retryFallback }: Pick<Request, "retryFallback">,
+): string | undefined {
+  if (isOlder(to, from)) return "it is itself a downgrade";
+  return retryFallback.includes(to) ? `allow has "retry-fallback:${to}"` : undefined;
+}
+
+function describeKubernetes(hop: Pick<Hop, "from" | "to">, request: Request): readonly string[] {
+  const reason = whyPatchIsIrreversible(hop, request);
+  if (reason !== undefined)
+    return [`The hop to Kubernetes ${hop.to} is not rolled back: ${reason}.`];
+  if (minorOf(hop.from) === minorOf(hop.to)) return [];
+  return [`The control plane is not rolled back from Kubernetes ${hop.to}, only the kubelets are.`];
 }
 
 /** Talos skips kexec only for a reboot request, and a rollback is none (v1.13.9 …/v1alpha1_sequencer_tasks.go, KexecPrepare). */

@@ -10,6 +10,9 @@ import type { OpenRollback } from "../model/unresolved";
 import { nextRollbackStep } from "../state/rollbacks";
 import { describePlan } from "./lines/describe";
 import { whyIrreversible } from "./irreversible";
+import { recordedPatch } from "../model/changes/parts";
+import { patchStateOn } from "../model/changes/kubernetes-images";
+import { findMachine } from "../state/held-kubernetes";
 
 interface RecoveryFacts {
   readonly snapshot: ClusterSnapshot;
@@ -75,6 +78,9 @@ function isStillDue(open: OpenRollback, facts: RecoveryFacts): boolean {
   const { snapshot } = facts;
   const node = snapshot.nodes.find(({ name }) => name === open.node);
   if (node === undefined || node.lock !== undefined) return false;
+  const patch = recordedPatch(open, open.rollback.version);
+  if (patch !== undefined)
+    return findMachine(open, [node]) !== undefined && patchStateOn(patch, node) !== "replaced";
   const step = nextRollbackStep(open, node);
   if (step !== "reboot") return step === "verify";
   // A machine that has replaced the node has a new Node, without the run's annotation, and no system to return to.
@@ -84,7 +90,13 @@ function isStillDue(open: OpenRollback, facts: RecoveryFacts): boolean {
 }
 
 function planReleases(plan: Plan, { nodes }: ClusterSnapshot): PendingChange[] {
-  const contained = nodes.filter(isContained);
+  // A kubelet that has failed leaves only a cordon or a taint.
+  const isOfKubelet = plan.hops[0]?.kind === "kubernetes";
+  const contained = nodes.filter(
+    (node) =>
+      isContained(node) ||
+      (isOfKubelet && (node.cordonState ?? node.hasWaitingTaint) !== undefined),
+  );
   if (contained.length === 0 || !contained.every(mayHaveRecovered)) return [];
   const cleanUps = ["restore-cordon", "remove-taints", "restore-autoscaler-annotations"];
   return plan.changes.filter(({ kind }) => cleanUps.includes(kind));

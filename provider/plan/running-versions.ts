@@ -1,6 +1,5 @@
-import { componentLocations, imagePatch, installerPatch } from "../model/configuration-patch";
+import { imagePatch, installerPatch, joinPatches } from "../model/configuration-patch";
 import { effectiveImages } from "../model/configured-versions";
-import type { Fields } from "../model/fields";
 import { installerContents } from "../model/images";
 import type { Node } from "../model/node";
 import { lowestVersion, type Version } from "../model/version";
@@ -28,23 +27,21 @@ export function nodeVersions(
   node: ConfiguredNode | undefined,
   stored: StoredConfiguration,
   clusterVersion: Version | undefined,
+  kubeletVersion: Version | undefined = clusterVersion,
 ): NodeVersions {
   const installerImage = (node && runningInstaller(node)) ?? "";
   const images = new Map(node && effectiveImages(node));
-  for (const [component, image] of effectiveImages(stored))
-    if (!images.has(component) && clusterVersion !== undefined)
-      images.set(component, withVersion(image, clusterVersion));
+  for (const [component, image] of effectiveImages(stored)) {
+    const version = component === "kubelet" ? kubeletVersion : clusterVersion;
+    if (!images.has(component) && version !== undefined)
+      images.set(component, withVersion(image, version));
+  }
   const patches = [
     ...[...images].map(([component, image]) => imagePatch(stored, component, image)),
     // A configuration without an installer, as in a container, gets none.
     stored.install.image && installerImage ? installerPatch(stored, installerImage) : undefined,
   ].filter((patch) => patch !== undefined);
-  const main = patches.filter((patch) => !("kind" in patch));
-  const documents = [
-    ...(main.length === 0 ? [] : [mergeSections(main)]),
-    ...patches.filter((patch) => "kind" in patch),
-  ];
-  return { installerImage, patch: documents.map((each) => JSON.stringify(each)).join("\n---\n") };
+  return { installerImage, patch: joinPatches(patches) };
 }
 
 /** Keeps a variant such as `-fat`. A digest belongs to one version, and would override the tag. */
@@ -53,30 +50,27 @@ function withVersion(image: string, version: Version): string {
   return changed === image ? image : changed.replace(/@.*/, "");
 }
 
-function mergeSections(patches: readonly Fields[]): Fields {
-  const sections = new Set(Object.values(componentLocations).map(({ section }) => section));
-  return Object.fromEntries(
-    [...sections].flatMap((section) => {
-      const entries = patches.flatMap((patch) => Object.entries((patch[section] ?? {}) as Fields));
-      return entries.length === 0 ? [] : [[section, Object.fromEntries(entries)]];
-    }),
-  );
-}
-
 /** The versions for a node that joins. Its kubelet must not be newer than any API server. */
 export function versionsForNewNodes(nodes: readonly ConfiguredNode[]): {
   readonly talosVersion: Version | undefined;
   readonly kubernetesVersion: Version | undefined;
 } {
-  const images = nodes.flatMap(effectiveImages);
-  const lowest = (name: string): Version | undefined =>
-    lowestVersion(
-      images.flatMap(([component, image]) =>
-        component === name ? (installerContents(image).version ?? []) : [],
-      ),
-    );
   return {
     talosVersion: lowestVersion(nodes.map(({ talosVersion }) => talosVersion)),
-    kubernetesVersion: lowest("kube-apiserver") ?? lowest("kubelet"),
+    kubernetesVersion:
+      lowestConfigured(nodes, "kube-apiserver") ?? lowestConfigured(nodes, "kubelet"),
   };
+}
+
+/** While a hop is unfinished or its kubelets are rolled back, a node that joins must not get the untested kubelet. */
+export function kubeletForNewNodes(nodes: readonly ConfiguredNode[]): Version | undefined {
+  return lowestConfigured(nodes, "kube-apiserver", "kubelet");
+}
+
+function lowestConfigured(
+  nodes: readonly ConfiguredNode[],
+  ...components: readonly string[]
+): Version | undefined {
+  const images = nodes.flatMap(effectiveImages).filter(([name]) => components.includes(name));
+  return lowestVersion(images.flatMap(([, image]) => installerContents(image).version ?? []));
 }

@@ -1,20 +1,20 @@
 import { type Assessment, assessNode, hasRemainingPeer } from "../disruption/assess-node";
 import { groupBy, nameOf } from "../model/text";
 import { type PlacedPodFacts, isCoveredBy } from "../ports/inspection";
-import { clusterNodes, type Facts, rebootedNodes, isSingleNode } from "./facts";
+import { clusterNodes, type Facts, rebootedNodes, isSingleNode, drainedNodes } from "./facts";
 import { strandedPodFinder } from "./placement";
 import { getOrCreate } from "../model/memoize";
 import { plannedSurge } from "./surge";
 import { leaveInTurn, remainingPdbs } from "../disruption/surge/plan-surge";
 import { workloadName } from "../workloads/workload";
-import { isServing } from "../workloads/pod";
+import { isServing, needsEviction } from "../workloads/pod";
 
 export type NodeAssessment = Assessment<PlacedPodFacts>;
 
 /** Several rules use the result. */
 const assessments = new WeakMap<Facts, readonly NodeAssessment[]>();
 
-/** What it means for each rebooted node to go down. Their pods are sorted by name. */
+/** What it means for each node to be drained. Their pods are sorted by name. */
 export function assessNodes(facts: Facts): readonly NodeAssessment[] {
   return getOrCreate(assessments, facts, assessAll);
 }
@@ -53,8 +53,14 @@ function assessAll(facts: Facts): readonly NodeAssessment[] {
         (pod) => pod.node === node && !isMember(pod) && !moves(pod),
       ) && !staysAvailable(node, workload),
   };
-  return rebootedNodes(facts).map(({ name }) => {
-    const own = (byNode.get(name) ?? []).toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  const rebooted = new Set(rebootedNodes(facts).map(({ name }) => name));
+  return drainedNodes(facts).map(({ name }) => {
+    const all = byNode.get(name) ?? [];
+    // The drain for a kubelet leaves the pods that have nowhere to go.
+    const staying = rebooted.has(name) ? [] : unschedulablePods(all.filter(needsEviction));
+    const own = all
+      .filter((pod) => !staying.includes(pod))
+      .toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
     const remaining = remainingPdbs(pdbsOn(name), own, plannedSurge(facts, name));
     return assessNode(name, own, { ...view, pdbs: remaining });
   });

@@ -2,7 +2,7 @@ import { isSingleNode as hasOneNode } from "../disruption/assess-node";
 import type { OwnersByPod } from "../disruption/pod-owners";
 import type { FailClosedWebhook } from "../disruption/webhooks";
 import { UpgradeError } from "../errors/upgrade-error";
-import type { Plan, UpgradeKubernetes, UpgradeNode } from "../model/plan";
+import { type Plan, type UpgradeKubernetes, type UpgradeNode, rebootedNames } from "../model/plan";
 import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
@@ -35,6 +35,8 @@ import { minorNumber } from "../releases/matrix";
 import type { Deployments } from "../disruption/surge/read-deployments";
 import type { LoadBalancer } from "../disruption/load-balancers";
 import type { WorkloadReads } from "../workloads/workload-cache";
+import { kubeletDrainNames } from "../model/changes/node-patches";
+import { byName } from "../model/text";
 
 /** A failed read. The checks that depend on it are skipped. */
 export interface FailedRead {
@@ -215,6 +217,13 @@ export function rebootedNodes({
   return snapshot.nodes
     .filter(({ name }) => names.has(name))
     .toSorted((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** The nodes that are drained, for a reboot or for a kubelet, once each, sorted by name. */
+export function drainedNodes(facts: Pick<Facts, "snapshot" | "plan" | "request">): readonly Node[] {
+  const { changes } = facts.plan;
+  const names = new Set([...rebootedNames(changes), ...kubeletDrainNames(changes, facts)]);
+  return facts.snapshot.nodes.filter(({ name }) => names.has(name)).toSorted(byName);
 }
 
 /** Whether the plan enters a Kubernetes minor: 32 for `1.32`. */

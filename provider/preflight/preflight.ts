@@ -55,6 +55,7 @@ import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
 import { ephemeralData } from "./rules/ephemeral-data";
 import { nodesUnderPressure } from "./rules/pressure";
+import { undrainedKubelets } from "./rules/kubelets";
 
 /**
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
@@ -89,6 +90,7 @@ export const rules: readonly Rule[] = [
   manualCordons,
   skippedWorkers,
   stagedConfigurations,
+  undrainedKubelets,
   drainBlockingPdbs,
   overlappingPdbs,
   failClosedWebhooks,

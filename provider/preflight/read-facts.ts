@@ -13,6 +13,7 @@ import {
   rebootedNodes,
   type PreflightInput,
   type FailedRead,
+  drainedNodes,
 } from "./facts";
 import { builtInMatrix } from "../releases/matrix";
 import { readManifests } from "./read-manifests";
@@ -48,8 +49,8 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
       readDiagnostics(input),
       attempt({ what: "the talosconfig's certificate", read: () => ports.talos.access() }),
     ]);
-  const rebooted = new Set(rebootedNodes(input).map(({ name }) => name));
-  const disrupted = (cluster.pods ?? []).filter(({ node }) => rebooted.has(node));
+  const drained = new Set(drainedNodes(input).map(({ name }) => name));
+  const disrupted = (cluster.pods ?? []).filter(({ node }) => drained.has(node));
   return {
     podOwners: await attempt({
       what: "the owners of the pods",
@@ -108,7 +109,7 @@ async function readCluster(input: PreflightInput, attempt: Attempts) {
 }
 
 async function readWebhooks(input: PreflightInput, attempt: Attempts): Promise<Facts["webhooks"]> {
-  if (rebootedNodes(input).length === 0) return undefined;
+  if (drainedNodes(input).length === 0) return undefined;
   const { ports, request } = input;
   return attempt({
     what: "the admission webhooks",
@@ -120,7 +121,7 @@ async function readAnnouncements(
   input: PreflightInput,
   attempt: Attempts,
 ): Promise<Facts["announcedByCilium"]> {
-  if (rebootedNodes(input).length === 0) return undefined;
+  if (drainedNodes(input).length === 0) return undefined;
   return attempt({
     what: "the load balancers",
     read: () => readCiliumAnnouncements(input.ports.kubernetes),
@@ -201,7 +202,7 @@ export function neededCalls(
     { ...leases, verb: "create" },
     { ...leases, verb: "update", name: lease.name },
   ];
-  if (rebootedNodes(input).length === 0) return ofLease;
+  if (drainedNodes(input).length === 0) return ofLease;
   const ofNodes = { group: "", resource: "nodes", namespace: "", verb: "patch" };
   if (isSingleNode(input)) return [...ofLease, ofNodes];
   const pods = { group: "", namespace: "" };

@@ -10,7 +10,7 @@ import { isSelected } from "../model/kubernetes-objects";
 import type { Finding } from "../model/plan";
 import { groupBy, listed } from "../model/text";
 import { listingOnce } from "../ports/requests";
-import { type PreflightInput, rebootedNodes } from "./facts";
+import { type PreflightInput, drainedNodes } from "./facts";
 import { isServing, type PodFacts } from "../workloads/pod";
 import { willFinish } from "../add-ons/match";
 import { describeWorkload } from "../workloads/workload";
@@ -28,18 +28,18 @@ interface StartupInput extends Pick<PreflightInput, "snapshot" | "plan" | "reque
 /** One finding for each workload that would not start again after a pending reboot. Throws PortError. */
 export async function startupFindings(input: StartupInput): Promise<readonly Finding[]> {
   const { request, snapshot, repair, now } = input;
-  const rebooted = new Set(rebootedNodes(input).map(({ name }) => name));
-  if (rebooted.size === 0) return [];
+  const drained = new Set(drainedNodes(input).map(({ name }) => name));
+  if (drained.size === 0) return [];
   const kubernetes = { ...input.kubernetes, ...listingOnce(input.kubernetes) };
   const pods = (await input.pods())
-    .filter((pod) => rebooted.has(pod.node) && isServing(pod))
+    .filter((pod) => drained.has(pod.node) && isServing(pod))
     .filter(({ labels }) => !isSelected(request.brokenPods, labels));
   const addOns = knownAddOns(request);
   const workloads = new WorkloadCache(kubernetes, "cluster", (pod) => willFinish(addOns, pod));
   const suspects = nodesToRepair(snapshot.nodes, repair);
   const obstacles = await findStartObstacles({ kubernetes, workloads, now, suspects }, pods);
   // A blocker would refuse the whole plan. The run still stops before any other node with such a pod.
-  const hasRepair = repair !== undefined || [...suspects].some((name) => rebooted.has(name));
+  const hasRepair = repair !== undefined || [...suspects].some((name) => drained.has(name));
   const byWorkload = groupBy(obstacles, ({ workload }) => describeWorkload(workload));
   return [...byWorkload].map(([name, group]): Finding => {
     const [first] = group;

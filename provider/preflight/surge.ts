@@ -19,7 +19,7 @@ import {
   type Facts,
   isSingleNode,
   type PreflightInput,
-  rebootedNodes,
+  drainedNodes,
 } from "./facts";
 import { schedulerFor } from "./placement";
 import type { PdbCoverage } from "../disruption/pdb-outlook";
@@ -60,7 +60,7 @@ function candidatesByNode(
   const byNode = groupBy(serving, ({ node }) => node);
   const byWorkload = groupBy(serving, workloadName);
   return new Map(
-    rebootedNodes(facts).map(({ name }) => {
+    drainedNodes(facts).map(({ name }) => {
       const isLast = (workload: string): boolean =>
         (byWorkload.get(workload) ?? []).every(({ node }) => node === name);
       return [name, findCandidates(byNode.get(name) ?? [], { request, pdbs, isLast })];

@@ -143,7 +143,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
         endWait(event.wait);
         break;
       case "node-upgraded":
-        finished.set(event.node, `Runs Talos ${event.version}`);
+        finished.set(event.node, `Runs ${event.component ?? "Talos"} ${event.version}`);
         break;
       default:
         break;
@@ -176,10 +176,7 @@ export function trackActivity(reporter: Reporter, clock: Pick<Clock, "now">): Ac
     setPlan: ({ hops }, queued) => {
       for (const change of hops.flatMap(({ changes }) => changes))
         if ("node" in change) nodes.add(change.node);
-      const [hop] = hops;
-      const text =
-        hop?.kind === "kubernetes" ? `Queued: Kubernetes ${hop.to} goes first` : "Queued";
-      queue = new Map(queued.map((node) => [node, text]));
+      queue = new Map(queued.map((node) => [node, "Queued"]));
     },
     reporter: {
       emit: (event) => {

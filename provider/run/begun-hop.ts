@@ -24,7 +24,7 @@ import { configurationLocation } from "../backup/previous-configurations";
 import { describeFields, type Node } from "../model/node";
 import { shortDigest, stagedDigests } from "../model/configuration-rollout";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
-import { plannedParts } from "../model/changes/parts";
+import { plannedParts, isPatch, type NodePatch } from "../model/changes/parts";
 import { type Regression, withoutEvidence } from "../model/regression";
 
 type Run = Pick<RunState, "planned" | "progress" | "unresolved">;
@@ -35,7 +35,7 @@ const tolerance = perRun((): { failing?: readonly HealthCheck[] } => ({}));
 /** Records that talosctl is about to make this change. The record is written before talosctl starts. */
 export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeNode): void {
   const { progress, planned } = run;
-  const kind = "node" in change ? "talos" : "kubernetes";
+  const kind = "node" in change && !isPatch(change) ? "talos" : "kubernetes";
   const hop: Pick<Hop, "kind" | "to"> = isRebootOnly(change)
     ? { kind: "reboot", to: run.hop?.to ?? change.to }
     : { kind, to: change.to };
@@ -43,6 +43,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
   // The run has got past the earlier failure.
   const others = same?.nodes
     .filter(({ node }) => !("node" in change) || node !== change.node)
+    .filter((each) => !isSettledBy(change, each))
     .map(({ hasFailed: _failed, isSuspect: _suspect, rollback: _rollback, ...node }) => node);
   const goal = targetOf(planned.plan)[kind];
   const repair = findRepair(repairFacts(run));
@@ -61,6 +62,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     isRepair: repair !== undefined,
     replaces: repair?.replaces ?? same?.replaces,
     precedes: repair?.precedes,
+    ...(kind === "talos" && followedKubernetes(progress.hop, same)),
     tolerated,
     // Any other hop has got past the failure.
     failure: repair && progress.hop?.failure && { checks: tolerated },
@@ -71,7 +73,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     ),
     failingTemplates: progress.failingTemplates,
     wasCleared: same?.wasCleared,
-    soak: "node" in change && run.request.soakMs > 0 ? { node: change.node } : undefined,
+    soak: soakAfter(run, change, same),
   });
 }
 
@@ -86,10 +88,53 @@ function remainingRegressions(
   });
 }
 
-function changedNode(
-  { snapshot, request, progress: { backup, nodeBaselines } }: RunState,
-  change: UpgradeNode,
-): ChangedNode {
+/** The control plane has been verified before the first kubelet changes, and stays whatever becomes of that. */
+function isSettledBy(change: UpgradeKubernetes | UpgradeNode, { patched }: ChangedNode): boolean {
+  return isPatch(change) && change.part.kind === "kubelet" && patched?.kind === "control-plane";
+}
+
+function followedKubernetes(
+  last: BegunHop | undefined,
+  same: BegunHop | undefined,
+): Pick<BegunHop, "afterKubernetes"> {
+  const afterKubernetes =
+    last?.kind === "kubernetes" && last.isUpgrade ? last.to : same?.afterKubernetes;
+  return afterKubernetes === undefined ? {} : { afterKubernetes };
+}
+
+function soakAfter(
+  { request }: RunState,
+  change: UpgradeKubernetes | UpgradeNode,
+  same: BegunHop | undefined,
+): BegunHop["soak"] {
+  const isOfControlPlane = isPatch(change) && change.part.kind === "control-plane";
+  if (!("node" in change) || isOfControlPlane) return same?.soak;
+  return request.soakMs > 0 ? { node: change.node } : undefined;
+}
+
+function patchedNode({ snapshot, progress }: RunState, change: NodePatch): ChangedNode {
+  const { node, kind, part } = change;
+  const { systemUuid, nodeId } = snapshot.nodes.find(({ name }) => name === node) ?? {};
+  // After an interrupted patch, only the record still has the previous tags.
+  const earlier = ifSameHop(progress.hop, { kind: "kubernetes", to: part.to })?.nodes.find(
+    (each) => each.node === node && each.from === part.from && each.patched?.kind === part.kind,
+  );
+  const previousTags = { ...part.previousTags, ...earlier?.patched?.previousTags };
+  return {
+    node,
+    isControlPlane: kind === "upgrade-control-plane-node",
+    from: part.from,
+    image: "",
+    patched: { kind: part.kind, previousTags },
+    systemUuid,
+    nodeId,
+  };
+}
+
+function changedNode(run: RunState, change: UpgradeNode): ChangedNode {
+  if (isPatch(change)) return patchedNode(run, change);
+  const { snapshot, request } = run;
+  const { backup, nodeBaselines } = run.progress;
   const { node, kind, from } = change;
   const image = storableImage(change.image);
   const observed = snapshot.nodes.find(({ name }) => name === node);
@@ -168,6 +213,14 @@ export function updateChangedNode(run: RunState, name: string, facts: Partial<Ch
   if (hop === undefined) return;
   const nodes = hop.nodes.map((each) => (each.node === name ? { ...each, ...facts } : each));
   updateHop(run, { ...hop, nodes });
+}
+
+/** Removes nodes from the hop, once nothing of its change is left on them. */
+export function forgetChangedNodes(run: RunState, names: readonly string[]): void {
+  const { hop } = run.progress;
+  if (hop === undefined) return;
+  const nodes = hop.nodes.filter(({ node }) => !names.includes(node));
+  updateHop(run, { ...hop, nodes, soak: undefined });
 }
 
 function updateHop(run: RunState, hop: BegunHop): void {

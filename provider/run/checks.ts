@@ -34,6 +34,7 @@ import type { Focus } from "../observe/settled-workers";
 import { isTalosLagging } from "./workloads/static-pods";
 import { oneAtATime } from "./shared-observations";
 import { isRebootOnly } from "../model/plan";
+import { isPatch } from "../model/changes/parts";
 
 /** Time between two polls that must pass consecutively. */
 export const checkIntervalMs = 5_000;
@@ -212,7 +213,7 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
     // A replacement also applies to every later version, so the last upgrade lists them all.
     replacedExtensions: run.progress.begun
       .filter((change) => "image" in change)
-      .findLast((change) => !isRebootOnly(change))?.replacedExtensions,
+      .findLast((change) => !isRebootOnly(change) && !isPatch(change))?.replacedExtensions,
     kubernetesVersion: run.progress.kubernetesVersion ?? requestedIfReached(run),
     inFlight: withNewNodes(new Set(run.progress.nodes.skipped), run.snapshot, now),
   };

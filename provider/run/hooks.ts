@@ -12,6 +12,7 @@ import { throwIfStopped } from "./stopping";
 import { startWait } from "../model/progress-event";
 import { notifyWebhook } from "./notify/run-messages";
 import type { HookFacts } from "./notify/webhooks";
+import { isPatch } from "../model/changes/parts";
 
 /**
  * Runs the hooks for one event, in order. A failed command ends the run in a before hook, and is only reported in an
@@ -65,7 +66,8 @@ export function factsOfEnd(run: RunState, error: UpgradeError | undefined): Hook
 
 export function factsOfNode(change: UpgradeNode): Omit<HookFacts, "moment"> {
   const role = change.kind === "upgrade-worker" ? "worker" : "controlplane";
-  return { node: change.node, address: change.address, role, from: change.from, to: change.to };
+  const { node, address, from, to } = change;
+  return { node, address, role, from, to, ...(isPatch(change) && { component: "kubelet" }) };
 }
 
 const maxRetries = 3;

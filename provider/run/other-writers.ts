@@ -6,6 +6,7 @@ import {
 } from "../model/configured-versions";
 import type { Version } from "../model/version";
 import { perRun, type RunState, type UpgradeRun } from "./run-state";
+import { isPatch } from "../model/changes/parts";
 
 /** The first change of Kubernetes versions that this run did not make, such as `from 1.35.1 to 1.34.1 on w-1`. */
 const foreign = perRun((): { changes?: string } => ({}));
@@ -22,8 +23,12 @@ export function watchOtherWriters(
   return async (focus) => {
     const snapshot = await observe(focus);
     const versions = configuredVersions(snapshot.nodes);
-    const ours = progress.begun.findLast(({ kind }) => kind === "upgrade-kubernetes")?.to;
-    const others = versions.filter(({ version }) => version !== ours);
+    const ours = progress.begun.findLast(
+      (each) => each.kind === "upgrade-kubernetes" || isPatch(each),
+    )?.to;
+    const others = versions.filter(
+      ({ node, version }) => version !== ours && progress.patched.get(node) !== "revert",
+    );
     const changes = describeVersionChanges(known, others);
     for (const each of versions) known.set(versionKey(each), each.version);
     // The run that has taken over the Lease may change versions.

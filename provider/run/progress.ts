@@ -9,6 +9,9 @@ import type {
 } from "../model/plan";
 import { refusalError } from "../plan/refusal";
 import type { RunState } from "./run-state";
+import type { NodePatch } from "../model/changes/parts";
+import { kubeletPatches } from "../model/changes/node-patches";
+import { inGroups } from "../plan/requested";
 
 type RunOfHop = Pick<RunState, "planned" | "hop">;
 
@@ -25,6 +28,30 @@ export function pendingKubernetes(run: RunOfHop): UpgradeKubernetes | undefined 
 /** The current hop's pending node upgrades of one kind, in plan order. */
 export function pendingNodes(run: RunOfHop, kind: UpgradeNode["kind"]): readonly UpgradeNode[] {
   return changesNow(run).filter((change): change is UpgradeNode => change.kind === kind);
+}
+
+/** The kubelets that the current hop has yet to change, in the order of their groups. */
+export function pendingKubelets(run: RunState): readonly NodePatch[] {
+  const change = pendingKubernetes(run);
+  if (change === undefined) return [];
+  const { snapshot, request } = run;
+  const nodes = inGroups(snapshot.nodes, request.workerGroups);
+  return kubeletPatches(change.to, { snapshot: { nodes }, request });
+}
+
+/** Like `pendingNodes`, and in a Kubernetes hop its pending kubelets. */
+export function pendingTurns(run: RunState, kind: UpgradeNode["kind"]): readonly UpgradeNode[] {
+  const kubelets = pendingKubelets(run).filter((change) => change.kind === kind);
+  return [...pendingNodes(run, kind), ...kubelets];
+}
+
+/** The nodes that the next hop has yet to change. */
+export function pendingNodeNames(run: RunState): ReadonlySet<string> {
+  const turns = (pendingHop(run.planned.plan)?.changes ?? []).flatMap(
+    (change): readonly UpgradeNode[] =>
+      change.kind === "upgrade-kubernetes" ? kubeletPatches(change.to, run) : [change],
+  );
+  return new Set(turns.map(({ node }) => node));
 }
 
 /** Empty once the plan starts with a different hop, which means that the current one is done. */

@@ -75,6 +75,7 @@ export function rollbackAdvice(run: Run, error: Failure): Message | undefined {
 
 /** What a rollback has left alone: the nodes that passed earlier, and what is staged on the others. */
 function adviceAfterRollback(run: Run): Message | undefined {
+  if (run.hop?.kind === "kubernetes") return kubernetesPatchAdvice(run, "ROLLED_BACK");
   const current = { ...run, live: run.snapshot.nodes };
   const { nodes = [] } = run.hop ?? {};
   const passed = nodes.filter(({ hasFailed }) => !hasFailed).map(({ node }) => node);

@@ -132,6 +132,8 @@ interface Progress {
   /** The changes for which talosctl was started, whatever the result. */
   readonly begun: (UpgradeKubernetes | UpgradeNode)[];
   readonly upgraded: Map<string, UpgradedNode>;
+  /** The nodes whose Kubernetes images this run has set in the current hop, and in which direction. */
+  readonly patched: Map<string, Direction["kind"]>;
   /** Nodes that fell back in this run, by name. */
   readonly fallbacks: Map<string, Fallback>;
   /** Names of the nodes whose earlier fallback this run cleared. */
@@ -198,6 +200,7 @@ export function newProgress(): Progress {
     notes: [],
     begun: [],
     upgraded: new Map(),
+    patched: new Map(),
     workloadBaselines: new Map(),
     nodeBaselines: new Map(),
     fallbacks: new Map(),

@@ -24,14 +24,13 @@ import { blameOtherWriter, requireNoOtherWriter, watchOtherWriters } from "./oth
 import { replan } from "./replan";
 import { changeKey, pendingHop, requireAllowed, requireProgress } from "./progress";
 import { maintainSilence } from "./silence";
-import { throwIfStopped } from "./stopping";
+import { throwIfStopped, isStop } from "./stopping";
 import { sharedObservations } from "./shared-observations";
 import { newProgress, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps, hopSteps } from "./steps";
-import { warnOfLeftManifests } from "./steps/upgrade-kubernetes";
 import { rollbackAdvice } from "./rollback-advice";
 import { withEvidence } from "./node/evidence";
-import { finishRollbacks, rollBackAfter, refusedRollbacks } from "./rollback/roll-back";
+import { finishRollbacks, rollBackAfter } from "./rollback/roll-back";
 import { isContained } from "../model/containment";
 import { containmentAdvice } from "./node/containment";
 import { areAlertsExpected, withOverdueWatch } from "./notify/overdue";
@@ -40,6 +39,11 @@ import { endEarlierObservation } from "./observation/observe-changes";
 import { describeCondition } from "../report/cluster-condition";
 import { restoreEdits } from "./kubernetes/keep-edits";
 import { failedNodes } from "./failure/regressions";
+import { isPatch } from "../model/changes/parts";
+import { strandedPods } from "./drain/stranded-pods";
+import { kubernetesAdvice } from "./kubernetes/advice";
+import { refusedRollbacks } from "./rollback/outcomes";
+import { suspectKubernetes } from "./observation/suspect-kubernetes";
 
 /**
  * Upgrades the cluster to the requested versions, hop by hop. After every step that changes the cluster it observes and
@@ -56,7 +60,6 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
     ? maintainSilence(run, () => areAlertsExpected(run))
     : undefined;
   try {
-    warnOfLeftManifests(run);
     await finishRollbacks(run);
     await restoreEdits(run);
     // These steps release contained nodes, also outside the maintenance windows.
@@ -97,7 +100,10 @@ async function begin(upgrade: UpgradeRun): Promise<RunState> {
   for (const { name } of before.nodes.filter(isContained)) progress.nodes.contain(name);
   return {
     ...upgrade,
-    ports: { ...upgrade.ports, kubernetes: withUnevictedPods(kubernetes, upgrade.request) },
+    ports: {
+      ...upgrade.ports,
+      kubernetes: withUnevictedPods(kubernetes, upgrade.request, strandedPods({ progress })),
+    },
     observe,
     plan: (snapshot) =>
       upgrade.plan(withoutOwnProtection(withoutOwnTaints(snapshot, { progress }), progress)),
@@ -130,10 +136,13 @@ async function runHop(run: RunState, hop: Hop, completed: number): Promise<void>
   throwIfStopped(run, `before the ${hop.kind === "reboot" ? name : `hop to ${name}`}`);
   if (completed === 0) await endEarlierObservation(run);
   run.hop = hop;
+  run.progress.patched.clear();
   reportHop(run, hop, completed);
   const isRepair = isRepairing(run);
   for (const step of hopSteps(hop)) await runStep(run, step);
   for (const step of isRepair ? steps.afterRepair : []) await runStep(run, step);
+  // A configuration that is staged between two kubelets can put a reboot first.
+  if (hop.kind === "kubernetes" && pendingHop(run.planned.plan)?.kind === "reboot") return;
   requireProgress("hop", plan, run.planned.plan);
 }
 
@@ -200,7 +209,7 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   const described = cause
     .withAllowed(run.request.allow)
     .withCondition(isObserved ? describeCondition(run.snapshot) : "unknown, it cannot be read")
-    .withAdvice(adviceAfter(run, cause))
+    .withAdvice(await adviceAfter(run, cause))
     .withChanged(facts.changed, nodes);
   const complete = withEvidence(run, described);
   await notifyFailure(run, factsOfEnd(run, complete), complete);
@@ -216,10 +225,12 @@ async function cleanUp({ ports }: RunState, problem: string, work: Promise<void>
   }
 }
 
-function adviceAfter(run: RunState, cause: UpgradeError): Message {
+async function adviceAfter(run: RunState, cause: UpgradeError): Promise<Message> {
   const advice = [
     refusedRollbacks(run),
     containmentAdvice(run),
+    isStop(cause) ? undefined : kubernetesAdvice(run, cause),
+    isStop(cause) ? undefined : await suspectKubernetes(run),
     rollbackAdvice(
       { ...run, plan: run.planned.plan, hop: run.progress.hop },
       { code: cause.code, nodes: failedNodes(run) },
@@ -249,7 +260,9 @@ async function observeAfterFailure(run: RunState): Promise<boolean> {
 
 /** A node on its old system looks unchanged, although it may have rebooted and had its other slot overwritten. */
 function describeUnfinished({ progress }: RunState): readonly string[] {
-  const changes = progress.begun.filter((change) => "node" in change);
+  const changes = progress.begun
+    .filter((change) => "node" in change)
+    .filter((change) => !isPatch(change));
   const latest = new Map(changes.map((change) => [change.node, change]));
   return [...latest.values()]
     .filter(({ node, to }) => progress.upgraded.get(node)?.to !== to)

@@ -18,10 +18,12 @@ import {
   verifyCluster,
   verifyKubernetes,
   verifyTalos,
+  verifyControlPlane,
 } from "./steps/finish";
-import { upgradeKubernetes } from "./steps/upgrade-kubernetes";
+import { upgradeKubernetes, applyLeftManifests } from "./steps/upgrade-kubernetes";
 import type { Hop } from "../model/plan";
 import { prepareReboots } from "./steps/prepare-reboots";
+import { upgradeKubelets } from "./steps/upgrade-kubelets";
 
 /** The steps of an upgrade, in order. */
 export const steps = {
@@ -38,12 +40,15 @@ export const steps = {
     restoreCordons,
     removeLeftoverTaints,
     restoreAutoscalerAnnotations,
+    applyLeftManifests,
     awaitRecovery,
     clearFallbacks,
   ],
   /** For each hop of the plan. A hop upgrades Kubernetes or Talos, or only reboots nodes. */
   eachHop: [
     upgradeKubernetes,
+    verifyControlPlane,
+    upgradeKubelets,
     verifyKubernetes,
     prepareInstallerImages,
     pullInstallerImages,

@@ -1,11 +1,12 @@
 import { z } from "zod";
 import { components } from "../model/gate";
-import { type BegunHop, endpointNames, lossSignals } from "../model/unresolved";
+import { type BegunHop, endpointNames, lossSignals, patchKinds } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
 import { orAbsent, validItems } from "./lenient-schemas";
 import { convertVerdicts, fitRegressions, regressionsSchema } from "./recorded-regressions";
 import { pressureConditions } from "../model/pressure";
+import { controlPlaneNames } from "../model/node";
 
 const maxNodes = 64;
 /** A quarter of the run record. */
@@ -83,6 +84,16 @@ const wayBack = z.object({
   ).transform((nodes) => nodes.slice(-maxNodes)),
 });
 
+const tag = z.string().regex(/^\w[\w.-]{0,127}(?:@sha\d{3}:[0-9a-f]{64,128})?$/);
+
+const patchedNode = changedNode.extend({
+  patched: z.object({
+    kind: z.enum(patchKinds),
+    previousTags: z.partialRecord(z.enum(["kubelet", ...controlPlaneNames]), tag),
+    isApplied: orAbsent(z.literal(true)),
+  }),
+});
+
 /** `failure` is null if there was none, and absent in the records of earlier releases. */
 export const hopSchema = z.object({
   kind: z.enum([...components, "reboot"]),
@@ -101,25 +112,32 @@ export const hopSchema = z.object({
   regressions: regressionsSchema.optional(),
   failingTemplates: orAbsent(z.array(template)),
   wasCleared: orAbsent(z.literal(true)),
+  patchedNodes: validItems(patchedNode).optional(),
+  afterKubernetes: orAbsent(version),
   soak: orAbsent(z.object({ node: word, since: orAbsent(z.int()) })),
 });
 
 /** Earlier releases recorded only that the run failed, which then counts for its hop. */
 export function readHop(
-  { failure, ...stored }: z.infer<typeof hopSchema>,
+  { failure, patchedNodes, ...stored }: z.infer<typeof hopSchema>,
   hasRunFailed: boolean,
 ): BegunHop {
   const converted = stored.nodes.flatMap(convertVerdicts);
-  const nodes = stored.nodes.map(({ fault: _fault, loss: _loss, ...node }) => node);
+  const changed = patchedNodes?.slice(-maxNodes) ?? stored.nodes;
+  const nodes = changed.map(({ fault: _fault, loss: _loss, ...node }) => node);
   const hop = { ...stored, nodes, ...(converted.length > 0 && { regressions: converted }) };
   const known = failure === undefined && hasRunFailed ? {} : failure;
   return known ? { ...hop, failure: known } : hop;
 }
 
+interface StoredHop extends Omit<BegunHop, "failure"> {
+  readonly failure: NonNullable<BegunHop["failure"]> | null;
+  /** The nodes of a Kubernetes hop. In `nodes`, earlier releases would take their versions for those of Talos. */
+  readonly patchedNodes?: BegunHop["nodes"];
+}
+
 /** Drops the baselines of the oldest healthy nodes, and then the oldest nodes, until the hop fits into the run record. */
-export function fitHop(
-  hop: BegunHop,
-): Omit<BegunHop, "failure"> & { failure: NonNullable<BegunHop["failure"]> | null } {
+export function fitHop(hop: BegunHop): StoredHop {
   const fitted = { ...hop, failure: hop.failure ?? null, nodes: hop.nodes.slice(-maxNodes) };
   if (hop.regressions !== undefined) fitted.regressions = fitRegressions(hop.regressions);
   // An incomplete list would mean that the other templates have worked.
@@ -137,5 +155,6 @@ export function fitHop(
     const oldest = fitted.nodes.findIndex(({ node }) => !failing.has(node));
     fitted.nodes.splice(Math.max(0, oldest), 1);
   }
-  return fitted;
+  const isPatched = fitted.nodes.some(({ patched }) => patched !== undefined);
+  return isPatched ? { ...fitted, nodes: [], patchedNodes: fitted.nodes } : fitted;
 }

@@ -4,7 +4,7 @@ import { fallbackKinds, type Rejection } from "../model/fallback";
 import { installerContents } from "../model/images";
 import { isSameMachine } from "../model/node";
 import { type NodesOf, unreadNodes } from "../model/snapshot";
-import type { BegunHop, ChangedNode } from "../model/unresolved";
+import { type BegunHop, type ChangedNode, patchKinds } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import {
   type AnnotatedNode,
@@ -14,6 +14,7 @@ import {
 } from "./fallbacks";
 import { orAbsent, validItems } from "./lenient-schemas";
 import { version } from "./recorded-hop";
+import { findOperatorRejection, isKubernetesStillHeld } from "./held-kubernetes";
 
 /** An eighth of the run record. */
 const maxLength = 8_192;
@@ -27,6 +28,7 @@ export const rejectionsSchema = validItems(
     from: orAbsent(version),
     extensions: orAbsent(validItems(z.string())),
     needsOwnName: orAbsent(z.literal(true)),
+    part: orAbsent(z.enum(patchKinds)),
   }),
 );
 
@@ -45,7 +47,7 @@ export function findRejections(snapshot: NodesOf, sources: RejectionSources): re
   const removed = annotated.filter(({ node }) => !isPresent(node, snapshot));
   // A downgrade is the way back, which must stay open.
   const changed = hop?.nodes.filter(({ from }) => !isOlder(hop.to, from)) ?? [];
-  const found = [
+  const found: Rejection[] = [
     ...fallbacks.filter(({ isHint }) => isHint !== true),
     ...removed.flatMap((node) => lastFallback(node) ?? []),
     ...changed
@@ -55,6 +57,10 @@ export function findRejections(snapshot: NodesOf, sources: RejectionSources): re
       .filter((each) => wasReverted(each, snapshot))
       .map((each) => rejectionOf(each, "rolled-back")),
   ];
+  const ofKubernetes = findOperatorRejection(hop, snapshot.nodes, (node) =>
+    isPresent(node, snapshot),
+  );
+  if (ofKubernetes !== undefined) found.push(ofKubernetes);
   let rejections = recorded;
   for (const rejection of found) {
     const isKnown = rejections.some((each) => isSameRejection(each, rejection));
@@ -87,6 +93,7 @@ export function stillRejected(
   { nodes }: NodesOf,
 ): readonly Rejection[] {
   return rejections.filter((rejection) => {
+    if (rejection.part !== undefined) return isKubernetesStillHeld(rejection, nodes);
     const node = nodes.find(({ name }) => name === rejection.node);
     if (node !== undefined && rejection.kind !== "removed") return !hasRecovered(node, rejection);
     const failed = installerContents(rejection.image).version;
@@ -106,8 +113,9 @@ export function fitRejections(
   return fitted.length === 0 ? undefined : fitted;
 }
 
-function isSameRejection(left: RejectionKey, right: RejectionKey): boolean {
-  return left.node === right.node && storableImage(left.image) === storableImage(right.image);
+function isSameRejection(left: Rejection, right: RejectionKey): boolean {
+  const isSameSubject = left.node === right.node || left.part !== undefined;
+  return isSameSubject && storableImage(left.image) === storableImage(right.image);
 }
 
 function isPresent(node: string, snapshot: NodesOf): boolean {

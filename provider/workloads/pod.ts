@@ -36,7 +36,7 @@ export interface PodFacts {
   readonly toleratesCordon: boolean;
   /** Present if it is not restarted, like pods of Jobs and CI runners. `willFinish` also knows the exceptions. */
   readonly runsToCompletion?: true;
-  /** Present during a run if `drain.leave` selects it. */
+  /** Present during a run if `drain.leave` selects it, or if the drain for a kubelet leaves it. */
   readonly staysOnNode?: true;
   /** Present if `drain.surge` has taken it out of its ReplicaSet. `controller` and `labels` are as before that. */
   readonly isDetached?: true;
@@ -44,6 +44,8 @@ export interface PodFacts {
   readonly deletionGraceSeconds?: number;
   /** Present if it is on the pod network, and has an HTTP readiness probe that can be sent from another node. */
   readonly httpProbe?: HttpProbe;
+  /** How long its probes must fail until its status shows that. Absent if it has none. */
+  readonly probeFailureMs?: number;
 }
 
 export interface HttpProbe {

@@ -113,6 +113,7 @@ export type TalosctlCommand =
   | "upgrade-k8s"
   | "reboot"
   | "apply-config"
+  | "patch"
   | "image-pull"
   | "validate"
   | "forfeit-leadership";

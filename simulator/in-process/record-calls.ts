@@ -72,6 +72,10 @@ export function withCallLogging<Ports extends ActingPorts>(
         record(`stages a configuration on ${node}`);
         return talosctl.stageConfiguration(node, text, options);
       },
+      patchConfiguration: (node, patch, options) => {
+        record(`patches the configuration of ${node}`);
+        return talosctl.patchConfiguration(node, patch, options);
+      },
       upgradeKubernetes: (command, options) => {
         record(`upgrades Kubernetes to ${command.to}`);
         return talosctl.upgradeKubernetes(command, options);

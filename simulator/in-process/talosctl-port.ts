@@ -28,6 +28,7 @@ import { upgrade } from "./talosctl/upgrade";
 import { upgradeKubernetes } from "./talosctl/upgrade-kubernetes";
 import { reboot, rollback } from "../cluster/operations/power";
 import { applyConfiguration } from "../cluster/operations/apply-configuration";
+import { patchImages } from "./talosctl/patch";
 
 /** How talosctl can misbehave after its operation succeeded. */
 export type TalosctlFault =
@@ -97,6 +98,11 @@ export function talosctlPort(context: TalosctlContext): Talosctl {
           mode: "staged",
           dryRun: false,
         });
+      }),
+    patchConfiguration: (node, patch, options) =>
+      run("patch", options, async (command) => {
+        await command.wait(callMs);
+        patchImages(command.sim, nodeAt(command.sim, node), patch);
       }),
     upgradeKubernetes: (task, options) =>
       run("upgrade-k8s", options, (command) =>

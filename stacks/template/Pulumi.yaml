@@ -25,6 +25,8 @@ config:
   drain:
     value:
       surge: true
+      # Kubernetes requires a drain before a kubelet changes its minor.
+      kubelets: minor
   # Outlasts the Lease of a run that was killed.
   lease:
     value:

@@ -174,7 +174,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       actions: [
         {
           action: { kind: "lock", node: "demo-control-plane-2", reason: "a long job" },
-          begins: { kind: "log", action: "apply-configuration", times: 22 },
+          begins: { kind: "log", action: "apply-configuration", times: 16 },
           lastsMs: 240_000,
         },
       ],

@@ -154,6 +154,8 @@ const treatments: Readonly<Record<keyof Request, Treatment>> = {
     } satisfies OneForEach<Request["drain"]>,
   }),
   nodePauseMs: ({ nodePauseMs }) => ({ drain: { pauseSeconds: seconds(nodePauseMs) } }),
+  kubeletDrains: ({ kubeletDrains: kubelets }) =>
+    kubelets === "never" ? {} : { drain: { kubelets } },
   taintWaitingNodes: ({ taintWaitingNodes }) =>
     taintWaitingNodes ? {} : { drain: { taintWaitingNodes } },
   timeouts: ({ timeouts }) => ({

@@ -60,6 +60,7 @@ export function podFacts(pod: V1Pod): PodFacts {
       intendedNode: intendedNode(pod),
       runsToCompletion: runsToCompletion(pod) || undefined,
       deletionGraceSeconds: metadata?.deletionGracePeriodSeconds,
+      probeFailureMs: probeFailureMs(spec?.containers ?? []),
       httpProbe: spec?.hostNetwork
         ? undefined
         : (spec?.containers ?? []).map(httpProbe).find(Boolean),
@@ -112,6 +113,17 @@ function containerState({ waiting, running, terminated }: V1ContainerState = {})
 /** The request carries our credentials, so the pod's author must not be able to lead it out of the pod's proxy. */
 function isPlainPath(path: string): boolean {
   return /^[\w./-]{0,200}(?:\?[\w=&-]{0,200})?$/.test(path) && !/\.\.|\/\//.test(path);
+}
+
+/** The defaults are those of the API (Kubernetes: Probe v1). */
+function probeFailureMs(containers: readonly V1Container[]): number | undefined {
+  const seconds = containers
+    .flatMap(({ readinessProbe, livenessProbe }) => readinessProbe ?? livenessProbe ?? [])
+    .map(
+      ({ periodSeconds = 10, timeoutSeconds = 1, failureThreshold = 3 }) =>
+        Math.max(periodSeconds, timeoutSeconds) * failureThreshold,
+    );
+  return seconds.length === 0 ? undefined : Math.max(...seconds) * 1_000;
 }
 
 /** A liveness probe would not do: a pod that has only that one is ready before it listens. */

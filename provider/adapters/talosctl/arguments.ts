@@ -59,9 +59,22 @@ export function stageArguments(target: CommandTarget, path: string): string[] {
   return ["apply-config", ...connectionFlags(target), "--mode", "staged", "--file", path];
 }
 
+/** The patch holds only images (v1.9.5 and v1.13.0 cmd/talosctl/cmd/talos/patch.go). */
+export function patchArguments(target: CommandTarget, patch: string): string[] {
+  return [
+    "patch",
+    "machineconfig",
+    ...connectionFlags(target),
+    "--mode",
+    "no-reboot",
+    "--patch",
+    patch,
+  ];
+}
+
 interface UpgradeKubernetesTask extends Pick<
   UpgradeKubernetesCommand,
-  "from" | "endpoint" | "images"
+  "from" | "endpoint" | "images" | "skipsKubelets"
 > {
   readonly target: CommandTarget;
   readonly clientVersion: Version;
@@ -86,6 +99,7 @@ export function upgradeKubernetesArguments(task: UpgradeKubernetesTask): string[
     task.to,
     ...(task.endpoint === undefined ? [] : ["--endpoint", task.endpoint]),
     ...imageFlags(task.images),
+    ...(task.skipsKubelets === true ? ["--upgrade-kubelet=false"] : []),
     "--with-docs=false",
     "--with-examples=false",
     ...(keepsManifests ? ["--manifests-no-prune"] : []),

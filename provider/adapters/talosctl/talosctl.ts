@@ -19,6 +19,7 @@ import {
   versionArguments,
   rollbackArguments,
   stageArguments,
+  patchArguments,
 } from "./arguments";
 import { exec, explainFailure } from "./exec";
 
@@ -91,6 +92,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
       withPrivateFile(dirname(options.talosconfigPath), text, (path) =>
         run(stageArguments(target(node), path), command),
       ),
+    patchConfiguration: (node, patch, command) => run(patchArguments(target(node), patch), command),
     upgradeKubernetes: async ({ node, ...task }, command) =>
       run(
         upgradeKubernetesArguments({

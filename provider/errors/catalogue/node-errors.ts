@@ -41,9 +41,11 @@ export const rebootErrors = {
       msg`Stage a corrected one: talosctl apply-config ${nodeFlag(node)} --mode=staged --file <file>. Then ${again}`,
   },
   STAGED_CONFIGURATION_CHANGED: {
-    title: "A node's staged machine configuration changed just before its reboot.",
-    why: ({ node = "" }) =>
-      `The reboot of ${node} would activate a configuration that this run has not checked.`,
+    title: "A node's staged machine configuration changed just before its turn.",
+    why: ({ node = "", fate = optional() }) =>
+      fate === "discarded"
+        ? `The upgrade of Kubernetes on ${node} would discard a configuration that was staged during this run.`
+        : `The reboot of ${node} would activate a configuration that this run has not checked.`,
     next: () => msg`Check it with ${pulumiPreview}, then ${again}`,
   },
   INSTALLATION_PENDING: {

@@ -253,16 +253,18 @@ export const planErrors = {
   NODE_LOCKED: {
     title: "A locked node blocks the Kubernetes upgrade, which always includes every node.",
     why: ({ node = "", lock = "" }) =>
-      `${node} is locked (${lock.trim() === "" ? "no reason given" : lock}), and talosctl upgrade-k8s would replace its kubelet.`,
+      `${node} is locked (${lock.trim() === "" ? "no reason given" : lock}), and the upgrade would replace its kubelet.`,
     next: ({ node = "<node>", mark = "<annotation>" }) =>
       msg`When the lock is no longer needed, remove it: kubectl annotate node ${node} ${mark}-. Or upgrade only Talos: upgradeType: os (${onlyTalos}).`,
   },
   NODE_FELL_BACK_BEFORE: {
     title: "A node previously failed with this image, so it is not retried.",
-    why: ({ node = "", how = "", image = "", kind = optional() }) =>
-      kind === "removed"
-        ? `${node} ${how} ${image}, and has since left the cluster. The same change could break the next node.`
-        : `${node} ${how} ${image}. It has only one working installation left.`,
+    why: ({ node = "", how = "", image = "", kind = optional(), part = optional() }) => {
+      if (kind === "removed")
+        return `${node} ${how} ${image}, and has since left the cluster. The same change could break the next node.`;
+      if (part !== "") return `The ${part.replace("-", " ")} of ${node} ${how} ${image}.`;
+      return `${node} ${how} ${image}. It has only one working installation left.`;
+    },
     next: ({
       address = "<address>",
       kind = optional(),

@@ -13,6 +13,7 @@ import {
   type NodeVersions,
   type StoredConfiguration,
   versionsForNewNodes,
+  kubeletForNewNodes,
 } from "../../plan/running-versions";
 import { type DiscoveredMember, PortError, type TalosApi } from "../../ports";
 import { requestLimiter } from "../../ports/requests";
@@ -88,11 +89,12 @@ async function readThrough(
     throw new PortError({ kind: "not-found", message });
   }
   const versions = versionsForNewNodes(nodes);
+  const kubelet = kubeletForNewNodes(nodes);
   const entries = addresses.flatMap((address, index) => {
     const node = read[index];
     const target = stored.get(address) ?? node;
     return target
-      ? [[address, nodeVersions(node, target, versions.kubernetesVersion)] as const]
+      ? [[address, nodeVersions(node, target, versions.kubernetesVersion, kubelet)] as const]
       : [];
   });
   return { ...versions, nodes: Object.fromEntries(entries) };

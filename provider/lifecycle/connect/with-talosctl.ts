@@ -202,6 +202,8 @@ export function freshTalosctl({ text, read, open }: FreshTalosctl): Talosctl {
     reboot: (...given) => run(given[0].node, (client) => client.reboot(...given)),
     stageConfiguration: (...given) =>
       run(given[0], (client) => client.stageConfiguration(...given)),
+    patchConfiguration: (...given) =>
+      run(given[0], (client) => client.patchConfiguration(...given)),
     forfeitLeadership: (...given) => run(given[0], (client) => client.forfeitLeadership(...given)),
     pullImage: (...given) => run(given[0], (client) => client.pullImage(...given)),
     validateConfiguration: (...given) =>

@@ -54,7 +54,7 @@ export function logPending(
     );
   const isBlocked = findings.some(({ severity }) => severity === "blocker");
   if (planned.kind === "refused" || isBlocked || planned.plan.hops.length === 0) return;
-  progress.addRows?.(rowNames(planned.plan));
+  progress.addRows?.(rowNames(planned.plan, snapshot.nodes));
   const [summary = ""] = planned.plan.lines;
   // The engine shows these again when the run is over, so they must still be true then.
   const mustWait = findings.some(({ code }) => [windowsClosed, gateClosed, paused].includes(code));

@@ -294,7 +294,7 @@ async function runUnderLease(
         const { headline, rows, active } = activity.current();
         return { overview, doing: headline, rows, active: [...active.keys()] };
       });
-      const rows = rowNames(plan);
+      const rows = rowNames(plan, snapshot.nodes);
       progress.addRows?.(rows);
       const reporter: Reporter = {
         ...activity.reporter,

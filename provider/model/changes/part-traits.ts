@@ -1,6 +1,7 @@
 import { runsImage } from "../images";
 import type { Node } from "../node";
 import type { NodeChange, Part, PartOf } from "./parts";
+import { patchStateOn } from "./kubernetes-images";
 
 /** What can be said of a part without a request. */
 interface PartTraits<Own extends Part> {
@@ -22,6 +23,16 @@ const traits: { readonly [Kind in Part["kind"]]: PartTraits<PartOf<Kind>> } = {
     describe: ({ fields }) => `its new machine configuration (${fields})`,
     describePrevious: ({ fields }) =>
       `its machine configuration from before the change of ${fields}`,
+  },
+  kubelet: {
+    isRunningOn: (part, node) => patchStateOn(part, node) === "applied",
+    describe: ({ to }) => `kubelet ${to}`,
+    describePrevious: ({ from }) => `kubelet ${from}`,
+  },
+  "control-plane": {
+    isRunningOn: (part, node) => patchStateOn(part, node) === "applied",
+    describe: ({ to }) => `the control plane of Kubernetes ${to}`,
+    describePrevious: ({ from }) => `the control plane of Kubernetes ${from}`,
   },
 };
 

@@ -2,6 +2,8 @@ import type { Hop, Plan, UpgradeNode } from "../../model/plan";
 import type { Parallelism, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { ReportedNode, StepDurations } from "../../model/state";
+import type { NodePatch } from "../../model/changes/parts";
+import { kubeletPatches } from "../../model/changes/node-patches";
 
 const minute = 60_000;
 
@@ -19,6 +21,8 @@ export interface Pace {
   readonly workerConcurrency: number;
   /** The pause between two nodes. */
   readonly nodePauseMs?: number | undefined;
+  /** The kubelets that a Kubernetes hop changes. Default: none. */
+  readonly kubeletsOf?: (hop: Hop) => readonly NodePatch[];
   /** Soaks between nodes of one kind: the maximum number and the duration of each. */
   readonly soaks?: {
     readonly kind: UpgradeNode["kind"];
@@ -27,15 +31,22 @@ export interface Pace {
   };
 }
 
+/** The part of a node's upgrade that is assumed to be its drain and the recovery of its pods. */
+const drainShare = 0.5;
+
 /** Milliseconds that a hop is expected to take. */
 export function hopDuration(hop: Hop, pace: Pace): number {
   const nodes = hop.changes.filter((change) => change.kind !== "upgrade-kubernetes");
+  const kubelets = hop.kind === "kubernetes" ? (pace.kubeletsOf?.(hop) ?? []) : [];
+  const turns = [...nodes, ...kubelets];
+  const drained = kubelets.filter(({ isDrained }) => isDrained);
   const { kind, most, ms } = pace.soaks ?? { kind: undefined, most: 0, ms: 0 };
-  const watched = nodes.filter((change) => change.kind === kind).length;
+  const watched = turns.filter((change) => change.kind === kind).length;
   return (
     (hop.changes.length - nodes.length) * pace.durations.kubernetesMs +
     nodesDuration(nodes, pace) +
-    Math.max(0, nodes.length - 1) * (pace.nodePauseMs ?? 0) +
+    nodesDuration(drained, pace) * drainShare +
+    Math.max(0, turns.length - 1) * (pace.nodePauseMs ?? 0) +
     Math.min(Math.max(0, watched - 1), most) * ms
   );
 }
@@ -64,7 +75,10 @@ export function approximately(ms: number): string {
 /** What an estimate depends on. */
 interface PaceContext {
   readonly snapshot: Pick<ClusterSnapshot, "nodes">;
-  readonly request: Pick<Request, "workersParallel" | "soakMs" | "workerGroups" | "nodePauseMs">;
+  readonly request: Pick<
+    Request,
+    "workersParallel" | "soakMs" | "workerGroups" | "nodePauseMs" | "kubeletDrains"
+  >;
   /** What the last run measured. Missing values fall back to `defaultDurations`. */
   readonly durations?: StepDurations;
 }
@@ -75,6 +89,7 @@ export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
     durations: { ...defaultDurations, ...durations },
     workerConcurrency: workerConcurrency(request.workersParallel, snapshot),
     ...(request.nodePauseMs !== undefined && { nodePauseMs: request.nodePauseMs }),
+    kubeletsOf: ({ to }) => kubeletPatches(to, { snapshot, request }),
     // One after the first node of each group and one between groups. Workers that match no selector form a group too.
     soaks: {
       kind: hasWorkers ? "upgrade-worker" : "upgrade-control-plane-node",

@@ -1,5 +1,6 @@
 import { isRebootOnly, type Plan } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
+import type { Node } from "../../model/node";
 
 /** More rows than fit on a terminal are not useful. */
 const maxRows = 30;
@@ -18,12 +19,21 @@ export interface RowName {
   readonly target: string;
 }
 
-/** The row of each node that gets a Talos upgrade, in the order of the plan. */
-export function rowNames({ changes }: Pick<Plan, "changes">): ReadonlyMap<string, RowName> {
+/** The row of each node that gets a Talos upgrade, in the order of the plan, or else only a kubelet. */
+export function rowNames(
+  { changes }: Pick<Plan, "changes">,
+  nodes: readonly Pick<Node, "name" | "kubeletVersion">[] = [],
+): ReadonlyMap<string, RowName> {
   const targets = new Map<string, string>();
   for (const change of changes)
     if (change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker")
       targets.set(change.node, isRebootOnly(change) ? "reboot" : `→${change.to}`);
+  const kubernetes = changes.findLast((change) => change.kind === "upgrade-kubernetes");
+  if (kubernetes !== undefined && nodes.length <= maxRows) {
+    for (const { name, kubeletVersion } of nodes)
+      if (kubeletVersion !== kubernetes.to && !targets.has(name))
+        targets.set(name, `→${kubernetes.to}`);
+  }
   if (targets.size > maxRows) return new Map();
   const isUnique = new Set([...targets.keys()].map(shorten)).size === targets.size;
   return new Map(
@@ -35,7 +45,7 @@ export function rowNames({ changes }: Pick<Plan, "changes">): ReadonlyMap<string
 }
 
 /**
- * Further rows for the nodes that an unfinished run has rebooted. Pulumi's final table keeps only the names of rows,
+ * Further rows for the nodes that an unfinished run has changed. Pulumi's final table keeps only the names of rows,
  * and a name cannot change.
  */
 export function changedRows(
@@ -50,6 +60,8 @@ export function changedRows(
     else if (now.talosVersion !== earlier?.talosVersion)
       changed.set(node, { label, target: `runs ${now.talosVersion}` });
     else if (now.bootId !== earlier.bootId) changed.set(node, { label, target: "rebooted" });
+    else if (now.kubeletVersion !== earlier.kubeletVersion)
+      changed.set(node, { label, target: `runs ${now.kubeletVersion}` });
   }
   return changed;
 }

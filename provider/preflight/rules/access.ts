@@ -6,7 +6,7 @@ import type { Finding } from "../../model/plan";
 import type { ApiCall } from "../../ports/inspection";
 import { assessNodes } from "../assess-nodes";
 import { credentialFindings } from "../credential-findings";
-import { type Facts, isSingleNode, rebootedNodes } from "../facts";
+import { type Facts, isSingleNode, drainedNodes } from "../facts";
 import { rescheduleCheck } from "../placement";
 import { groupBy, nameOf } from "../../model/text";
 
@@ -63,7 +63,7 @@ function permissionName({ resource, group }: ApiCall): string {
 export function ownNode(facts: Facts): readonly Finding[] {
   const { ownPod, pods } = facts;
   if (ownPod === undefined) return [];
-  const due = new Set(rebootedNodes(facts).map((node) => node.name));
+  const due = new Set(drainedNodes(facts).map((node) => node.name));
   if (due.size === 0) return [];
   const { namespace, name, uid } = ownPod;
   if (pods === undefined)

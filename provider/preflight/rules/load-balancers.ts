@@ -3,7 +3,7 @@ import { isBackend, type LoadBalancer } from "../../disruption/load-balancers";
 import { parseImageReference } from "../../model/images";
 import type { Finding } from "../../model/plan";
 import { nameOf } from "../../model/text";
-import { type Facts, isSingleNode, rebootedNodes } from "../facts";
+import { type Facts, isSingleNode, drainedNodes } from "../facts";
 
 /** The first release that announces such a Service only from a node with one of its pods (cilium/cilium#46399). */
 const fixedCilium = "1.20.2";
@@ -12,9 +12,9 @@ const fixedCilium = "1.20.2";
 export function announcementsWithoutBackend(facts: Facts): readonly Finding[] {
   const { announcedByCilium = [], pods = [] } = facts;
   if (announcedByCilium.length === 0 || isSingleNode(facts) || runsFixedCilium(facts)) return [];
-  const rebooted = new Set(rebootedNodes(facts).map(({ name }) => name));
+  const drained = new Set(drainedNodes(facts).map(({ name }) => name));
   const evicted = pods.filter(
-    ({ node, controller }) => rebooted.has(node) && controller?.kind !== "DaemonSet",
+    ({ node, controller }) => drained.has(node) && controller?.kind !== "DaemonSet",
   );
   const losesBackend = (service: LoadBalancer): boolean =>
     evicted.some((pod) => isBackend(pod, service));

@@ -16,7 +16,7 @@ import { hasPreparingHook, longestDrainMs } from "../../model/request";
 import { counted, describeDuration, groupBy, listed, nameOf } from "../../model/text";
 import type { PlacedPodFacts } from "../../ports/inspection";
 import { assessNodes } from "../assess-nodes";
-import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
+import { type Facts, isSingleNode, nodeMoves, drainedNodes } from "../facts";
 import { schedulerFor, strandedPodFinder } from "../placement";
 import { describeSurgeObstacles, helpedBySurge, plannedSurge, surgeAdvice } from "../surge";
 import { needsEviction, type PodFacts } from "../../workloads/pod";
@@ -174,7 +174,7 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
   });
 }
 
-/** Work on a node that is rebooted. Pods that may not be evicted have their own finding. */
+/** Work on a node that is drained. Pods that may not be evicted have their own finding. */
 export function runningWork(facts: Facts): readonly Finding[] {
   const { pods = [], request, podOwners } = facts;
   const byNode = groupBy(findRunningWork(pods, request, podOwners), ({ pod }) => pod.node);
@@ -316,7 +316,7 @@ const maxSurgesListed = 20;
 
 /** One note for all Deployments that will have an additional pod during a drain. */
 export function surgedWorkloads(facts: Facts): readonly Finding[] {
-  const outcomes = rebootedNodes(facts).flatMap(({ name }) => [...plannedSurge(facts, name)]);
+  const outcomes = drainedNodes(facts).flatMap(({ name }) => [...plannedSurge(facts, name)]);
   const surged = outcomes
     .filter(([, outcome]) => outcome === "surges")
     .map(([workload]) => workload);

@@ -4,7 +4,7 @@ import { type Finding, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/text";
 import type { PlacedPodFacts } from "../../ports/inspection";
-import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
+import { type Facts, isSingleNode, nodeMoves, rebootedNodes, drainedNodes } from "../facts";
 import { rescheduleCheck } from "../placement";
 import { isServing, needsEviction } from "../../workloads/pod";
 
@@ -16,9 +16,12 @@ import { isServing, needsEviction } from "../../workloads/pod";
 export function failClosedWebhooks(facts: Facts): readonly Finding[] {
   const { webhooks = [], pods } = facts;
   if (pods === undefined) return [];
+  const rebooted = rebootedNodes(facts);
   return webhooks.flatMap((webhook) => {
     const ready = pods.filter((pod) => isServing(pod) && servesWebhook(pod, webhook));
-    for (const node of rebootedNodes(facts)) {
+    for (const node of drainedNodes(facts)) {
+      // The drain for a kubelet leaves the pods that have nowhere to go.
+      if (!rebooted.includes(node) && !ready.every(rescheduleCheck(facts))) continue;
       const problem = problemOn(node, { webhook, ready, facts });
       if (problem !== undefined) return [findingOf(webhook, problem, facts)];
     }

@@ -3,7 +3,7 @@ import { healthChecksPass } from "../checks";
 import { drainIsUnblocked } from "../drain/await-drainable";
 import { keepsQuorum } from "../etcd/quorum";
 import { storageIsSafe } from "../workloads/protect-storage";
-import { otherNodesAreHealthy } from "./other-nodes";
+import { otherNodesAreHealthy, nodesAreHealthy } from "./other-nodes";
 import { readDisplacement } from "../workloads/workload-baseline";
 import { addOnsAreSafe, resourcesAreHealthy } from "../workloads/workload-safety";
 import { perRun, type RunState } from "../run-state";
@@ -22,9 +22,10 @@ import { pressureHasEnded } from "./node-pressure";
 
 /**
  * When the conditions are read: before the cordon, before the first eviction, and before the reboot. The only node of a
- * cluster is neither cordoned nor drained, and has `undrained` in place of `cordoned`.
+ * cluster is neither cordoned nor drained, and has `undrained` in place of `cordoned`. A kubelet that changes without a
+ * drain has only `in-place`.
  */
-export type Moment = "before" | "cordoned" | "undrained" | "drained";
+export type Moment = "before" | "cordoned" | "undrained" | "drained" | "in-place";
 
 type Created = Condition<CachedReads> | undefined;
 
@@ -103,7 +104,10 @@ const nodeConditions = {
     afterHook: "read",
   },
   otherNodes: {
-    create: (run, node, moment) => otherNodesAreHealthy(run, node, moment === "drained"),
+    create: (run, node, moment) =>
+      moment === "in-place"
+        ? nodesAreHealthy(run, node)
+        : otherNodesAreHealthy(run, node, moment === "drained"),
     afterCordon: "if-stale",
     afterDrain: "read",
     afterHook: "read",
@@ -134,6 +138,14 @@ function applies(entry: NodeCondition, { direction }: RunState): boolean {
   const required: NodeCondition[] = [otherNodes, etcd, stagedConfiguration, runningWork];
   if (direction.hasPassed) required.push(storage, addOns);
   return required.includes(entry);
+}
+
+/** A new kubelet needs no reboot, and without a drain it stops no pod. */
+function isNeeded(entry: NodeCondition, { hop }: RunState, moment: Moment): boolean {
+  const { gate, etcd, stagedConfiguration, healthChecks, otherNodes } = nodeConditions;
+  if (moment === "in-place") return entry === healthChecks || entry === otherNodes;
+  const ofReboot: NodeCondition[] = [gate, etcd, stagedConfiguration];
+  return hop?.kind !== "kubernetes" || !ofReboot.includes(entry);
 }
 
 /** When each node's conditions last passed. */
@@ -190,7 +202,7 @@ async function awaitEntries(
     await readHookEffects(run, node);
     conditions.push(observerOfHookEffects(run, node));
   }
-  for (const entry of due.filter((each) => applies(each, run))) {
+  for (const entry of due.filter((each) => applies(each, run) && isNeeded(each, run, moment))) {
     const { create, afterDrain } = entry;
     const use = moment === "drained" ? afterDrain : "read";
     if (use === "skip" || hookEffects(run).get(node.name)?.conditions.has(entry)) continue;

@@ -37,3 +37,14 @@ export function otherNodesAreHealthy(
     },
   };
 }
+
+/** For a change that takes no machine down. It trusts the watches, and does not wait for Talos to catch up with Kubernetes. */
+export function nodesAreHealthy(run: RunState, node: Node): Condition {
+  return {
+    ...otherNodesAreHealthy(run, node),
+    probe: async () => {
+      const result = await pollChecks(run, { checks: safetyChecks, focus: {} }).catch(asWaiting);
+      return result.kind === "passed" ? { kind: "passed" } : result;
+    },
+  };
+}

@@ -6,17 +6,19 @@ import { isSelected } from "../../model/kubernetes-objects";
 import { isServing, needsEviction, type PodFacts } from "../../workloads/pod";
 import { controllerOf, describeWorkload } from "../../workloads/workload";
 
-/** Flags the pods that `drain.leave` selects, so that no drain evicts them or waits for them. */
+/** Flags the pods that `drain.leave` selects and those with a `stranded` UID, so that no drain evicts them or waits for them. */
 export function withUnevictedPods(
   kubernetes: KubernetesApi,
   { unevictedPods: leave }: Pick<Request, "unevictedPods">,
+  stranded: ReadonlySet<string> = new Set(),
 ): KubernetesApi {
-  if (leave === undefined) return kubernetes;
   return {
     ...kubernetes,
     podsOnNode: async (node) =>
       (await kubernetes.podsOnNode(node)).map((pod) =>
-        isSelected(leave, pod.labels) ? { ...pod, staysOnNode: true } : pod,
+        isSelected(leave, pod.labels) || stranded.has(pod.uid)
+          ? { ...pod, staysOnNode: true }
+          : pod,
       ),
   };
 }

@@ -2,7 +2,7 @@ import { isSelected } from "../../model/kubernetes-objects";
 import { groupBy } from "../../model/text";
 import { PortError } from "../../ports";
 import type { SchedulingFacts } from "../../ports/scheduling";
-import { pendingNodes } from "../progress";
+import { pendingTurns } from "../progress";
 import { perRun, type RunState } from "../run-state";
 import { describeOutcome } from "../talosctl-command";
 import { liveScheduler } from "./assess";
@@ -109,8 +109,8 @@ function choosePulls(
   const { schedulableNodes } = liveScheduler({ ...facts, addOns: run.request.addOns });
   const names = new Set(workloads.map(describeWorkload));
   const pending = [
-    ...pendingNodes(run, "upgrade-worker"),
-    ...pendingNodes(run, "upgrade-control-plane-node"),
+    ...pendingTurns(run, "upgrade-worker"),
+    ...pendingTurns(run, "upgrade-control-plane-node"),
   ];
   // The nodes that have yet to reboot are tainted, so the scheduler takes them last.
   const rank = (name: string): number => Number(pending.some((change) => change.node === name));

@@ -7,7 +7,7 @@ import { listed } from "../../model/text";
 import { PortError } from "../../ports";
 import { nodesThatRookWouldSkip } from "../../storage/rook-taints";
 import { waitFor } from "../../verify/wait-for";
-import { changeKey, pendingNodes } from "../progress";
+import { changeKey, pendingTurns } from "../progress";
 import { perRun, type RunState } from "../run-state";
 
 const removeDeadlineMs = 60_000;
@@ -87,8 +87,8 @@ function waitingNodes(run: RunState): readonly UpgradeNode[] {
   const { nodes, begun } = run.progress;
   const started = new Set(begun.map(changeKey));
   return [
-    ...pendingNodes(run, "upgrade-control-plane-node"),
-    ...pendingNodes(run, "upgrade-worker"),
+    ...pendingTurns(run, "upgrade-control-plane-node"),
+    ...pendingTurns(run, "upgrade-worker"),
   ].filter((change) => !nodes.inFlight.has(change.node) && !started.has(changeKey(change)));
 }
 

@@ -62,13 +62,24 @@ export function keepsQuorum(run: RunState, node: Node): Condition {
  * @throws UpgradeError QUORUM_AT_RISK, RUN_STOPPED.
  */
 export async function guardEtcd(run: RunState): Promise<void> {
-  const condition = etcdCondition(run, {
+  await requireConditions(run, [etcdIsHealthy(run)], { before: "before Kubernetes was changed" });
+}
+
+/** Like `guardEtcd`, between the restarts of two API servers. One pass is enough, since they do not disturb etcd. */
+export async function awaitEtcdHealth(run: RunState): Promise<void> {
+  const { confirmMs: _, ...condition } = etcdIsHealthy(run);
+  await requireConditions(run, [condition], {
+    before: "before the next control-plane node was changed",
+  });
+}
+
+function etcdIsHealthy(run: RunState): Condition {
+  return etcdCondition(run, {
     subject: "the control plane",
     what: "etcd to be healthy",
     obstacles: findEtcdProblems,
     prepare: () => Promise.resolve(false),
   });
-  await requireConditions(run, [condition], { before: "before Kubernetes was changed" });
 }
 
 interface Guard {

@@ -36,6 +36,7 @@ const kinds = new Map<string, ErrorKind>(
     LEASE_LOST: "out-of-reach",
     CHECKS_FAILED: "cluster",
     COMPONENT_NOT_READY: "cluster",
+    KUBERNETES_NOT_UPGRADED: "cluster",
     QUORUM_AT_RISK: "cluster",
     HEALTH_CHECK_FAILED: "cluster",
     NODE_HAS_LESS: "workloads",

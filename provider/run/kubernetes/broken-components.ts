@@ -67,7 +67,8 @@ async function hasCrashedApiServer(
   return (await Promise.all(containers)).some((each) => isCrashed(each));
 }
 
-async function findBroken(run: RunState, version: Version): Promise<readonly Changed[]> {
+/** The components that this hop has changed, and that do not work. */
+export async function findBroken(run: RunState, version: Version): Promise<readonly Changed[]> {
   const { talos } = run.ports;
   const seen = await run.observe().catch(() => undefined);
   const byNode = run.snapshot.nodes

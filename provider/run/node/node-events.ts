@@ -2,6 +2,7 @@ import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { isRebootOnly, type UpgradeNode } from "../../model/plan";
 import { type NodeEvent, type Ports, timeOfDay } from "../../ports";
 import { isStop } from "../stopping";
+import { isPatch } from "../../model/changes/parts";
 
 type Outcome = Pick<NodeEvent, "type" | "reason" | "message">;
 
@@ -18,7 +19,7 @@ export function startNodeEvents(
   { kubernetes, clock, reporter }: Pick<Ports, "kubernetes" | "clock" | "reporter">,
   change: Pick<UpgradeNode, "node" | "from" | "to">,
 ): NodeEvents {
-  const { node, from, to } = change;
+  const { node } = change;
   const send = (outcome: Outcome): void => {
     kubernetes
       .createNodeEvent({ node, at: timeOfDay(clock), ...outcome })
@@ -26,14 +27,20 @@ export function startNodeEvents(
         reporter.detail?.(`${node}: cannot create the Event ${outcome.reason}: ${reasonOf(error)}`);
       });
   };
-  const move = from === to ? `Image change of Talos ${to}` : `Upgrade from Talos ${from} to ${to}`;
-  const what = isRebootOnly(change) ? "Reboot" : move;
+  const what = describeTurn(change);
   send({ type: "Normal", reason: "TalosUpgradeStarted", message: `${what} started` });
   return {
     succeeded: () =>
       send({ type: "Normal", reason: "TalosUpgradeSucceeded", message: `${what} succeeded` }),
     failed: (error) => send(failureOf(error, what)),
   };
+}
+
+function describeTurn(change: Pick<UpgradeNode, "from" | "to">): string {
+  const { from, to } = change;
+  if (isRebootOnly(change)) return "Reboot";
+  if (isPatch(change)) return `Upgrade from kubelet ${from} to ${to}`;
+  return from === to ? `Image change of Talos ${to}` : `Upgrade from Talos ${from} to ${to}`;
 }
 
 function failureOf(error: unknown, what: string): Outcome {

@@ -6,7 +6,7 @@ import { finishes, installationValues } from "../../plan/pending-installations";
 import type { ReplacedPods } from "../drain/pods";
 import { type RunState, isReverting } from "../run-state";
 import { type ExpectedSystem, expectedSystem } from "../follow-node";
-import { findPart, type NodeChange, plannedParts } from "../../model/changes/parts";
+import { findPart, type NodeChange, plannedParts, isPatch } from "../../model/changes/parts";
 
 /** One node's change or its rollback, and what its phases have done so far. */
 export interface NodeTurn {
@@ -20,7 +20,7 @@ export interface NodeTurn {
   readonly deadlineMs: number;
   /** Where the turn takes the node, with the address at which it last responded. */
   change: UpgradeNode;
-  /** The boot that the reboot ends. */
+  /** The boot that the reboot ends; empty if the turn has none. */
   bootId: string;
   /** What this or an earlier run has installed in that boot. Undefined if the boot entry is untouched. */
   installation: Exclude<InstallationState, "legacy"> | undefined;
@@ -28,7 +28,7 @@ export interface NodeTurn {
   isSecondInstallation: boolean;
   /** The Node has the attempt annotation of this turn, and has not been seen to boot. */
   isAttemptOpen: boolean;
-  /** It has booted the requested system. */
+  /** It has booted the requested system, or was sent its patch. */
   hasBooted: boolean;
   /** An earlier run has left it out of service. */
   readonly wasContained: boolean;
@@ -66,7 +66,7 @@ export function newTurn(
     expected: expectedSystem(node, change, run.request),
     deadlineMs,
     change,
-    bootId: node.bootId,
+    bootId: isPatch(change) ? "" : node.bootId,
     installation: undefined,
     isSecondInstallation: false,
     isAttemptOpen: false,
@@ -81,7 +81,7 @@ export function newTurn(
 
 function inheritInstallation(run: RunState, change: UpgradeNode): NodeTurn["installation"] {
   const pending = run.planned.plan.installations?.find(({ node }) => node === change.node);
-  if (pending === undefined) return undefined;
+  if (pending === undefined || isPatch(change)) return undefined;
   // The planner has refused this already, unless a closed gate has reduced the upgrade to a reboot.
   if (!finishes(change, pending))
     throw new UpgradeError("INSTALLATION_PENDING", { values: installationValues(pending) });

@@ -108,7 +108,7 @@ async function observeEarlierNode(
 }
 
 /** Whether a check fails that may count against a change, was evaluated, and has no explanation on an unchanged node. */
-async function failsHealthCheck(run: RunState): Promise<boolean> {
+export async function failsHealthCheck(run: RunState): Promise<boolean> {
   const judging = run.request.healthChecks.filter(({ guardOnly }) => guardOnly !== true);
   const failed = await runHealthChecks(judging, { ...run.ports, signal: run.stopping.signal });
   const isEvaluated = ({ monitoring, isUnreadable }: FailedCheck): boolean =>

@@ -11,6 +11,7 @@ import { confirmRecovery, probeRecovery } from "../workloads/workload-baseline";
 import { unlessPortError } from "../../ports";
 import { staysObserved } from "../observation/changed-nodes";
 import { haveRunSteadily } from "../observation/pod-symptoms";
+import { isPatch } from "../../model/changes/parts";
 
 /** What a verification has left for after the uncordon, because some pods can run only on this node. */
 export interface Verification {
@@ -72,13 +73,14 @@ export async function returnToService(turn: NodeTurn, verified: Verification): P
     const wait = { node, what: "CoreDNS to be ready", deadlineMs, consecutivePasses: 1 };
     await waitForChecks(run, { ...wait, checks: [coredns], focus: {} });
   }
-  run.ports.reporter.emit({ kind: "node-upgraded", node, version: change.to });
-  await closeCommandHooks(turn, successOutcome(change.to));
+  const component = isPatch(change) ? "kubelet" : undefined;
+  run.ports.reporter.emit({ kind: "node-upgraded", node, version: change.to, component });
+  await closeCommandHooks(turn, successOutcome(change.to, component));
 }
 
 /** The outcome that afterNode hooks get for a healthy node. */
-export function successOutcome(version: string): string {
-  return `runs Talos ${version}`;
+export function successOutcome(version: string, component = "Talos"): string {
+  return `runs ${component} ${version}`;
 }
 
 export async function uncordon(

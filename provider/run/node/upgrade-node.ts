@@ -35,7 +35,7 @@ import {
 } from "./return-to-service";
 import { settleService } from "./containment";
 import { saveEvidence } from "./evidence";
-import type { WorkloadRef } from "../../workloads/workload";
+import { type WorkloadRef, describeWorkload, workloadName } from "../../workloads/workload";
 import {
   requireChangedNodesHealthy,
   requireNoLoss,
@@ -44,13 +44,16 @@ import {
 import { awaitMovedPods, testMovedPods, requireEvictedWorkloads } from "../observation/moved-pods";
 import { explainFailure, requireNotReverted } from "./reverted";
 import { completeNodeBaseline, recordNodeBaseline } from "../observation/node-losses";
-import { hasPart } from "../../model/changes/parts";
+import { hasPart, isInPlace, isPatch, type NodePatch } from "../../model/changes/parts";
 import { awaitTestablePods, watchPodsDuringTurn } from "../observation/watch-pods";
 import { isOfBoot } from "../failure/error-kinds";
 import { concludeRegression, judgedNodes } from "../failure/regressions";
 import { keepPreviousConfiguration, noteOutcome, prepareClearance } from "./changed-turns";
 import { observeFailedTurn } from "./observe-failure";
 import { maxPassAgeMs } from "../../verify/await-conditions";
+import { leavingStrandedPods } from "../drain/stranded-pods";
+import { listed, nameOf } from "../../model/text";
+import { restartKubelet, verifyRemainingPods } from "./change-kubelet";
 
 /**
  * Upgrades one node, after warning about workloads whose last ready replica runs on it.
@@ -62,7 +65,7 @@ export async function upgradeNodeAlone(
   change: UpgradeNode,
   deadlineMs: number,
 ): Promise<void> {
-  const last = await awaitOtherReplicas(run, change.node);
+  const last = isInPlace(change) ? [] : await awaitOtherReplicas(run, change.node);
   await upgradeAndAwaitReplicas(run, change, { last, deadlineMs });
 }
 
@@ -72,9 +75,26 @@ export async function upgradeAndAwaitReplicas(
   change: UpgradeNode,
   { last, deadlineMs }: { last: readonly WorkloadRef[]; deadlineMs: number },
 ): Promise<void> {
+  const drainedForKubelet = isPatch(change) && change.isDrained ? [change.node] : [];
+  await leavingStrandedPods(run, drainedForKubelet, (stranded) => {
+    const staying = new Set(stranded.map(workloadName));
+    if (staying.size > 0)
+      run.ports.reporter.info(
+        `${change.node}: no other node can run these pods, so they stay: ${listed(stranded.map(nameOf))}`,
+      );
+    const leaving = last.filter((workload) => !staying.has(describeWorkload(workload)));
+    return upgradeAndWatch(run, change, { last: leaving, deadlineMs });
+  });
+}
+
+async function upgradeAndWatch(
+  run: RunState,
+  change: UpgradeNode,
+  { last, deadlineMs }: { last: readonly WorkloadRef[]; deadlineMs: number },
+): Promise<void> {
   const { node } = change;
   const { reporter } = run.ports;
-  const workloads = await unavailableWorkloads(run, node, last);
+  const workloads = isInPlace(change) ? [] : await unavailableWorkloads(run, node, last);
   const outages = await certainOutages(run, node, workloads);
   if (outages.length > 0) {
     reporter.warn(
@@ -119,18 +139,12 @@ export async function upgradeNode(
   await check(turn);
   const events = startNodeEvents(ports, change);
   try {
-    await takeOutOfService(turn);
-    await install(turn);
-    await reboot(turn);
-    const verification = await verify(turn);
-    // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
-    if (verification.hasOwnPods) await requireNoLoss(run, change.node, turn.change.address);
-    await requireNotReverted(turn);
-    await returnToService(turn, verification);
-    await awaitWorkloads(turn, verification);
+    if (isPatch(change)) await changeKubelet(turn, change);
+    else await changeSystem(turn);
   } catch (thrown) {
     const error = await explainFailure(turn, thrown);
-    await undo(turn, error).catch((failure: unknown) => {
+    const cleanUp = isPatch(change) ? undoKubelet : undo;
+    await cleanUp(turn, error).catch((failure: unknown) => {
       ports.reporter.warn(`${change.node}: the clean-up did not finish: ${reasonOf(failure)}`);
     });
     events.failed(error);
@@ -144,17 +158,44 @@ export async function upgradeNode(
     progress.timings.push({ kind, ms: ports.clock.now() - started });
 }
 
+async function changeSystem(turn: NodeTurn): Promise<void> {
+  await takeOutOfService(turn);
+  await install(turn);
+  await reboot(turn);
+  const verification = await verify(turn);
+  // Until its own pods are ready, its network agent may not be. It is then compared once it is in service.
+  if (verification.hasOwnPods) await requireNoLoss(turn.run, turn.node.name, turn.change.address);
+  await requireNotReverted(turn);
+  await returnToService(turn, verification);
+  await awaitWorkloads(turn, verification);
+}
+
+async function changeKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
+  const { run } = turn;
+  const { node, to, isDrained } = change;
+  if (isDrained) await takeOutOfService(turn);
+  await restartKubelet(turn, change);
+  if (isDrained) await returnToService(turn, await verify(turn));
+  await verifyRemainingPods(turn);
+  if (isDrained) await requireEvictedWorkloads(run, node);
+  else run.ports.reporter.emit({ kind: "node-upgraded", node, version: to, component: "kubelet" });
+  await closeHooks(turn, successOutcome(to, "kubelet"));
+  startPause(run);
+}
+
 async function check(turn: NodeTurn): Promise<void> {
   const { run, node, change, deadlineMs } = turn;
   await requireImage(run, change, deadlineMs);
   await awaitTestablePods(run, node.name);
   await requireChangedNodesHealthy(run);
   const clearEarlierNodes = prepareClearance(run);
-  const reads = await awaitNodeConditions(run, node, "before");
+  const reads = await awaitNodeConditions(run, node, isInPlace(change) ? "in-place" : "before");
   clearEarlierNodes();
   throwIfStopped(run, beforeDown(node.name));
+  if (isInPlace(change)) return;
   await recordBaseline(run, [node.name], { withReplicas: true, isRetry: true, reads });
   await checkDrainAllowed(run, node.name);
+  if (isPatch(change)) return;
   await keepPreviousConfiguration(turn);
   await recordNodeBaseline(run, node);
 }
@@ -262,5 +303,11 @@ async function undo(turn: NodeTurn, error: unknown): Promise<void> {
     isChanged && run.request.rollbackOnFailure && judgedNodes(run, "reverted").includes(node.name);
   if (isChanged) noteOutcome(turn, awaitsRollback ? "awaits-rollback" : "failed");
   if (!awaitsRollback) await settleService(turn, isContained);
+  await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
+}
+
+/** A drained node stays cordoned unless its new kubelet was verified. The rest is left to `rollBackPatches`. */
+async function undoKubelet(turn: NodeTurn, error: unknown): Promise<void> {
+  await settleService(turn, turn.hasBooted && turn.cordon !== undefined && !isStop(error));
   await closeHooks(turn, error instanceof UpgradeError ? error.code : "failed");
 }

@@ -15,6 +15,8 @@ export interface HookFacts {
   /** The node's address. */
   readonly address?: string;
   readonly role?: "controlplane" | "worker";
+  /** Present if `from` and `to` are versions of the kubelet, and not of Talos. */
+  readonly component?: "kubelet";
   readonly from?: string;
   readonly to?: string;
   /** For after hooks: `done`, or the error code. */

@@ -1,6 +1,6 @@
 import type { ChangedNode, Verified } from "../../model/unresolved";
 import { continuedHop, isRepairing } from "../begun-hop";
-import { pendingHop } from "../progress";
+import { pendingNodeNames } from "../progress";
 import { type RunState, isReverting } from "../run-state";
 import { isSameMachine, type Node } from "../../model/node";
 import { isOlder } from "../../model/version";
@@ -28,7 +28,7 @@ export function observedNodes(run: RunState, stage: HopStage): readonly Observed
 export function awaitingRepair(run: RunState): ReadonlySet<string> {
   const { regressions = [] } = run.unresolved.hop ?? {};
   if (regressions.length === 0 || !isRepairing(run)) return new Set();
-  const pending = rebootedNames(run.planned.plan.changes);
+  const pending = [...rebootedNames(run.planned.plan.changes), ...pendingNodeNames(run)];
   const isAwaited = regressions.some(({ nodes }) => nodes.some((node) => pending.includes(node)));
   return new Set(isAwaited ? regressions.map(({ subject }) => subject) : []);
 }
@@ -54,6 +54,7 @@ function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] 
     if (progress.upgraded.get(node)?.isRolledBack) return false;
     const isPlainReboot = partsOf(run, changed).length === 0;
     if (isPlainReboot || progress.nodes.inFlight.has(node)) return false;
+    if (changed.patched !== undefined) return runsChange(run, changed);
     // The snapshot may predate this run's own upgrade. A node of an earlier run may have been rolled back by hand.
     return progress.upgraded.has(node) || (versions.get(node) === hop.to && !isPending(run, node));
   });
@@ -79,18 +80,24 @@ export function isReplaced(
 /** False once the node has returned to its previous system or configuration. */
 export function runsChange(run: RunState, changed: ChangedNode): boolean {
   const { progress, snapshot } = run;
-  const upgraded = progress.upgraded.get(changed.node);
-  if (upgraded !== undefined) return !upgraded.isRolledBack;
+  const own = changed.patched ? progress.patched : progress.upgraded;
+  if (own.has(changed.node)) return !isRolledBack(run, changed.node);
   const live = snapshot.nodes.find(({ name }) => name === changed.node);
   if (live === undefined || live.bootId === changed.before?.bootId) return false;
   if (isReplaced(changed, live)) return false;
   return isRunningOn(partsOf(run, changed), live);
 }
 
+/** Whether this run has undone the node's change. */
+export function isRolledBack({ progress }: RunState, node: string): boolean {
+  return progress.upgraded.get(node)?.isRolledBack ?? progress.patched.get(node) === "revert";
+}
+
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */
 export function unobservedNodes(run: RunState): readonly string[] {
   const { hop, nodes, upgraded } = run.progress;
   return (hop?.nodes ?? [])
+    .filter(({ patched }) => patched?.kind !== "control-plane")
     .filter((changed) => changed.verified === undefined && runsChange(run, changed))
     .map(({ node }) => node)
     .filter((node) => !upgraded.has(node) && nodes.statusOf(node) === "in-service");
@@ -98,13 +105,14 @@ export function unobservedNodes(run: RunState): readonly string[] {
 
 /** The nodes that run what the hop replaces, and so can show whether a pod works without the change. */
 export function unchangedNodes(run: RunState): readonly string[] {
-  const { hop, upgraded } = run.progress;
+  const { hop } = run.progress;
   const begun = new Set(hop?.nodes.map(({ node }) => node));
   const pending = pendingNames(run);
-  const isUnchanged = ({ name, talosVersion }: Node): boolean => {
-    if (upgraded.get(name)?.isRolledBack) return true;
+  const isUnchanged = ({ name, talosVersion, kubeletVersion }: Node): boolean => {
+    if (isRolledBack(run, name)) return true;
+    const version = hop?.kind === "kubernetes" ? kubeletVersion : talosVersion;
     // The version that a repair replaces has failed too.
-    if (begun.has(name) || (hop?.kind === "talos" && talosVersion === hop.replaces)) return false;
+    if (begun.has(name) || version === hop?.replaces) return false;
     return pending.has(name) || isOtherVersion(talosVersion, run);
   };
   return run.snapshot.nodes.filter(isUnchanged).map(({ name }) => name);
@@ -119,8 +127,7 @@ function isPending(run: RunState, node: string): boolean {
 }
 
 function pendingNames(run: RunState): ReadonlySet<string> {
-  const changes = continuedHop(run) && pendingHop(run.planned.plan)?.changes;
-  return new Set(changes?.flatMap((change) => ("node" in change ? change.node : [])));
+  return continuedHop(run) === undefined ? new Set() : pendingNodeNames(run);
 }
 
 /** Such as `Talos 1.13.4`. */

@@ -178,7 +178,11 @@ async function watchTrial(run: RunState, trial: Trial): Promise<TestResult> {
 function works({ snapshot, progress }: RunState, { name, node }: PodFacts): TestResult {
   const observed = snapshot.nodes.find((each) => each.name === node)?.talosVersion;
   const version = progress.upgraded.get(node)?.to ?? observed ?? "";
-  const detail = `pod ${name} of the same template works on ${node}, which runs Talos ${version} without the change`;
+  const system =
+    progress.hop?.kind === "kubernetes"
+      ? "the previous kubelet"
+      : `Talos ${version} without the change`;
+  const detail = `pod ${name} of the same template works on ${node}, which runs ${system}`;
   return { outcome: "works", detail };
 }
 

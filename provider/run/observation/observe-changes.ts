@@ -81,7 +81,7 @@ export async function endEarlierObservation(run: RunState): Promise<void> {
 /** The last comparison of a hop. Throws as `requireChangedNodesHealthy`. */
 export async function endObservation(run: RunState): Promise<void> {
   await requireChangedNodesHealthy(run, { stage: "ending" });
-  reportUnchecked(run, observedNodes(run, "ending"));
+  if (run.progress.hop?.kind !== "kubernetes") reportUnchecked(run, observedNodes(run, "ending"));
 }
 
 /**
@@ -132,7 +132,9 @@ function observeSignals(
     if (error !== undefined) throw error;
     if (isReverting(run)) return;
     for (const node of unobservedNodes(run)) await startObservation(run, node);
-    for (const signal of signals)
+    // A kubelet changes neither the boot nor the devices of its node.
+    const relevant = run.progress.hop?.kind === "kubernetes" ? [podSignal] : signals;
+    for (const signal of relevant)
       if (isDue(signal)) await requireCleared(run, await signal.observe(run, selection));
   });
 }

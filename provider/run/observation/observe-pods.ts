@@ -3,11 +3,11 @@ import { withRetry } from "../../verify/wait-for";
 import { hasFinished, isActive, type PodFacts } from "../../workloads/pod";
 import { templateKey, workloadName } from "../../workloads/workload";
 import { continuedHop } from "../begun-hop";
-import { isCleared, isConfirmed } from "../failure/judge";
+import { isCleared, isConfirmed, judge } from "../failure/judge";
 import { reportRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { recordFailingReplacement } from "../workloads/crashing-pods";
-import { awaitingRepair, runsChange } from "./changed-nodes";
+import { awaitingRepair, runsChange, isRolledBack } from "./changed-nodes";
 import {
   canMove,
   compareSiblings,
@@ -19,7 +19,13 @@ import {
 } from "./counter-test";
 import { awaitLastingFaults, type LastingFaults } from "./lasting-faults";
 import { moveFailingPods, readPlacement, setTaints, steerPodsAway } from "./move-pods";
-import { isExempt, isOnItsWay, type PodFault, type TemplateFaults } from "./pod-faults";
+import {
+  isExempt,
+  isOnItsWay,
+  type PodFault,
+  type TemplateFaults,
+  isTestedByRevert,
+} from "./pod-faults";
 import { unchangedMs, workingMs } from "./pod-history";
 import {
   byTemplate,
@@ -80,25 +86,32 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   }
 
   const worksElsewhere = countWorkingNodes(run, test, suspected) >= suspected.nodes.length;
+  if (isTestedByRevert(run, fault) && !notBefore.has(template)) {
+    if (worksElsewhere) {
+      // Its short deadline was meant for a fault of the kubelet.
+      notBefore.set(template, run.ports.clock.now() + remainingRecoveryMs(run, pod));
+      return undefined;
+    }
+    return leaveToRevert(run, test, suspected);
+  }
   const isMoved = canMove(run, test) && !notBefore.has(template);
   if (isMoved) {
     // After a kill, the next run must know how long to watch this template.
     reportRegression(run, suspected);
   }
   const { outcome, detail } = isMoved
-    ? await tryOnUnchangedNode(run, test)
+    ? unlessAfterKubernetes(run, await tryOnUnchangedNode(run, test))
     : compareSiblings(run, test);
   // A restart also cures one pod that hangs for a reason of its own.
   const isFirstRescue = isMoved && !rescued(run).has(template);
   const isSingle = isFirstRescue && fault.symptom === "no-longer-ready" && faults.length === 1;
-  const withChange = isSingle ? "fails" : "keeps-failing";
+  // But no drain may follow that would try it under a new kubelet again.
+  const withChange =
+    isSingle && run.progress.hop?.kind !== "kubernetes" ? "fails" : "keeps-failing";
   const evidence: Evidence = { withChange, withoutChange: outcome, worksElsewhere };
   const regression = { ...suspected, evidence };
   if (isCleared(regression)) {
-    reportRegression(run, regression);
-    recordUnhealthy(run, template);
-    recordFailingReplacement(run, pod);
-    run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
+    reportInnocence(run, { regression, pod, exposed, detail });
     return undefined;
   }
   const hasStayed = !isMoved || outcome === "needs-rollback";
@@ -117,6 +130,37 @@ async function examine(run: RunState, found: Examination): Promise<PodFinding | 
   }
   const reason = worksElsewhere ? "the same template works on other changed nodes" : detail;
   return { regression, pod, exposed, detail: reason };
+}
+
+function reportInnocence(run: RunState, { regression, pod, detail }: PodFinding): void {
+  reportRegression(run, regression);
+  recordUnhealthy(run, templateKey(pod));
+  recordFailingReplacement(run, pod);
+  run.ports.reporter.warn(`${workloadName(pod)}: ${detail}, so the change is not the cause`);
+}
+
+/** Undefined if the pod's siblings have failed under an old kubelet too. */
+function leaveToRevert(
+  run: RunState,
+  test: CounterTest,
+  suspected: Regression,
+): PodFinding | undefined {
+  const { outcome, detail } = compareSiblings(run, { ...test, targets: [] });
+  const regression = { ...suspected, evidence: { ...suspected.evidence, withoutChange: outcome } };
+  const finding = { regression, pod: test.fault.pod, exposed: test.exposed, detail };
+  if (isCleared(regression)) {
+    reportInnocence(run, finding);
+    return undefined;
+  }
+  if (isConfirmed(regression)) return finding;
+  return { ...finding, detail: "only the previous kubelet can show whether it is the cause" };
+}
+
+/** The unchanged nodes have the new kubelet too, so a pod that fails there may still be a victim of this upgrade. */
+function unlessAfterKubernetes({ progress }: RunState, result: TestResult): TestResult {
+  const version = progress.hop?.afterKubernetes;
+  if (version === undefined || result.outcome !== "keeps-failing") return result;
+  return { outcome: "untested", detail: `${result.detail}, but with Kubernetes ${version}` };
 }
 
 /** A pod that cannot move gets all of `recoverySeconds`, because only a stop or a rollback can follow. */
@@ -156,7 +200,13 @@ async function withOtherWorkloads(
       const regression = toRegression(run, faults, untested);
       findings.push({ regression, pod: faults[0].pod, exposed: [], detail: "it was not tested" });
     }
-    await rescue(run, groups, hosts);
+    // The revert of a kubelet is faster than an eviction.
+    const isReverted = first.some(({ regression }) => judge(regression).reverted.length > 0);
+    await rescue(
+      run,
+      groups.filter(([fault]) => !isReverted || !isTestedByRevert(run, fault)),
+      hosts,
+    );
   }
 }
 
@@ -224,7 +274,7 @@ async function retest(run: RunState, regression: Regression): Promise<SignalRepo
   const { subject, steadyMs = minSteadyMs } = regression;
   const hosts = nodesWithChange(run);
   const pods = (await listPods(run)).filter((pod) => isActive(pod) && templateKey(pod) === subject);
-  const witness = pods.find(({ node }) => run.progress.upgraded.get(node)?.isRolledBack);
+  const witness = pods.find(({ node }) => isRolledBack(run, node));
   const suspect = pods.find(({ node }) => hosts.has(node));
   const pod = suspect ?? witness;
   if (pod === undefined) return undefined;

@@ -27,6 +27,7 @@ import {
   unhealthyTemplates,
   wasHealthy,
 } from "./working-templates";
+import { whyPatchStays } from "../kubernetes/patch-images";
 
 /** A pod on a changed node that does not work, although its workload did before the change. */
 export interface PodFault {
@@ -118,12 +119,25 @@ export function deadlineMsOf(run: RunState, { pod, symptom }: PodFault): number 
     case "starting":
       return Math.max(recoveryMs, expectedStartMs(run, pod));
     case "no-longer-ready":
+      if (isTestedByRevert(run, { pod, symptom })) return Math.min(maxFlapMs(pod), recoveryMs);
       return isStateful(workloadOf(pod)) ? recoveryMs : Math.min(maxUnreadyMs, recoveryMs);
     case "crashing":
     case "backing-off":
     case "unsteady":
       return Infinity;
   }
+}
+
+/** Before 1.35, a kubelet that restarts reports its pods as unready until it has probed them (KEP-4781). */
+function maxFlapMs({ probeFailureMs = 0 }: PodFacts): number {
+  return Math.max(usualStartMs, probeFailureMs) + 15_000;
+}
+
+/** Reverting a kubelet takes seconds and restarts no pod, so it is the best test of a pod that has only lost its readiness. */
+export function isTestedByRevert(run: RunState, { pod, symptom }: PodFault): boolean {
+  if (symptom !== "no-longer-ready" || !run.request.rollbackOnFailure) return false;
+  const changed = run.progress.hop?.nodes.find(({ node }) => node === pod.node);
+  return changed?.patched !== undefined && whyPatchStays(run, changed) === undefined;
 }
 
 export function hasCrashed({ symptom }: PodFault): boolean {

@@ -1,5 +1,4 @@
-import { explain } from "../../errors/catalogue";
-import { type Message, msg } from "../../errors/message";
+import type { Message } from "../../errors/message";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isContained, runsWrongSystem } from "../../model/containment";
 import { attemptAnnotation } from "../../model/fallback";
@@ -18,9 +17,8 @@ import { closeHooks, returnToService, successOutcome, verify } from "../node/ret
 import { baselinePatch, releaseBaseline } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
 import { toUpgradeError } from "../run-result";
-import { perRun, type RunState } from "../run-state";
+import type { RunState } from "../run-state";
 import { backUpEtcd } from "../steps/back-up";
-import { isStop } from "../stopping";
 import {
   describeTarget,
   newRollback,
@@ -42,19 +40,15 @@ import { setTaints } from "../observation/move-pods";
 import { isChangeCleared, releaseHolds, retestSignals } from "./rollback-test";
 import { listSuspects, type Suspect } from "./suspects";
 import { outcomeOf } from "../node/changed-turns";
-
-const refusals = perRun((): string[] => []);
-
-/** For the error of a run: the nodes that `rollbackOnFailure` could not undo, and why. */
-export function refusedRollbacks(run: RunState): string | undefined {
-  return refusals(run).join("\n") || undefined;
-}
+import { noteRefusal, problemOf, summarize } from "./outcomes";
+import { finishPatchRollbacks, rollBackPatches } from "./roll-back-patches";
 
 /** Applies what the judge has decided for the changed nodes. Returns the error with which the run ends. */
 export async function rollBackAfter(failed: RunState, error: UpgradeError): Promise<UpgradeError> {
   const run = withoutDeadlines(failed);
   // `finishRollbacks` has done all of this.
   if (run.planned.plan.changes.some(({ kind }) => kind === "roll-back")) return error;
+  if (run.progress.hop?.kind === "kubernetes") return rollBackPatches(run, error);
   await observeChangedNodes(run, error);
   const rollbacks = await applyRemedies(run, error);
   return rollbacks.length === 0 ? error : rollBack(run, rollbacks, summarize(error));
@@ -71,8 +65,7 @@ async function applyRemedies(run: RunState, error: UpgradeError): Promise<readon
     await saveEvidence(run, name);
     const isDue = suspect.isReverted && run.request.rollbackOnFailure;
     const rollback = isDue ? await begin(run, suspect, error) : undefined;
-    if (typeof rollback === "string")
-      refusals(run).push(`${name} was not rolled back: ${rollback}.`);
+    if (typeof rollback === "string") noteRefusal(run, name, rollback);
     if (typeof rollback === "object") rollbacks.push(rollback);
     else await leave(suspect);
   }
@@ -112,6 +105,11 @@ export async function finishRollbacks(started: RunState): Promise<void> {
   await removeTaints(run, tainted);
   const names = nodes.map(({ name }) => name);
   await recordBaseline(run, names, { isRetry: true });
+  if (run.progress.hop?.kind === "kubernetes")
+    throw await finishPatchRollbacks(
+      run,
+      planned.map(({ node }) => node),
+    );
   const rollbacks: NodeRollback[] = [];
   const cancelled: OpenRollback[] = [];
   for (const open of openRollbacks(run.progress.hop)) {
@@ -348,18 +346,6 @@ async function verifyWorkloads(
   await requireHealthChecks(run, when);
 }
 
-/** A stop, or a cordon that could not be removed, says nothing about health. */
-async function problemOf(verification: Promise<void>): Promise<UpgradeError | undefined> {
-  try {
-    await verification;
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof UpgradeError) || isStop(error)) throw error;
-    if (error.code === "CORDON_NOT_RESTORED") throw error;
-    return error;
-  }
-}
-
 /** The fallback annotation stays, because it holds the version back. */
 async function end(turn: NodeTurn, isBroken: boolean): Promise<void> {
   const { run } = turn;
@@ -375,9 +361,4 @@ async function end(turn: NodeTurn, isBroken: boolean): Promise<void> {
   }
   await closeHooks(turn, isBroken ? "ROLLBACK_DID_NOT_HELP" : successOutcome(to));
   recordRollback(run, node, undefined);
-}
-
-function summarize({ code, values, explanation }: UpgradeError): Message {
-  if (code === "CLUSTER_CALL_FAILED") return explanation;
-  return msg`${explain(code, values).title} ${explanation} (${code})`;
 }

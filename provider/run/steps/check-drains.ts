@@ -9,6 +9,8 @@ import { requireNothing, type RunState, type Step } from "../run-state";
 import { recordCrashingPods } from "../workloads/crashing-pods";
 import { requireNoKnownFault } from "../observation/observe-changes";
 import { pressureHasEnded } from "../conditions/node-pressure";
+import { kubeletDrainNames } from "../../model/changes/node-patches";
+import { leavingStrandedPods } from "../drain/stranded-pods";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -16,33 +18,47 @@ export const checkDrains: Step = {
   title: "Check that the nodes can be drained",
   repeats: "once",
   changesCluster: false,
-  isDue: (run) => rebootedNodes(run).length > 0,
+  isDue: (run) => drainedNodes(run).length > 0,
   precondition: requireNothing,
   deadlineMs: ({ drain }) => drain.waitMs,
-  action: checkAll,
+  action: (run) => leavingStrandedPods(run, drainedOnlyForKubelets(run), () => checkAll(run)),
   verify: () => Promise.resolve(),
 };
 
-function rebootedNodes({ planned }: RunState): readonly string[] {
-  return rebootedNames(planned.plan.changes);
+function drainedNodes(run: RunState): readonly string[] {
+  return [...rebootedNames(run.planned.plan.changes), ...drainedOnlyForKubelets(run)];
+}
+
+function drainedOnlyForKubelets(run: RunState): readonly string[] {
+  const { changes } = run.planned.plan;
+  const rebooted = new Set(rebootedNames(changes));
+  return kubeletDrainNames(changes, run).filter((node) => !rebooted.has(node));
 }
 
 async function checkAll(run: RunState): Promise<void> {
   await requireNoKnownFault(run);
   // Pods may be waiting for a node that an interrupted run left cordoned. That is undone after the backup.
   const hasLeftoverCordon = run.planned.plan.changes.some(({ kind }) => kind === "restore-cordon");
-  const addOns = await addOnsAreSafeAtStart(run, rebootedNodes(run));
+  const addOns = await addOnsAreSafeAtStart(run, drainedNodes(run));
   if (!hasLeftoverCordon) {
     await requireConditions(run, [pressureHasEnded(run), addOns], {
       node: "cluster",
       before: "before it changed anything",
     });
-    await awaitRebuilds(run, rebootedNodes(run));
-    await requireConditions(run, [drainIsUnblocked(run, rebootedNodes(run), "start")], {
+    await awaitRebuilds(run, drainedNodes(run));
+    await requireConditions(run, [drainIsUnblocked(run, drainedNodes(run), "start")], {
       node: "cluster",
       before: "before it changed anything",
     });
   }
+  await recordEarlierProblems(run, { hasLeftoverCordon });
+}
+
+/** Records what is broken before the run's first change, and is therefore not waited for. */
+export async function recordEarlierProblems(
+  run: RunState,
+  { hasLeftoverCordon }: { readonly hasLeftoverCordon: boolean },
+): Promise<void> {
   run.progress.baseline = await withRetry(run.ports, {
     node: "cluster",
     what: "its pods to be listed",

@@ -17,11 +17,11 @@ import {
   type UpdateProfile,
 } from "../../model/plan";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import { isRepairing } from "../begun-hop";
+import { isRepairing, forgetChangedNodes } from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { pendingHop } from "../progress";
+import { pendingHop, pendingKubelets } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { endObservation } from "../observation/observe-changes";
@@ -63,6 +63,20 @@ function requireNothingPending(run: RunState): void {
   throw new UpgradeError("STILL_PENDING", { values: { lines } });
 }
 
+/** What the new control plane breaks also fails under an old kubelet, where it would look like someone else's fault. */
+export const verifyControlPlane: Step = {
+  name: "verify-control-plane",
+  title: "Verify the workloads on the new control plane",
+  repeats: "once",
+  changesCluster: false,
+  isDue: (run) => pendingKubelets(run).length > 0 && !isRepairing(run),
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
+  action: () => Promise.resolve(),
+  // The health checks are a condition of the first kubelet's turn.
+  verify: (run) => requireRecovery(run, [...run.progress.workloadBaselines.keys()]),
+};
+
 export const verifyKubernetes: Step = {
   name: "verify-kubernetes",
   title: "Verify every component and kubelet",
@@ -73,6 +87,12 @@ export const verifyKubernetes: Step = {
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
   verify: async (run, deadlineMs) => {
+    const { progress, planned, hop } = run;
+    const isReached = !planned.plan.hops.some(
+      ({ kind, to }) => kind === "kubernetes" && to === hop?.to,
+    );
+    if (isReached) progress.kubernetesVersion = hop?.to;
+    await endObservation(run);
     await waitForChecks(run, {
       what: "Kubernetes to be healthy again",
       checks: [
@@ -87,7 +107,6 @@ export const verifyKubernetes: Step = {
       ],
       deadlineMs,
     });
-    // talosctl upgrades all kubelets in one command, so the health checks cannot run in between.
     await requireHealthChecks(run, "after the upgrade of Kubernetes, before the next change");
     // The kubelets have restarted, so every device plugin has to register again.
     // If a repair follows, the baselines stay stored and are required after it.
@@ -96,7 +115,9 @@ export const verifyKubernetes: Step = {
       await requireRecovery(run, nodes);
       await clearBaselines(run, nodes);
     }
-    run.progress.hasUnverifiedKubernetes = false;
+    // A failure of the next hop must not revert the kubelets.
+    if (isReached) forgetChangedNodes(run, progress.hop?.nodes.map(({ node }) => node) ?? []);
+    progress.hasUnverifiedKubernetes = false;
   },
 };
 

@@ -10,6 +10,7 @@ import { listed } from "../../model/text";
 import { imageSources, schematicIn } from "../../model/images";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { desiredSystem, isImageChosen } from "../../model/desired-system";
+import { imageAt } from "../../model/changes/kubernetes-images";
 
 /** Limits the load on the registry or image factory. */
 export const pullsAtOnce = 16;
@@ -47,15 +48,12 @@ export function listPulls({ hops }: Plan, snapshot: ClusterSnapshot): readonly I
   return [...new Map(pulls.map((pull) => [pull.image, pull])).values()];
 }
 
-/** `upgrade-k8s` keeps the kubelet's -fat or -slim suffix (v1.9.6 pkg/cluster/kubernetes/kubelet.go). */
 function kubernetesPulls(version: Version, snapshot: ClusterSnapshot): readonly ImagePull[] {
-  return imageSources(snapshot.nodes).flatMap(({ component, repository, nodes: [name] }) => {
+  return imageSources(snapshot.nodes).flatMap(({ component, nodes: [name] }) => {
     const node = snapshot.nodes.find((each) => each.name === name);
     if (node === undefined || disables(node, component)) return [];
     if (component === "kube-proxy" && snapshot.kubeProxy.length === 0) return [];
-    const kubelet = component === "kubelet" ? node.configuration?.images.kubelet : undefined;
-    const [suffix = ""] = /-(?:fat|slim)(?=@|$)/.exec(kubelet ?? "") ?? [];
-    return { node: node.name, address: node.address, image: `${repository}:v${version}${suffix}` };
+    return { node: node.name, address: node.address, image: imageAt(node, component, version) };
   });
 }
 
@@ -120,7 +118,8 @@ function pendingImages(run: RunState): readonly UpgradeNode[] {
   ].filter((change) => !isRebootOnly(change));
 }
 
-async function pullAll(
+/** @throws UpgradeError IMAGE_NOT_PULLED, RUN_STOPPED. */
+export async function pullAll(
   run: RunState,
   pulls: readonly ImagePull[],
   deadlineMs: number,

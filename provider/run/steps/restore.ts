@@ -44,7 +44,10 @@ async function restoreAll(run: RunState): Promise<void> {
   for (const { node } of leftoverCordons(run)) {
     await reattachPods(run.ports, node);
     const facts = run.snapshot.nodes.find(({ name }) => name === node);
-    if (facts !== undefined && isContained(facts)) {
+    const hasNewKubelet = run.progress.hop?.nodes.some(
+      (each) => each.node === node && each.patched,
+    );
+    if (facts !== undefined && (isContained(facts) || hasNewKubelet)) {
       contained.push(facts);
       continue;
     }

@@ -1,27 +1,32 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { imageFlags, customRepositories } from "../../model/images";
 import type { UpgradeKubernetes } from "../../model/plan";
-import { apiServerVersionsOf, type ClusterSnapshot } from "../../model/snapshot";
+import {
+  apiServerVersionsOf,
+  type ClusterSnapshot,
+  kubernetesVersionsOf,
+} from "../../model/snapshot";
 import { describeDuration } from "../../model/text";
 import { highestVersion, lowestVersion, minorDistance, type Version } from "../../model/version";
 import type { CommandResult, Reporter } from "../../ports";
 import { failuresOf, runChecks } from "../../verify/check";
-import {
-  controlPlaneComponents,
-  kubeletVersions,
-  kubeProxy,
-  nodesReady,
-} from "../../verify/checks";
+import { controlPlaneComponents, kubeProxy, nodesReady } from "../../verify/checks";
 import { waitFor } from "../../verify/wait-for";
 import { expectationOf, requireHealthChecks } from "../checks";
-import { recordChange } from "../begun-hop";
+import { recordChange, continuedHop } from "../begun-hop";
 import { requireComponentsReady } from "../kubernetes/broken-components";
 import { type ApiServerWatch, watchApiServers } from "../kubernetes/watch-api-servers";
 import { storeBaselines } from "../workloads/stored-baselines";
 import { renewBackup } from "../backup";
 import { guardEtcd } from "../etcd/quorum";
-import { pendingKubernetes } from "../progress";
-import { requireBackup, requireControlPlaneNode, type RunState, type Step } from "../run-state";
+import { pendingKubernetes, pendingKubelets } from "../progress";
+import {
+  requireBackup,
+  requireControlPlaneNode,
+  type RunState,
+  type Step,
+  requireNothing,
+} from "../run-state";
 import { stopError, throwIfStopped } from "../stopping";
 import {
   describeOutcome,
@@ -30,8 +35,14 @@ import {
   type StartedCommand,
 } from "../talosctl-command";
 import { keepingEdits } from "../kubernetes/keep-edits";
+import { pullAll } from "./images";
+import { patchControlPlane } from "../kubernetes/patch-control-plane";
+import { recordEarlierProblems } from "./check-drains";
+import { recordBaseline } from "../workloads/workload-baseline";
+import { backUpEtcd } from "./back-up";
+import { requireChangedNodesHealthy } from "../observation/observe-changes";
 
-// talosctl upgrades the kubelets one at a time and waits for each (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
+// talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;
 const nodeMs = 120_000;
 // After talosctl fails, a change that it started may still complete within the time a static pod needs to start
@@ -50,6 +61,7 @@ const silentReporter: Reporter = {
   warn: () => undefined,
 };
 
+/** The control plane and the manifests. The kubelets follow in their own step. */
 export const upgradeKubernetes: Step = {
   name: "upgrade-kubernetes",
   title: "Upgrade Kubernetes",
@@ -68,21 +80,43 @@ async function runUpgradeK8s(run: RunState, deadlineMs: number): Promise<void> {
   if (change === undefined) return;
   await requireHealthChecks(run, `before Kubernetes went to ${change.to}`);
   await renewBackup(run);
-  await storeBaselines(run, [...run.progress.workloadBaselines.keys()]);
-  // Every kube-apiserver restarts in turn, and with it the only clients of etcd.
+  await guardEtcd(run);
+  await recordWorkloads(run);
+  run.progress.kubernetesVersion = undefined;
+  if (hasOnlyKubeletsLeft(run, change.to)) return;
+  // A missing image must stop the hop before its control plane changes.
+  await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);
+  // The pulls take a while. Every kube-apiserver restarts in turn, and with it the only clients of etcd.
   await guardEtcd(run);
   const started = run.ports.clock.now();
   // talosctl skips finished components, so a partial upgrade is not used for duration estimates.
   const components = run.snapshot.nodes.flatMap((node) => node.components);
   const isFullUpgrade = components.every(({ version }) => version !== change.to);
-  run.progress.kubernetesVersion = undefined;
   await keepingEdits(run, change, async (prune) => {
     recordChange(run, change);
+    await patchControlPlane(run, change.to);
     const mayComplete = await retryWhileProgressing(run, { ...change, prune }, deadlineMs);
     if (mayComplete) await completeManifests(run, { ...change, prune }, deadlineMs);
   });
   if (isFullUpgrade)
     run.progress.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
+}
+
+/** What must work after the hop. It is stored, so that the retry of a failed run requires the same. */
+async function recordWorkloads(run: RunState): Promise<void> {
+  const nodes = run.snapshot.nodes.map(({ name }) => name);
+  if (run.progress.baseline === undefined)
+    await recordEarlierProblems(run, { hasLeftoverCordon: false });
+  // Also learns which pods work, and which fail already.
+  await requireChangedNodesHealthy(run);
+  await recordBaseline(run, nodes, { withReplicas: true });
+  await storeBaselines(run, nodes);
+}
+
+/** No version shows whether the manifests were applied. But the first kubelet changes only afterwards. */
+function hasOnlyKubeletsLeft(run: RunState, version: Version): boolean {
+  const hasBegun = continuedHop(run)?.nodes.some(({ patched }) => patched?.kind === "kubelet");
+  return hasBegun === true && countLagging(run.snapshot, version) === 0;
 }
 
 /**
@@ -149,7 +183,14 @@ async function runTalosctl(
   const reportProgress = kubernetesProgressReporter(run.ports.reporter);
   const command = startCommand(
     run.ports.talosctl.upgradeKubernetes(
-      { node: address, from: startVersion(run, to) ?? from, to, prune, images },
+      {
+        node: address,
+        from: startVersion(run, to) ?? from,
+        to,
+        prune,
+        images,
+        skipsKubelets: true,
+      },
       {
         deadlineMs,
         // An interrupt stops talosctl between two of its changes, as Ctrl-C would.
@@ -205,16 +246,47 @@ async function completeManifests(
   warnOfManifests(run, change.to, `${describeOutcome(result)}. Fix the cause, then run`);
 }
 
+export const applyLeftManifests: Step = {
+  name: "apply-manifests",
+  title: "Apply the manifests of an interrupted run",
+  repeats: "once",
+  changesCluster: true,
+  isDue: (run) => versionOfLeftManifests(run) !== undefined,
+  precondition: requireNothing,
+  deadlineMs: upgradeKubernetes.deadlineMs,
+  action: async (run, deadlineMs) => {
+    const to = versionOfLeftManifests(run);
+    if (to === undefined) return;
+    if (run.snapshot.nodes.some(({ role, staged }) => role === "controlplane" && staged)) {
+      warnOfManifests(
+        run,
+        to,
+        "applying them would discard a staged configuration. Once that is active, run",
+      );
+      return;
+    }
+    if (run.progress.backup === undefined)
+      await backUpEtcd.action(run, run.request.timeouts.backupMs);
+    run.record.note({ kind: "step-started", step: applyLeftManifests.name });
+    const change = { kind: "upgrade-kubernetes", from: to, to, prune: false } as const;
+    await keepingEdits(run, change, () => completeManifests(run, change, deadlineMs));
+    throwIfStopped(run, "while it applied the manifests");
+  },
+  // Only talosctl knows the result, and its failure has been reported.
+  verify: () => Promise.resolve(),
+};
+
 /**
- * Only kube-proxy's version shows whether talosctl got as far as the manifests, and many clusters have no kube-proxy. A
- * later Kubernetes hop applies the manifests anyway.
+ * A run can end before the manifests although every version is reached: earlier releases changed the kubelets first, and
+ * many clusters have no kube-proxy. A pending Kubernetes hop applies the manifests anyway.
  */
-export function warnOfLeftManifests(run: RunState): void {
-  if (run.unresolved.step !== upgradeKubernetes.name) return;
-  if (run.planned.plan.hops.some(({ kind }) => kind === "kubernetes")) return;
-  const version = lowestOfPods(run);
-  if (version === undefined || countLagging(run.snapshot, version) > 0) return;
-  warnOfManifests(run, version, "the previous run ended early. When this one is done, run");
+function versionOfLeftManifests({ unresolved, planned, snapshot }: RunState): Version | undefined {
+  if (unresolved.step !== upgradeKubernetes.name && unresolved.step !== applyLeftManifests.name)
+    return undefined;
+  if (planned.plan.hops.some(({ kind }) => kind === "kubernetes")) return undefined;
+  const [version, ...others] = new Set(kubernetesVersionsOf(snapshot));
+  const isReached = others.length === 0 && version === (unresolved.hop?.to ?? version);
+  return isReached ? version : undefined;
 }
 
 function warnOfManifests(run: RunState, to: Version, advice: string): void {
@@ -226,6 +298,7 @@ function warnOfManifests(run: RunState, to: Version, advice: string): void {
     "--to",
     to,
     ...imageFlags(customRepositories(run.snapshot.nodes)),
+    "--upgrade-kubelet=false",
     "-n",
     address,
   ];
@@ -236,54 +309,35 @@ function warnOfManifests(run: RunState, to: Version, advice: string): void {
 
 async function requireReached(run: RunState): Promise<void> {
   await requireVersions(run, undefined);
-  run.progress.kubernetesVersion = pendingKubernetes(run)?.to;
   run.progress.hasUnverifiedKubernetes = true;
 }
 
 /**
  * Polls the cluster while talosctl runs, so that one that hangs after a complete upgrade does not block the run. Also
- * reports what it waits for, which talosctl does not: it waits forever for a kubelet that does not start (v1.13.0
- * pkg/cluster/kubernetes/kubelet.go).
+ * reports what it waits for, which talosctl does not.
  */
 async function waitUntilDoneOrEnded(
   run: RunState,
   command: StartedCommand,
   { version, crashes }: { readonly version: Version; readonly crashes: ApiServerWatch },
 ): Promise<void> {
-  let seen = run.snapshot;
-  const observe = async () => (seen = await run.observe());
-  const silentRun = { ...run, observe, ports: { ...run.ports, reporter: silentReporter } };
+  const silentRun = { ...run, ports: { ...run.ports, reporter: silentReporter } };
   const { clock, reporter } = run.ports;
-  let lastWarning: string | undefined;
   let unchanged = { missing: "", since: clock.now() };
   while (!command.hasEnded()) {
     await crashes.waitForExit(command, pollIntervalMs);
     if (command.hasEnded() || crashes.hasSeenCrash()) return;
-    const before = seen;
     const missing = await waitForKubernetes(silentRun, { version, deadlineMs: 0 });
     if (missing === undefined) return;
     if (missing !== unchanged.missing) unchanged = { missing, since: clock.now() };
     const unchangedMs = clock.now() - unchanged.since;
-    const warning = seen === before ? undefined : describeKubeletDown(before, seen);
-    if (warning !== undefined && warning !== lastWarning) reporter.warn(warning);
-    lastWarning = warning ?? lastWarning;
-    if (warning !== undefined) reporter.emit({ kind: "status", text: `Kubernetes: ${warning}` });
-    else if (unchangedMs >= stalledMs)
+    if (unchangedMs >= stalledMs)
       reporter.emit({
         kind: "status",
         text: `Kubernetes: no progress for ${describeDuration(unchangedMs)}: ${missing}`,
         isTimer: true,
       });
   }
-}
-
-/** Requires two observations, because a kubelet that is only restarting is back by the next poll. */
-function describeKubeletDown(before: ClusterSnapshot, now: ClusterSnapshot): string | undefined {
-  const notReady = ({ nodes }: ClusterSnapshot) => nodes.filter((node) => !node.kubernetesReady);
-  const names = new Set(notReady(before).map(({ name }) => name));
-  const node = notReady(now).find(({ name }) => names.has(name));
-  if (node === undefined) return undefined;
-  return `${node.name} is not Ready, and Kubernetes will evict its pods within minutes. See why: talosctl logs kubelet -n ${node.address}`;
 }
 
 /** talosctl's result only affects the timeout and the error message. */
@@ -321,7 +375,7 @@ interface WantedKubernetes {
 }
 
 /**
- * Waits until every component, kube-proxy and kubelet runs the version. The deadline restarts on progress, since the
+ * Waits until every control-plane component and kube-proxy runs the version. The deadline restarts on progress, since the
  * duration grows with the number of nodes. Returns what is missing if it times out.
  */
 export async function waitForKubernetes(
@@ -329,11 +383,11 @@ export async function waitForKubernetes(
   wanted: WantedKubernetes,
 ): Promise<string | undefined> {
   const { hasManifests = true } = wanted;
-  const all = [controlPlaneComponents, kubeProxy, kubeletVersions, nodesReady];
+  const all = [controlPlaneComponents, kubeProxy, nodesReady];
   const checks = all.filter((check) => hasManifests || check !== kubeProxy);
   const { talos, kubernetes } = run.ports;
   const result = await waitFor(run.ports, {
-    what: `Kubernetes ${wanted.version} everywhere`,
+    what: `the control plane to run Kubernetes ${wanted.version}`,
     deadlineMs: wanted.deadlineMs,
     intervalMs,
     poll: async () => {
@@ -350,10 +404,9 @@ export async function waitForKubernetes(
 }
 
 function countLagging({ nodes, kubeProxy }: ClusterSnapshot, version: Version): number {
-  const kubelets = nodes.map(({ kubeletVersion }) => kubeletVersion);
   const components = nodes.flatMap((node) => node.components.map((component) => component.version));
   const proxies = kubeProxy.map((proxy) => (proxy.ready ? proxy.version : undefined));
-  return [...kubelets, ...components, ...proxies].filter((runs) => runs !== version).length;
+  return [...components, ...proxies].filter((runs) => runs !== version).length;
 }
 
 // An allowlist, because `upgrade-k8s` also prints manifest diffs, which may contain Secrets

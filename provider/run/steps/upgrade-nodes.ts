@@ -86,7 +86,8 @@ export const upgradeWorkers: Step = {
   verify: () => Promise.resolve(),
 };
 
-async function upgradeAllWorkers(run: RunState, deadlineMs: number): Promise<void> {
+/** Throws the failure of a worker, or WORKERS_FAILED if there are several. */
+export async function upgradeAllWorkers(run: RunState, deadlineMs: number): Promise<void> {
   const results = await rollWorkers(run, deadlineMs);
   // After a stop, every worker that had not gone down yet reports it. A failure matters more.
   const failures = results.filter(({ error }) => !isStop(error));

@@ -6,7 +6,7 @@ import { locatePrimaries } from "../workloads/primaries";
 import { upgradeAndAwaitReplicas } from "../node/upgrade-node";
 import { hasStoredBaseline, releaseBaseline } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
-import { pendingNodes, requireAllowed, changeKey, containedFirst } from "../progress";
+import { pendingTurns, requireAllowed, changeKey, containedFirst } from "../progress";
 import type { RunState } from "../run-state";
 import { releaseWorkers } from "../drain/autoscalers";
 import { isDeleted } from "../drain/cordon";
@@ -15,6 +15,7 @@ import { groupReader } from "../../plan/requested";
 import { dueSoak, hasUnsoakedPods, lacksSoakWithPods, soak } from "./soak";
 import { checkTurn, nextWorker, workerLimit } from "./worker-turns";
 import type { WorkloadRef } from "../../workloads/workload";
+import { isInPlace } from "../../model/changes/parts";
 
 /** Initial delay between checks whether a blocked worker may start. It doubles until a worker starts or finishes. */
 const minPauseMs = 1_000;
@@ -83,7 +84,7 @@ async function replanFor(run: RunState, nodes: readonly string[]): Promise<void>
 
 /** The workers that are running, or will probably start next. */
 function upcomingWorkers({ run, done, gone }: Roll): readonly string[] {
-  return pendingNodes(run, "upgrade-worker")
+  return pendingTurns(run, "upgrade-worker")
     .map(({ node }) => node)
     .filter((node) => !done.has(node) && !gone.has(node))
     .slice(0, workerLimit(run.request.workersParallel, run.snapshot.nodes));
@@ -122,7 +123,10 @@ async function startAll(roll: Roll): Promise<boolean> {
     throwIfStopped(roll.run, `before ${next.node} went down`);
     refuseRepeat(roll, next);
     const running = roll.lanes.map(({ change }) => change.node);
-    const turn = await checkTurn(roll.run, next.node, running);
+    const isHarmless = isInPlace(next) && running.length === 0;
+    const turn = isHarmless
+      ? ({ kind: "go", last: [] } as const)
+      : await checkTurn(roll.run, next.node, running);
     if (turn.kind === "wait") {
       waiting.push(next);
       reportWaiting(roll, next.node, turn.reason);
@@ -151,7 +155,7 @@ async function resumeSoak({ run, soaked }: Roll): Promise<void> {
 /** Soaks after the first worker of each group and after each group, if more workers are pending. See also `hasUnsoakedPods`. */
 async function soakWhereDue(roll: Roll): Promise<void> {
   const { run, lanes, done, soaked } = roll;
-  const [next] = pendingNodes(run, "upgrade-worker");
+  const [next] = pendingTurns(run, "upgrade-worker");
   const last = [...done.keys()].at(-1);
   if (run.request.soakMs === 0 || lanes.length > 0) return;
   if (last === undefined) return;
@@ -175,7 +179,7 @@ function chooseNext(
 ): UpgradeNode | undefined {
   if (lanes.some(({ isLast }) => isLast)) return undefined;
   const { request, snapshot } = run;
-  const [first] = pendingNodes(run, "upgrade-worker");
+  const [first] = pendingTurns(run, "upgrade-worker");
   // With a soak, the first worker of a group is upgraded alone.
   const isAlone =
     request.soakMs > 0 && first !== undefined && !soaked.has(groupOfNode(run)(first.node));
@@ -184,7 +188,7 @@ function chooseNext(
   // Do not evaluate more candidates than may run in parallel.
   if (waiting.length >= limit) return undefined;
   return nextWorker({
-    pending: containedFirst(run, pendingNodes(run, "upgrade-worker")),
+    pending: containedFirst(run, pendingTurns(run, "upgrade-worker")),
     running: lanes.map(({ change }) => change),
     waiting,
     limit,

@@ -7,7 +7,7 @@ import { requireHealthChecks } from "../checks";
 import { removeTaints } from "../drain/taints";
 import { clearBaselines, storeBaselines } from "../workloads/stored-baselines";
 import { recordBaseline, requireRecovery } from "../workloads/workload-baseline";
-import { pendingHop } from "../progress";
+import { pendingNodeNames } from "../progress";
 import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { startWait } from "../../model/progress-event";
@@ -25,12 +25,7 @@ import { observedNodes } from "../observation/changed-nodes";
 export function dueSoak(run: RunState): BegunHop["soak"] {
   const { soak: due } = continuedHop(run) ?? {};
   if (due === undefined || run.request.soakMs === 0) return undefined;
-  return pendingNames(run).has(due.node) ? undefined : due;
-}
-
-function pendingNames({ planned }: RunState): ReadonlySet<string> {
-  const changes = pendingHop(planned.plan)?.changes ?? [];
-  return new Set(changes.flatMap((change) => ("node" in change ? change.node : [])));
+  return pendingNodeNames(run).has(due.node) ? undefined : due;
 }
 
 /** The hops whose last soak period had no application's pod to watch, although the cluster has some. */
@@ -75,7 +70,7 @@ export async function soak(run: RunState, after: string, since?: number): Promis
   const { ports, request, snapshot } = run;
   const { clock, reporter } = ports;
   // What is broken on the nodes that a repair has not reached yet is known already.
-  const skipped = isRepairing(run) ? pendingNames(run) : new Set<string>();
+  const skipped = isRepairing(run) ? pendingNodeNames(run) : new Set<string>();
   const nodes = snapshot.nodes.map(({ name }) => name).filter((name) => !skipped.has(name));
   // Otherwise every pod that is created during the soak would go to the node that is not yet trusted.
   await removeTaints(run);

@@ -29,6 +29,21 @@ export type Defect =
       readonly without?: string;
       readonly afterSeconds?: number;
     }
+  /** The control-plane component exits at once in this version. */
+  | {
+      readonly kind: "component-crashes";
+      readonly component: string;
+      readonly kubernetesVersion: string;
+    }
+  /** Under a kubelet of this version, all pods with the label `app` are unready, or only those that it has started. */
+  | {
+      readonly kind: "kubelet-breaks-pods";
+      readonly app: string;
+      readonly kubernetesVersion: string;
+      readonly pods: "all" | "new";
+      /** Counted from the kubelet's start. Default: 0. */
+      readonly afterSeconds?: number;
+    }
   /** On this Talos version, `node` or every node lacks the item. By default it does so from its boot on, and for good. */
   | {
       readonly kind: "inventory-lost";

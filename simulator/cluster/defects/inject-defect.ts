@@ -52,6 +52,8 @@ const injectors: { readonly [Kind in Defect["kind"]]: Injector<Kind> } = {
   "private-api-servers": passive,
   "daemon-set-backoff": passive,
   "pods-crash": passive,
+  "component-crashes": passive,
+  "kubelet-breaks-pods": passive,
   "inventory-lost": passive,
   "direct-cable": passive,
   "endpoint-skips-nodes": passive,

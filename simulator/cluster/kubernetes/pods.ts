@@ -24,6 +24,7 @@ import {
 } from "./read-objects";
 import { asFailing, startFailure } from "./start-failures";
 import { simulationEpoch } from "../clocks";
+import { isUnreadyByKubelet, withFailingProbe } from "./kubelet-effects";
 
 /**
  * Creates a pod that is Ready once it had time to start. Without a node it waits for the scheduler. Admission is not
@@ -234,6 +235,8 @@ function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: Kubernete
   const isCrashed = isNeverReady || isCrashing(sim, pod.metadata.labels?.app, node);
   if (now >= readyAt + runSeconds * 1000)
     internals.store.write(asFinished(sim, pod, { phase: "Succeeded" }));
+  else if (!isCrashed && now >= readyAt && isUnreadyByKubelet(sim, node, pod))
+    internals.store.write(withFailingProbe(withPodReadiness(sim, pod, false), readyAt));
   else reportReadiness(sim, pod, !isCrashed && now >= readyAt);
 }
 

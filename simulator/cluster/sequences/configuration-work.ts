@@ -22,6 +22,9 @@ import {
   type SimulatedCluster,
   type SimulatedNode,
 } from "../types";
+import { recordKubeletRestart } from "../kubernetes/kubelet-effects";
+import { defectsOfKind } from "../defects/passive-defects";
+import { imageVersion } from "../compatibility";
 
 /** What a new configuration changes. */
 interface ConfigurationChange {
@@ -125,6 +128,7 @@ export function* restartKubelet(sim: SimulatedCluster, node: SimulatedNode): Pro
   // A newer configuration has started another restart, which takes over.
   if (node.kubeletSpecVersion !== kubeletSpecVersion || node.bootId !== bootId) return;
   if (node.services.get("kubelet")?.state !== "Running") return;
+  recordKubeletRestart(sim, node);
   startKubelet(sim, node);
 }
 
@@ -167,7 +171,11 @@ function canRun(
   component: ControlPlaneComponentName,
 ): boolean {
   const image = effectiveImage(node, component);
+  const crashes = defectsOfKind(sim, "component-crashes").some(
+    (defect) => defect.component === component && defect.kubernetesVersion === imageVersion(image),
+  );
   return (
+    !crashes &&
     findImage(sim, image) !== undefined &&
     rendersStaticPod(node, component) &&
     startupError(node, component, image) === undefined

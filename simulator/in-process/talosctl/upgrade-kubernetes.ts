@@ -41,7 +41,7 @@ type ImageOf = (part: Part) => string;
 /** `talosctl upgrade-k8s`, in its order (pkg/cluster/kubernetes/talos_managed.go, v1.11 to v1.14). */
 export async function upgradeKubernetes(
   command: RunningCommand,
-  { node, to, from, endpoint, images, clientVersion, prune }: KubernetesTask,
+  { node, to, from, endpoint, images, clientVersion, prune, skipsKubelets = false }: KubernetesTask,
 ): Promise<void> {
   const { sim, stdout } = command;
   nodeAt(sim, node);
@@ -53,12 +53,14 @@ export async function upgradeKubernetes(
   const imageOf: ImageOf = (part) => `${images?.[part] ?? defaultRepository(part)}:v${to}`;
   const nodes = [...sim.nodes.values()];
   const controlPlane = controlPlanesOf(sim);
-  const inOrder = [...controlPlane, ...nodes.filter(({ role }) => role === "worker")];
+  const workers = skipsKubelets ? [] : nodes.filter(({ role }) => role === "worker");
+  const inOrder = [...controlPlane, ...workers];
+  const kubelets = skipsKubelets ? [] : inOrder;
   stdout(
     `discovered controlplane nodes ["${controlPlane.map(({ address }) => address).join('" "')}"]`,
   );
   for (const target of inOrder) requireTalos(command, { node: target, to });
-  await prePull(command, { controlPlane, inOrder, imageOf });
+  await prePull(command, { controlPlane, kubelets, imageOf });
   for (const component of controlPlaneComponents) {
     stdout(`updating "${component}" to version "${to}"`);
     for (const target of controlPlane)
@@ -66,8 +68,8 @@ export async function upgradeKubernetes(
   }
   stdout(`updating kube-proxy to version "${to}"`);
   for (const target of controlPlane) setImage(sim, target, "proxy", imageOf("kube-proxy"));
-  stdout(`updating kubelet to version "${to}"`);
-  for (const target of inOrder) await updateKubelet(command, { node: target, to, imageOf });
+  if (!skipsKubelets) stdout(`updating kubelet to version "${to}"`);
+  for (const target of kubelets) await updateKubelet(command, { node: target, to, imageOf });
   await syncManifests(command, nodeAt(sim, node), { prune });
 }
 
@@ -146,7 +148,7 @@ function requireTalos({ sim }: RunningCommand, { node, to }: Omit<Target, "image
 
 async function prePull(
   command: RunningCommand,
-  plan: { readonly controlPlane: SimulatedNode[]; readonly inOrder: SimulatedNode[] } & Pick<
+  plan: { readonly controlPlane: SimulatedNode[]; readonly kubelets: SimulatedNode[] } & Pick<
     Target,
     "imageOf"
   >,
@@ -162,7 +164,7 @@ async function prePull(
   for (const component of controlPlaneComponents) {
     for (const node of plan.controlPlane) await pull(node, plan.imageOf(component));
   }
-  for (const node of plan.inOrder) await pull(node, plan.imageOf("kubelet"));
+  for (const node of plan.kubelets) await pull(node, plan.imageOf("kubelet"));
 }
 
 async function updateStaticPod(
@@ -276,7 +278,7 @@ function rolloutProblem(
 }
 
 /** What `upgrade-k8s` patches, by the path of its image in the machine configuration. */
-const imagePaths = {
+export const imagePaths = {
   "kube-apiserver": ["cluster", "apiServer"],
   "kube-controller-manager": ["cluster", "controllerManager"],
   "kube-scheduler": ["cluster", "scheduler"],
@@ -295,8 +297,7 @@ export function setImage(
   const [section, component] = path;
   const from = sectionOf(configurationOf(node)[section], component).image;
   if ((part === "proxy" ? from : effectiveImage(node, part)) === to) return false;
-  const yaml =
-    replaceImage(node, { path, from, to }) ?? withField(node.machineConfig, [...path, "image"], to);
+  const yaml = withImage(node, path, to);
   applyConfiguration(sim, node, { yaml, mode: "no-reboot", dryRun: false });
   return true;
 }
@@ -305,6 +306,15 @@ interface ImageChange {
   readonly path: readonly ["cluster" | "machine", string];
   readonly from: unknown;
   readonly to: string;
+}
+
+/** The node's machine configuration with another image. */
+export function withImage(node: SimulatedNode, path: ImageChange["path"], to: string): string {
+  const [section, component] = path;
+  const from = sectionOf(configurationOf(node)[section], component).image;
+  return (
+    replaceImage(node, { path, from, to }) ?? withField(node.machineConfig, [...path, "image"], to)
+  );
 }
 
 /** Fast path that replaces the image line without parsing YAML. Returns undefined if the line is not unique. */

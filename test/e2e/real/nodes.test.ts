@@ -66,14 +66,15 @@ describe("pulumi up on real Talos nodes", function () {
     );
   });
 
-  it("upgrades a Kubernetes minor despite kill -9, a kubelet that does not start and Ctrl-C", async () => {
+  it("upgrades a Kubernetes minor despite kill -9, and a kubelet that does not start", async () => {
     const { request, up } = upgrades;
     // From 1.35 on, the kubelet refuses cgroup v1 by default.
     await configureKubelet("");
     await checked(nextMinor, async () => {
       request(nextMinor);
       await upgrades.killUpAt(/upgraded kube-apiserver on \d/);
-      const stopped = await upgrades.interruptUpAt(/talosctl logs kubelet/);
+      request(nextMinor, { timeouts: { verifySeconds: 180 } });
+      const stopped = fail(await up().ended);
       request(nextMinor, { timeouts: { healthSeconds: 30 } });
       const refused = await up().ended;
 
@@ -81,7 +82,7 @@ describe("pulumi up on real Talos nodes", function () {
       await runOnWorker("patch", "machineconfig", "--patch", JSON.stringify({ machine }));
       request(nextMinor);
       succeed(await up().ended);
-      assert.match(stopped, /worker-1 runs kubelet 1\.34\.0[^]*Code: RUN_STOPPED/);
+      assert.match(stopped, /worker-1[^]*Code: KUBERNETES_NOT_UPGRADED/);
       assert.match(fail(refused), /Code: HEALTH_CHECK_FAILED/);
     });
   });

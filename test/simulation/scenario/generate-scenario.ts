@@ -13,6 +13,7 @@ import {
   withInterruptedWork,
   withSoakAndLeftPods,
   withSurge,
+  withKubeletDrains,
 } from "./generate-settings";
 import { withOwner } from "./generate-owner";
 import { withOverrides } from "./generate-overrides";
@@ -53,7 +54,7 @@ export function generateScenario(seed: number): Scenario {
     withDescribedOperator(withSoakAndLeftPods(withRareCases(scenario, move))),
   );
   const nodes = [...sim.nodes.keys()];
-  return withReboots(withOwner(withSurge(complete), nodes), nodes);
+  return withReboots(withOwner(withKubeletDrains(withSurge(complete)), nodes), nodes);
 }
 
 function drawKill(random: Random, run: number): Kill {

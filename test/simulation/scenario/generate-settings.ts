@@ -61,3 +61,11 @@ export function withSurge(scenario: Scenario): Scenario {
   const drain = { ...(scenario.request["drain"] as Properties | undefined), surge: true };
   return { ...scenario, sim, request: { ...scenario.request, drain } };
 }
+
+/** Sets `drain.kubelets` in one scenario of five. It draws nothing, so that every seed keeps its other settings. */
+export function withKubeletDrains(scenario: Scenario): Scenario {
+  const kubelets = ["minor", "always"][(scenario.seed + 3) % 10];
+  if (kubelets === undefined) return scenario;
+  const drain = { ...(scenario.request["drain"] as Properties | undefined), kubelets };
+  return { ...scenario, request: { ...scenario.request, drain } };
+}

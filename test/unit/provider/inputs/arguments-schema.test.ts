@@ -145,6 +145,7 @@ describe("argumentNames", () => {
       "surge",
       "taintWaitingNodes",
       "pauseSeconds",
+      "kubelets",
     ]);
     for (const group of ["backup", "workers", "drain", "timeouts"])
       assert.ok(argumentNames[""]?.includes(group), group);

@@ -244,7 +244,7 @@ async function preflightIn(
   const sim = createCluster({ clusterName: "demo", ...versions, ...options }, clock);
   for (const defect of defects) injectDefect(sim, defect);
   const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
-  const request = buildRequest();
+  const request = buildRequest({ kubeletDrains: "minor" });
   const check = async (): Promise<readonly Finding[]> => {
     const snapshot = await observe(ports, request);
     return runPreflight({

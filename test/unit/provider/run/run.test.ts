@@ -249,7 +249,7 @@ describe("runUpgrade", () => {
       {},
       refusedWhen(hasKubernetes),
       /Kubernetes 1\.34\.1 → 1\.35\.1[^]*PLAN_REFUSED$/,
-      "upgrade-kubernetes",
+      "upgrade-kubelets",
       0,
     ],
     [

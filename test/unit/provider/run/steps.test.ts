@@ -22,11 +22,14 @@ describe("steps", () => {
       "restore-cordons",
       "remove-taints",
       "restore-autoscaler-annotations",
+      "apply-manifests",
       "await-belongings",
       "lift-fallbacks",
     ]);
     assert.deepEqual(names(steps.eachHop), [
       "upgrade-kubernetes",
+      "verify-control-plane",
+      "upgrade-kubelets",
       "verify-kubernetes",
       "prepare-installer-images",
       "pull-installer-images",
@@ -81,6 +84,7 @@ describe("steps", () => {
       ["restore-cordons", "BACKUP_MISSING", "BACKUP_MISSING"],
       ["remove-taints", "BACKUP_MISSING", "BACKUP_MISSING"],
       ["restore-autoscaler-annotations", "BACKUP_MISSING", "BACKUP_MISSING"],
+      ["apply-manifests", "", ""],
       ["await-belongings", "", ""],
       ["lift-fallbacks", "BACKUP_MISSING", "BACKUP_MISSING"],
     ]);

@@ -127,7 +127,7 @@ describe("planDuration", () => {
     );
   });
 
-  it("adds the soak time", () => {
+  it("adds the soak time, for Talos and for the kubelets", () => {
     const soakMs = 10 * 60_000;
     const added = (workers: number, workerGroups: readonly string[] = []) => {
       const cluster = buildSnapshot({ workers });
@@ -137,7 +137,7 @@ describe("planDuration", () => {
         planDuration(plan, { snapshot: cluster, request: soaking });
       return (durationOf({ ...request, soakMs }) - durationOf(request)) / soakMs;
     };
-    assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [1, 0, 1, 3]);
+    assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [2, 0, 2, 6]);
   });
 
   it("is zero for an empty plan", () => {

@@ -14,7 +14,7 @@ import { withField } from "../../../../../simulator/cluster/machine-configuratio
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { rowsOf } from "../../../../support/rows-of";
-import { assertRuns, mutations } from "../../../../simulation/assertions";
+import { mutations } from "../../../../simulation/assertions";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { backup, perform } from "./perform";
 import { eventLines } from "../../../../../provider/model/progress-event";
@@ -58,11 +58,15 @@ const interrupted = buildCommandResult({ exitCode: 1, signal: "SIGINT", duration
 const stop = { cause: "cancelled", reason: "the user cancelled it" } as const;
 
 describe("step upgrade-kubernetes", () => {
-  it("upgrades every component and kubelet, and reports only talosctl's progress", async () => {
+  it("upgrades every component but no kubelet, and reports only talosctl's progress", async () => {
     const simulation = simulate();
     const { error, lines } = await performWith(simulation);
     assert.equal(error, "");
-    assertRuns(simulation.sim, { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" });
+    const { snapshot } = await simulation.start().begin();
+    for (const { components, kubeletVersion } of snapshot.nodes) {
+      assert.ok(components.every(({ version }) => version === "1.35.1"));
+      assert.equal(kubeletVersion, "1.34.1");
+    }
     assert.ok(lines.some(({ text }) => text === "Kubernetes: upgrading kube-scheduler"));
     assert.ok(!lines.some(({ text }) => text.startsWith("waiting for")));
   });
@@ -106,7 +110,9 @@ describe("step upgrade-kubernetes", () => {
     });
     const images = { kubelet: "harbor.lan/k8s/kubelet" };
     const versions = { from: "1.34.1", to: "1.35.1" };
-    assert.deepEqual(commands, [{ node: "10.5.0.2", ...versions, prune: false, images }]);
+    assert.deepEqual(commands, [
+      { node: "10.5.0.2", ...versions, prune: false, images, skipsKubelets: true },
+    ]);
   });
 
   for (const [title, before, error] of [
@@ -140,7 +146,7 @@ describe("step upgrade-kubernetes", () => {
     failure, failure                                                | 1 |
     updating manifests, success                                     | 0 |
     updating manifests, updating manifests                          | 0 | kube-proxy
-    updating "kube-controller-manager", updating kubelet, success   | 0 |
+    updating "kube-controller-manager", updating kube-proxy, success| 0 |
     discovered                                                      | 0 | kube-apiserver
     updating "kube-scheduler", discovered                           | 0 | kube-scheduler
   `);
@@ -175,7 +181,7 @@ describe("step upgrade-kubernetes", () => {
     [
       "reports talosctl's error and what is missing, but never a manifest",
       () => Promise.resolve(failed),
-      /unsupported upgrade path 1\.34->1\.35[^]*kubelet 1\.34\.1, not 1\.35\.1[^]*Code: KUBERNETES_NOT_UPGRADED$/,
+      /unsupported upgrade path 1\.34->1\.35[^]*runs 1\.34\.1, not 1\.35\.1[^]*Code: KUBERNETES_NOT_UPGRADED$/,
     ],
     [
       "does not trust exit code 0",
@@ -234,7 +240,7 @@ describe("step upgrade-kubernetes", () => {
       return result;
     });
     assert.deepEqual(exits, [[0, false]]);
-    assert.ok(simulation.clock.now() > 600_000, String(simulation.clock.now()));
+    assert.ok(simulation.clock.now() > 400_000, String(simulation.clock.now()));
   });
 
   it("reports what is missing while talosctl makes no progress", async () => {
@@ -247,28 +253,6 @@ describe("step upgrade-kubernetes", () => {
     );
     assert.match(line?.text ?? "", /kube-apiserver on demo-control-plane-1 runs 1\.34\.1/);
   });
-
-  for (const [title, downMs, warnings] of [
-    ["warns once about a kubelet that stays down, before its pods are evicted", 240_000, 1],
-    ["does not warn about a kubelet that only restarts", 70_000, 0],
-  ] as const) {
-    it(title, async () => {
-      const simulation = simulate();
-      const { lines } = await performWith(simulation, (upgrade, run) => async (...given) => {
-        const clear = armFault(simulation.sim, {
-          kind: "kubelet-not-ready",
-          node: "demo-worker-1",
-        });
-        await run.ports.clock.sleep(downMs);
-        clear();
-        return upgrade(...given);
-      });
-      const advice = /demo-worker-1 is not Ready.* talosctl logs kubelet -n 10\.5\.0\.5$/;
-      const kinds = lines.filter(({ text }) => advice.test(text)).map(({ kind }) => kind);
-      assert.equal(kinds.filter((kind) => kind === "warn").length, warnings);
-      assert.equal(kinds.includes("status"), warnings > 0);
-    });
-  }
 
   it("terminates a talosctl that hangs after the upgrade is complete", async () => {
     const simulation = simulate();
@@ -298,55 +282,22 @@ describe("waitForKubernetes", () => {
       missing ?? "",
       /kube-apiserver on demo-control-plane-1 runs 1\.34\.1, not 1\.35\.1/,
     );
-    assert.match(missing ?? "", /demo-worker-2 runs kubelet 1\.34\.1/);
   });
 
-  it("keeps waiting while there is progress, however many nodes there are", async () => {
-    const { settle, start, clock } = simulate({ sim: { controlPlanes: 3, workers: 12 } });
-    const run = await start().begin();
-    const node = run.snapshot.nodes[0]?.address ?? "";
-    const command = run.ports.talosctl.upgradeKubernetes(
-      { node, to: "1.35.1", prune: false },
-      { deadlineMs: 3_600_000 },
-    );
-    // Until then talosctl only pulls images on each node, which changes no version.
-    await settle(new Promise<void>((resolve) => void clock.after(480_000, resolve)));
-    const began = clock.now();
-    const missing = waitForKubernetes(run, { version: "1.35.1", deadlineMs: 100_000 });
-    assert.equal(await settle(missing), undefined);
-    assert.ok(clock.now() - began > 200_000);
-    await settle(command);
-  });
-
-  it("counts each upgraded kubelet and kube-proxy as progress", async () => {
+  it("keeps waiting as long as further kube-proxy pods become ready", async () => {
     const everyMs = 80_000;
-    const parts: Readonly<
-      Record<string, (seen: ClusterSnapshot, done: number) => ClusterSnapshot>
-    > = {
-      kubelets: (seen, done) => ({
-        ...seen,
-        nodes: seen.nodes.map((node, index) =>
-          index < done ? node : { ...node, kubeletVersion: "1.34.1" },
-        ),
-      }),
-      proxies: (seen, done) => ({
-        ...seen,
-        kubeProxy: seen.kubeProxy.map((proxy, index) =>
-          index < done ? proxy : { ...proxy, ready: false },
-        ),
-      }),
+    const { settle, start, clock } = simulate({ sim: { kubernetesVersion: "1.35.1" } });
+    const run = await start().begin();
+    const began = clock.now();
+    const observe = async (): Promise<ClusterSnapshot> => {
+      const seen = await run.observe();
+      const done = Math.floor((clock.now() - began) / everyMs);
+      const kubeProxy = seen.kubeProxy.map((proxy, index) => ({ ...proxy, ready: index < done }));
+      return { ...seen, kubeProxy };
     };
-    for (const [part, lag] of Object.entries(parts)) {
-      const { settle, start, clock } = simulate({ sim: { kubernetesVersion: "1.35.1" } });
-      const run = await start().begin();
-      const began = clock.now();
-      const observe = async () =>
-        lag(await run.observe(), Math.floor((clock.now() - began) / everyMs));
-      const wanted = { version: "1.35.1", deadlineMs: 100_000 } as const;
-      const missing = await settle(waitForKubernetes({ ...run, observe }, wanted));
-      assert.equal(missing, undefined, part);
-      assert.ok(clock.now() - began >= 5 * everyMs, part);
-    }
+    const wanted = { version: "1.35.1", deadlineMs: 100_000 } as const;
+    assert.equal(await settle(waitForKubernetes({ ...run, observe }, wanted)), undefined);
+    assert.ok(clock.now() - began >= 5 * everyMs);
   });
 });
 

@@ -48,6 +48,8 @@ const seenElsewhere = [
   "direct-cable",
   "endpoint-skips-nodes",
   "inventory-lost",
+  "component-crashes",
+  "kubelet-breaks-pods",
   "missing-extension",
   "pod-network-down",
   "pods-crash",

@@ -1,0 +1,93 @@
+import { installerContents } from "../../model/images";
+import { controlPlaneNames, type KubernetesImages, type Node } from "../../model/node";
+import { type PollResult, waitFor } from "../../verify/wait-for";
+import type { RunState } from "../run-state";
+import { type ComponentAt, readContainers } from "./component-containers";
+import { imageAt } from "../../model/changes/kubernetes-images";
+import type { PatchPart } from "../../model/changes/parts";
+import { minorDistance } from "../../model/version";
+
+interface AwaitedComponents {
+  readonly images: KubernetesImages;
+  readonly deadlineMs: number;
+  /** How long the same containers must run. Before Talos 1.14, an API server that keeps crashing is Ready in between. */
+  readonly steadyMs: number;
+}
+
+/** Waits until the node's control-plane components run the images. Returns what is missing if it times out. */
+export async function awaitComponents(
+  run: RunState,
+  node: Node,
+  { images, deadlineMs, steadyMs }: AwaitedComponents,
+): Promise<string | undefined> {
+  const wanted = controlPlaneNames.flatMap((component) => {
+    const { version } = installerContents(images[component] ?? "");
+    return version === undefined ? [] : { address: node.address, component, version };
+  });
+  const { clock } = run.ports;
+  let running = { ids: "", since: clock.now() };
+  const poll = async (): Promise<PollResult<undefined>> => {
+    const ids: string[] = [];
+    for (const each of wanted) {
+      const containers = await readContainers(run.ports.talos, each);
+      const id = containers?.find(({ state }) => state === "running")?.id;
+      if (containers !== undefined && id === undefined)
+        return {
+          kind: "waiting",
+          reason: `${each.component} ${each.version} is not running on ${node.name}`,
+        };
+      ids.push(id ?? "unknown");
+    }
+    if (ids.join() !== running.ids) running = { ids: ids.join(), since: clock.now() };
+    if (clock.now() - running.since < steadyMs)
+      return { kind: "waiting", reason: "its containers must keep running" };
+    return checkPods(run, node.name, wanted);
+  };
+  const result = await waitFor(run.ports, {
+    node: node.name,
+    what: "its control-plane components to restart",
+    deadlineMs: deadlineMs + steadyMs,
+    intervalMs: 1_000,
+    poll,
+  });
+  return result.kind === "passed" ? undefined : result.lastReason;
+}
+
+async function checkPods(
+  run: RunState,
+  node: string,
+  wanted: readonly ComponentAt[],
+): Promise<PollResult<undefined>> {
+  const { nodes } = await run.observe({});
+  const ready =
+    nodes.find(({ name }) => name === node)?.components.filter((pod) => pod.ready) ?? [];
+  const missing = wanted.find(
+    ({ component, version }) =>
+      !ready.some((pod) => pod.name === component && pod.version === version),
+  );
+  if (missing === undefined) return { kind: "passed", value: undefined };
+  return {
+    kind: "waiting",
+    reason: `${missing.component} ${missing.version} is not ready on ${node}`,
+  };
+}
+
+/**
+ * A kubelet of another minor restarts the static pods of its node. The next control-plane node must wait for them, or
+ * several API servers would be down at once. Returns what is missing if it times out.
+ */
+export async function awaitStaticPods(
+  run: RunState,
+  node: Node,
+  { from, to }: PatchPart,
+): Promise<string | undefined> {
+  if (node.components.length === 0 || minorDistance(from, to) === 0) return undefined;
+  const images = Object.fromEntries(
+    node.components.map(({ name, version }) => [name, imageAt(node, name, version)]),
+  );
+  return awaitComponents(run, node, {
+    images,
+    deadlineMs: run.request.timeouts.verifyMs,
+    steadyMs: 10_000,
+  });
+}

@@ -1,0 +1,101 @@
+import { UpgradeError } from "../../errors/upgrade-error";
+import { newImages } from "../../model/changes/kubernetes-images";
+import { controlPlanePatches } from "../../model/changes/node-patches";
+import type { NodePatch } from "../../model/changes/parts";
+import type { Node } from "../../model/node";
+import type { Version } from "../../model/version";
+import { awaitEtcdHealth } from "../etcd/quorum";
+import type { RunState } from "../run-state";
+import { throwIfStopped } from "../stopping";
+import { describeOutcome } from "../talosctl-command";
+import { awaitComponents } from "./await-components";
+import { requireComponentsReady } from "./broken-components";
+import { applyPatch, preparePatch } from "./patch-images";
+
+/** After this time, the wait looks for a crash loop. */
+const usualRestartMs = 90_000;
+/** The first node shows whether the version starts at all. */
+const firstSteadyMs = 10_000;
+const laterSteadyMs = 5_000;
+
+/**
+ * Within a minor, changes the three components of each control-plane node together, one node at a time. talosctl would
+ * restart them one by one, and each API server twice.
+ *
+ * @throws UpgradeError IMAGE_NOT_PULLED, COMPONENT_NOT_READY, QUORUM_AT_RISK, and those of `preparePatch` and `applyPatch`.
+ */
+export async function patchControlPlane(run: RunState, version: Version): Promise<void> {
+  const changes = controlPlanePatches(version, run.snapshot);
+  const turns = run.snapshot.nodes.flatMap((node) =>
+    changes.filter((change) => change.node === node.name).map((change) => ({ node, change })),
+  );
+  const pulls = await Promise.allSettled(
+    turns.map(({ node, change }) => pullImages(run, node, change)),
+  );
+  for (const pull of pulls) if (pull.status === "rejected") throw pull.reason;
+  for (const [index, { node, change }] of turns.entries()) {
+    await awaitEtcdHealth(run);
+    try {
+      await patchNode(run, node, change, index === 0 ? firstSteadyMs : laterSteadyMs);
+    } finally {
+      run.ports.reporter.emit({
+        kind: "phase-started",
+        of: "node",
+        name: node.name,
+        does: undefined,
+      });
+    }
+  }
+}
+
+/** The kubelet stops a static pod before it pulls the new image. */
+async function pullImages(run: RunState, node: Node, { part }: NodePatch): Promise<void> {
+  const { name, address } = node;
+  const options = {
+    namespace: "cri",
+    deadlineMs: run.request.timeouts.nodeMs,
+    signal: run.stopping.signal,
+  } as const;
+  for (const image of Object.values(newImages(part, node))) {
+    const result = await run.ports.talosctl.pullImage(address, image, options);
+    if (result.exitCode === 0) continue;
+    throwIfStopped(run, `before ${name} had its images`);
+    const values = {
+      node: name,
+      address,
+      image,
+      oneImage: image,
+      outcome: describeOutcome(result),
+    };
+    throw new UpgradeError("IMAGE_NOT_PULLED", { values });
+  }
+}
+
+async function patchNode(
+  run: RunState,
+  known: Node,
+  change: NodePatch,
+  steadyMs: number,
+): Promise<void> {
+  const { from, to, part } = change;
+  const node = await preparePatch(run, known, change);
+  await applyPatch(run, node, change);
+  const awaited = { images: newImages(part, node), steadyMs };
+  let missing = await awaitComponents(run, node, { ...awaited, deadlineMs: usualRestartMs });
+  // This also finds a component that has crashed on an earlier node in the meantime.
+  await requireComponentsReady(run, to);
+  missing &&= await awaitComponents(run, node, {
+    ...awaited,
+    deadlineMs: run.request.timeouts.verifyMs,
+  });
+  if (missing !== undefined) {
+    const outcome = `the machine configuration of ${node.name} was patched`;
+    throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
+  }
+  run.ports.reporter.emit({
+    kind: "node-upgraded",
+    node: node.name,
+    version: to,
+    component: "control plane",
+  });
+}

@@ -1,0 +1,135 @@
+import { UpgradeError } from "../../errors/upgrade-error";
+import { imageEntries, newImages } from "../../model/changes/kubernetes-images";
+import type { NodePatch } from "../../model/changes/parts";
+import { imagePatch, joinPatches } from "../../model/configuration-patch";
+import { type KubernetesImages, lockAnnotation, type Node } from "../../model/node";
+import { configurationReader, readStaged } from "../../observe/configuration-reader";
+import type { CommandOptions } from "../../ports";
+import { redactValues } from "../../preflight/read-rejected";
+import { withRetry } from "../../verify/wait-for";
+import { recordChange, updateChangedNode } from "../begun-hop";
+import { readNode } from "../drain/cordon";
+import { followNode, ownBootId } from "../follow-node";
+import type { RunState } from "../run-state";
+import { throwIfStopped } from "../stopping";
+import { describeOutcome } from "../talosctl-command";
+import { whyPatchIsIrreversible } from "../../plan/irreversible";
+import type { ChangedNode } from "../../model/unresolved";
+
+const patchMs = 60_000;
+const maxAttempts = 3;
+const retryDelayMs = 5_000;
+
+/** The node with its current address and configurations, from the Talos API. Throws UpgradeError CLUSTER_CALL_FAILED. */
+export function readConfigured({ ports }: RunState, known: Node): Promise<Node> {
+  const { talos } = ports;
+  const request = async (): Promise<Node> => {
+    const target = await followNode(ports, { node: known.name, address: known.address });
+    const { address } = target;
+    const bootId = await ownBootId(talos, target);
+    const active = await talos.machineConfiguration(address);
+    const persistent = await talos.persistentConfiguration(address);
+    const { configuration } = configurationReader(talos)(active);
+    const { staged } = readStaged(talos, { active, persistent });
+    return { ...known, address, bootId, configuration, staged };
+  };
+  return withRetry(ports, {
+    node: known.name,
+    what: "its machine configuration to be read",
+    request,
+  });
+}
+
+/**
+ * Makes the last checks, and records the change. Returns the node as it is now.
+ *
+ * @throws UpgradeError NODE_LOCKED, STAGED_CONFIGURATION_CHANGED, RUN_STOPPED, CLUSTER_CALL_FAILED.
+ */
+export async function preparePatch(run: RunState, known: Node, change: NodePatch): Promise<Node> {
+  await requireUnlocked(run, known.name);
+  const node = await readConfigured(run, known);
+  requireNothingNewlyStaged(run, node);
+  throwIfStopped(run, `before ${node.name} got Kubernetes ${change.to}`);
+  recordChange(run, change);
+  return node;
+}
+
+/**
+ * Writes the new images into the machine configuration of a node that `preparePatch` has returned.
+ *
+ * @throws UpgradeError KUBERNETES_NOT_UPGRADED, CLUSTER_CALL_FAILED.
+ */
+export async function applyPatch(
+  run: RunState,
+  node: Node,
+  { part, from, to }: NodePatch,
+): Promise<void> {
+  run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "installs" });
+  const outcome = await setImages(run, node, newImages(part, node));
+  if (outcome !== undefined) {
+    const missing = `the new images in the machine configuration of ${node.name}`;
+    throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
+  }
+  run.progress.patched.set(node.name, "apply");
+  const { patched } = run.progress.hop?.nodes.find((each) => each.node === node.name) ?? {};
+  updateChangedNode(run, node.name, { patched: patched && { ...patched, isApplied: true } });
+  run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
+}
+
+async function requireUnlocked({ ports }: RunState, node: string): Promise<void> {
+  const request = () => readNode(ports.kubernetes, node);
+  const { annotations } = await withRetry(ports, { node, what: "its Node to be read", request });
+  const lock = annotations[lockAnnotation];
+  if (lock === undefined) return;
+  throw new UpgradeError("NODE_LOCKED", { values: { node, lock, mark: lockAnnotation } });
+}
+
+/** A patch discards a staged configuration. The preview has warned only of those that were staged before the run. */
+function requireNothingNewlyStaged({ before }: RunState, { name, staged }: Node): void {
+  const announced = before.nodes.find((node) => node.name === name)?.staged;
+  if (staged === undefined || staged.digest === announced?.digest) return;
+  throw new UpgradeError("STAGED_CONFIGURATION_CHANGED", {
+    values: { node: name, fate: "discarded" },
+  });
+}
+
+/** The argument of `talosctl patch machineconfig` that sets the images, in whichever documents the node has them. */
+function imagesPatch(node: Node, images: KubernetesImages): string {
+  return joinPatches(imageEntries(images).map(([name, image]) => imagePatch(node, name, image)));
+}
+
+/** Returns why the machine configuration lacks the images; undefined if it has them, whatever talosctl's exit code. */
+export async function setImages(
+  run: RunState,
+  known: Node,
+  images: KubernetesImages,
+  options: Pick<CommandOptions, "withoutLease"> = {},
+): Promise<string | undefined> {
+  const { talosctl, clock } = run.ports;
+  let node = known;
+  for (let attempt = 1; ; attempt += 1) {
+    const result = await talosctl.patchConfiguration(node.address, imagesPatch(node, images), {
+      ...options,
+      deadlineMs: patchMs,
+    });
+    node = await readConfigured(run, node);
+    const configured = node.configuration?.images ?? {};
+    if (imageEntries(images).every(([name, image]) => configured[name] === image)) return undefined;
+    if (result.exitCode === 0) return "talosctl reported no failure";
+    // Talos quotes a configuration that it rejects.
+    if (attempt === maxAttempts) return redactValues(describeOutcome(result));
+    await clock.sleep(retryDelayMs);
+  }
+}
+
+/** Why `rollbackOnFailure` does not revert the node's part of the current hop, as a clause. Undefined if it does. */
+export function whyPatchStays(
+  { request, progress, snapshot }: RunState,
+  { node, from }: ChangedNode,
+): string | undefined {
+  const { to = from, replaces } = progress.hop ?? {};
+  if (replaces === from) return "its previous version had failed too";
+  if (snapshot.nodes.some(({ name, lock }) => name === node && lock !== undefined))
+    return "it is locked";
+  return whyPatchIsIrreversible({ from, to }, request);
+}

@@ -1,0 +1,49 @@
+import { UpgradeError } from "../../errors/upgrade-error";
+import type { NodePatch } from "../../model/changes/parts";
+import { isOlder } from "../../model/version";
+import { awaitKubelet } from "../kubernetes/await-kubelet";
+import { applyPatch, preparePatch } from "../kubernetes/patch-images";
+import { startObservation } from "../observation/observe-changes";
+import { watchKubelet } from "../observation/watch-kubelet";
+import { requireRecovery } from "../workloads/workload-baseline";
+import { isRepairing } from "../begun-hop";
+import type { NodeTurn } from "./node-turn";
+import { requireImage } from "./pull-image";
+import { awaitStaticPods } from "../kubernetes/await-components";
+
+/**
+ * Gives the node its new kubelet, and waits until that runs.
+ *
+ * @throws UpgradeError KUBERNETES_NOT_UPGRADED, and those of `requireImage` and `preparePatch`.
+ */
+export async function restartKubelet(turn: NodeTurn, change: NodePatch): Promise<void> {
+  const { run } = turn;
+  // Talos stops the old kubelet before it pulls the new one (v1.13.0 …/controllers/k8s/kubelet_service.go).
+  await requireImage(run, change, turn.deadlineMs);
+  const node = await preparePatch(run, turn.node, change);
+  turn.change = { ...change, address: node.address };
+  // Its pods keep running, so they are compared with their state under the old kubelet.
+  await startObservation(run, node.name);
+  await applyPatch(run, node, change);
+  turn.hasBooted = true;
+  const problem = await awaitKubelet(run, turn.change);
+  const missing = problem?.reason ?? (await awaitStaticPods(run, node, change.part));
+  if (missing === undefined) return;
+  const outcome = `the machine configuration of ${node.name} was patched`;
+  const values = { from: change.from, to: change.to, outcome, missing };
+  throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values });
+}
+
+/**
+ * Requires that the pods and devices that have stayed on the node keep working.
+ *
+ * @throws UpgradeError of `watchKubelet` and `requireRecovery`.
+ */
+export async function verifyRemainingPods({ run, change }: NodeTurn): Promise<void> {
+  if (isOlder(change.from, change.to)) await watchKubelet(run, change.node);
+  // What a repair does not bring back at once is required at its end.
+  if (isRepairing(run)) return;
+  // Every device plugin has to register again.
+  const isSteady = (): Promise<boolean> => Promise.resolve(true);
+  await requireRecovery(run, [change.node], "NODE_HAS_LESS", { isNodeOnly: true, isSteady });
+}

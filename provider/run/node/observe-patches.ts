@@ -1,0 +1,65 @@
+import type { UpgradeError } from "../../errors/upgrade-error";
+import type { ChangedNode } from "../../model/unresolved";
+import type { Version } from "../../model/version";
+import { unlessPortError } from "../../ports";
+import { hasKind, isOfHealth } from "../failure/error-kinds";
+import { concludeRegression, judgedNodes } from "../failure/regressions";
+import { findKubeletProblem } from "../kubernetes/await-kubelet";
+import { findBroken } from "../kubernetes/broken-components";
+import { runsChange } from "../observation/changed-nodes";
+import type { RunState } from "../run-state";
+import { failsHealthCheck } from "./observe-failure";
+
+/** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the patched nodes that have a part in it. */
+export async function observePatchedNodes(run: RunState, error: UpgradeError): Promise<void> {
+  const { hop, patched } = run.progress;
+  // A kubelet may have worked for days since an earlier run failed for another reason.
+  const isRecent = patched.size > 0 || run.unresolved.failure === undefined;
+  if (hop === undefined || !isOfHealth(error)) return;
+  const changed = hop.nodes.filter((each) => runsChange(run, each) && (isRecent || each.hasFailed));
+  const nodes: string[] = [];
+  for (const each of changed.toReversed()) {
+    if ((await isDown(run, each, hop.to)) || lacksWorkloads(run, each, error))
+      nodes.push(each.node);
+  }
+  const last = changed.at(-1);
+  if (last !== undefined && hasKind(error, "health-check") && (await failsHealthCheck(run)))
+    nodes.push(last.node);
+  if (nodes.length === 0) return;
+  concludeRegression(run, {
+    signal: "kubernetes",
+    subject: hop.to,
+    nodes,
+    symptom: "the node or its workloads are not healthy",
+    impact: "workload",
+    evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
+  });
+}
+
+/** What cannot be read accuses nobody. */
+async function isDown(
+  run: RunState,
+  { node, patched }: ChangedNode,
+  to: Version,
+): Promise<boolean> {
+  const live = run.snapshot.nodes.find(({ name }) => name === node);
+  if (live === undefined) return false;
+  if (patched?.kind === "kubelet") {
+    const target = { node, address: live.address, to };
+    return (await unlessPortError(findKubeletProblem(run.ports, target))) !== undefined;
+  }
+  // The first observation of a resumed run already has the new version.
+  if (live.components.some(({ version, ready }) => version === to && !ready)) return true;
+  return (await findBroken(run, to)).some((broken) => broken.node.name === node);
+}
+
+/** A kubelet affects the pods of its node, and a control plane those of all nodes. */
+function lacksWorkloads(
+  run: RunState,
+  { node, patched }: ChangedNode,
+  error: UpgradeError,
+): boolean {
+  if (!hasKind(error, "workloads")) return false;
+  const affected = judgedNodes(run, "suspected");
+  return patched?.kind === "kubelet" ? affected.includes(node) : affected.length > 0;
+}

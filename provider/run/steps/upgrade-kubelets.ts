@@ -1,0 +1,105 @@
+import type { NodePatch } from "../../model/changes/parts";
+import { groupReader } from "../../plan/requested";
+import { withRetry } from "../../verify/wait-for";
+import { continuedHop, recordSoak } from "../begun-hop";
+import { chooseCanary } from "../kubernetes/choose-canary";
+import { upgradeNodeAlone } from "../node/upgrade-node";
+import { watchKubelet } from "../observation/watch-kubelet";
+import { pendingKubelets, pendingNodeNames, requireAllowed } from "../progress";
+import { recordAdded, replan } from "../replan";
+import { requireBackup, type RunState, type Step } from "../run-state";
+import { dueSoak, soak } from "../workers/soak";
+import { upgradeAllWorkers } from "./upgrade-nodes";
+
+/** One node first, then the workers by their settings, and then the control-plane nodes one at a time. */
+export const upgradeKubelets: Step = {
+  name: "upgrade-kubelets",
+  title: "Upgrade the kubelets",
+  repeats: "once",
+  changesCluster: true,
+  isDue: (run) => pendingKubelets(run).length > 0,
+  precondition: requireBackup,
+  deadlineMs: ({ timeouts }) => timeouts.nodeMs,
+  action: upgradeAll,
+  // Each turn verifies its node.
+  verify: () => Promise.resolve(),
+};
+
+async function upgradeAll(run: RunState, deadlineMs: number): Promise<void> {
+  const started = run.ports.clock.now();
+  const isDrained = pendingKubelets(run).some((change) => change.isDrained);
+  await startWithCanary(run, deadlineMs);
+  for (;;) {
+    const pending = pendingKubelets(run);
+    const [next] = pending;
+    if (next === undefined) break;
+    if (pending.some(isWorker)) {
+      await upgradeAllWorkers(run, deadlineMs);
+    } else {
+      await upgradeAlone(run, next, deadlineMs);
+      recordSoak(run, undefined);
+    }
+  }
+  // The estimate adds drains, pauses and soaks by itself.
+  const { soakMs, nodePauseMs } = run.request;
+  if (!isDrained && soakMs === 0 && nodePauseMs === undefined) addToHopTiming(run, started);
+}
+
+/** The run that this one resumes may have ended before its last kubelet was observed for long enough. */
+async function startWithCanary(run: RunState, deadlineMs: number): Promise<void> {
+  const pending = pendingNodeNames(run);
+  const last = continuedHop(run)?.nodes.findLast(
+    ({ node, patched }) => patched?.kind === "kubelet" && !pending.has(node),
+  );
+  if (last === undefined) {
+    const canary = await findCanary(run);
+    if (canary !== undefined) await upgradeAlone(run, canary, deadlineMs);
+  } else {
+    await watchKubelet(run, last.node);
+  }
+  // The roll of the workers has its own soak periods.
+  const remaining = pendingKubelets(run);
+  const due = dueSoak(run);
+  if (due !== undefined && remaining.length > 0 && !remaining.some(isWorker))
+    await soak(run, due.node, due.since);
+}
+
+async function findCanary(run: RunState): Promise<NodePatch | undefined> {
+  const { ports, request, snapshot, progress } = run;
+  const pending = pendingKubelets(run);
+  // A repair starts where the version that it replaces does harm.
+  const broken = pending.find(({ from }) => from === progress.hop?.replaces);
+  if (broken !== undefined) return broken;
+  const groupOf = groupReader(request.workerGroups);
+  const groups = new Map(snapshot.nodes.map((node) => [node.name, groupOf(node)]));
+  const workers = pending.filter(isWorker);
+  const firstGroup = workers.filter(
+    ({ node }) => groups.get(node) === groups.get(workers[0]?.node ?? ""),
+  );
+  const pods = await withRetry(ports, {
+    what: "the pods to be listed",
+    request: () => ports.kubernetes.listPods({}, "watch"),
+  });
+  return chooseCanary([...firstGroup, ...pending.filter((each) => !isWorker(each))], pods);
+}
+
+async function upgradeAlone(run: RunState, change: NodePatch, deadlineMs: number): Promise<void> {
+  await upgradeNodeAlone(run, change, deadlineMs);
+  await replan(run);
+  requireAllowed(run.planned);
+  // A kubelet that keeps returning to its old version must not keep the run going forever.
+  recordAdded(
+    run,
+    pendingKubelets(run).filter(({ node }) => node === change.node),
+  );
+}
+
+function isWorker({ kind }: NodePatch): boolean {
+  return kind === "upgrade-worker";
+}
+
+function addToHopTiming({ progress: { timings }, ports }: RunState, started: number): void {
+  const last = timings.at(-1);
+  if (last?.kind !== "kubernetesMs") return;
+  timings[timings.length - 1] = { ...last, ms: last.ms + ports.clock.now() - started };
+}

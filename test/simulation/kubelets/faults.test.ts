@@ -1,0 +1,245 @@
+import assert from "node:assert/strict";
+import { injectDefect } from "../../../simulator/cluster/defects/inject-defect";
+import { armFault } from "../../../simulator/cluster/faults";
+import { persistentConfiguration } from "../../../simulator/cluster/sequences/configuration-work";
+import { patchImages } from "../../../simulator/in-process/talosctl/patch";
+import { secret } from "../cases/existing-stack";
+import {
+  hourMs,
+  kubeletStack,
+  type KubeletStack,
+  minor,
+  old,
+  patch,
+  workloadKinds,
+} from "./kubelet-stack";
+
+const upgrade = { kubernetesVersion: patch };
+const guarded = { ...upgrade, rollbackOnFailure: true };
+
+async function assertEnds(stack: KubeletStack, request: object, expected: string): Promise<string> {
+  const { code, text } = await stack.up({ ...request });
+  assert.equal(code, expected, text);
+  return text;
+}
+
+async function assertUndoneAndHeld(stack: KubeletStack, request: object): Promise<void> {
+  assert.deepEqual(stack.kubelets(), [old]);
+  stack.assertInService();
+  const changes = stack.logged("apply-configuration").length;
+  await stack.wait(hourMs);
+  assert.match((await stack.up({ ...request })).text, /NODE_FELL_BACK_BEFORE/);
+  assert.equal(stack.logged("apply-configuration").length, changes);
+}
+
+/** The first node that gets the new kubelet is not Ready until it has the old one again. */
+function breakFirstKubelet({ sim, onApplied }: KubeletStack): void {
+  onApplied("kubelet", patch, 1, (node) =>
+    onApplied("kubelet", old, 1, armFault(sim, { kind: "kubelet-not-ready", node })),
+  );
+}
+
+describe("a kubelet under which running pods fail", () => {
+  for (const kind of workloadKinds)
+    for (const afterSeconds of [0, 30])
+      it(`reaches one node and is undone within three minutes: ${kind}, after ${afterSeconds} s`, async () => {
+        const stack = await kubeletStack({ kind });
+        stack.breakPods({ afterSeconds });
+        const text = await assertEnds(stack, guarded, "ROLLED_BACK");
+        const [changed, ...others] = stack.applied("kubelet", patch);
+        assert.deepEqual(others, []);
+        assert.ok((stack.applied("kubelet", old)[0]?.at ?? NaN) - (changed?.at ?? NaN) < 170_000);
+        assert.match(text, /kube-apiserver.*kube-proxy/);
+        await assertUndoneAndHeld(stack, guarded);
+      });
+
+  it("is undone across a minor, on a single node", async () => {
+    const stack = await kubeletStack({ controlPlanes: 1, workers: 0 });
+    const request = { ...guarded, kubernetesVersion: minor };
+    stack.breakPods({ kubernetesVersion: minor });
+    await assertEnds(stack, request, "ROLLED_BACK");
+    await assertUndoneAndHeld(stack, request);
+  });
+
+  for (const kind of workloadKinds)
+    it(`stays on one node without rollbackOnFailure, and is held after the printed command: ${kind}`, async () => {
+      const stack = await kubeletStack({ kind });
+      stack.breakPods();
+      assert.notEqual((await stack.up(upgrade)).code, "done");
+      await stack.wait(hourMs);
+      const { text } = await stack.up(upgrade);
+      assert.equal(stack.applied("kubelet", patch).length, 1);
+      const [, address, images = ""] =
+        /talosctl patch machineconfig -n (\S+) .*'(.*)'/.exec(text) ?? assert.fail(text);
+      patchImages(
+        stack.sim,
+        stack.nodes.find((node) => node.address === address) ?? assert.fail(),
+        images,
+      );
+      await stack.wait(hourMs);
+      await stack.up(upgrade);
+      await assertUndoneAndHeld(stack, upgrade);
+    });
+
+  for (const [title, request, version] of [
+    ["its name in allow", { allow: [`retry-fallback:${patch}`] }, patch],
+    ["a newer patch", { kubernetesVersion: "1.34.4" }, "1.34.4"],
+    ["the old version", { kubernetesVersion: old, allow: ["downgrade"] }, old],
+  ] as const)
+    it(`gives way to ${title}`, async () => {
+      const stack = await kubeletStack({ workers: 1 });
+      const fix = stack.breakPods();
+      await assertEnds(stack, guarded, "ROLLED_BACK");
+      fix();
+      await assertEnds(stack, { ...guarded, ...request }, "done");
+      assert.deepEqual(stack.kubelets(), [version]);
+    });
+
+  it("is undone again if the next patch has the same fault", async () => {
+    const stack = await kubeletStack();
+    for (const kubernetesVersion of [patch, "1.34.4"]) {
+      stack.breakPods({ kubernetesVersion });
+      await assertEnds(stack, { ...guarded, kubernetesVersion }, "ROLLED_BACK");
+      await assertUndoneAndHeld(stack, { ...guarded, kubernetesVersion });
+    }
+  });
+
+  it("is replaced by the next patch without a rollback", async () => {
+    const stack = await kubeletStack({ kind: "DaemonSet" });
+    stack.breakPods();
+    await assertEnds(stack, upgrade, "CHANGED_NODE_UNHEALTHY");
+    await assertEnds(stack, { kubernetesVersion: "1.34.4" }, "done");
+    stack.assertInService();
+  });
+
+  for (const [moment, version] of [
+    ["change", patch],
+    ["revert", old],
+  ] as const)
+    it(`is undone by the next job after a kill at its ${moment}`, async () => {
+      const stack = await kubeletStack();
+      stack.breakPods();
+      stack.onApplied("kubelet", version, 1, stack.kill);
+      await assertEnds(stack, guarded, "killed");
+      await stack.wait(hourMs);
+      await assertEnds(stack, guarded, "ROLLED_BACK");
+      await assertUndoneAndHeld(stack, guarded);
+    });
+
+  it("keeps a configuration that was staged before its revert", async () => {
+    const stack = await kubeletStack({ workers: 1 });
+    stack.breakPods();
+    stack.onApplied("kubelet", patch, 1, (node) => stack.stage([node]));
+    const text = await assertEnds(stack, guarded, "ROLLED_BACK");
+    assert.ok(persistentConfiguration(stack.sim, stack.node("demo-worker-1"))?.includes(secret));
+    assert.ok(![text, ...stack.lines].join().includes(secret));
+  });
+
+  it("is not held if the pods fail under the old kubelet too", async () => {
+    const stack = await kubeletStack({ workers: 1 });
+    const fixes = [patch, old].map((kubernetesVersion) => stack.breakPods({ kubernetesVersion }));
+    await assertEnds(stack, guarded, "ROLLBACK_DID_NOT_HELP");
+    assert.notEqual((await stack.up(guarded)).code, "done");
+    assert.equal(stack.applied("kubelet", patch).length, 1);
+    for (const fix of fixes) fix();
+    await assertEnds(stack, guarded, "done");
+  });
+});
+
+describe("a kubelet that cannot start pods", () => {
+  for (const surge of [false, true])
+    it(`is found by the next drain, and undone, with surge ${surge}`, async () => {
+      const stack = await kubeletStack();
+      const request = { ...guarded, drain: { kubelets: "always", surge } };
+      stack.breakPods({ pods: "new" });
+      await assertEnds(stack, request, "ROLLED_BACK");
+      assert.equal(stack.applied("kubelet", patch).length, 1);
+      await assertUndoneAndHeld(stack, request);
+    });
+
+  it("is named as the suspect by the Talos hop that follows without a drain", async () => {
+    const stack = await kubeletStack();
+    stack.breakPods({ pods: "new" });
+    const { text } = await stack.up({ ...guarded, talosVersion: "1.13.6" });
+    assert.match(text, /Suspect .*Kubernetes 1\.34\.3/);
+    assert.deepEqual(stack.logged("rollback"), []);
+  });
+});
+
+describe("a kubelet that is not Ready", () => {
+  for (const kubelets of ["never", "always"])
+    it(`is undone before Kubernetes evicts its pods, with drain.kubelets ${kubelets}`, async () => {
+      const stack = await kubeletStack();
+      const request = { ...guarded, drain: { kubelets } };
+      breakFirstKubelet(stack);
+      await assertEnds(stack, request, "ROLLED_BACK");
+      const [changedAt = NaN, revertedAt = NaN] = [patch, old].map(
+        (each) => stack.applied("kubelet", each)[0]?.at,
+      );
+      assert.ok(revertedAt - changedAt < 300_000);
+      await assertUndoneAndHeld(stack, request);
+    });
+
+  it("is undone after a kill, although the next job's first health check fails", async () => {
+    const stack = await kubeletStack();
+    breakFirstKubelet(stack);
+    stack.onApplied("kubelet", patch, 1, stack.kill);
+    await assertEnds(stack, guarded, "killed");
+    await stack.wait(hourMs);
+    await assertEnds(stack, guarded, "ROLLED_BACK");
+    await assertUndoneAndHeld(stack, guarded);
+  });
+
+  it("is not assumed while the Kubernetes API is unreachable", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", patch, 1, () =>
+      stack.clock.after(150_000, armFault(stack.sim, { kind: "kubernetes-api-away" })),
+    );
+    await stack.up(guarded);
+    await stack.wait(hourMs);
+    await stack.up(guarded);
+    assert.deepEqual(stack.applied("kubelet", old), []);
+    assert.deepEqual(stack.kubelets(), [patch]);
+  });
+});
+
+describe("a bad control plane", () => {
+  for (const controlPlanes of [1, 3])
+    it(`is reverted on the first of ${controlPlanes} nodes if its API server does not start`, async () => {
+      const stack = await kubeletStack({ controlPlanes, workers: 1 });
+      injectDefect(stack.sim, {
+        kind: "component-crashes",
+        component: "kube-apiserver",
+        kubernetesVersion: patch,
+      });
+      await assertEnds(stack, guarded, "ROLLED_BACK");
+      assert.equal(stack.applied("kube-apiserver", patch).length, 1);
+      assert.equal(stack.applied("kube-scheduler", old).length, 1);
+      await assertUndoneAndHeld(stack, guarded);
+    });
+
+  it("keeps every kubelet from changing if a Deployment dies, also in the next job", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kube-apiserver", minor, 1, () =>
+      injectDefect(stack.sim, { kind: "pods-crash", app: "shop" }),
+    );
+    for (let job = 0; job < 2; job += 1)
+      await assertEnds(stack, { ...guarded, kubernetesVersion: minor }, "LAST_REPLICA_NOT_BACK");
+    assert.deepEqual(stack.kubelets(), [old]);
+    assert.deepEqual(stack.applied("kube-apiserver", old), []);
+  });
+
+  it("is reverted within a minor if a Deployment dies", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kube-apiserver", patch, 1, () =>
+      stack.onApplied(
+        "kube-apiserver",
+        old,
+        3,
+        injectDefect(stack.sim, { kind: "pods-crash", app: "shop" }),
+      ),
+    );
+    await assertEnds(stack, guarded, "ROLLED_BACK");
+    await assertUndoneAndHeld(stack, guarded);
+  });
+});
