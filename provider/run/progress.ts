@@ -103,11 +103,23 @@ export function changeKey(change: PendingChange): string {
   }
 }
 
-/** A contained node is empty already, and the other nodes' drains need its capacity. */
+/** A contained node is empty already, and the other nodes' drains need its capacity. Nodes with a failed change follow. */
 export function containedFirst(
-  { progress }: RunState,
+  run: RunState,
   changes: readonly UpgradeNode[],
 ): readonly UpgradeNode[] {
-  const rank = ({ node }: UpgradeNode): number => (progress.nodes.outOfService.has(node) ? 0 : 1);
+  const rank = (change: UpgradeNode): number => {
+    if (run.progress.nodes.outOfService.has(change.node)) return 0;
+    return leavesFailedVersion(run, change) ? 1 : 2;
+  };
   return changes.toSorted((left, right) => rank(left) - rank(right));
+}
+
+/** Such a node goes before the others, whose drains would move rescued pods back to it. */
+export function leavesFailedVersion(
+  { unresolved: { hop } }: RunState,
+  { from }: UpgradeNode,
+): boolean {
+  if (hop === undefined) return false;
+  return from === hop.replaces || (hop.failure !== undefined && from === hop.to);
 }

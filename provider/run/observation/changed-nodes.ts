@@ -7,6 +7,7 @@ import { isOlder } from "../../model/version";
 import { type NodeChange, recordedParts } from "../../model/changes/parts";
 import { describeParts, isRunningOn } from "../../model/changes/part-traits";
 import { rebootedNames } from "../../model/plan";
+import { ifSameHop } from "../../state/repair";
 
 /** A node that runs the change of the current hop, and has passed its verification. */
 export interface ObservedNode extends ChangedNode {
@@ -45,7 +46,9 @@ export function isDowngraded({ progress }: RunState, { from }: ChangedNode): boo
 
 function verifiedNodes(run: RunState, stage: HopStage): readonly ObservedNode[] {
   const { progress, snapshot } = run;
-  const hop = stage === "ending" ? progress.hop : continuedHop(run);
+  // The plan has no hop left while the last of several parallel workers is verified.
+  const current = continuedHop(run) ?? ifSameHop(progress.hop, run.hop);
+  const hop = stage === "ending" ? progress.hop : current;
   if (hop === undefined || isReverting(run)) return [];
   const versions = new Map(snapshot.nodes.map((node) => [node.name, node.talosVersion]));
   return hop.nodes.filter((changed): changed is ObservedNode => {

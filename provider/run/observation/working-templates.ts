@@ -8,7 +8,7 @@ import { findRegression } from "../failure/regressions";
 import { perRun, type RunState } from "../run-state";
 import { newCachedReads } from "../workloads/cached-reads";
 import { recordStartTime } from "../workloads/start-times";
-import { unchangedNodes } from "./changed-nodes";
+import { runsChange, unchangedNodes } from "./changed-nodes";
 import { minSteadyMs } from "./pod-symptoms";
 
 /** By `templateKey`. */
@@ -30,6 +30,10 @@ export async function trackTemplates(
   const { progress } = run;
   const { readyCounts, unhealthy, presumed } = memory(run);
   const now = timeOfDay(run.ports.clock);
+  // These are not observed while they are contained, or while a repair is about to replace their version.
+  const recorded = progress.begun.length === 0 ? progress.hop?.nodes : undefined;
+  const earlier = recorded?.filter((each) => runsChange(run, each)) ?? [];
+  const changed = new Set([...hosts, ...earlier.map(({ node }) => node)]);
   const notWorking: string[] = [];
   for (const [template, siblings] of groupBy(pods, templateKey)) {
     if (!readyCounts.has(template) && siblings.some((pod) => worksSteadily(pod, now))) {
@@ -39,10 +43,10 @@ export async function trackTemplates(
     if (hasRegression(run, template)) continue;
     // Later, a pod may also fail because a node that it needs is down.
     if (progress.begun.length === 0) {
-      const isControl = ({ node }: PodFacts): boolean => node !== "" && !hosts.has(node);
+      const isControl = ({ node }: PodFacts): boolean => node !== "" && !changed.has(node);
       if (siblings.filter(isControl).some((pod) => failureReason(pod, now) !== undefined))
         unhealthy.add(template);
-      const exposed = siblings.find(({ node }) => hosts.has(node));
+      const exposed = siblings.find(({ node }) => changed.has(node));
       if (exposed !== undefined && !readyCounts.has(template) && !presumed.has(template))
         presumed.set(template, await workedInEarlierRun(run, exposed));
     }

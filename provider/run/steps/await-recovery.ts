@@ -6,6 +6,7 @@ import { requireNothing, type RunState, type Step } from "../run-state";
 import { backUpEtcd } from "./back-up";
 import { isRebootOnly } from "../../model/plan";
 import { hasUnverifiedAttempt } from "../../state/fallbacks";
+import { requirePodsHealthy } from "../observation/observe-changes";
 
 /** What an unfinished run has broken must recover before another node goes down, and before a run succeeds. */
 export const awaitRecovery: Step = {
@@ -30,6 +31,10 @@ async function requireAll(run: RunState): Promise<void> {
   if (needsBaselines(run)) await recordBaseline(run, names);
   const nodes = unverifiedNodes(run);
   if (nodes.length === 0) return;
+  // The pods that an interrupted run has moved may fail on a changed node, where waiting does not help them.
+  const wasInterrupted = run.unresolved.failure === undefined && !isRepairing(run);
+  if (wasInterrupted && run.progress.hop?.nodes.length)
+    await requirePodsHealthy(run, { stage: "ending" });
   const code = run.unresolved.failure === "SOAK_FAILED" ? "SOAK_FAILED" : "NODE_HAS_LESS";
   await requireRecovery(run, nodes, code);
   // Removing an annotation is a change too, and a run with nothing pending has taken no backup.

@@ -11,6 +11,9 @@ import { requireNoKnownFault } from "../observation/observe-changes";
 import { pressureHasEnded } from "../conditions/node-pressure";
 import { kubeletDrainNames } from "../../model/changes/node-patches";
 import { leavingStrandedPods } from "../drain/stranded-pods";
+import { isFailing } from "../../model/regression";
+import { isRepairing } from "../begun-hop";
+import { recordedRegressions } from "../failure/regressions";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
 export const checkDrains: Step = {
@@ -40,7 +43,7 @@ async function checkAll(run: RunState): Promise<void> {
   // Pods may be waiting for a node that an interrupted run left cordoned. That is undone after the backup.
   const hasLeftoverCordon = run.planned.plan.changes.some(({ kind }) => kind === "restore-cordon");
   const addOns = await addOnsAreSafeAtStart(run, drainedNodes(run));
-  if (!hasLeftoverCordon) {
+  if (!hasLeftoverCordon && !mayEndRegression(run)) {
     await requireConditions(run, [pressureHasEnded(run), addOns], {
       node: "cluster",
       before: "before it changed anything",
@@ -52,6 +55,12 @@ async function checkAll(run: RunState): Promise<void> {
     });
   }
   await recordEarlierProblems(run, { hasLeftoverCordon });
+}
+
+/** Failing pods block their PDBs until this run has rescued them, or repaired their node. Each drain is still checked. */
+function mayEndRegression(run: RunState): boolean {
+  if (!recordedRegressions(run).some(isFailing)) return false;
+  return isRepairing(run) || run.unresolved.failure === undefined;
 }
 
 /** Records what is broken before the run's first change, and is therefore not waited for. */

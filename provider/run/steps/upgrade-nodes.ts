@@ -3,7 +3,7 @@ import type { UpgradeNode } from "../../model/plan";
 import { explain } from "../../errors/catalogue";
 import { collapseFullStops, reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import { chooseControlPlaneNode } from "../etcd/leadership";
-import { pendingNodes, pendingHop } from "../progress";
+import { leavesFailedVersion, pendingNodes, pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { locatePrimaries } from "../workloads/primaries";
 import { upgradeNodeAlone } from "../node/upgrade-node";
@@ -52,7 +52,8 @@ async function chooseNext(
 ): Promise<UpgradeNode> {
   const contained = changes.find(({ node }) => run.progress.nodes.outOfService.has(node));
   if (contained !== undefined) return contained;
-  const candidates = await deferEndpointNode(run, changes);
+  const [failed, ...others] = changes.filter((change) => leavesFailedVersion(run, change));
+  const candidates = await deferEndpointNode(run, failed ? [failed, ...others] : changes);
   return chooseControlPlaneNode(run.ports.talos, candidates, await locatePrimaries(run));
 }
 
