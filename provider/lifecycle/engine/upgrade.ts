@@ -3,34 +3,22 @@ import { messageOf } from "../../errors/message-of";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { parseRequest } from "../../inputs/parse-request";
 import { describeGate, describePause, type Gate } from "../../model/gate";
-import { type Refusal, hasClusterChanges, type Plan } from "../../model/plan";
+import { type Refusal, hasClusterChanges } from "../../model/plan";
 import type { Request } from "../../model/request";
-import type { UpgradeReport } from "../../model/state";
-import {
-  defaultDurations,
-  countCompleted,
-  progressFormatter,
-  planDuration,
-} from "../../plan/lines/estimate";
+import { defaultDurations } from "../../plan/lines/estimate";
 import { unusedRetryWarnings } from "../../plan/fallbacks";
 import { refusalError } from "../../plan/refusal";
-import { changedRows, rowNames } from "../../plan/lines/row-names";
-import { type Reporter, timeOfDay } from "../../ports";
+import { timeOfDay } from "../../ports";
 import type { Stopping } from "../../ports/external";
-import type { RunResult } from "../../run/run-result";
 import { adviceAfterRefusal } from "../../run/rollback-advice";
 import { stopError, withinWindows } from "../../run/stopping";
 import { engineText } from "../../adapters/system/engine-log";
-import { withKubernetesEndpoint } from "../connect/endpoint-for-talosctl";
 import { requirePersistentBackup } from "../../backup/directory/persistent-directory";
-import { withAccess } from "../connect/program-access";
 import { readDurations, writeDurations } from "../connect/durations-file";
 import { type ActivityTracker, trackActivity } from "../../report/activity";
-import { talosctlLogPath } from "../../report/cluster-files";
-import { neededBackups, readRecords } from "../../state/read-state";
+import { readRecords } from "../../state/read-state";
 import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./add-last-backup";
-import { withLease } from "./with-lease";
 import type { Dependencies, OpenCluster, Progress } from "../dependencies";
 import {
   failureAfter,
@@ -48,18 +36,13 @@ import {
   recordRun,
   type IdleUpdate,
 } from "./record-observation";
-import { recordReport } from "./record-report";
 import { describeSuccess } from "./summary";
 import { type InitialPlan, planWhenIdle, clearDeadLease } from "./plan-when-idle";
 import { withNodesAtStart } from "../../model/desired-system";
-import { planUpgrade } from "./plan-upgrade";
 import { requireRequest } from "./failures";
-import { findUncheckedImages } from "./preflight-upgrade";
-import { saveProfile } from "./save-profile";
-import { stagedFindings } from "../../preflight/staged-findings";
 import { notifyError } from "./notify-refusal";
-import { sentOnLease } from "../../run/notify/sent-failures";
-import { releaseFirst, type ReleaseFirst } from "./release-first";
+import { releaseFirst } from "./release-first";
+import { runUnderLease } from "./run-under-lease";
 
 export interface UpgradeCall {
   readonly inputs: Properties;
@@ -234,8 +217,7 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
   }
   const startedAt = timeOfDay(clock);
   const result = await runUnderLease(
-    { ...open, request: withNodesAtStart(request, snapshot.nodes) },
-    { plan, release },
+    { ...open, request: withNodesAtStart(request, snapshot.nodes), plan, release },
     dependencies,
   );
   open.attempt.hasRun = true;
@@ -264,107 +246,4 @@ async function runAndStore(open: PlannedUpgrade, dependencies: Dependencies): Pr
     progress.info(describeSuccess(result));
   if (gate !== undefined) progress.info(describeGate(gate));
   return { id, outputs };
-}
-
-/** `release.stopping` applies to changes of the cluster, so it also respects the maintenance windows. */
-async function runUnderLease(
-  open: PlannedUpgrade,
-  { plan, release }: { readonly plan: Plan; readonly release: ReleaseFirst },
-  dependencies: Dependencies,
-): Promise<RunResult & { readonly report: UpgradeReport | undefined }> {
-  const { request, cluster, progress, activity, stored, snapshot, matrix, gateCheck } = open;
-  const { clock, files, restorations, backupStores, toolVersion } = dependencies;
-  const external = withAccess(dependencies.external, cluster.readAccess);
-  const { talos, kubernetes } = cluster;
-  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
-  const durations = await readDurations(location, files);
-  const estimate = (left: Pick<Plan, "hops">) =>
-    planDuration(left, { snapshot, request, durations });
-  const uncheckedImages = await findUncheckedImages({ plan, snapshot }, dependencies);
-  let report: UpgradeReport | undefined;
-  const log = dependencies.openRunLog?.(talosctlLogPath(location));
-  const running = dependencies.withTalosctl({ request, snapshot, talos }, (talosctl) =>
-    withLease(open, dependencies, async (leased) => {
-      const { guard, note, flush, state, stateAt, holder, publishProgress } = leased;
-      // A factory stores schematics permanently, so a run that may not start uploads none.
-      if (release.stopping.reason() === undefined)
-        await dependencies.publishSchematic({ plan, request, snapshot });
-      let overview = "";
-      const notifyChanged = publishProgress(() => {
-        const { headline, rows, active } = activity.current();
-        return { overview, doing: headline, rows, active: [...active.keys()] };
-      });
-      const rows = rowNames(plan, snapshot.nodes);
-      progress.addRows?.(rows);
-      const reporter: Reporter = {
-        ...activity.reporter,
-        emit: (event) => {
-          activity.reporter.emit(event);
-          if (event.kind === "phase-started") notifyChanged();
-        },
-      };
-      const { unfinished } = state;
-      const reported = { request, cluster: cluster.name, snapshot, holder, reporter, unfinished };
-      const recorder = await recordReport({ ...reported, stored: stored?.report }, dependencies);
-      const overviewOf = progressFormatter(
-        estimate,
-        countCompleted(plan, snapshot, recorder.nodes),
-      );
-      const result = await dependencies.run({
-        ports: guard({
-          talosctl: withKubernetesEndpoint(talosctl, cluster),
-          talos,
-          kubernetes,
-          clock,
-          files,
-          restorations,
-          backupStores,
-          external,
-          reporter: { ...recorder.reporter, ...(log && { detail: log.write }) },
-        }),
-        request,
-        stopping: release.stopping,
-        record: {
-          note: (event) => {
-            if (event.kind === "backed-up") recorder.noteBackup(event.backup);
-            note(event);
-          },
-          flush,
-        },
-        unresolved: state.unresolved,
-        uncheckedImages,
-        gate: gateCheck,
-        checkStaged: (seen, plan) =>
-          stagedFindings({ talos, snapshot: seen, plan, matrix, request }),
-        clusterName: cluster.name,
-        stack: dependencies.stack,
-        talosAuthority: cluster.talosAuthority,
-        sentFailures: sentOnLease(cluster.leases, request),
-        manifestAccess: { ...cluster.inspection, leases: cluster.leases },
-        durations,
-        endpointAddresses: cluster.endpointAddresses,
-        endpoints: cluster.endpoints?.(),
-        toolVersion,
-        neededBackups: () => neededBackups(state),
-        observe: (focus) => cluster.observe(undefined, focus),
-        plan: async (seen) => {
-          const live = { snapshot: seen, request, state: stateAt(seen), matrix };
-          const ungated = gateCheck.allowed(await planUpgrade(live, files), seen);
-          const planned = release.allowed(ungated, seen);
-          activity.setPlan(planned.plan, [...rows.keys()]);
-          const { text, count } = overviewOf(planned.plan);
-          overview = text;
-          progress.overview(text, count);
-          return planned;
-        },
-        updateProfile: (path, versions) =>
-          saveProfile({ path, versions }, { request, progress }, dependencies),
-      });
-      if (result.kind === "failed") progress.addRows?.(changedRows(rows, result));
-      report = await recorder.end(result);
-      return result;
-    }),
-  );
-  const result = await running.finally(() => log?.end());
-  return { ...result, report };
 }

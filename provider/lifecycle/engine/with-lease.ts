@@ -39,7 +39,7 @@ interface ExclusiveRun extends WaitingRun {
 }
 
 /** What `work` receives while the run holds the Lease. */
-interface LeasedRun extends RunRecord {
+export interface LeasedRun extends RunRecord {
   /** All changes must go through the ports that this returns. */
   readonly guard: (ports: Ports) => Ports;
   /** As read after acquiring the Lease. */
@@ -57,11 +57,11 @@ interface LeasedRun extends RunRecord {
  *
  * @throws UpgradeError from `claimLease`, before `work` is called.
  */
-export async function withLease(
+export async function withLease<Result extends RunResult>(
   run: ExclusiveRun,
   dependencies: Clocks & Pick<Dependencies, "files" | "newHolder" | "beforeEnd">,
-  work: (leased: LeasedRun) => Promise<RunResult>,
-): Promise<RunResult> {
+  work: (leased: LeasedRun) => Promise<Result>,
+): Promise<Result> {
   const { request, cluster, stopping } = run;
   const { ports, wait } = leaseWait(run, dependencies);
   const holder = { ...dependencies.newHolder(), stack: parseUrn(request.urn).stack ?? "unknown" };
@@ -87,11 +87,11 @@ export async function withLease(
 }
 
 /** Logs what earlier runs were doing, and puts each event of this run into the record on the Lease. */
-async function withRecord(
+async function withRecord<Result extends RunResult>(
   run: ExclusiveRun & { holder: Holder; heldLease: HeldLease; state: UpgradeState },
   { clock }: Pick<Dependencies, "clock">,
-  work: (leased: LeasedRun) => Promise<RunResult>,
-): Promise<RunResult> {
+  work: (leased: LeasedRun) => Promise<Result>,
+): Promise<Result> {
   const { heldLease, state, progress, holder, patches } = run;
   for (const each of state.unfinished) progress.info(describePreviousRun(each), "progress");
   let recording = startRecording(state, run.snapshot, {

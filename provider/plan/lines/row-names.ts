@@ -1,5 +1,4 @@
 import { isRebootOnly, type Plan } from "../../model/plan";
-import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Node } from "../../model/node";
 
 /** More rows than fit on a terminal are not useful. */
@@ -42,28 +41,6 @@ export function rowNames(
       { label: isUnique ? shorten(node) : node, target },
     ]),
   );
-}
-
-/**
- * Further rows for the nodes that an unfinished run has changed. Pulumi's final table keeps only the names of rows,
- * and a name cannot change.
- */
-export function changedRows(
-  rows: ReadonlyMap<string, RowName>,
-  { before, snapshot }: Readonly<Record<"before" | "snapshot", Pick<ClusterSnapshot, "nodes">>>,
-): ReadonlyMap<string, RowName> {
-  const changed = new Map<string, RowName>();
-  for (const [node, { label }] of rows) {
-    const earlier = before.nodes.find(({ name }) => name === node);
-    const now = snapshot.nodes.find(({ name }) => name === node);
-    if (now === undefined) changed.set(node, { label, target: "unreachable" });
-    else if (now.talosVersion !== earlier?.talosVersion)
-      changed.set(node, { label, target: `runs ${now.talosVersion}` });
-    else if (now.bootId !== earlier.bootId) changed.set(node, { label, target: "rebooted" });
-    else if (now.kubeletVersion !== earlier.kubeletVersion)
-      changed.set(node, { label, target: `runs ${now.kubeletVersion}` });
-  }
-  return changed;
 }
 
 /** Fits a step's title into the Type column: drops articles first, and then words at the end. */

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
-import { changedRows, fitLabel, rowNames } from "../../../../../provider/plan/lines/row-names";
-import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { fitLabel, rowNames } from "../../../../../provider/plan/lines/row-names";
 
 const change = (node: string, from: string, to: string): UpgradeNode => ({
   ...{ kind: "upgrade-worker", node, address: "10.0.0.1", from, to },
@@ -55,18 +54,4 @@ describe("fitLabel", () => {
     it(`shows "${title}" as "${label}"`, () => {
       assert.equal(fitLabel(title), label);
     });
-});
-
-describe("changedRows", () => {
-  it("distinguishes upgraded, rebooted and unreachable nodes from untouched ones", () => {
-    const before = buildSnapshot();
-    const rows = new Map(before.nodes.map(({ name }) => [name, { label: name, target: "" }]));
-    const changes = [{ talosVersion: "1.13.9" }, { bootId: "another" }];
-    const nodes = before.nodes.slice(0, -1).map((node, index) => ({ ...node, ...changes[index] }));
-    const changed = changedRows(rows, { before, snapshot: { nodes } });
-    assert.deepEqual(
-      [...changed.values()].map(({ target }) => target),
-      ["runs 1.13.9", "rebooted", "unreachable"],
-    );
-  });
 });
