@@ -1,10 +1,27 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { json } from "node:stream/consumers";
+import { fieldsOf } from "../../../provider/model/fields";
 import { systemClock } from "../../../provider/adapters/system/clock";
 import { findStartObstacles } from "../../../provider/disruption/startup/start-obstacles";
 import { metadataOf } from "../../../provider/model/kubernetes-objects";
 import { WorkloadCache } from "../../../provider/workloads/workload-cache";
 import { type Json, openAccess } from "./kubernetes-under-test";
 import { startRealKubernetes } from "./real-kubernetes";
+
+const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+
+/** The controller adds the claim's volume, without which a dry run of the template would be invalid. */
+function withClaim(labels: object, spec: { containers: object[] }) {
+  const volumeMounts = [{ name: "data", mountPath: "/data" }];
+  const containers = spec.containers.map((container) => ({ ...container, volumeMounts }));
+  return {
+    template: { metadata: { labels }, spec: { ...spec, containers } },
+    volumeClaimTemplates: [{ metadata: { name: "data" }, spec: claim }],
+  };
+}
 
 // No controller runs, so the specs write what the controllers would.
 describe("admission of replacements by a real kube-apiserver", () => {
@@ -37,9 +54,17 @@ describe("admission of replacements by a real kube-apiserver", () => {
       `/apis/apps/v1/namespaces/${namespace}/${kind.toLowerCase()}s`,
       {
         metadata: { name: "web" },
-        spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+        spec: {
+          selector: { matchLabels: labels },
+          template: { metadata: { labels }, spec },
+          ...(kind === "StatefulSet" && withClaim(labels, spec)),
+        },
       },
     );
+    await send("POST", `/api/v1/namespaces/${namespace}/persistentvolumeclaims`, {
+      metadata: { name: "data-web-0" },
+      spec: claim,
+    });
     const uid = metadataOf(owner, "uid");
     const ownerReferences = [{ apiVersion: "apps/v1", kind, name: "web", uid, controller: true }];
     await send("POST", `/api/v1/namespaces/${namespace}/pods`, {
@@ -148,5 +173,86 @@ describe("admission of replacements by a real kube-apiserver", () => {
       });
       await eventually(() => rejectsOurPods(name));
       assert.equal(await isRefused(name), false);
+    });
+
+  for (const kind of ["ReplicaSet", "StatefulSet", "DaemonSet"])
+    it(`is denied by Pod Security for a ${kind}`, async () => {
+      const namespace = `restricted-${kind.toLowerCase()}`;
+      await createWorkload(namespace, {}, kind);
+      assert.equal(await isRefused(namespace), false);
+      const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+      await send("PATCH", `/api/v1/namespaces/${namespace}`, { metadata: { labels } });
+      await eventually(() => isRefused(namespace));
+    });
+
+  const admissionApi = "/apis/admissionregistration.k8s.io/v1";
+  const rules = [
+    { apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["pods"] },
+  ];
+  const selecting = (name: string) => ({ matchLabels: { "kubernetes.io/metadata.name": name } });
+
+  it("is denied by a ValidatingAdmissionPolicy", async () => {
+    const metadata = { name: "denied" };
+    await createWorkload("denied", {});
+    const matchConstraints = { resourceRules: rules, namespaceSelector: selecting("denied") };
+    await send("POST", `${admissionApi}/validatingadmissionpolicies`, {
+      metadata,
+      spec: { matchConstraints, validations: [{ expression: "false" }] },
+    });
+    await send("POST", `${admissionApi}/validatingadmissionpolicybindings`, {
+      metadata,
+      spec: { policyName: "denied", validationActions: ["Deny"] },
+    });
+    await eventually(() => isRefused("denied"));
+  });
+
+  for (const [name, code, isDenied] of [
+    ["no-code", undefined, true],
+    ["forbidden", 403, true],
+    ["internal-error", 500, false],
+    ["needs-owner", 403, false],
+  ] as const)
+    it(`is ${isDenied ? "denied" : "not denied"} by the webhook ${name}`, async () => {
+      const { certificate: cert, privateKey: key, authority } = real.identity;
+      const server = createServer({ cert, key }, (request, response) => {
+        void json(request).then((body) => {
+          const { request: review, ...envelope } = fieldsOf(body);
+          const { uid, object } = fieldsOf(review);
+          const allowed =
+            name === "needs-owner" && "ownerReferences" in fieldsOf(fieldsOf(object)["metadata"]);
+          response.setHeader("content-type", "application/json");
+          response.end(
+            JSON.stringify({
+              ...envelope,
+              response: { uid, allowed, status: { code, message: "no" } },
+            }),
+          );
+        });
+      });
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      try {
+        await createWorkload(name, {});
+        const clientConfig = {
+          url: `https://127.0.0.1:${(server.address() as AddressInfo).port}/`,
+          caBundle: btoa(authority),
+        };
+        await send("POST", `${admissionApi}/validatingwebhookconfigurations`, {
+          metadata: { name },
+          webhooks: [
+            {
+              name: "policy.example.com",
+              rules,
+              clientConfig,
+              namespaceSelector: selecting(name),
+              sideEffects: "None",
+              admissionReviewVersions: ["v1"],
+            },
+          ],
+        });
+        await eventually(() => rejectsOurPods(name));
+        assert.equal(await isRefused(name), isDenied);
+      } finally {
+        server.close();
+      }
     });
 });

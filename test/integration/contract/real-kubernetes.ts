@@ -31,6 +31,7 @@ export async function startRealKubernetes(flags: readonly string[] = []) {
   return {
     kubeconfig: kubeconfigFor(apiserver.server),
     etcd,
+    identity,
     stop: async () => {
       await apiserver.process.kill();
       await etcd.stop();
