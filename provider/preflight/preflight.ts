@@ -55,7 +55,7 @@ import { failClosedWebhooks } from "./rules/webhooks";
 import { announcementsWithoutBackend } from "./rules/load-balancers";
 import { ephemeralData } from "./rules/ephemeral-data";
 import { nodesUnderPressure } from "./rules/pressure";
-import { undrainedKubelets } from "./rules/kubelets";
+import { irreversibleMinor, undrainedKubelets } from "./rules/kubernetes-minors";
 
 /**
  * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in
@@ -90,6 +90,7 @@ export const rules: readonly Rule[] = [
   manualCordons,
   skippedWorkers,
   stagedConfigurations,
+  irreversibleMinor,
   undrainedKubelets,
   drainBlockingPdbs,
   overlappingPdbs,

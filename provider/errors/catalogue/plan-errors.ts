@@ -36,7 +36,7 @@ export const inputsErrors = {
     next: ({ key = optional("<prefix>:<name>"), misplaced = optional() }) =>
       misplaced !== ""
         ? "Set it once in that file, indented under the existing config: line."
-        : `In Pulumi.<stack>.yaml, give it the same prefix as talosVersion, and pass it on in the program, as stackSettings does. If it is meant for something else, name it in the program: stackSettings({ own: ["${key}"] }).`,
+        : `Give it the same prefix as talosVersion, in Pulumi.<stack>.yaml or Pulumi.yaml. A TypeScript program must also pass it on, as stackSettings does. If it is meant for something else, read it in the program by its name, or in TypeScript list it: stackSettings({ own: ["${key}"] }).`,
   },
   PROFILE_UNUSABLE: {
     title: "The cluster profile cannot be used.",
