@@ -248,7 +248,8 @@ export interface WorkersArgs {
   groups?: pulumi.Input<pulumi.Input<string>[]>;
   /**
    * How long to monitor the cluster after the first worker of a group, and after each group, before continuing. In a
-   * cluster without workers, it applies to the first control-plane node. In seconds. Default 0.
+   * cluster without workers, it applies to the first control-plane node. If no changed node ran an application, one
+   * more period follows once one does. In seconds. Default 0.
    */
   soakSeconds?: pulumi.Input<number | string>;
 }
