@@ -126,7 +126,7 @@ describe("every command", () => {
     mkdirSync(join(directory, "bin"));
     write(
       "bin/pulumi",
-      `#!/bin/sh\n[ "$1" = config ] && echo '${JSON.stringify(settings)}' || echo prod\n`,
+      `#!/bin/sh\n[ "$2" = export ] && exec echo '{"deployment":{}}'\n[ "$1" = config ] && echo '${JSON.stringify(settings)}' || echo prod\n`,
     );
   }
 
