@@ -107,6 +107,8 @@ export interface RecordedPatch {
    * write access to the Lease is not enough to choose what a node runs.
    */
   readonly previousTags: KubernetesImages;
+  /** The pressure conditions that the node had already. */
+  readonly pressure?: readonly Pressure[] | undefined;
   /** The machine configuration was seen with the new images. */
   readonly isApplied?: true | undefined;
 }

@@ -90,6 +90,7 @@ const patchedNode = changedNode.extend({
   patched: z.object({
     kind: z.enum(patchKinds),
     previousTags: z.partialRecord(z.enum(["kubelet", ...controlPlaneNames]), tag),
+    pressure: orAbsent(z.array(z.enum(pressureConditions))),
     isApplied: orAbsent(z.literal(true)),
   }),
 });

@@ -20,6 +20,7 @@ import {
   invariantsOfOneRun,
   invariantOptions,
 } from "./oracle/check-success";
+import { applyLeftManifests } from "../../provider/run/steps/upgrade-kubernetes";
 
 const node = "demo-worker-1";
 const requested = "1.13.0";
@@ -231,12 +232,12 @@ describe("the record of a run", () => {
     assert.equal(recordIn(fixture), allFellBack(fixture));
   });
 
-  for (const [name, kubernetesVersion, isWarned] of [
+  for (const [name, kubernetesVersion, isApplied] of [
     ["upgrade-kubernetes", "1.35.1", true],
     ["upgrade-kubernetes", "1.34.1", false],
     ["verify-kubernetes", "1.35.1", false],
   ] as const) {
-    it(`${isWarned ? "warns" : "does not warn"} about manifests after stopping at ${name}, with Kubernetes ${kubernetesVersion} everywhere`, async () => {
+    it(`${isApplied ? "applies" : "does not apply"} the manifests on their own after stopping at ${name}, with Kubernetes ${kubernetesVersion} everywhere`, async () => {
       const fixture = await openFive({}, { talosVersion: requested, kubernetesVersion });
       leave(
         fixture,
@@ -244,8 +245,10 @@ describe("the record of a run", () => {
       );
       const ran = await runUp(fixture);
       assertDone(fixture, ran);
-      const advice = /CoreDNS.*: talosctl upgrade-k8s --to \S+ -n \S+ --manifests-no-prune$/m;
-      assert.equal(advice.test(ran.lines.join("\n")), isWarned);
+      assert.equal(
+        ran.lines.some((line) => line.includes(applyLeftManifests.title)),
+        isApplied,
+      );
     });
   }
 

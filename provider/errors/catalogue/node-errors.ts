@@ -236,15 +236,22 @@ export const rollErrors = {
   },
   CHANGE_BREAKS_NODE: {
     title: "The change breaks a node's network, its services or its ability to keep pods.",
-    why: ({ node = "", change = "", from = "", symptom = "", evidence = "" }) =>
-      `${node} worked before its change, on Talos ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
+    why: ({
+      node = "",
+      change = "",
+      component = "Talos",
+      from = "",
+      symptom = "",
+      evidence = "",
+    }) =>
+      `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. The change is the likely cause, because ${evidence}.`,
     next: ({ accept = msg`add the loss to allow`, needsPod = optional() }) =>
       msg`Repair the node, or roll the change back. No run continues the change until then. ${needsPod && "To show that it is repaired, uncordon it, and start a pod with an HTTP readiness probe there. "}To continue although every node may lose the same:\n  ${accept}`,
   },
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
-    why: ({ node = "", change = "", from = "", symptom = "" }) =>
-      `${node} worked before its change, on Talos ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
+    why: ({ node = "", change = "", component = "Talos", from = "", symptom = "" }) =>
+      `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
     next: ({ accept = msg`add the loss to allow` }) =>
       msg`Repair the node or its network, and run ${pulumiUp} again. If the loss is intended, accept it for all nodes:\n  ${accept}`,
   },

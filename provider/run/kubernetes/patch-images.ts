@@ -14,7 +14,7 @@ import type { RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 import { whyPatchIsIrreversible } from "../../plan/irreversible";
-import type { ChangedNode } from "../../model/unresolved";
+import type { ChangedNode, RecordedPatch } from "../../model/unresolved";
 
 const patchMs = 60_000;
 const maxAttempts = 3;
@@ -51,6 +51,7 @@ export async function preparePatch(run: RunState, known: Node, change: NodePatch
   requireNothingNewlyStaged(run, node);
   throwIfStopped(run, `before ${node.name} got Kubernetes ${change.to}`);
   recordChange(run, change);
+  updatePatch(run, node.name, { pressure: node.pressure });
   return node;
 }
 
@@ -71,9 +72,13 @@ export async function applyPatch(
     throw new UpgradeError("KUBERNETES_NOT_UPGRADED", { values: { from, to, outcome, missing } });
   }
   run.progress.patched.set(node.name, "apply");
-  const { patched } = run.progress.hop?.nodes.find((each) => each.node === node.name) ?? {};
-  updateChangedNode(run, node.name, { patched: patched && { ...patched, isApplied: true } });
+  updatePatch(run, node.name, { isApplied: true });
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
+}
+
+function updatePatch(run: RunState, node: string, facts: Partial<RecordedPatch>): void {
+  const { patched } = run.progress.hop?.nodes.find((each) => each.node === node) ?? {};
+  updateChangedNode(run, node, { patched: patched && { ...patched, ...facts } });
 }
 
 async function requireUnlocked({ ports }: RunState, node: string): Promise<void> {

@@ -9,18 +9,24 @@ import { findBroken } from "../kubernetes/broken-components";
 import { runsChange } from "../observation/changed-nodes";
 import type { RunState } from "../run-state";
 import { failsHealthCheck } from "./observe-failure";
+import { findMachine } from "../../state/held-kubernetes";
+import { recordedPatch } from "../../model/changes/parts";
+import { patchStateOn } from "../../model/changes/kubernetes-images";
+import { configurationReader } from "../../observe/configuration-reader";
 
 /** After a wait of a Kubernetes hop has found the cluster unhealthy, reports the patched nodes that have a part in it. */
 export async function observePatchedNodes(run: RunState, error: UpgradeError): Promise<void> {
   const { hop, patched } = run.progress;
-  // A kubelet may have worked for days since an earlier run failed for another reason.
-  const isRecent = patched.size > 0 || run.unresolved.failure === undefined;
   if (hop === undefined || !isOfHealth(error)) return;
-  const changed = hop.nodes.filter((each) => runsChange(run, each) && (isRecent || each.hasFailed));
+  // The nodes of an earlier run may have worked for days. Only its last one may not have been verified.
+  const unverified = run.unresolved.failure === undefined ? hop.nodes.at(-1) : undefined;
+  const changed = hop.nodes
+    .filter((each) => patched.has(each.node) || each.hasFailed === true || each === unverified)
+    .filter((each) => runsChange(run, each));
   const nodes: string[] = [];
   for (const each of changed.toReversed()) {
-    if ((await isDown(run, each, hop.to)) || lacksWorkloads(run, each, error))
-      nodes.push(each.node);
+    const isFailing = (await isDown(run, each, hop.to)) || lacksWorkloads(run, each, error);
+    if (isFailing && !(await isOverwritten(run, each, hop.to))) nodes.push(each.node);
   }
   const last = changed.at(-1);
   if (last !== undefined && hasKind(error, "health-check") && (await failsHealthCheck(run)))
@@ -34,6 +40,16 @@ export async function observePatchedNodes(run: RunState, error: UpgradeError): P
     impact: "workload",
     evidence: { withChange: "keeps-failing", withoutChange: "needs-rollback" },
   });
+}
+
+/** A component also restarts when the owner of the machine configurations sets another version. */
+async function isOverwritten(run: RunState, changed: ChangedNode, to: Version): Promise<boolean> {
+  const { talos } = run.ports;
+  const live = findMachine(changed, run.snapshot.nodes);
+  const part = recordedPatch(changed, to);
+  const active = live && (await unlessPortError(talos.machineConfiguration(live.address)));
+  if (part === undefined || active === undefined) return false;
+  return patchStateOn(part, configurationReader(talos)(active)) !== "applied";
 }
 
 /** What cannot be read accuses nobody. */

@@ -26,6 +26,7 @@ export function lossError(
     node: changed.node,
     change: isOfChange ? describeChange(run, changed) : "its previous system",
     from: changed.from,
+    ...(changed.patched && { component: "Kubernetes" }),
     symptom,
     ...(needsPod && { needsPod: "yes" }),
     accept: allowCommand(allowEntries(run.request), entry),

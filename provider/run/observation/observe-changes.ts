@@ -133,7 +133,8 @@ function observeSignals(
     if (isReverting(run)) return;
     for (const node of unobservedNodes(run)) await startObservation(run, node);
     // A kubelet changes neither the boot nor the devices of its node.
-    const relevant = run.progress.hop?.kind === "kubernetes" ? [podSignal] : signals;
+    const relevant =
+      run.progress.hop?.kind === "kubernetes" ? [pressureSignal, podSignal] : signals;
     for (const signal of relevant)
       if (isDue(signal)) await requireCleared(run, await signal.observe(run, selection));
   });

@@ -59,10 +59,10 @@ async function readPressed(
 }
 
 function newConditions(
-  { before }: ObservedNode,
+  { before, patched }: ObservedNode,
   current: KubernetesNodeFacts["pressure"] = [],
 ): readonly Pressure[] {
-  return current.filter((condition) => before?.pressure?.includes(condition) !== true);
+  return current.filter((condition) => (patched ?? before)?.pressure?.includes(condition) !== true);
 }
 
 /** Returns the nodes that are still under pressure when the first of them has used up its time. */
@@ -141,7 +141,8 @@ async function toReport(
   const { changed, conditions, isShared } = pressed;
   const regression = toRegression(pressed, {
     withChange: hasLasted(run, pressed) ? "keeps-failing" : "fails",
-    withoutChange: changed.before === undefined || isShared ? "untested" : "works",
+    withoutChange:
+      (changed.patched ?? changed.before) === undefined || isShared ? "untested" : "works",
     worksElsewhere,
   });
   const pods = await unlessPortError(run.ports.kubernetes.podsOnNode(changed.node));

@@ -13,7 +13,7 @@ import { failuresOf, runChecks } from "../../verify/check";
 import { controlPlaneComponents, kubeProxy, nodesReady } from "../../verify/checks";
 import { waitFor } from "../../verify/wait-for";
 import { expectationOf, requireHealthChecks } from "../checks";
-import { recordChange, continuedHop } from "../begun-hop";
+import { recordChange, continuedHop, forgetChangedNodes } from "../begun-hop";
 import { requireComponentsReady } from "../kubernetes/broken-components";
 import { type ApiServerWatch, watchApiServers } from "../kubernetes/watch-api-servers";
 import { storeBaselines } from "../workloads/stored-baselines";
@@ -41,6 +41,7 @@ import { recordEarlierProblems } from "./check-drains";
 import { recordBaseline } from "../workloads/workload-baseline";
 import { backUpEtcd } from "./back-up";
 import { requireChangedNodesHealthy } from "../observation/observe-changes";
+import { runsChange } from "../observation/changed-nodes";
 
 // talosctl waits for kube-proxy and the network plugin, which are replaced one node at a time.
 const minTimeoutMs = 3_600_000;
@@ -84,6 +85,7 @@ async function runUpgradeK8s(run: RunState, deadlineMs: number): Promise<void> {
   await recordWorkloads(run);
   run.progress.kubernetesVersion = undefined;
   if (hasOnlyKubeletsLeft(run, change.to)) return;
+  forgetOverwrittenNodes(run);
   // A missing image must stop the hop before its control plane changes.
   await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);
   // The pulls take a while. Every kube-apiserver restarts in turn, and with it the only clients of etcd.
@@ -111,6 +113,16 @@ async function recordWorkloads(run: RunState): Promise<void> {
   await requireChangedNodesHealthy(run);
   await recordBaseline(run, nodes, { withReplicas: true });
   await storeBaselines(run, nodes);
+}
+
+/** Once the control plane is ahead again, what an outdated configuration has reverted would look like a rollback. */
+function forgetOverwrittenNodes(run: RunState): void {
+  const overwritten = (continuedHop(run)?.nodes ?? []).filter((each) => !runsChange(run, each));
+  if (overwritten.length > 0)
+    forgetChangedNodes(
+      run,
+      overwritten.map(({ node }) => node),
+    );
 }
 
 /** No version shows whether the manifests were applied. But the first kubelet changes only afterwards. */

@@ -13,6 +13,7 @@ import {
   patch,
   workloadKinds,
 } from "./kubelet-stack";
+import { setPressure } from "../../../simulator/cluster/defects/node-pressure";
 
 const upgrade = { kubernetesVersion: patch };
 const guarded = { ...upgrade, rollbackOnFailure: true };
@@ -190,6 +191,21 @@ describe("a kubelet that is not Ready", () => {
     await assertUndoneAndHeld(stack, guarded);
   });
 
+  it("is not assumed if a node that an earlier run has verified fails days later", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", patch, 3, stack.kill);
+    await assertEnds(stack, guarded, "killed");
+    await stack.wait(48 * hourMs);
+    const node = stack.applied("kubelet", patch)[0]?.node ?? "";
+    const repair = armFault(stack.sim, { kind: "kubelet-not-ready", node });
+    await stack.wait(120_000);
+    assert.notEqual((await stack.up(guarded)).code, "done");
+    assert.deepEqual(stack.applied("kubelet", old), []);
+    repair();
+    await stack.wait(hourMs);
+    await assertEnds(stack, guarded, "done");
+  });
+
   it("is not assumed while the Kubernetes API is unreachable", async () => {
     const stack = await kubeletStack();
     stack.onApplied("kubelet", patch, 1, () =>
@@ -241,5 +257,24 @@ describe("a bad control plane", () => {
     );
     await assertEnds(stack, guarded, "ROLLED_BACK");
     await assertUndoneAndHeld(stack, guarded);
+  });
+});
+
+describe("a kubelet that puts its node under pressure", () => {
+  it("reaches one node, and is undone", async () => {
+    const stack = await kubeletStack();
+    stack.onApplied("kubelet", patch, 1, (node) => {
+      setPressure(stack.sim, node, "Memory", "True");
+      stack.onApplied("kubelet", old, 1, () => setPressure(stack.sim, node, "Memory", "False"));
+    });
+    await assertEnds(stack, guarded, "ROLLED_BACK");
+    assert.equal(stack.applied("kubelet", patch).length, 1);
+    await assertUndoneAndHeld(stack, guarded);
+  });
+
+  it("is not assumed if the node was under pressure before", async () => {
+    const stack = await kubeletStack();
+    setPressure(stack.sim, "demo-worker-1", "Memory", "True");
+    await assertEnds(stack, guarded, "done");
   });
 });

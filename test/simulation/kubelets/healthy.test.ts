@@ -7,6 +7,7 @@ import { persistentConfiguration } from "../../../simulator/cluster/sequences/co
 import { assertRuns } from "../assertions";
 import { secret } from "../cases/existing-stack";
 import { hourMs, kubeletStack, type KubeletStack, minor, old, patch } from "./kubelet-stack";
+import { applyConfiguration } from "../../../simulator/cluster/operations/apply-configuration";
 
 const hooks = { beforeNode: [{ command: ["before"] }], afterNode: [{ command: ["after"] }] };
 
@@ -113,6 +114,21 @@ describe("a healthy Kubernetes upgrade", () => {
         [first, later].join(),
       );
     });
+
+  it("does not take outdated machine configurations for a rollback", async () => {
+    const stack = await kubeletStack();
+    const request = { kubernetesVersion: patch, rollbackOnFailure: true };
+    const outdated = new Map(stack.nodes.map((node) => [node, node.machineConfig]));
+    stack.onApplied("kubelet", patch, 3, () => {
+      for (const [node, yaml] of outdated)
+        applyConfiguration(stack.sim, node, { yaml, mode: "auto", dryRun: false });
+    });
+    assert.equal((await stack.up(request)).code, "VERSIONS_CHANGED");
+    await stack.wait(3_600_000);
+    const { code, text } = await stack.up(request);
+    assert.equal(code, "done", text);
+    assert.deepEqual(stack.kubelets(), [patch]);
+  });
 
   it("keeps the kubelet's suffix", async () => {
     const stack = await kubeletStack({ workers: 1 });

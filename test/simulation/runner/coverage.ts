@@ -54,6 +54,7 @@ export const unreached: Readonly<Record<string, string>> = {
 /** Reached by fewer than one scenario in 300, so it may be missing. Each has a spec of its own. */
 export const rare: readonly string[] = [
   // Steps.
+  "apply-manifests",
   "restore-autoscaler-annotations",
   // Hazards.
   "downgrade-manifests",

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { watchDuration } from "../../../../../provider/run/observation/watch-kubelet";
+import { templateKey } from "../../../../../provider/workloads/workload";
+import { buildPodFacts } from "../pods";
+
+describe("watchDuration", () => {
+  const web = buildPodFacts({ probeFailureMs: 30_000 });
+  const none = new Set<string>();
+
+  for (const [title, pods, proven, seconds] of [
+    ["the first kubelet without pods", [], undefined, 30],
+    ["the first kubelet with an application", [web], undefined, 63],
+    ["the first kubelet with a system pod", [{ ...web, namespace: "kube-system" }], undefined, 33],
+    ["a later kubelet with a new template", [web], none, 33],
+    ["a later kubelet with a tested template", [web], new Set([templateKey(web)]), 0],
+    ["a later kubelet with a static pod", [{ ...web, isMirror: true }], none, 0],
+    ["a probe that takes an hour to fail", [{ ...web, probeFailureMs: 3_600_000 }], none, 303],
+  ] as const)
+    it(`is ${seconds} s for ${title}`, () => {
+      assert.equal(watchDuration(pods, proven), seconds * 1_000);
+    });
+});
