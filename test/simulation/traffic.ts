@@ -9,11 +9,19 @@ export interface Traffic {
   readonly talosCalls: number;
 }
 
+interface Options {
+  readonly mayWatch?: boolean;
+  readonly to?: { readonly talosVersion: string } | { readonly kubernetesVersion: string };
+}
+
 /**
- * Counts the traffic of one `pulumi up` that upgrades Talos on three control-plane nodes and the workers, one at a time.
+ * Counts the traffic of one `pulumi up` that upgrades three control-plane nodes and the workers, one at a time.
  * Each worker runs 12 pods of Deployments with PDBs, which are spread over ten namespaces.
  */
-export async function trafficPerNode(workers: number, { mayWatch = true } = {}): Promise<Traffic> {
+export async function trafficPerNode(
+  workers: number,
+  { mayWatch = true, to = { talosVersion: "1.13.4" } }: Options = {},
+): Promise<Traffic> {
   const workloads = Array.from({ length: workers * 4 }, (_, index) => ({
     ...{ namespace: `team-${index % 10}`, name: `app-${index}` },
     ...{ replicas: 3, minAvailable: 2, readinessDelaySeconds: 10 },
@@ -29,6 +37,6 @@ export async function trafficPerNode(workers: number, { mayWatch = true } = {}):
   );
   for (const resource of mayWatch ? [] : ["nodes", "pods", "poddisruptionbudgets"])
     injectDefect(sim, { kind: "missing-permission", verb: "watch", resource });
-  assert.deepEqual(await job({ ...versions, talosVersion: "1.13.4" }), { code: "done", text: "" });
+  assert.deepEqual(await job({ ...versions, ...to }), { code: "done", text: "" });
   return { objects: objects / sim.nodes.size, talosCalls: talosCalls / sim.nodes.size };
 }

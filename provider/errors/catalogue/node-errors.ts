@@ -250,7 +250,7 @@ export const rollErrors = {
   },
   CHANGED_NODE_DEGRADED: {
     title: "A changed node has lost a part of its network, a service, or its ability to keep pods.",
-    why: ({ node = "", change = "", component = "Talos", from = "", symptom = "" }) =>
+    why: ({ node = "", change = "", component = "", from = "", symptom = "" }) =>
       `${node} worked before its change, on ${component} ${from}. With ${change}, ${symptom}. It is not known whether the change is the cause.`,
     next: ({ accept = msg`add the loss to allow` }) =>
       msg`Repair the node or its network, and run ${pulumiUp} again. If the loss is intended, accept it for all nodes:\n  ${accept}`,

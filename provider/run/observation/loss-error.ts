@@ -26,7 +26,7 @@ export function lossError(
     node: changed.node,
     change: isOfChange ? describeChange(run, changed) : "its previous system",
     from: changed.from,
-    ...(changed.patched && { component: "Kubernetes" }),
+    component: changed.patched ? "Kubernetes" : "Talos",
     symptom,
     ...(needsPod && { needsPod: "yes" }),
     accept: allowCommand(allowEntries(run.request), entry),

@@ -397,18 +397,22 @@ export async function waitForKubernetes(
   const { hasManifests = true } = wanted;
   const all = [controlPlaneComponents, kubeProxy, nodesReady];
   const checks = all.filter((check) => hasManifests || check !== kubeProxy);
-  const { talos, kubernetes } = run.ports;
+  const { talos, kubernetes, clock } = run.ports;
+  let progress = { missing: Infinity, at: clock.now() };
   const result = await waitFor(run.ports, {
     what: `the control plane to run Kubernetes ${wanted.version}`,
     deadlineMs: wanted.deadlineMs,
     intervalMs,
     poll: async () => {
-      const snapshot = await run.observe();
+      // The rollout of kube-proxy grows with the cluster. Every node is read only if a stale watch may hide progress.
+      const isStalled = clock.now() - progress.at > Math.max(intervalMs, wanted.deadlineMs / 2);
+      const snapshot = await run.observe(isStalled ? undefined : {});
       const expected = { ...expectationOf(run, snapshot), kubernetesVersion: wanted.version };
       const subject = { snapshot, expected, talos, kubernetes };
       const failures = failuresOf(await runChecks(checks, subject));
       if (failures.length === 0) return { kind: "passed", value: undefined };
       const missing = countLagging(snapshot, wanted.version);
+      if (missing < progress.missing) progress = { missing, at: clock.now() };
       return { kind: "waiting", reason: failures.join("; "), missing };
     },
   });

@@ -38,7 +38,7 @@ function hopWith(facts: Partial<ChangedNode>): BegunHop {
   return {
     kind: "kubernetes",
     to: "1.34.2",
-    goal: { talosVersion: "1.12.0", kubernetesVersion: "1.34.2" },
+    goal: { kubernetes: "1.34.2" },
     isUpgrade: true,
     isRepair: false,
     tolerated: [],
