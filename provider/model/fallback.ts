@@ -1,5 +1,4 @@
 import type { Version } from "./version";
-import type { RecordedPatch } from "./unresolved";
 
 /** The ways in which a node can fail to boot its new image. `rolled-back` is the one that a run causes. */
 export const fallbackKinds = [
@@ -48,7 +47,7 @@ export interface Rejection extends Omit<Fallback, "kind"> {
   /** `allow` already had `retry-fallback:<node>` for an earlier change, so only the version's own name accepts this one. */
   readonly needsOwnName?: true | undefined;
   /** Present if `image` is that of a Kubernetes component. Its whole version is then held back. */
-  readonly part?: RecordedPatch["kind"] | undefined;
+  readonly part?: (typeof patchKinds)[number] | undefined;
 }
 
 /** Annotation of a Node that fell back; its value is the `Fallback` as JSON, without the node's name. */
@@ -132,3 +131,6 @@ export interface StoredBaseline extends WorkloadBaseline {
 
 /** Annotation of a Node that is being upgraded; its value is the `StoredBaseline` as JSON. */
 export const baselineAnnotation = "talos-upgrade.pulumi.com/belongings";
+
+/** What a Kubernetes hop changes on one node at a time. */
+export const patchKinds = ["kubelet", "control-plane"] as const;

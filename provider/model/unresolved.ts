@@ -4,7 +4,8 @@ import type { Hop } from "./plan";
 import type { Inventory } from "./inventory";
 import type { Regression } from "./regression";
 import type { Pressure } from "./pressure";
-import type { KubernetesImages } from "./node";
+import { isSameMachine, type KubernetesImages, type Node } from "./node";
+import type { patchKinds } from "./fallback";
 
 /** Identifies a health check in a record: its `checkId`, or its index in the records of earlier releases. */
 export type CheckRef = string | number;
@@ -97,8 +98,13 @@ export interface ChangedNode {
   readonly reversibleWith?: string | undefined;
 }
 
-/** What a Kubernetes hop changes on one node at a time. */
-export const patchKinds = ["kubelet", "control-plane"] as const;
+/** The node of a record, unless another machine has taken its name. */
+export function findMachine(
+  { node, systemUuid = "", nodeId }: ChangedNode,
+  nodes: readonly Node[],
+): Node | undefined {
+  return nodes.find((each) => each.name === node && isSameMachine(each, { systemUuid, nodeId }));
+}
 
 export interface RecordedPatch {
   readonly kind: (typeof patchKinds)[number];

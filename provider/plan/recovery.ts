@@ -6,13 +6,12 @@ import type { Finding, PendingChange, Plan, Planned, Refusal } from "../model/pl
 import type { Request } from "../model/request";
 import type { SupportMatrix } from "../model/releases";
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../model/snapshot";
-import type { OpenRollback } from "../model/unresolved";
+import { type OpenRollback, findMachine } from "../model/unresolved";
 import { nextRollbackStep } from "../state/rollbacks";
 import { describePlan } from "./lines/describe";
 import { whyIrreversible } from "./irreversible";
 import { recordedPatch } from "../model/changes/parts";
 import { patchStateOn } from "../model/changes/kubernetes-images";
-import { findMachine } from "../state/held-kubernetes";
 
 interface RecoveryFacts {
   readonly snapshot: ClusterSnapshot;

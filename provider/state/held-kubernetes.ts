@@ -2,8 +2,8 @@ import { configuredVersion, patchStateOn } from "../model/changes/kubernetes-ima
 import { type PatchPart, recordedPatch } from "../model/changes/parts";
 import type { Rejection } from "../model/fallback";
 import { defaultRepositories, installerContents } from "../model/images";
-import { isSameMachine, type Node } from "../model/node";
-import type { BegunHop, ChangedNode } from "../model/unresolved";
+import type { Node } from "../model/node";
+import { type BegunHop, findMachine } from "../model/unresolved";
 import { isOlder } from "../model/version";
 
 /** Holds back the part's Kubernetes version, from whichever repository. */
@@ -30,14 +30,6 @@ export function findOperatorRejection(
     if (changed.hasFailed ?? isControlPlaneAhead(part, nodes)) return rejection;
   }
   return undefined;
-}
-
-/** The node of a record, unless another machine has taken its name. */
-export function findMachine(
-  { node, systemUuid = "", nodeId }: ChangedNode,
-  nodes: readonly Node[],
-): Node | undefined {
-  return nodes.find((each) => each.name === node && isSameMachine(each, { systemUuid, nodeId }));
 }
 
 /** An owner that applies outdated configurations also reverts the API servers, which says nothing about the version. */

@@ -1,12 +1,13 @@
 import { z } from "zod";
 import { components } from "../model/gate";
-import { type BegunHop, endpointNames, lossSignals, patchKinds } from "../model/unresolved";
+import { type BegunHop, endpointNames, lossSignals } from "../model/unresolved";
 import { parseVersion } from "../model/version";
 import { inventorySchema } from "./inventory-schema";
 import { orAbsent, validItems } from "./lenient-schemas";
 import { convertVerdicts, fitRegressions, regressionsSchema } from "./recorded-regressions";
 import { pressureConditions } from "../model/pressure";
 import { controlPlaneNames } from "../model/node";
+import { patchKinds } from "../model/fallback";
 
 const maxNodes = 64;
 /** A quarter of the run record. */

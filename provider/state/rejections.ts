@@ -1,10 +1,10 @@
 import { z } from "zod";
 import { storableImage } from "../errors/redact";
-import { fallbackKinds, type Rejection } from "../model/fallback";
+import { fallbackKinds, patchKinds, type Rejection } from "../model/fallback";
 import { installerContents } from "../model/images";
 import { isSameMachine } from "../model/node";
 import { type NodesOf, unreadNodes } from "../model/snapshot";
-import { type BegunHop, type ChangedNode, patchKinds } from "../model/unresolved";
+import type { BegunHop, ChangedNode } from "../model/unresolved";
 import { isOlder } from "../model/version";
 import {
   type AnnotatedNode,

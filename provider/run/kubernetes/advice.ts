@@ -8,9 +8,8 @@ import { controlPlaneNames, type KubernetesImages, type Node } from "../../model
 import { imagePatch } from "../../model/configuration-patch";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { listed } from "../../model/text";
-import type { BegunHop } from "../../model/unresolved";
+import { type BegunHop, findMachine } from "../../model/unresolved";
 import type { Version } from "../../model/version";
-import { findMachine } from "../../state/held-kubernetes";
 import { judgedNodes } from "../failure/regressions";
 import type { RunState } from "../run-state";
 

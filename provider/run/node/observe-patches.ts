@@ -1,5 +1,5 @@
 import type { UpgradeError } from "../../errors/upgrade-error";
-import type { ChangedNode } from "../../model/unresolved";
+import { type ChangedNode, findMachine } from "../../model/unresolved";
 import type { Version } from "../../model/version";
 import { unlessPortError } from "../../ports";
 import { hasKind, isOfHealth } from "../failure/error-kinds";
@@ -9,7 +9,6 @@ import { findBroken } from "../kubernetes/broken-components";
 import { runsChange } from "../observation/changed-nodes";
 import type { RunState } from "../run-state";
 import { failsHealthCheck } from "./observe-failure";
-import { findMachine } from "../../state/held-kubernetes";
 import { recordedPatch } from "../../model/changes/parts";
 import { patchStateOn } from "../../model/changes/kubernetes-images";
 import { configurationReader } from "../../observe/configuration-reader";
