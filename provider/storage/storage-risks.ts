@@ -78,6 +78,8 @@ export function describeRisks(risks: readonly StorageRisk[]): string {
 
 interface PreviewInput {
   readonly plan: Pick<Plan, "changes">;
+  /** The nodes that are drained for their kubelet, which stops their storage pods too. */
+  readonly drained?: readonly string[];
   readonly request: Pick<
     Request,
     "storage" | "allow" | "unevictedPods" | "hooks" | "nodePauseMs" | "healthChecks" | "addOns"
@@ -90,13 +92,14 @@ interface PreviewInput {
 /** Findings for volumes that a pending reboot would make unavailable or put at risk, or that cannot be read. */
 export async function previewStorage({
   plan,
+  drained = [],
   request,
   now,
   cluster,
 }: PreviewInput): Promise<readonly Finding[]> {
   if (request.storage === "off") return [];
   const kubernetes = listingOnce(cluster.kubernetes);
-  const nodes = rebootedNames(plan.changes);
+  const nodes = [...new Set([...rebootedNames(plan.changes), ...drained])];
   const evictsManager = (node: string): Promise<boolean> =>
     evictsInstanceManager(cluster.kubernetes, node, request.unevictedPods).catch(() => false);
   const findings: Finding[] = [];

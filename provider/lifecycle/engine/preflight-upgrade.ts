@@ -24,6 +24,7 @@ import { clusterAdvisories } from "./cluster-advisories";
 import { listPulls } from "../../run/steps/images";
 import { stagedFindings } from "../../preflight/staged-findings";
 import { startupFindings } from "../../preflight/startup-findings";
+import { kubeletDrainNames } from "../../model/changes/node-patches";
 
 export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
@@ -68,7 +69,7 @@ export async function preflightUpgrade(
     checkReleases({ ...input, isGood }, dependencies.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, external }, input.repair),
     previewExecutables(request, external),
-    previewStorage({ ...input, now }),
+    previewStorage({ ...input, now, drained: kubeletDrainNames(input.plan.changes, input) }),
     clusterAdvisories(input),
     // A configuration that cannot be read has its own finding, and the run checks it again.
     unlessPortError(stagedFindings({ ...input, talos: cluster.talos })),

@@ -14,6 +14,7 @@ import { buildFacts } from "../../../support/facts-builder";
 import { buildPlacedPod, buildPlan } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { hasFinished } from "../../../../provider/workloads/pod";
+import { buildRequest } from "../../../support/request-builder";
 
 describe("recordFailedReads", () => {
   it("returns the result of a successful read", async () => {
@@ -104,7 +105,8 @@ describe("the pods of drained nodes", () => {
   it("exclude nodes that are not rebooted, and are empty if pods were not read", () => {
     const snapshot = buildSnapshot();
     const changes = buildPlan(snapshot).changes.filter(({ kind }) => kind !== "upgrade-worker");
-    assert.deepEqual(drainedNodes(buildFacts({ plan: buildPlan(snapshot, { changes }) })), []);
+    const plan = buildPlan(snapshot, { changes });
+    assert.deepEqual(drainedNodes(buildFacts({ plan, request: buildRequest() })), []);
     assert.deepEqual(drainedNodes(buildFacts({ pods: undefined })), []);
   });
 

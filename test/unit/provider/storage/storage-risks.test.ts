@@ -333,6 +333,21 @@ describe("previewStorage", () => {
     assert.deepEqual(requests.toSorted(), [...new Set(requests)].toSorted());
   });
 
+  it("reports the risks of a node that is drained without a reboot", async () => {
+    const kubernetes = readsFrom(({ kind }) => Promise.resolve(lists[kind]));
+    const found = await previewStorage({
+      plan: { changes: [] },
+      drained: ["w-1"],
+      request: buildRequest(),
+      now: 0,
+      cluster: { kubernetes },
+    });
+    assert.deepEqual(
+      found.map(({ code }) => code),
+      ["volume-with-one-copy"],
+    );
+  });
+
   const blocked = "node-drain-policy blocks";
   const pauses = "unavailable";
   const moves = "moves";

@@ -12,6 +12,7 @@ import {
 import { assertLike } from "../../../../support/assert-like";
 import { buildFacts } from "../../../../support/facts-builder";
 import { buildPlacedPod, now } from "../../../../support/preflight-cluster";
+import { buildRequest } from "../../../../support/request-builder";
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -108,10 +109,16 @@ describe("rule own-node", () => {
     assert.deepEqual(found(undefined), []);
   });
 
-  it("reports nothing if the node is not rebooted", () => {
+  it("blocks on a node that is not rebooted only if it is drained for its kubelet", () => {
     const { plan } = buildFacts();
     const changes = plan.changes.filter((change) => !("node" in change) || change.node !== node);
-    assert.deepEqual(found({ namespace, name, uid }, { plan: { ...plan, changes } }), []);
+    const foundWith = (kubeletDrains: "never" | "minor") =>
+      found(
+        { namespace, name, uid },
+        { plan: { ...plan, changes }, request: buildRequest({ kubeletDrains }) },
+      );
+    assert.deepEqual(foundWith("never"), []);
+    assert.deepEqual(foundWith("minor"), [["blocker", node]]);
   });
 
   it("warns if the pod cannot be identified", () => {
