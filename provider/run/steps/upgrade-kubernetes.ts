@@ -16,7 +16,7 @@ import { expectationOf, requireHealthChecks } from "../checks";
 import { recordChange, continuedHop, forgetChangedNodes } from "../begun-hop";
 import { requireComponentsReady } from "../kubernetes/broken-components";
 import { type ApiServerWatch, watchApiServers } from "../kubernetes/watch-api-servers";
-import { storeBaselines } from "../workloads/stored-baselines";
+import { merge, storeBaselines } from "../workloads/stored-baselines";
 import { renewBackup } from "../backup";
 import { guardEtcd } from "../etcd/quorum";
 import { pendingKubernetes, pendingKubelets } from "../progress";
@@ -111,7 +111,12 @@ async function recordWorkloads(run: RunState): Promise<void> {
     await recordEarlierProblems(run, { hasLeftoverCordon: false });
   // Also learns which pods work, and which fail already.
   await requireChangedNodesHealthy(run);
+  const { workloadBaselines } = run.progress;
+  const earlier = new Map(workloadBaselines);
   await recordBaseline(run, nodes, { withReplicas: true });
+  // What has broken since the run started stays required.
+  for (const [node, baseline] of earlier)
+    workloadBaselines.set(node, merge(baseline, workloadBaselines.get(node) ?? {}));
   await storeBaselines(run, nodes);
 }
 
