@@ -47,6 +47,8 @@ export interface BegunHop {
   readonly failingTemplates?: readonly string[] | undefined;
   /** A rollback has not helped, so the change was not held back. */
   readonly wasCleared?: true | undefined;
+  /** In a Kubernetes hop, the manifests are applied and the workloads work, so only kubelets are left. */
+  readonly isControlPlaneVerified?: true | undefined;
   /** The soak period that the next node must wait for. `since` is absent until it has started. */
   readonly soak?: { readonly node: string; readonly since?: number | undefined } | undefined;
 }
@@ -113,6 +115,8 @@ export interface RecordedPatch {
    * write access to the Lease is not enough to choose what a node runs.
    */
   readonly previousTags: KubernetesImages;
+  /** Its pods have stayed ready for as long as their probes need to fail. */
+  readonly isWatched?: true | undefined;
   /** The pressure conditions that the node had already. */
   readonly pressure?: readonly Pressure[] | undefined;
   /** The machine configuration was seen with the new images. */

@@ -73,6 +73,7 @@ export function recordChange(run: RunState, change: UpgradeKubernetes | UpgradeN
     ),
     failingTemplates: progress.failingTemplates,
     wasCleared: same?.wasCleared,
+    ...(same?.isControlPlaneVerified && isPatch(change) && { isControlPlaneVerified: true }),
     soak: soakAfter(run, change, same),
   });
 }
@@ -191,6 +192,12 @@ export function recordActivation(run: RunState, { name, staged, bootId }: Node):
 /** Records the soak period that the next node must wait for, or that there is none. */
 export function recordSoak(run: RunState, soak: BegunHop["soak"]): void {
   if (run.progress.hop !== undefined) updateHop(run, { ...run.progress.hop, soak });
+}
+
+/** A short run would otherwise spend its time on the control plane again, and never reach a kubelet. */
+export function recordVerifiedControlPlane(run: RunState): void {
+  const hop = continuedHop(run);
+  if (hop !== undefined) updateHop(run, { ...hop, isControlPlaneVerified: true });
 }
 
 /** Records how far the rollback of a node has come, or with undefined that it has ended. */

@@ -92,6 +92,7 @@ const patchedNode = changedNode.extend({
     kind: z.enum(patchKinds),
     previousTags: z.partialRecord(z.enum(["kubelet", ...controlPlaneNames]), tag),
     pressure: orAbsent(z.array(z.enum(pressureConditions))),
+    isWatched: orAbsent(z.literal(true)),
     isApplied: orAbsent(z.literal(true)),
   }),
 });
@@ -114,6 +115,7 @@ export const hopSchema = z.object({
   regressions: regressionsSchema.optional(),
   failingTemplates: orAbsent(z.array(template)),
   wasCleared: orAbsent(z.literal(true)),
+  isControlPlaneVerified: orAbsent(z.literal(true)),
   patchedNodes: validItems(patchedNode).optional(),
   afterKubernetes: orAbsent(version),
   soak: orAbsent(z.object({ node: word, since: orAbsent(z.int()) })),

@@ -74,7 +74,9 @@ export function versionsToRetry(
   return isHeldBack ? facts.last.goal : undefined;
 }
 
-export function isRollback(hop: Pick<Hop, "changes"> | undefined): boolean {
+export function isRollback(hop: Hop | undefined): boolean {
+  // A Kubernetes hop starts from the lowest version, which is the target if only some components go back.
+  if (hop?.kind === "kubernetes" && hop.from === hop.to) return hop.hazards.includes("downgrade");
   return hop?.changes.some(({ from, to }) => isOlder(to, from)) === true;
 }
 

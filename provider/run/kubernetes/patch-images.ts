@@ -76,7 +76,7 @@ export async function applyPatch(
   run.ports.reporter.emit({ kind: "phase-started", of: "node", name: node.name, does: "settles" });
 }
 
-function updatePatch(run: RunState, node: string, facts: Partial<RecordedPatch>): void {
+export function updatePatch(run: RunState, node: string, facts: Partial<RecordedPatch>): void {
   const { patched } = run.progress.hop?.nodes.find((each) => each.node === node) ?? {};
   updateChangedNode(run, node, { patched: patched && { ...patched, ...facts } });
 }

@@ -8,6 +8,7 @@ import { isApplicationPod } from "../kubernetes/choose-canary";
 import { perRun, type RunState } from "../run-state";
 import { throwIfStopped } from "../stopping";
 import { requireChangedNodesHealthy } from "./observe-changes";
+import { updatePatch } from "../kubernetes/patch-images";
 
 const intervalMs = 2_000;
 /** The first kubelet also gets time for a fault that does not show at once. */
@@ -63,6 +64,7 @@ export async function watchKubelet(run: RunState, node: string): Promise<void> {
   } finally {
     endWait();
   }
+  updatePatch(run, node, { isWatched: true });
   const proven = getOrCreate(provenTemplates(run), version, () => new Set<string>());
   const remaining = new Set((await readPods(run, node)).map(({ uid }) => uid));
   for (const pod of pods) if (remaining.has(pod.uid)) proven.add(templateKey(pod));

@@ -17,7 +17,12 @@ import {
   type UpdateProfile,
 } from "../../model/plan";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
-import { isRepairing, forgetChangedNodes } from "../begun-hop";
+import {
+  isRepairing,
+  forgetChangedNodes,
+  continuedHop,
+  recordVerifiedControlPlane,
+} from "../begun-hop";
 import { requireHealthChecks, waitForChecks } from "../checks";
 import { clearBaselines } from "../workloads/stored-baselines";
 import { requireRecovery } from "../workloads/workload-baseline";
@@ -69,12 +74,18 @@ export const verifyControlPlane: Step = {
   title: "Verify the workloads on the new control plane",
   repeats: "once",
   changesCluster: false,
-  isDue: (run) => pendingKubelets(run).length > 0 && !isRepairing(run),
+  isDue: (run) =>
+    pendingKubelets(run).length > 0 &&
+    !isRepairing(run) &&
+    !continuedHop(run)?.isControlPlaneVerified,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
   action: () => Promise.resolve(),
   // The health checks are a condition of the first kubelet's turn.
-  verify: (run) => requireRecovery(run, [...run.progress.workloadBaselines.keys()]),
+  verify: async (run) => {
+    await requireRecovery(run, [...run.progress.workloadBaselines.keys()]);
+    recordVerifiedControlPlane(run);
+  },
 };
 
 export const verifyKubernetes: Step = {
@@ -87,10 +98,12 @@ export const verifyKubernetes: Step = {
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
   action: () => Promise.resolve(),
   verify: async (run, deadlineMs) => {
-    const { progress, planned, hop } = run;
-    const isReached = !planned.plan.hops.some(
-      ({ kind, to }) => kind === "kubernetes" && to === hop?.to,
-    );
+    const { progress, planned, hop, snapshot } = run;
+    const pending = planned.plan.hops.filter(({ kind }) => kind === "kubernetes");
+    // If a kubelet is ahead, the new plan leaves all kubelets to the next hop, instead of downgrading that one.
+    const leavesKubelets =
+      pending.length > 0 && snapshot.nodes.some(({ kubeletVersion }) => kubeletVersion !== hop?.to);
+    const isReached = !leavesKubelets && pending.every(({ to }) => to !== hop?.to);
     if (isReached) progress.kubernetesVersion = hop?.to;
     await endObservation(run);
     await waitForChecks(run, {

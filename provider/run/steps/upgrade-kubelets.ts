@@ -54,7 +54,7 @@ async function startWithCanary(run: RunState, deadlineMs: number): Promise<void>
   if (last === undefined) {
     const canary = await findCanary(run);
     if (canary !== undefined) await upgradeAlone(run, canary, deadlineMs);
-  } else {
+  } else if (!last.patched?.isWatched) {
     await watchKubelet(run, last.node);
   }
   // The roll of the workers has its own soak periods.

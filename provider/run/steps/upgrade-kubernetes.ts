@@ -130,10 +130,12 @@ function forgetOverwrittenNodes(run: RunState): void {
     );
 }
 
-/** No version shows whether the manifests were applied. But the first kubelet changes only afterwards. */
+/** No version shows whether the manifests were applied. A repair skips the verification, but also applies them first. */
 function hasOnlyKubeletsLeft(run: RunState, version: Version): boolean {
-  const hasBegun = continuedHop(run)?.nodes.some(({ patched }) => patched?.kind === "kubelet");
-  return hasBegun === true && countLagging(run.snapshot, version) === 0;
+  const { nodes = [], isControlPlaneVerified } = continuedHop(run) ?? {};
+  const hasManifests =
+    isControlPlaneVerified ?? nodes.some(({ patched }) => patched?.kind === "kubelet");
+  return hasManifests && countLagging(run.snapshot, version) === 0;
 }
 
 /**
