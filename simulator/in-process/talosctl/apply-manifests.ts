@@ -2,7 +2,7 @@ import { inventoryKey, inventoryName } from "../../cluster/kubernetes/bootstrap-
 import type { KubernetesObject } from "../../cluster/object-store";
 import type { SimulatedCluster } from "../../cluster/types";
 
-/** Resets the fields of `spec` and `data` that the manifest has, whoever has written them. */
+/** Resets the fields of `spec` and `data` that the manifest has, regardless of their field manager. */
 export function applyManifest({ kubernetes }: SimulatedCluster, wanted: KubernetesObject): void {
   const live = kubernetes.get(wanted.kind, wanted.metadata.namespace, wanted.metadata.name);
   if (live === undefined) {
@@ -17,7 +17,7 @@ export function applyManifest({ kubernetes }: SimulatedCluster, wanted: Kubernet
   });
 }
 
-/** Deletes what the inventory lists and the manifests lack, whoever manages it now (go-kubernetes ssa/apply.go). */
+/** Deletes what the inventory lists and the manifests lack, regardless of its field manager (go-kubernetes ssa/apply.go). */
 export function pruneManifests(
   { kubernetes }: SimulatedCluster,
   manifests: readonly KubernetesObject[],
