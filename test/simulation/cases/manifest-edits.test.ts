@@ -82,6 +82,20 @@ describe("an edited object of Talos' manifests", () => {
     assert.equal(zoneOf(stack), shipped);
   });
 
+  it("stops the run before upgrade-k8s if a Secret is edited after the preflight checks", async () => {
+    const stack = await editedStack("Secret");
+    const { kubernetes, listeners } = stack.sim;
+    kubernetes.update(objectWith("Secret", shipped, "talos"));
+    listeners.add(function editOnce(): void {
+      if (stack.logged("etcd-snapshot").length === 0) return;
+      listeners.delete(editOnce);
+      kubernetes.update(objectWith("Secret", edited, "kubectl-edit"));
+    });
+    assert.equal((await stack.up(request)).code, "MANIFEST_EDITS_AT_RISK");
+    assert.equal(zoneOf(stack, "Secret"), edited);
+    assert.deepEqual(stack.logged("apply-configuration"), []);
+  });
+
   it("refuses the upgrade if it is a Secret, until it is named", async () => {
     const stack = await editedStack("Secret");
     const entry = "reset-manifest:Secret/kube-system/dns";

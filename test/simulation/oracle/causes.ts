@@ -254,6 +254,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
     "another request after an unfinished installation: test/simulation/cases/pending-installation.test.ts",
   STAGED_CONFIGURATION_CHANGED: "a configuration that is staged during a drain",
   ETCD_MINOR_NOT_NEXT: "a staged etcd image",
+  MANIFEST_EDITS_AT_RISK: "an edit of Talos' manifests that cannot be saved or restored",
   POD_CANNOT_RESTART: "a deleted image or dependency, which no scenario has",
   NODE_SHUTDOWN_HANGS: "a shutdown of an hour: test/simulation/bad-changes",
   ROLLED_BACK: "rollbackOnFailure, whose seeds are in test/simulation/bad-changes",

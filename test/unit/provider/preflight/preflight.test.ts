@@ -50,6 +50,9 @@ function assertFound(findings: readonly Finding[], expected: readonly string[]):
     for (const sentence of [message, remedy]) assert.match(render(sentence), /^[\w"].*[^.]\.$/);
 }
 
+/** Every plan with a Kubernetes minor has this finding. */
+const minorNote = "note no-rollback";
+
 describe("runPreflight", () => {
   type Plant = (cluster: PreflightCluster) => Partial<PreflightCluster>;
 
@@ -139,11 +142,11 @@ describe("runPreflight", () => {
     assert.deepEqual(await runPreflight(inputOf(turned)), findings);
   });
 
-  it("finds nothing in a healthy cluster, of many nodes or one", async () => {
+  it("finds no problem in a healthy cluster, of many nodes or one", async () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
     const single = healthyCluster({ snapshot, pods: [], pdbs: [] });
     for (const cluster of [healthyCluster(), single])
-      assert.deepEqual(await runPreflight(inputOf(cluster)), []);
+      assert.deepEqual(summarize(await runPreflight(inputOf(cluster))), [minorNote]);
   });
 
   /** A cluster whose pods cannot be listed. */
@@ -162,8 +165,12 @@ describe("runPreflight", () => {
     const cluster = healthyCluster({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
     const findings = await runPreflight(withoutPods(cluster, forbidden));
-    assert.deepEqual(summarize(findings), ["blocker role-too-weak", "note not-rehearsed"]);
-    assertLike(findings[1]?.message, "The pods …: list pods: forbidden.");
+    assert.deepEqual(summarize(findings), [
+      "blocker role-too-weak",
+      minorNote,
+      "note not-rehearsed",
+    ]);
+    assertLike(findings[2]?.message, "The pods …: list pods: forbidden.");
   });
 
   it("does not hide a bug of an adapter", async () => {
@@ -208,6 +215,7 @@ describe("the findings", () => {
       "blocker role-too-weak",
       "warning node-ahead demo-worker-2",
       "note manifest-pruned",
+      minorNote,
       "note cordoned-by-human demo-worker-1",
       "note cordoned-by-human demo-worker-2",
     ]);
@@ -219,7 +227,7 @@ describe("the findings", () => {
       cordonedByTalosctl: true,
     });
     const findings = findingsOf(buildFacts({ snapshot, pods: [] }));
-    assert.deepEqual(summarize(findings), [`warning cordoned-by-human ${worker}`]);
+    assert.deepEqual(summarize(findings), [`warning cordoned-by-human ${worker}`, minorNote]);
     assert.match(
       render(findings[0]?.remedy ?? ""),
       /^ +kubectl uncordon .* talos\.dev\/client-cordoned-$/m,
@@ -313,13 +321,13 @@ describe("runPreflight on a simulated cluster", () => {
   const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
   const soon = { roles: ["os:admin"], validForMs: 2 * dayMs };
   const clusters: readonly (readonly [string, CreateClusterOptions, readonly string[]])[] = [
-    ["nothing in a healthy cluster", {}, []],
-    ["nothing in a single-node cluster", { controlPlanes: 1, workers: 0, workloads: [] }, []],
+    ["no problem in a healthy cluster", {}, []],
+    ["no problem in a single-node cluster", { controlPlanes: 1, workers: 0, workloads: [] }, []],
     ["a certificate about to expire", { clientAccess: soon }, ["warning certificate-expires"]],
   ];
   for (const [title, options, expected] of clusters) {
     it(`finds ${title}`, async () => {
-      assert.deepEqual(summarize(await preflightIn([], options)), expected);
+      assert.deepEqual(summarize(await preflightIn([], options)), [...expected, minorNote]);
     });
   }
 

@@ -86,9 +86,12 @@ async function preflight({ cluster = planned(), talosctl, exists = true, inspect
   return findings.map(({ severity, code }) => `${severity} ${code}`);
 }
 
+/** Every plan with a Kubernetes minor has this finding. */
+const minorNote = "note no-rollback";
+
 describe("preflightUpgrade", () => {
-  it("finds nothing if the cluster, talosctl and registries are healthy", async () => {
-    assert.deepEqual(await preflight(), []);
+  it("finds no problem if the cluster, talosctl and registries are healthy", async () => {
+    assert.deepEqual(await preflight(), [minorNote]);
   });
 
   it("lists all pods once, and evaluates the PDBs over that list", async () => {
@@ -110,7 +113,7 @@ describe("preflightUpgrade", () => {
 
   it("still reads the PDBs if the pods of the whole cluster may not be listed", async () => {
     const pods = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
-    assert.equal((await preflight({ inspection: { pods } })).length, 1);
+    assert.deepEqual(await preflight({ inspection: { pods } }), [minorNote, "note not-rehearsed"]);
   });
 
   it("combines cluster and registry findings, blockers first", async () => {
@@ -129,13 +132,13 @@ describe("preflightUpgrade", () => {
     const findings = await preflight({
       talosctl: commandResult(1, "1 error occurred:\n\t* wrong\n"),
     });
-    assert.deepEqual([...new Set(findings)], ["blocker configuration-rejected"]);
+    assert.deepEqual([...new Set(findings)], ["blocker configuration-rejected", minorNote]);
   });
 
   it("treats a crashed talosctl as unknown, not as a rejection", async () => {
     for (const exitCode of [2, undefined]) {
       const findings = await preflight({ talosctl: commandResult(exitCode, "panic: …") });
-      assert.ok(findings.length > 0);
+      assert.ok(findings.some((finding) => finding !== minorNote));
       assert.ok(
         findings.every((finding) => finding.startsWith("note ")),
         findings.join(),
@@ -147,7 +150,7 @@ describe("preflightUpgrade", () => {
     const missing = sampleError("TALOSCTL_MISSING", { values: { looked: "PATH" } });
     const cluster = planned({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const findings = await preflight({ cluster, talosctl: missing });
-    assert.deepEqual(findings, ["blocker role-too-weak", "warning talosctl-unusable"]);
+    assert.deepEqual(findings, ["blocker role-too-weak", "warning talosctl-unusable", minorNote]);
   });
 });
 
