@@ -230,7 +230,7 @@ describe("hourly retries", () => {
       stack.kill();
     });
     const lease = { waitSeconds: 600 };
-    assert.equal(await stack.jobs(2, { ...request, lease }), "killed NODE_HAS_LESS");
+    assert.equal(await stack.jobs(2, { ...request, lease }), "killed CHANGED_NODE_UNHEALTHY");
     assert.equal(stack.runs(bad), 2);
   });
 
