@@ -272,3 +272,8 @@ export function requireControlPlaneNode(run: RunState): Node {
   if (node !== undefined) return node;
   throw new UpgradeError("NO_HEALTHY_CONTROL_PLANE");
 }
+
+/** Whether this run has undone the node's change. */
+export function isRolledBack({ progress }: RunState, node: string): boolean {
+  return progress.upgraded.get(node)?.isRolledBack ?? progress.patched.get(node) === "revert";
+}

@@ -7,7 +7,7 @@ import {
   type RegressionKey,
 } from "../../model/regression";
 import { announceEnd, announceRegression } from "../notify/announce-regression";
-import { perRun, type RunState } from "../run-state";
+import { isRolledBack, perRun, type RunState } from "../run-state";
 import { isCleared, judge, type Judgement, type ObservedRegression } from "./judge";
 
 /** Leaves time for a poll before and after it, within two minutes of the failure. */
@@ -50,7 +50,11 @@ export function reportRegression(
     return;
   }
   const openMs = run.ports.clock.now() - getOrCreate(openSince, id, () => since);
-  if (isFailing(regression) && openMs >= announceAfterMs) announceRegression(run, id, regression);
+  if (!isFailing(regression) || openMs < announceAfterMs) return;
+  // After a rollback, the upgrade no longer waits, and the run's error reports the result.
+  const { nodes } = regression;
+  const isUndone = nodes.length > 0 && nodes.every((node) => isRolledBack(run, node));
+  if (!isUndone) announceRegression(run, id, regression);
 }
 
 /** Reports that something works with the change. It need not have failed. */

@@ -1,7 +1,7 @@
 import type { ChangedNode, Verified } from "../../model/unresolved";
 import { continuedHop, isRepairing } from "../begun-hop";
 import { pendingNodeNames } from "../progress";
-import { type RunState, isReverting } from "../run-state";
+import { type RunState, isReverting, isRolledBack } from "../run-state";
 import { isSameMachine, type Node } from "../../model/node";
 import { isOlder } from "../../model/version";
 import { type NodeChange, recordedParts } from "../../model/changes/parts";
@@ -89,11 +89,6 @@ export function runsChange(run: RunState, changed: ChangedNode): boolean {
   if (live === undefined || live.bootId === changed.before?.bootId) return false;
   if (isReplaced(changed, live)) return false;
   return isRunningOn(partsOf(run, changed), live);
-}
-
-/** Whether this run has undone the node's change. */
-export function isRolledBack({ progress }: RunState, node: string): boolean {
-  return progress.upgraded.get(node)?.isRolledBack ?? progress.patched.get(node) === "revert";
 }
 
 /** The nodes that an interrupted run has changed without verifying them, and that are in service again. */

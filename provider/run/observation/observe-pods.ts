@@ -5,9 +5,9 @@ import { templateKey, workloadName } from "../../workloads/workload";
 import { continuedHop } from "../begun-hop";
 import { isCleared, isConfirmed, judge } from "../failure/judge";
 import { reportRegression } from "../failure/regressions";
-import { perRun, type RunState } from "../run-state";
+import { isRolledBack, perRun, type RunState } from "../run-state";
 import { recordFailingReplacement } from "../workloads/crashing-pods";
-import { awaitingRepair, runsChange, isRolledBack } from "./changed-nodes";
+import { awaitingRepair, runsChange } from "./changed-nodes";
 import {
   canMove,
   compareSiblings,

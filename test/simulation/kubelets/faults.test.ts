@@ -51,6 +51,7 @@ describe("a kubelet under which running pods fail", () => {
         assert.deepEqual(others, []);
         assert.ok((stack.applied("kubelet", old)[0]?.at ?? NaN) - (changed?.at ?? NaN) < 170_000);
         assert.match(text, /kube-apiserver.*kube-proxy/);
+        assert.doesNotMatch(stack.lines.join(), /rolling back.*Possible regression/s);
         await assertUndoneAndHeld(stack, guarded);
       });
 
