@@ -24,7 +24,7 @@ export interface InventoryRecording {
 }
 
 export const serviceName = "agent";
-export const recordingPath = join(projectRoot(), "test/integration/contract/talos-crash-loop.json");
+const recordingPath = join(projectRoot(), "test/integration/contract/talos-crash-loop.json");
 
 export function writeRecording(recording: InventoryRecording): void {
   const replacer = (_: string, value: unknown): unknown =>
