@@ -42,9 +42,18 @@ export async function runOperatorSeed(seed: number): Promise<readonly string[]> 
   const checker = watchSafety(stack);
   const events = [`a bad ${change.kind} on a ${change.role}`];
   const scenario = () => `seed ${seed}: ${events.join(", ")}`;
+  // After a rollback by request, requesting the failed version is a new attempt (docs/operations.md, "Roll back").
+  let attempts = 1;
+  const isInstalled = (): boolean => nodesOf(stack, change.role).some(change.affects);
   const act = async (action: Action, when: string): Promise<void> => {
     if (events.some((event) => event.startsWith(action))) return;
+    const mayRollBack =
+      action === "revert the request for one job" &&
+      change.kind === "version" &&
+      !request["rollbackOnFailure"] &&
+      isInstalled();
     if (await actions[action](situation)) events.push(`${action} ${when}`);
+    if (mayRollBack && !isInstalled()) attempts += 1;
   };
 
   // A version is not rejected if its node leaves before any run has seen it fail.
@@ -64,7 +73,7 @@ export async function runOperatorSeed(seed: number): Promise<readonly string[]> 
     if (job === 0) isUnseen = events.includes("killed") && hasLeftWithVersion(situation);
   }
   // Neither a further node, nor the same one again.
-  assert.ok(arrivals.length === 1 || (isUnseen && arrivals.length === 2), scenario());
+  assert.ok(arrivals.length >= 1 && arrivals.length <= attempts + Number(isUnseen), scenario());
 
   await removeCause(situation);
   const { code, text } = await acceptAndFinish(stack, request);
