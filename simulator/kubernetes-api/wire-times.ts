@@ -1,4 +1,6 @@
 import { simulationEpoch } from "../cluster/clocks";
+import { isMirrorPod } from "../cluster/kubernetes/read-objects";
+import type { KubernetesObject } from "../cluster/object-store";
 
 const timeFields = new Set(["startedAt", "finishedAt", "lastTransitionTime"]);
 
@@ -7,15 +9,22 @@ export function toWireJson(body: unknown, calendar: (simulatedTime: number) => D
   const toRealTime = (key: string, value: unknown): unknown => {
     if (typeof value !== "string" || !timeFields.has(key)) return value;
     const simulatedTime = Date.parse(value) - simulationEpoch;
-    // The initial pods stay as old as their nodes. Otherwise they would appear to have restarted.
+    // The initial pods have been running for a while.
     if (Number.isNaN(simulatedTime) || simulatedTime <= 0) return value;
     return calendar(simulatedTime)
       .toISOString()
       .replace(/\.\d+Z$/, "Z");
   };
-  return JSON.stringify(body, (key, value: unknown): unknown =>
-    key === "status" && isPodStatus(value) ? JSON.parse(JSON.stringify(value, toRealTime)) : value,
-  );
+  return JSON.stringify(body, (_key, value: unknown): unknown => {
+    if (!isWorkloadPod(value)) return value;
+    return { ...value, status: JSON.parse(JSON.stringify(value.status, toRealTime)) as unknown };
+  });
+}
+
+/** Clients compare the times of a static pod with those of its node, which stay simulated. */
+function isWorkloadPod(value: unknown): value is KubernetesObject {
+  const object = (value ?? {}) as KubernetesObject;
+  return isPodStatus(object.status) && !isMirrorPod(object);
 }
 
 function isPodStatus(status: unknown): boolean {
