@@ -56,7 +56,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     const { directory } = await findPulumi();
     terminal = openTerminal({
       columns: 100,
-      rows: 32,
+      rows: 40,
       directory: project,
       environment: {
         // This machine has only Node.js and pulumi.
