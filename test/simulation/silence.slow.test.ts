@@ -82,7 +82,10 @@ const surgeScenario = {
   request: { ...scenario.request, drain: { surge: true } },
 };
 
+const hooks = { afterRun: [{ webhook: "https://chat.example/hook" }] };
+
 function chooseScenario(call: string) {
+  if (call === "external.send") return { ...scenario, request: { ...scenario.request, hooks } };
   if (surgeCalls.includes(call)) return surgeScenario;
   if (call === "talosctl.forfeitLeadership")
     return { ...scenario, sim: { ...scenario.sim, controlPlanes: 3 } };
