@@ -2,7 +2,7 @@ import type { Finding } from "../model/plan";
 import type { HealthCheck, Request } from "../model/request";
 import type { External } from "../ports/external";
 import { describeDuration } from "../model/text";
-import { runHealthChecks, nameOfCheck } from "./run-health-checks";
+import { describeFailedCheck, runHealthChecks, nameOfCheck } from "./run-health-checks";
 import { mayTolerate, type Repair } from "../state/repair";
 
 /** Runs the user's health checks for a preview. Commands are skipped, since they may have side effects. */
@@ -28,11 +28,11 @@ export async function previewChecks(
     return `While it keeps failing, this ${repair.kind} ${how}. It must pass after the last change.`;
   };
   return [
-    ...failed.map(({ check, reason }) => ({
+    ...failed.map((failure) => ({
       code: "health-check-closed",
       severity: "warning" as const,
-      message: `Your health check is failing: ${nameOfCheck(check)}: ${reason}.`,
-      remedy: effect(check),
+      message: `Your health check is failing: ${describeFailedCheck(failure)}.`,
+      remedy: effect(failure.check),
     })),
     ...commands.map((check) => ({
       code: "health-check-not-asked",

@@ -73,6 +73,13 @@ export function nameOfCheck(check: HealthCheck): string {
   }
 }
 
+/** The check's name and the reason. A reason that starts with the failing object may have that name already. */
+export function describeFailedCheck({ check, reason }: FailedCheck): string {
+  const name = nameOfCheck(check);
+  const isNamed = reason.startsWith(`${name} `) || reason.startsWith(`${name}:`);
+  return isNamed ? reason : `${name}: ${reason}`;
+}
+
 type ListObjects = (check: ObjectCheck) => Promise<readonly Fields[] | undefined>;
 
 function problemOf(

@@ -243,7 +243,8 @@ function withElapsed({ name, since }: Timed, now: number): string {
 /** The mean of what the phase took on other nodes. */
 function usual(durations: readonly number[] = []): string {
   if (durations.length === 0) return "";
-  return ` of ~${describeDuration(durations.reduce((sum, ms) => sum + ms) / durations.length)}`;
+  const meanMs = durations.reduce((sum, ms) => sum + ms) / durations.length;
+  return meanMs < 1_000 ? "" : ` of ~${describeDuration(meanMs)}`;
 }
 
 function capitalize(text: string): string {

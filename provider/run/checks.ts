@@ -16,6 +16,7 @@ import {
 import { checks as allChecks, diagnostics } from "../verify/checks";
 import { type PollResult, waitFor, type Wait } from "../verify/wait-for";
 import {
+  describeFailedCheck,
   runHealthChecks,
   type FailedCheck,
   logCheckOutput,
@@ -364,5 +365,5 @@ export async function healthChecksPass(
 }
 
 function describe(failed: readonly FailedCheck[]): string {
-  return failed.map(({ check, reason }) => `${nameOfCheck(check)}: ${reason}`).join("; ");
+  return failed.map(describeFailedCheck).join("; ");
 }

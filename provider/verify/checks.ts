@@ -43,7 +43,7 @@ export const kubeletsReported: Check = {
   title: "The kubelet of every upgraded node has reported since it booted",
   run: (subject) => {
     const left = subject.expected.previousBootIds;
-    if (left.size === 0) return skipped("no node has been upgraded yet");
+    if (left.size === 0) return skipped("this run has rebooted no node");
     return failedBy(
       nodesToCheck(subject)
         .filter(({ name, kubeletBootId }) => {
@@ -198,7 +198,7 @@ export const talosVersions: Check = {
   title: "Every node that should be upgraded by now runs its Talos version",
   run: (subject) => {
     const wanted = subject.expected.talosVersions;
-    if (wanted.size === 0) return skipped("no node has been upgraded yet");
+    if (wanted.size === 0) return skipped("this run has installed no Talos version");
     return failedBy(
       nodesToCheck(subject).flatMap(({ name, talosVersion }) => {
         const version = wanted.get(name) ?? talosVersion;

@@ -10,12 +10,11 @@ describe("the traffic of an upgrade of 3+100 nodes", () => {
     assert.ok(large.talosCalls <= 1.35 * small.talosCalls, figures);
   });
 
-  it("has as many Talos calls per kubelet as that of 3+10, and at most 1,000 objects", async () => {
+  it("is about the same per kubelet as that of 3+10", async () => {
     const options = { to: { kubernetesVersion: "1.34.3" } };
     const [small, large] = [await trafficPerNode(10, options), await trafficPerNode(100, options)];
     const figures = JSON.stringify({ small, large });
-    // Almost half are from one wait for the last kube-proxy pod, which the small cluster happens not to need.
-    assert.ok(large.objects <= 1_000, figures);
+    assert.ok(large.objects <= 1.3 * small.objects, figures);
     assert.ok(large.talosCalls <= 1.1 * small.talosCalls, figures);
   });
 });

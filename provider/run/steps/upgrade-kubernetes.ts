@@ -258,11 +258,36 @@ async function completeManifests(
   change: UpgradeKubernetes,
   deadlineMs: number,
 ): Promise<void> {
-  const crashes = watchApiServers(run.ports, change.to);
-  const result = await runTalosctl(run, change, { deadlineMs, crashes });
+  const result = await retryDuringRollout(run, change, deadlineMs);
   if (result?.exitCode !== 0) await requireVersions(run, result);
   if (result === undefined || !hasFailed(run, result)) return;
   warnOfManifests(run, change.to, `${describeOutcome(result)}. Fix the cause, then run`);
+}
+
+/** In a large cluster, the rollout of kube-proxy takes longer than talosctl waits for it. Returns the last result. */
+async function retryDuringRollout(
+  run: RunState,
+  change: UpgradeKubernetes,
+  deadlineMs: number,
+): Promise<CommandResult | undefined> {
+  const { clock } = run.ports;
+  const until = clock.now() + deadlineMs;
+  let before = await readLagging(run, change.to);
+  for (;;) {
+    const crashes = watchApiServers(run.ports, change.to);
+    const result = await runTalosctl(run, change, { deadlineMs: until - clock.now(), crashes });
+    if (!hasFailed(run, result) || crashes.hasSeenCrash()) return result;
+    const after = await readLagging(run, change.to);
+    const hasProgressed = before !== undefined && after !== undefined && after < before;
+    if (!hasProgressed || clock.now() >= until) return result;
+    before = after;
+  }
+}
+
+/** Undefined if the cluster cannot be read. */
+async function readLagging(run: RunState, version: Version): Promise<number | undefined> {
+  const snapshot = await run.observe({}).catch(() => undefined);
+  return snapshot && countLagging(snapshot, version);
 }
 
 export const applyLeftManifests: Step = {

@@ -130,6 +130,16 @@ describe("a healthy Kubernetes upgrade", () => {
     assert.deepEqual(stack.kubelets(), [patch]);
   });
 
+  it("applies the manifests although the rollout of kube-proxy outlasts talosctl twice", async () => {
+    const stack = await kubeletStack({ workers: 9, durations: { podStart: 60_000 } });
+    const { code, text } = await stack.up({ kubernetesVersion: patch });
+    assert.equal(code, "done", text);
+    assert.deepEqual(
+      stack.lines.filter((line) => line.includes("--manifests-no-prune")),
+      [],
+    );
+  });
+
   it("keeps the kubelet's suffix", async () => {
     const stack = await kubeletStack({ workers: 1 });
     const image = (version: string): string => `ghcr.io/siderolabs/kubelet:v${version}-fat`;
