@@ -80,6 +80,10 @@ export async function readEffectiveArguments(query: StackQuery): Promise<Effecti
   );
   const isUnrelated = clusters.length === 0 && current.program === undefined && !hasVersions;
   if (!isUnrelated) logUnknownArguments(uncertain, query);
+  if (source.clusters === undefined && current.program !== undefined)
+    query.options.progress?.line(
+      "--stack-file reads no state, so the stack's cluster and the arguments that its program sets are not known. To use them, pass --stack.",
+    );
 
   const stored = await readStoredValues(names, inputs, query);
   const settings = await resolveCredentials(overlay(current.settings, stored), query);

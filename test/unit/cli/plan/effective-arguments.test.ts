@@ -21,6 +21,7 @@ interface Stack {
   readonly flags?: Readonly<Record<string, string>>;
   /** Its secrets cannot be decrypted. */
   readonly isLocked?: boolean;
+  readonly onNotice?: (notice: unknown) => void;
 }
 
 const type = "pulumi-nodejs:dynamic/talos:Talos";
@@ -67,7 +68,8 @@ async function resolve(stack: Stack, projectConfig: Fields = {}): Promise<Effect
   };
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(directory, name), text, { mode: 0o700 });
-  const options = { directory, files: systemFiles, variables: { PATH: directory } };
+  const progress = { line: (notice: unknown) => stack.onNotice?.(notice) };
+  const options = { directory, files: systemFiles, variables: { PATH: directory }, progress };
   const flags = given({ texts: stack.flags ?? { stack: "prod" } });
   const source = await findStack(flags, options);
   assert.ok(source);
@@ -165,6 +167,17 @@ describe("readEffectiveArguments", () => {
     const effective = await resolve({ flags: stackFile }, { backup: { value: encrypted } });
     assert.deepEqual(effective.given, { backup: encrypted });
   });
+
+  for (const [title, stack, count] of [
+    ["for a stack file", { flags: stackFile }, 1],
+    ["before the first update", {}, 1],
+    ["after an update", { resources: stored({}) }, 0],
+  ] as const)
+    it(`logs ${count} notices of unknown arguments ${title}`, async () => {
+      const notices: unknown[] = [];
+      await resolve({ ...stack, onNotice: (notice) => notices.push(notice) });
+      assert.equal(notices.length, count);
+    });
 
   it("fails if an argument cannot be decrypted", async () => {
     const stack = { resources: stored({ backup: secret(encrypted) }), isLocked: true };
