@@ -7,8 +7,14 @@ import { requestLimiter } from "../ports/requests";
 import { allMembers, presentMembers } from "./discovered-members";
 import { type EtcdViewAt, readEtcdViews } from "./read-etcd-views";
 import { startClusterReads, type ClusterReads, type ClusterReadPorts } from "./read-cluster";
-import { readIdentity, readTalosNodeFacts } from "./read-node";
-import { type Focus, type MachineReading, recallReading, rememberReading } from "./settled-workers";
+import { readIdentity, readMachineIdentity, readTalosNodeFacts } from "./read-node";
+import {
+  type Focus,
+  type MachineReading,
+  mayBeOtherMachine,
+  recallReading,
+  rememberReading,
+} from "./settled-workers";
 import { findLastRestart } from "./last-restart";
 import { buildNode, splitKubeProxy } from "./build-node";
 import { configurationReader, cacheConfiguration, readStaged } from "./configuration-reader";
@@ -167,7 +173,9 @@ async function read({ talos }: ObservePorts, candidate: Candidate): Promise<Read
       ...readStaged(talos, { active, persistent }),
       configurationDigest: digestConfiguration(active),
     };
-    const identity = await readIdentity(talos, candidate, facts);
+    const identity = mayBeOtherMachine({ talos }, candidate, facts)
+      ? await readMachineIdentity(talos, candidate)
+      : await readIdentity(talos, candidate, facts);
     return { kind: "read", candidate, facts, identity };
   } catch (error) {
     if (!(error instanceof PortError)) throw error;

@@ -29,12 +29,21 @@ export interface NodeIdentity {
  */
 export async function readIdentity(
   talos: Pick<TalosApi, "nodename" | "bootId" | "systemUuid">,
-  { kubernetes: node, address }: Pick<Candidate, "kubernetes" | "address">,
+  candidate: Pick<Candidate, "kubernetes" | "address">,
   facts: Pick<TalosNodeFacts, "version" | "status" | "role">,
 ): Promise<NodeIdentity> {
+  const node = candidate.kubernetes;
   if (node !== undefined && isNodeCurrent(node, facts)) {
     return { nodename: node.name, bootId: node.bootId, systemUuid: node.systemUuid };
   }
+  return readMachineIdentity(talos, candidate);
+}
+
+/** Queries the machine, whatever its Node says. */
+export async function readMachineIdentity(
+  talos: Pick<TalosApi, "nodename" | "bootId" | "systemUuid">,
+  { kubernetes: node, address }: Pick<Candidate, "kubernetes" | "address">,
+): Promise<NodeIdentity> {
   const [nodename, bootId, systemUuid] = await Promise.all([
     talos.nodename(address),
     talos.bootId(address),

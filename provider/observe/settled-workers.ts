@@ -57,6 +57,19 @@ export function rememberReading(
   entries.set(candidate.address, { fingerprint, kubeletVersion, changedAt, reading });
 }
 
+/** Whether another machine may respond at the address: one did last time, or the configuration has changed since. */
+export function mayBeOtherMachine(
+  { talos }: Pick<MemoryPorts, "talos">,
+  { address, kubernetes: node }: Candidate,
+  { configurationDigest }: TalosNodeFacts,
+): boolean {
+  const last = memories.get(talos)?.get(address)?.reading;
+  if (last === undefined) return false;
+  return (
+    last.identity.nodename !== node?.name || last.facts.configurationDigest !== configurationDigest
+  );
+}
+
 /** The last reading of a settled worker. Undefined if the node must be read. */
 export async function recallReading(
   { talos, clock }: MemoryPorts,

@@ -351,6 +351,34 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
       shows: /VERSIONS_CHANGED[^]*RUN_STOPPED/,
     },
   ],
+  [
+    "another machine's configuration at a node's address was reported as someone else's change",
+    "443 3+0 1.13.0/1.34.1 1.13.0/1.34.3",
+    {
+      faults: [
+        respondsFor("demo-control-plane-1", "demo-control-plane-3", {
+          kind: "log",
+          action: "apply-configuration",
+          times: 2,
+        }),
+      ],
+      shows: /QUORUM_AT_RISK/,
+    },
+  ],
+  [
+    "the oracle rejected a true refusal: the owner of the configurations has reverted one kubelet",
+    "518 1+2 1.13.0/1.34.1 1.13.0/1.34.3",
+    {
+      request: { drain: { kubelets: "always" } },
+      actions: [
+        {
+          action: { kind: "stored-configuration", node: "demo-worker-1" },
+          begins: { kind: "log", action: "cordon", times: 3 },
+        },
+      ],
+      shows: /VERSIONS_CHANGED[^]*NODE_FELL_BACK_BEFORE/,
+    },
+  ],
 ];
 
 /** A fault that begins at once and lasts until all faults are cleared, unless `when` overrides that. */

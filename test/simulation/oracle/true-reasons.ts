@@ -100,7 +100,16 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   // Single nodes.
   NODE_NOT_UPGRADED: (seen, reason) => isCaused(seen, reason) && lacksRequestedImage(seen, reason),
   NODE_FELL_BACK: (seen, reason) => isCaused(seen, reason) && lacksRequestedImage(seen, reason),
-  NODE_FELL_BACK_BEFORE: (seen) => seen.fired.size > 0 || seen.wasKilledBefore,
+  NODE_FELL_BACK_BEFORE: ({ fired, wasKilledBefore, sim }, { text }) =>
+    fired.size > 0 ||
+    wasKilledBefore ||
+    sim.log.some(
+      ({ action, by, node = "", detail }) =>
+        action === "apply-configuration" &&
+        by === "owner" &&
+        detail.includes("/kubelet:") &&
+        text.includes(node),
+    ),
   NODE_CAME_BACK_DIFFERENT: isCaused,
   NODE_IN_MAINTENANCE: isCaused,
   // The node was down, unreachable or removed.
