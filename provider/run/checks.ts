@@ -316,7 +316,7 @@ export async function healthChecksPass(
   const { ports, request, progress } = run;
   const tolerated = await toleratedChecks(run);
   // Between two nodes a new version gives even these their time: they may also guard data that is being rebuilt.
-  const waitsForAll = node !== undefined && progress.begun.length > 0 && !isRollback(run.hop);
+  const waitsForAll = node !== undefined && hasChangedNode(run) && !isRollback(run.hop);
   let checks = request.healthChecks
     .filter(({ skipAfterHooks }) => !(skipAfterHooks && progress.areHooksOpen))
     .filter((check) => !excused.has(check))
@@ -362,6 +362,13 @@ export async function healthChecksPass(
       return { kind: "waiting", reason: describe(failed) };
     },
   };
+}
+
+/** The control plane of a Kubernetes hop does not count, so that the first kubelet is treated as the first node. */
+function hasChangedNode({ progress }: RunState): boolean {
+  return progress.begun.some((change) =>
+    isPatch(change) ? change.part.kind === "kubelet" : "node" in change,
+  );
 }
 
 function describe(failed: readonly FailedCheck[]): string {

@@ -121,5 +121,5 @@ export function leavesFailedVersion(
   { from }: UpgradeNode,
 ): boolean {
   if (hop === undefined) return false;
-  return from === hop.replaces || (hop.failure !== undefined && from === hop.to);
+  return from === hop.replaces || (hop.isUpgrade && hop.failure !== undefined && from === hop.to);
 }

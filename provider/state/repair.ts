@@ -90,11 +90,15 @@ export function ifSameHop(
 /** The version of the hop's component that an unfinished run installed last. */
 function suspectVersion(
   { unresolved: { hop, begun } }: RepairFacts,
-  { kind }: Hop,
+  { kind, changes }: Hop,
 ): Version | undefined {
   if (hop === undefined || kind === "reboot") return undefined;
   if (hop.kind !== kind) return hop.precedes ?? begun[kind];
-  return hop.isUpgrade ? hop.to : (begun[kind] ?? hop.to);
+  if (hop.isUpgrade) return hop.to;
+  // Checks that failed before a rollback of some nodes point at the version that the others still run.
+  const hasFailedBefore = hop.tolerated.length > 0;
+  const isPartial = changes.some(({ from }) => from === hop.from);
+  return begun[kind] ?? (hasFailedBefore && isPartial ? hop.from : hop.to);
 }
 
 function replacedVersion(facts: RepairFacts, hop: Hop): Version | undefined {

@@ -79,12 +79,14 @@ export const upgradeKubernetes: Step = {
 async function runUpgradeK8s(run: RunState, deadlineMs: number): Promise<void> {
   const change = pendingKubernetes(run);
   if (change === undefined) return;
-  await requireHealthChecks(run, `before Kubernetes went to ${change.to}`);
+  const hasOnlyKubelets = hasOnlyKubeletsLeft(run, change.to);
+  // Each kubelet's turn begins with the health checks.
+  if (!hasOnlyKubelets) await requireHealthChecks(run, `before Kubernetes went to ${change.to}`);
   await renewBackup(run);
   await guardEtcd(run);
   await recordWorkloads(run);
   run.progress.kubernetesVersion = undefined;
-  if (hasOnlyKubeletsLeft(run, change.to)) return;
+  if (hasOnlyKubelets) return;
   forgetOverwrittenNodes(run);
   // A missing image must stop the hop before its control plane changes.
   await pullAll(run, pendingKubelets(run), run.request.timeouts.nodeMs);

@@ -205,8 +205,9 @@ function endJob(
   const isWaiting =
     outcome?.kind === "done" && "window" in fieldsOf(ring.stack.state.outputs["gate"]);
   const result = isWaiting && hasBriefWindows(request) ? "stopped" : resultOf(outcome, codes);
-  if (hasBriefWindows(request) && ring.truth.changes.some(({ at }) => at >= start))
-    ring.lastEventAt = clock.now();
+  // An upgrade that needs many short jobs is not stuck as long as each changes something.
+  const isShort = hasBriefWindows(request) || result === "stopped";
+  if (isShort && ring.truth.changes.some(({ at }) => at >= start)) ring.lastEventAt = clock.now();
   if (ring.truth.jobs.at(-1)?.result !== result) ring.lastEventAt = clock.now();
   ring.truth.jobs.push({
     start,

@@ -141,6 +141,16 @@ describe("findRepair", () => {
       facts(failed, [talos([bad, old], bad, "other")]),
       replacement({ replaces: bad }),
     ],
+    [
+      "a new version after a partial rollback that did not cure a check",
+      facts({ ...rollingBack, from: bad }, [talos([old, bad], fixed)]),
+      replacement({ replaces: bad }),
+    ],
+    [
+      "a new version after a partial downgrade that broke a check",
+      facts({ ...rollingBack, from: bad, tolerated: [] }, [talos([old, bad], fixed)]),
+      replacement({ replaces: old }),
+    ],
     ["the same image again", facts(failed, [talos([bad], bad)]), undefined],
     [
       "another image for a node that the hop did not change",
