@@ -4,6 +4,7 @@ import { isRebootOnly, type Plan, type UpgradeNode } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 import { pendingNodes } from "../progress";
+import { isDeleted } from "../drain/cordon";
 import { throwIfStopped } from "../stopping";
 import { type ImagePull, notPulled, pullImage } from "../node/pull-image";
 import { listed } from "../../model/text";
@@ -133,7 +134,9 @@ export async function pullAll(
       // A pull that fails on one node is likely to fail on the others. Pulls in progress are allowed to finish.
       if (failures.size > 0) return;
       const outcome = await pullImage(run, change, deadlineMs);
-      if (outcome !== undefined) failures.set(change, outcome);
+      if (outcome === undefined) return;
+      // An autoscaler may have removed the node since the plan. The checks report a missing control-plane node.
+      if (!(await isDeleted(run.ports.kubernetes, change.node))) failures.set(change, outcome);
     },
   });
   const [first] = errors;

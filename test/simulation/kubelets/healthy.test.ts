@@ -4,6 +4,7 @@ import { injectConfiguration } from "../../../simulator/cluster/defects/configur
 import { injectChange, injectObjects } from "../../../simulator/cluster/defects/workload-defects";
 import { withField } from "../../../simulator/cluster/machine-configuration/layout";
 import { persistentConfiguration } from "../../../simulator/cluster/sequences/configuration-work";
+import { leaveCluster } from "../../../simulator/cluster/node/join-and-leave";
 import { assertRuns } from "../assertions";
 import { secret } from "../cases/existing-stack";
 import { hourMs, kubeletStack, type KubeletStack, minor, old, patch } from "./kubelet-stack";
@@ -139,6 +140,23 @@ describe("a healthy Kubernetes upgrade", () => {
       [],
     );
   });
+
+  for (const [component, times, isThatNode] of [
+    ["kube-apiserver", 1, false],
+    ["kube-proxy", 3, false],
+    ["kubelet", 1, false],
+    ["kubelet", 2, true],
+  ] as const)
+    it(`continues if an autoscaler removes a worker at ${component} ${times}`, async () => {
+      const stack = await kubeletStack();
+      stack.onApplied(component, patch, times, (node) => {
+        leaveCluster(stack.sim, stack.node(isThatNode ? node : "demo-worker-3"));
+      });
+      const { code, text } = await stack.up({ kubernetesVersion: patch, rollbackOnFailure: true });
+      assert.equal(code, "done", text);
+      assert.equal(stack.sim.nodes.size, 5);
+      assertRuns(stack.sim, { talosVersion: "1.13.4", kubernetesVersion: patch });
+    });
 
   it("keeps the kubelet's suffix", async () => {
     const stack = await kubeletStack({ workers: 1 });

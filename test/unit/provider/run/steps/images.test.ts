@@ -10,6 +10,7 @@ import {
   runPool,
 } from "../../../../../provider/run/steps/images";
 import { armFault } from "../../../../../simulator/cluster/faults";
+import { leaveCluster } from "../../../../../simulator/cluster/node/join-and-leave";
 import { mutations } from "../../../../simulation/assertions";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { settle, virtualClock } from "../../../../../simulator/cluster/clocks";
@@ -63,6 +64,17 @@ describe("step pull-installer-images", () => {
       assert.equal(pulled.length, 1, node.name);
       assert.match(pulled[0] ?? "", /:v1\.13\.0/);
     }
+  });
+
+  it("skips a worker that an autoscaler has removed since the plan", async () => {
+    const simulation = simulate(reached);
+    const { sim } = simulation;
+    const run = await simulation.start().begin();
+    run.progress.backup = backup;
+    leaveCluster(sim, sim.nodes.get("demo-worker-1") ?? assert.fail());
+    await perform(simulation, run, pullInstallerImages);
+    for (const { images } of sim.nodes.values())
+      assert.match([...images.system].join(), /-installer\/\w+:v1\.13\.0/);
   });
 
   it("is not due for a Kubernetes-only upgrade", async () => {
