@@ -1,3 +1,5 @@
+import { knownAddOns } from "../../add-ons/catalogue";
+import { willFinish } from "../../add-ons/match";
 import type { NodePatch } from "../../model/changes/parts";
 import { groupReader } from "../../plan/requested";
 import { withRetry } from "../../verify/wait-for";
@@ -80,7 +82,10 @@ async function findCanary(run: RunState): Promise<NodePatch | undefined> {
     what: "the pods to be listed",
     request: () => ports.kubernetes.listPods({}, "watch"),
   });
-  return chooseCanary([...firstGroup, ...pending.filter((each) => !isWorker(each))], pods);
+  // A pod that runs to completion may end before it has shown a fault.
+  const addOns = knownAddOns(request);
+  const lasting = pods.filter((pod) => !willFinish(addOns, pod));
+  return chooseCanary([...firstGroup, ...pending.filter((each) => !isWorker(each))], lasting);
 }
 
 async function upgradeAlone(run: RunState, change: NodePatch, deadlineMs: number): Promise<void> {
