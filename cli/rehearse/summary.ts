@@ -1,7 +1,7 @@
 import { type CurrentStack, render } from "../../provider/errors/render";
 import type { UpgradeReport } from "../../provider/model/state";
 import { groupBy, nameOf } from "../../provider/model/text";
-import { type Chart, chartOf, timeSpent } from "../report/chart";
+import { type Chart, chartOf, type Row, timeSpent } from "../report/chart";
 import type { ClusterCopy } from "./cluster-copy";
 import type { CopiedNode, CopiedWorkload } from "./copy/schema";
 import type { FailureKind } from "./scenarios";
@@ -91,19 +91,29 @@ function medianUpgrade(
   const { report, picture } = median;
   const nodes = picture.rows.filter(({ of, bars }) => of === "node" && bars.length > 0);
   const controlPlane = controlPlaneOf(copy);
-  // The API server is back only at some point of the verification that follows the reboot.
-  const outageMs = nodes
-    .filter(({ name }) => controlPlane.includes(name))
-    .reduce((sum, row) => sum + timeSpent(row, "reboots") + timeSpent(row, "settles"), 0);
+  const servers = nodes.filter(({ name }) => controlPlane.includes(name));
+  const outageMs = servers.reduce((sum, row) => sum + timeRebooting(row), 0);
+  // A Kubernetes hop restarts the only API server too. The node's verifications are the estimate for that.
+  const [only] = controlPlane.length === 1 ? servers : [];
+  const apiOutageMs = only ? timeSpent(only, "reboots") + timeSpent(only, "settles") : outageMs;
   return {
     report,
     durationMs: picture.length,
     shortestMs: byLength[0]?.picture.length ?? 0,
     longestMs: byLength.at(-1)?.picture.length ?? 0,
-    apiDowntimeMs: isRedundant ? 0 : outageMs,
+    apiDowntimeMs: isRedundant ? 0 : apiOutageMs,
     order: nodes.map(({ name }) => name),
     pauses: pausesOf(copy, picture, copy.nodes.length === 1 ? outageMs : 0),
   };
+}
+
+/** A node is back only at some point of the verification that follows its reboot. That of a kubelet stops no pod. */
+function timeRebooting({ bars }: Row): number {
+  const changes = bars.filter(({ does }) => does === "installs" || does === "reboots");
+  const afterReboots = bars.filter(
+    (bar) => changes.findLast(({ from }) => from <= bar.from)?.does === "reboots",
+  );
+  return timeSpent({ bars }, "reboots") + timeSpent({ bars: afterReboots }, "settles");
 }
 
 /** `outageMs` is how long the only node is down: that stops every workload, also those that the run does not watch. */

@@ -17,6 +17,8 @@ const seeds = {
   "Longhorn and CloudNativePG": 6,
   "Rook and a rollout": 7,
   boards: 9,
+  "CI runners, which do not decide on the first kubelet": 28,
+  "only Kubernetes on a single node": 85,
 };
 
 describe("the rehearsal of a reference cluster", () => {

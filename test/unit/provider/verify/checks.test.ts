@@ -113,7 +113,7 @@ const rows = rowsOf(`
   nodes-ready | not Ready | in flight |
   nodes-ready | not read | | failed: ${worker} cannot be read: no route
   nodes-ready | gone | | failed: ${worker} has left …
-  kubelets-reported | healthy | | skipped: no node …
+  kubelets-reported | healthy | | skipped: this run …
   kubelets-reported | healthy | left the old boot |
   kubelets-reported | kubelet of the old boot | left the old boot | failed: kubelet on ${worker} … since its reboot
   kubelets-reported | kubelet of the old boot | left it, in flight |
@@ -135,7 +135,7 @@ const rows = rowsOf(`
   cordons-restored | healthy | cordoned before |
   machines-running | upgrading | | failed: ${worker} is upgrading
   machines-running | not ready | | failed: ${worker} has unmet conditions: services: etcd not healthy
-  talos-versions | healthy | | skipped: no node …
+  talos-versions | healthy | | skipped: this run …
   talos-versions | healthy | Talos 1.13.0 | failed: ${worker} runs 1.12.0, not 1.13.0
   talos-versions | Talos 1.13.0 | Talos 1.13.0 |
   schematics-kept | bare | | failed: ${worker} runs schematic none, not ${vanilla}; ${worker} has lost extension iscsi-tools
